@@ -96,6 +96,9 @@ def test_wrong_settings_fail_at_the_start(cache_url, proxy):
         BlockStore("s3://no-such-bucket")
     with pytest.raises(PermissionError):
         BlockStore(cache_url, aws_access_key_id="unknown", aws_secret_access_key="wrong")
+    proxy.before = lambda exchange: setattr(exchange, "status", 403)
+    with pytest.raises(PermissionError, match="expected s3:GetObject and s3:ListBucket"):
+        BlockStore(cache_url, transport="http", endpoint_url=proxy.url)
     proxy.before = lambda exchange: setattr(exchange, "status", 503)
     with pytest.raises(OpenLakeError):
         BlockStore(cache_url, transport="http", endpoint_url=proxy.url)

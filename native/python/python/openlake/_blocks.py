@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
@@ -17,6 +18,7 @@ _log = logging.getLogger("openlake")
 _CLIENT_DEFAULTS = {"timeout_seconds": 6, "max_attempts": 3}
 _OUTAGE_CODES = ("ConnectionFailed", "Timeout")
 _PROBE_INTERVAL_SECONDS = 1
+_WARNING_INTERVAL_SECONDS = 600
 _MAX_THREADS = 1024
 _MAX_MISMATCHED_KEYS = 4096
 
@@ -57,7 +59,7 @@ class BlockStore:
         # Held during an outage, by the thread that waits for its end.
         self._outage = threading.Lock()
         self._closed = threading.Event()
-        self._last_error_kind: object = None
+        self._warned_at: dict[tuple[type[Exception], object], float] = {}
 
     def __enter__(self) -> BlockStore:
         return self
@@ -160,9 +162,11 @@ class BlockStore:
                 threading.Thread(target=self._wait_for_recovery, name="openlake-probe", daemon=True).start()
             return
         # One cause usually fails thousands of blocks.
-        kind = (type(error), code)
-        _log.log(logging.DEBUG if kind == self._last_error_kind else logging.WARNING, "a request for %s failed: %s", self._prefix, error)
-        self._last_error_kind = kind
+        kind, now = (type(error), code), time.monotonic()
+        is_due = kind not in self._warned_at or now - self._warned_at[kind] >= _WARNING_INTERVAL_SECONDS
+        if is_due:
+            self._warned_at[kind] = now
+        _log.log(logging.WARNING if is_due else logging.DEBUG, "a request for %s failed: %s", self._prefix, error)
 
     def _probe(self) -> None:
         # A GET, because a lookup does not distinguish a missing bucket from a missing key.
@@ -171,13 +175,18 @@ class BlockStore:
         except FileNotFoundError as error:
             if not _is_miss(error):
                 raise
+        except PermissionError as error:
+            if "(AccessDenied)" not in str(error):
+                raise
+            raise PermissionError(error.errno, f"{error.strerror}: expected s3:GetObject and s3:ListBucket for {self._prefix}") from None
 
     def _wait_for_recovery(self) -> None:
         while not self._closed.wait(_PROBE_INTERVAL_SECONDS):
             try:
                 self._probe()
             except Exception as error:
-                _log.debug("%s is still unavailable: %s", self._prefix, error)
+                # The cause may have changed, as when the credentials expire during the outage.
+                self._report(error)
             else:
                 _log.warning("%s responds again", self._prefix)
                 break
