@@ -164,6 +164,7 @@ function parseArguments(words: readonly string[]): Invocation {
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
   if (sets && removes) throw new Error('--no-quota cannot be combined with --max-bytes or --max-objects');
   const cache = parseCache(name, values);
+  if (cache !== undefined && removes) throw new Error('--cache and --max-age cannot be combined with --no-quota');
   const limits = {
     ...(bytes === undefined ? {} : { maxBytes: isNone(bytes) ? null : sizeOption('--max-bytes', bytes) }),
     ...(objects === undefined ? {} : { maxObjects: isNone(objects) ? null : numberOption('--max-objects', objects) }),

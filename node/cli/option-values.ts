@@ -25,7 +25,7 @@ export function cacheSizeOption(option: string, text: string): number {
 
 /** In seconds. */
 export function cacheAgeOption(option: string, text: string): number {
-  return readCacheAge(text) ?? refuse(option, text, CACHE_AGE_FORMS);
+  return readCacheAge(text) ?? refuse(option, text, `${CACHE_AGE_FORMS}, or none`);
 }
 
 export function numberOption(option: string, text: string, least = 0): number {

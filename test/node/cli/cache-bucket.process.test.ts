@@ -69,7 +69,8 @@ test('what it refuses changes nothing', async () => {
     ['blocks --max-age 1h', 1, /does not exist: --cache SIZE creates it/],
     ['photos --cache 1GiB', 1, /is durable and cannot become a cache bucket/],
     ['blocks --cache 200', 2, /--cache is '200': expected a size of at least 1MiB/],
-    ['blocks --cache 1GiB --max-age 0', 2, /--max-age is '0': expected whole seconds/],
+    ['blocks --cache 1GiB --max-age 0', 2, /--max-age is '0': expected whole seconds.*, or none/],
+    ['blocks --cache 1GiB --no-quota', 2, /cannot be combined/],
     ['blocks --cache 1GiB --max-objects 5', 2, /cannot be combined/],
     ['--cache 1GiB', 2, /require a bucket name/],
   ] as const) {
