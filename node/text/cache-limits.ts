@@ -21,7 +21,7 @@ export function readCacheSize(size: string | number): number | undefined {
 }
 
 /** In seconds, which is also the unit of a plain number. Undefined: it is no duration, or out of range. */
-export function readCacheAge(age: string): number | undefined {
-  const seconds = readWholeNumber(age) ?? (readDuration(age) ?? 0) / 1000;
+export function readCacheAge(age: string | number): number | undefined {
+  const seconds = readWholeNumber(String(age)) ?? (readDuration(String(age)) ?? 0) / 1000;
   return Number.isInteger(seconds) && seconds >= 1 && seconds <= MAXIMUM_AGE_SECONDS ? seconds : undefined;
 }

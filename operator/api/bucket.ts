@@ -114,11 +114,10 @@ export const BucketSpecSchema = Type.Object(
         {
           maxBytes: Bytes(1024 ** 2, 'Total size above which objects are evicted, such as `200Gi`. At least 1Mi.'),
           maxAge: Type.Optional(
-            Type.String({
-              pattern: '^([0-9]+|([0-9]+([.][0-9]+)? ?[a-z]+ ?)+)$',
-              maxLength: 32,
-              expected: 'a duration such as 90s, 1h30m or 7d',
-              description: 'Age at which objects are evicted, such as `1h`. From 1s to 365d. Defaults to no limit.',
+            Type.Unsafe<string | number>({
+              anyOf: [{ type: 'integer' }, { type: 'string', maxLength: 32 }],
+              expected: 'a duration such as 90s, 1h30m or 7d, or a number of seconds',
+              description: 'Age at which objects are evicted, such as `1h`, or in seconds. From 1s to 365d. Defaults to no limit.',
             }),
           ),
         },

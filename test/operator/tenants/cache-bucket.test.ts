@@ -59,6 +59,14 @@ test('a cache bucket is created, resized and restored, and its usage is no drift
   assert.deepEqual(buckets.get('blocks')?.cache, { ...cache, maxAgeSeconds: 0 });
 });
 
+test('maxAge takes the forms of --max-age', async () => {
+  for (const maxAge of [3600, '3600', '1H', '60 minutes']) {
+    const buckets = new Map<string, MemoryBucket>();
+    assert.equal((await operatorOver(buckets).pass({ cache: { maxBytes: GIB, maxAge } })).reason, 'InForce');
+    assert.equal(buckets.get('blocks')?.cache?.maxAgeSeconds, 3600);
+  }
+});
+
 test('a bucket of the other kind is neither adopted nor changed', async () => {
   for (const [cache, spec, message] of [
     [undefined, { cache: { maxBytes: GIB } }, /is not a cache bucket/],
