@@ -91,10 +91,12 @@ spec:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                     maxAge:
-                      type: string
-                      pattern: ^([0-9]+|([0-9]+([.][0-9]+)? ?[a-z]+ ?)+)$
+                      description: Age at which objects are evicted, such as `1h`, or in seconds. From 1s to 365d. Defaults to no limit.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
                       maxLength: 32
-                      description: Age at which objects are evicted, such as `1h`. From 1s to 365d. Defaults to no limit.
                   description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle` and `etag`.
                   required:
                     - maxBytes

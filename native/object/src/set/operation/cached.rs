@@ -71,6 +71,8 @@ impl Operation {
         let timeout = match request {
             // The home declines a body of which it misses a part.
             Request::Stage { .. } => self.remaining(),
+            // The response may have begun, and giving up would break its connection.
+            Request::Blocks { .. } => self.coordinator.deadline,
             _ => READ_TIMEOUT.min(self.coordinator.deadline / 4),
         };
         let result = self.call_home(request, timeout).await;
