@@ -15,7 +15,7 @@ import {
   MIB,
   sendersTo,
 } from './cache-bucket.ts';
-import { iamCaller, policyOf, textIn as textOf } from './iam-requests.ts';
+import { iamCaller, textIn as textOf } from './iam-requests.ts';
 import { allow, type Send, tagging, textIn, xml } from './policy-bench.ts';
 import type { Parts, Reply } from './signed-request.ts';
 
@@ -210,8 +210,8 @@ test('a user needs the usual permissions, and every node refuses a deleted key a
   await using stack = new AsyncDisposableStack();
   const iam = stack.use(iamCaller(cluster.config, cluster.root));
   const UserName = 'engine';
-  const grant = (statement: object): Promise<string> =>
-    iam.call('PutUserPolicy', { UserName, PolicyName: 'own', PolicyDocument: policyOf(statement) });
+  const grant = (...Statement: readonly object[]): Promise<string> =>
+    iam.call('PutUserPolicy', { UserName, PolicyName: 'own', PolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }) });
   await iam.call('CreateUser', { UserName });
   const created = await iam.call('CreateAccessKey', { UserName });
   const keys = { access_key: textOf(created, 'AccessKeyId'), secret_key: textOf(created, 'SecretAccessKey') };
@@ -232,6 +232,14 @@ test('a user needs the usual permissions, and every node refuses a deleted key a
     await expectOnAll(403, 'POST', '/blocks?exists', { body: `own/a\n${key}` });
   }
   await expectOnAll(403, 'PUT', '/blocks?cache', xml(`<CacheConfiguration><MaxBytes>${MIB}</MaxBytes></CacheConfiguration>`));
+
+  // A miss has no tags, and a second lookup may be a hit. So the request ends with its authorization, before its body is parsed.
+  const [mayTag, malformed] = [allow('s3:PutObjectTagging', 's3:ListBucket'), xml('<Tagging')];
+  const Condition = { StringEquals: { 's3:ExistingObjectTag/secret': 'yes' } };
+  await grant(mayTag, { ...allow('s3:PutObjectTagging'), Effect: 'Deny', Condition });
+  await expectOnAll(400, 'PUT', '/blocks/own/a?tagging', malformed);
+  await expectOnAll(404, 'PUT', '/blocks/own/absent?tagging', malformed);
+  await expectOnAll(400, 'PUT', '/durable/absent?tagging', malformed);
 
   await grant(allow('s3:GetObject', 's3:PutObject', 's3:ListBucket'));
   await expectOnAll(404, 'GET', '/blocks/own/absent');

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, switch_on};
-use openlake_drive::{Request, cache_slot};
+use openlake_drive::{Request, Space, cache_slot};
 use openlake_io::SimOptions;
 use openlake_object::{BucketView, CacheLimits, CompletePart, Condition, Metadata, PutTarget, Store, StoreError};
 use openlake_simulation::cluster::Cluster;
@@ -91,6 +91,25 @@ impl Scene {
         });
         assert_eq!(written, Ok(()));
     }
+    /// Starts a request of the writer, and gives it 100 ms. The cell receives its result.
+    fn begin<T: 'static>(&mut self, request: impl AsyncFnOnce(Store, BucketView) -> T + 'static) -> Rc<RefCell<Option<T>>> {
+        let (serving, result) = (self.cluster.serving(WRITER).expect("the node serves"), Rc::new(RefCell::new(None)));
+        let (store, bucket, filled) = (serving.store, self.bucket, result.clone());
+        serving.runtime.spawn(async move {
+            filled.replace(Some(request(store, bucket).await));
+        });
+        self.cluster.run_for(SECOND / 10);
+        result
+    }
+    /// An upload with one part: its id, and the part's ETag.
+    fn upload(&mut self) -> ([u8; 16], [u8; 16]) {
+        self.at(WRITER, async |store: Store, bucket| {
+            let upload = store.create_upload(bucket, &NAME, Metadata::default()).await.expect("an upload");
+            let mut body = ValueBody::new(STAGED, STAGED, 1 << 16);
+            let part = store.put_part(bucket, &NAME, upload, 1, &mut body).await;
+            (upload, part.expect("a part").etag)
+        })
+    }
     /// What the reader gets. `None`: a miss.
     fn size(&mut self) -> Result<Option<u64>, StoreError> {
         let get = async |store: Store, bucket| store.get(bucket, &NAME, None, None).await.map(|(info, ..)| info.size);
@@ -129,6 +148,11 @@ async fn put(store: Store, bucket: BucketView, size: u64, condition: Condition) 
         condition,
     };
     store.put(target, &mut ValueBody::new(size, size, 1 << 16)).await.map(drop)
+}
+
+async fn complete(store: Store, bucket: BucketView, upload: [u8; 16], etag: [u8; 16]) -> Result<(), StoreError> {
+    let (key, parts) = (NAME, [CompletePart { number: 1, etag }]);
+    store.complete_upload(bucket, &key, upload, &parts, Condition::None).await.map(drop)
 }
 
 fn is_accept(request: &Request) -> bool {
@@ -185,13 +209,7 @@ fn one_of_two_swaps_succeeds() {
     check(Mutation::CacheIgnoresBase, (Err(StoreError::PreconditionFailed), Ok(())), || {
         let mut scene = Scene::new();
         let accept = scene.intercept(Action::Hold, is_accept);
-        let (serving, bucket) = (scene.cluster.serving(WRITER).expect("the node serves"), scene.bucket);
-        let (store, late) = (serving.store, Rc::new(RefCell::new(None)));
-        let result = late.clone();
-        serving.runtime.spawn(async move {
-            result.replace(Some(put(store, bucket, NEW, IF_OLD()).await));
-        });
-        scene.cluster.run_for(SECOND / 10);
+        let late = scene.begin(async |store: Store, bucket| put(store, bucket, NEW, IF_OLD()).await);
         assert!(accept.has_matched());
         let swap = async |store: Store, bucket| put(store, bucket, NEW + 1, IF_OLD()).await;
         assert_eq!(scene.at(READER, swap), Ok(()));
@@ -219,19 +237,8 @@ fn a_repeated_complete_does_not_replace_a_later_write() {
     // If the home is silent, the first Complete takes the upload for evicted, although the home still has it.
     for is_silent in [false, true] {
         let mut scene = Scene::new();
-        let (upload, etag) = scene.at(WRITER, async |store: Store, bucket| {
-            let upload = store.create_upload(bucket, &NAME, Metadata::default()).await.expect("an upload");
-            let mut body = ValueBody::new(STAGED, STAGED, 1 << 16);
-            let part = store.put_part(bucket, &NAME, upload, 1, &mut body).await;
-            (upload, part.expect("a part").etag)
-        });
-        let complete = async move |store: Store, bucket| {
-            let parts = [CompletePart { number: 1, etag }];
-            store
-                .complete_upload(bucket, &NAME, upload, &parts, Condition::None)
-                .await
-                .map(drop)
-        };
+        let (upload, etag) = scene.upload();
+        let complete = async move |store: Store, bucket| complete(store, bucket, upload, etag).await;
         let action = if is_silent { Action::Lose } else { Action::Pass };
         let reads = scene.intercept(action, |request| matches!(request, Request::Read { .. }));
         assert_eq!(scene.at(WRITER, complete), Ok(()));
@@ -241,6 +248,60 @@ fn a_repeated_complete_does_not_replace_a_later_write() {
         assert_eq!(scene.size(), Ok(Some(NEW)));
         assert_eq!(scene.at(WRITER, complete), Ok(()));
         assert!(!scene.sizes().contains(&STAGED), "silent: {is_silent}");
+    }
+}
+
+#[test]
+fn an_abort_leaves_the_object_of_a_concurrent_complete_whole() {
+    let mut scene = Scene::new();
+    let (upload, etag) = scene.upload();
+    let is_manifest = |request: &Request| matches!(request, Request::Accept { key, .. } if key.space == Space::Object);
+    let manifest = scene.intercept(Action::Hold, is_manifest);
+    let completed = scene.begin(async move |store: Store, bucket| complete(store, bucket, upload, etag).await);
+    assert!(manifest.has_matched());
+    let abort = async move |store: Store, bucket| store.abort_upload(bucket, &NAME, upload).await;
+    assert_eq!(scene.at(READER, abort), Ok(()));
+    manifest.end();
+    scene.cluster.run_for(SECOND);
+    assert_eq!((completed.take(), scene.size()), (Some(Ok(())), Ok(Some(STAGED))));
+}
+
+#[test]
+fn an_upload_that_its_authorization_missed_is_not_found_afterwards() {
+    let mut scene = Scene::new();
+    let (upload, etag) = scene.upload();
+    let reads = scene.intercept(Action::Lose, |request| matches!(request, Request::Read { .. }));
+    let head = async move |store: Store, bucket| store.head_upload(bucket, &NAME, upload).await;
+    assert_eq!(scene.at(WRITER, head), Ok(Default::default()));
+    reads.end();
+    let completed = scene.at(WRITER, async move |store: Store, bucket| {
+        complete(store, bucket, upload, etag).await
+    });
+    assert_eq!((completed, scene.size()), (Ok(()), Ok(None)));
+}
+
+#[test]
+fn a_write_waits_for_a_link_instead_of_closing_its_slot() {
+    let mut scene = Scene::new();
+    scene.cluster.set_connected(WRITER, scene.home, false);
+    // The writer notices the silence meanwhile.
+    scene.cluster.run_for(SECOND * 3);
+    let written = scene.begin(async |store: Store, bucket| put(store, bucket, NEW, Condition::None).await);
+    scene.cluster.set_connected(WRITER, scene.home, true);
+    scene.cluster.run_for(SECOND * 3);
+    assert_eq!((written.take(), scene.size()), (Some(Ok(())), Ok(Some(NEW))));
+}
+
+#[test]
+fn only_the_first_write_waits_for_a_dead_home() {
+    let mut scene = Scene::new();
+    scene.cluster.kill(scene.home);
+    scene.cluster.run_for(SECOND * 3);
+    for limit_ms in [2_500, 100] {
+        let began_ms = scene.cluster.now_ms();
+        scene.put(NEW);
+        let waited_ms = scene.cluster.now_ms() - began_ms;
+        assert!(waited_ms < limit_ms, "a write took {waited_ms} ms");
     }
 }
 

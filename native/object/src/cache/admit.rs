@@ -34,9 +34,16 @@ pub(crate) async fn destination_of(
     terms: Terms,
     intent: Intent,
 ) -> Result<Destination, StoreError> {
-    match terms.cache {
-        None => Destination::home_of(coordinator, key),
-        Some(limits) => Box::pin(following(async || admit(coordinator, key, (terms, limits), intent).await)).await,
+    let Some(limits) = terms.cache else {
+        return Destination::home_of(coordinator, key);
+    };
+    match Box::pin(following(async || admit(coordinator, key, (terms, limits), intent).await)).await {
+        // The read misses. It asks no slot, so any will do.
+        Err(StoreError::Moved) if intent == Intent::Read => {
+            let unknown = CacheHome::new(0, 0, Admission::Unknown, close);
+            Ok(Destination::home_of(coordinator, key)?.in_cache(unknown, limits))
+        }
+        admitted => admitted,
     }
 }
 

@@ -103,15 +103,15 @@ async fn read(operation: &Rc<Operation>) -> Result<Rc<CacheRecord>, StoreError> 
 /// Returns once a committed record shows that the slot's `generation` has ended.
 pub(super) fn close(coordinator: Rc<Coordinator>, slot: SlotId, generation: u64) -> LocalBoxFuture<'static, Result<(), StoreError>> {
     Box::pin(async move {
-        let ended = &coordinator.cache_records.ended;
+        let records = &coordinator.cache_records;
         let closing = async {
             // All writes that were in flight to a failed home come here, and only the first has work to do.
-            if ended.borrow().get(&slot).is_some_and(|ended| *ended >= generation) {
+            if records.has_ended(slot, generation) {
                 return Ok(());
             }
             let closed = |state: SlotState| (!state.has_ended(generation)).then_some(SlotState { is_closed: true, ..state });
             change(&coordinator, slot, &closed).await?;
-            ended.borrow_mut().insert(slot, generation);
+            records.ended.borrow_mut().insert(slot, generation);
             Ok(())
         };
         in_turn(&coordinator, slot.set, closing).await

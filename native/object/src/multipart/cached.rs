@@ -61,7 +61,7 @@ impl UploadId<'_> {
     }
 
     /// The record stays, so that the upload is not taken for an evicted one. A Complete that is in progress may still write its manifest,
-    /// whose object then misses.
+    /// so the parts stay too unless the upload was open.
     pub(crate) async fn abort_cached(&self) -> Result<(), StoreError> {
         let record = self.record()?;
         for round in 0..RACES {
@@ -70,17 +70,20 @@ impl UploadId<'_> {
                 Err(StoreError::NoSuchUpload) if self.is_evicted().await? => return self.evict().await.map(drop),
                 upload => upload?,
             };
+            let was_open = upload.state == UploadState::Open;
             let changed = match upload.state {
                 UploadState::Done { .. } => return Err(StoreError::NoSuchUpload),
                 UploadState::Aborted => Ok(upload),
                 _ => upload.change(&record, UploadState::Aborted).await,
             };
             match changed {
-                Ok(_) => {
+                Ok(_) if was_open => {
                     // Parts that stay are evicted with the record.
                     let _ = self.remove_parts(|_, _| true).await;
                     return Ok(());
                 }
+                Ok(_) if matches!(self.current_manifest().await, Ok(Some(_))) => return Err(StoreError::NoSuchUpload),
+                Ok(_) => return Ok(()),
                 Err(StoreError::PreconditionFailed) => record.back_off(round.min(4)).await,
                 Err(error) => return Err(error),
             }

@@ -97,6 +97,13 @@ pub(crate) struct CacheRecords {
     pub kept: RefCell<BTreeMap<u32, Rc<CacheRecord>>>,
 }
 
+impl CacheRecords {
+    /// Whether this core knows that a slot's `generation` has ended.
+    pub fn has_ended(&self, slot: SlotId, generation: u64) -> bool {
+        self.ended.borrow().get(&slot).is_some_and(|ended| *ended >= generation)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -17,7 +17,13 @@ impl Store {
         Box::pin(async move {
             let is_valid: fn(&Bytes) -> bool = |key| check_key(key).is_ok();
             let known = match bucket.cache {
-                Some(limits) => following(async || look_up(&self.coordinator, (bucket.terms(), limits), keys, is_valid).await).await?,
+                Some(limits) => {
+                    match following(async || look_up(&self.coordinator, (bucket.terms(), limits), keys, is_valid).await).await {
+                        // Each valid key gets an admission of its own, which ends in a hit or a miss.
+                        Err(StoreError::Moved) => keys.iter().map(|key| (!is_valid(key)).then_some(false)).collect(),
+                        known => known?,
+                    }
+                }
                 None => vec![None; keys.len()],
             };
             let mut exists: Vec<bool> = known.iter().map(|known| *known == Some(true)).collect();

@@ -32,6 +32,7 @@ pub(crate) async fn write_cached(
     condition: &Condition,
     min_ballot: Ballot,
 ) -> Result<Ballot, StoreError> {
+    operation.wait_for_link(home).await;
     for round in 0..RACES {
         if round > 0 {
             operation.back_off(round.min(4)).await;

@@ -6,7 +6,7 @@
 use super::Operation;
 use crate::error::StoreError;
 use crate::set::bucket_view::CacheLimits;
-use crate::set::cache_home::{CacheHome, READ_TIMEOUT};
+use crate::set::cache_home::{Admission, CacheHome, READ_TIMEOUT};
 use crate::set::coordinator::RunningMean;
 use crate::set::silence::{Silence, describe};
 use futures_util::future::{Either, select};
@@ -17,6 +17,8 @@ use std::time::Duration;
 
 /// How often a call checks whether the link to its home has failed.
 const LINK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a write waits for a link to its home. A link's backoff between connection attempts is at most as long.
+const LINK_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Operation {
     /// Its home, if its key is in a cache bucket.
@@ -42,6 +44,16 @@ impl Operation {
         match self.is_cached() {
             true => &self.coordinator.first_cache_blocks,
             false => &self.coordinator.first_blocks,
+        }
+    }
+
+    /// Waits briefly if the link to an open home is down, because a write that cannot be sent evicts everything in the slot.
+    pub async fn wait_for_link(&self, home: &CacheHome) {
+        let (coordinator, slot) = (&self.coordinator, self.slot_id(0));
+        let until = coordinator.after(LINK_TIMEOUT);
+        let is_open = || home.admission.get() == Admission::Open && !coordinator.cache_records.has_ended(slot, home.generation);
+        while !coordinator.slots.is_reachable(slot) && is_open() && coordinator.runtime.now() < until {
+            coordinator.runtime.sleep(LINK_CHECK_INTERVAL).await;
         }
     }
 
