@@ -9,7 +9,6 @@ use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Answer, Ballot, Head, Key, Kind, Record, Shard};
 use crate::space::Claim;
 use crate::versions::{AcceptDecision, Effect, Entry, Repair, Row};
-use bytes::Bytes;
 use openlake_io::Instant;
 use std::rc::Rc;
 
@@ -145,7 +144,8 @@ impl Acceptor {
             .extents
             .as_ref()
             .map(|set| index.get(&key).and_then(of_row).unwrap_or_else(|| set.clone()));
-        let mut entry = Entry::pending(key.clone(), head_of(record, kind), bytes.shard_length, set);
+        let head = Head::of(record, kind != RecordType::Bulk);
+        let mut entry = Entry::pending(key.clone(), head, bytes.shard_length, set);
         let committed = match &position {
             InsertPosition::Instead(damaged) => index.get(&key).and_then(|row| row.committed()) == Some(damaged.head.ballot),
             InsertPosition::Newest | InsertPosition::Filled => false,
@@ -233,25 +233,6 @@ impl Acceptor {
         }
         self.volume.space_mut().add_live(place.segment(), u64::from(entry.total), sequence);
         true
-    }
-}
-
-fn head_of(record: &Record, kind: RecordType) -> Head {
-    Head {
-        ballot: record.ballot,
-        write_id: record.write_id,
-        origin: record.origin,
-        base: record.base,
-        kind: record.kind,
-        unconditional: record.unconditional,
-        size: record.size,
-        etag: record.etag,
-        etag_parts: record.etag_parts,
-        metadata: Bytes::copy_from_slice(&record.metadata),
-        coding: record.coding,
-        slot: record.slot,
-        payload_size: record.payload_size,
-        inline: kind != RecordType::Bulk,
     }
 }
 

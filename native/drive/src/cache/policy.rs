@@ -1,8 +1,9 @@
 //! The eviction order: FIFO with a second chance for what was read, and pins. It is pure: the caller passes the time.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -37,24 +38,27 @@ impl<T> Queued<T> {
 /// Items, oldest first.
 pub(super) struct Queue<T> {
     items: BTreeMap<u64, Rc<Queued<T>>>,
+    /// Items that an eviction found pinned. They keep a position, but later evictions do not pass them again while the pin lasts.
+    parked: BTreeMap<u64, Rc<Queued<T>>>,
+    /// When each position of `parked` returns to `items`. Its item may have left by then.
+    releases: BinaryHeap<Reverse<(Duration, u64)>>,
     last_position: u64,
-    /// Until then every item is pinned, so a search is futile.
-    all_pinned_until: Duration,
 }
 
 impl<T> Default for Queue<T> {
     fn default() -> Self {
         Queue {
             items: BTreeMap::new(),
+            parked: BTreeMap::new(),
+            releases: BinaryHeap::new(),
             last_position: 0,
-            all_pinned_until: Duration::ZERO,
         }
     }
 }
 
 impl<T> Queue<T> {
     pub fn len(&self) -> usize {
-        self.items.len()
+        self.items.len() + self.parked.len()
     }
     /// Adds the newest item.
     pub fn push(&mut self, item: T, now: Duration) -> Rc<Queued<T>> {
@@ -72,58 +76,78 @@ impl<T> Queue<T> {
     pub fn renew(&mut self, queued: &Rc<Queued<T>>, now: Duration) {
         queued.was_read.set(false);
         queued.pinned_until.set(Duration::ZERO);
-        self.all_pinned_until = Duration::ZERO;
         self.move_to_end(queued.clone(), now);
     }
     /// Does nothing for an item that is not in this queue.
     pub fn remove(&mut self, queued: &Rc<Queued<T>>) {
-        if let Entry::Occupied(entry) = self.items.entry(queued.position.get())
-            && Rc::ptr_eq(entry.get(), queued)
-        {
-            entry.remove();
+        for items in [&mut self.items, &mut self.parked] {
+            if let Entry::Occupied(entry) = items.entry(queued.position.get())
+                && Rc::ptr_eq(entry.get(), queued)
+            {
+                entry.remove();
+            }
         }
     }
     /// When the first item took its place.
     pub fn oldest(&self) -> Option<Duration> {
-        self.items.first_key_value().map(|(_, first)| first.queued_at.get())
+        self.after(0).map(|(_, first)| first.queued_at.get())
     }
     /// The first item behind a position, with its own. A walk starts at 0.
     pub fn after(&self, position: u64) -> Option<(u64, Rc<Queued<T>>)> {
-        let (position, queued) = self.items.range(position + 1..).next()?;
+        let firsts = [&self.items, &self.parked].map(|items| items.range(position + 1..).next());
+        let (position, queued) = firsts.into_iter().flatten().min_by_key(|(position, _)| **position)?;
         Some((*position, queued.clone()))
     }
     /// The item to evict, which the caller removes. `None`: all that it passed are pinned.
     pub fn victim(&mut self, now: Duration) -> Option<Rc<Queued<T>>> {
-        if now < self.all_pinned_until {
-            return None;
-        }
-        let (mut first_spared, mut chances, mut first_release) = (None, 0, Duration::MAX);
-        for _ in 0..self.len().min(MOST_STEPS) {
+        self.release(now);
+        let (mut first_spared, mut chances) = (None, 0);
+        for _ in 0..self.items.len().min(MOST_STEPS) {
             let first = self.items.first_key_value()?.1.clone();
             if first.is_pinned(now) {
-                first_release = first_release.min(first.pinned_until.get());
-            } else if first.was_read.replace(false) {
-                first_spared.get_or_insert_with(|| first.clone());
-                chances += 1;
-            } else {
+                self.park(first, now);
+                continue;
+            }
+            if !first.was_read.replace(false) {
                 return Some(first);
             }
+            first_spared.get_or_insert_with(|| first.clone());
             self.move_to_end(first, now);
+            chances += 1;
             if chances == MOST_CHANCES {
                 break;
             }
         }
-        if first_spared.is_none() && self.len() <= MOST_STEPS {
-            self.all_pinned_until = first_release;
-        }
         first_spared
     }
+    fn park(&mut self, queued: Rc<Queued<T>>, now: Duration) {
+        let position = self.take_last_position(&queued, now);
+        self.releases.push(Reverse((queued.pinned_until.get(), position)));
+        self.parked.insert(position, queued);
+    }
+    /// Returns parked items to their positions. One whose pin was extended is parked again when its turn comes.
+    fn release(&mut self, now: Duration) {
+        for _ in 0..MOST_STEPS {
+            let Some(&Reverse((_, position))) = self.releases.peek().filter(|Reverse((at, _))| *at <= now) else {
+                return;
+            };
+            self.releases.pop();
+            if let Some(queued) = self.parked.remove(&position) {
+                self.items.insert(position, queued);
+            }
+        }
+    }
     fn move_to_end(&mut self, queued: Rc<Queued<T>>, now: Duration) {
-        self.remove(&queued);
+        let position = self.take_last_position(&queued, now);
+        self.items.insert(position, queued);
+    }
+    /// Removes an item, and returns the position at which the caller inserts it.
+    fn take_last_position(&mut self, queued: &Rc<Queued<T>>, now: Duration) -> u64 {
+        self.remove(queued);
         self.last_position += 1;
         queued.position.set(self.last_position);
         queued.queued_at.set(now);
-        self.items.insert(self.last_position, queued);
+        self.last_position
     }
 }
 

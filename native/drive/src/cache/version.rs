@@ -3,7 +3,6 @@
 use crate::cache::meter::{Charge, Meter};
 use crate::loans::Loan;
 use crate::protocol::{Block, Head, Key, KeyState, Record, Shard};
-use bytes::Bytes;
 use openlake_checksum::crc64;
 use std::cell::Cell;
 use std::ops::Range;
@@ -47,27 +46,11 @@ pub(super) struct Version {
 }
 
 impl Version {
-    /// Copies the metadata, which would pin a receive buffer.
     pub fn new(serial: u64, key: &Key, record: &Record, body: Body, memory: &Meter) -> Version {
         let loans = body.pieces.iter().map(|piece| size_of::<Piece>() + piece.loan.memory_bytes());
         let resident = body.resident.as_ref().map_or(0, |block| block.bytes.len());
         let bytes = ROW_BYTES + key.name.len() + record.metadata.len() + resident + loans.sum::<usize>();
-        let head = Head {
-            ballot: record.ballot,
-            write_id: record.write_id,
-            origin: record.origin,
-            base: record.base,
-            kind: record.kind,
-            unconditional: record.unconditional,
-            size: record.size,
-            etag: record.etag,
-            etag_parts: record.etag_parts,
-            metadata: Bytes::copy_from_slice(&record.metadata),
-            coding: record.coding,
-            slot: record.slot,
-            payload_size: record.payload_size,
-            inline: !matches!(record.shard, Shard::Staged { .. }),
-        };
+        let head = Head::of(record, !matches!(record.shard, Shard::Staged { .. }));
         Version {
             serial,
             head,

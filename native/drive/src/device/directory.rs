@@ -25,6 +25,10 @@ const RESERVED_FREE_BYTES: u64 = 1 << 30;
 /// the filesystem; and no less than these bytes or a quarter of it, whichever is smaller.
 const CACHE_FREE_BYTES: u64 = 2 << 30;
 const CACHE_FREE_SHARE_IF_SMALL: u64 = 4;
+/// On the kubelet's filesystem they leave a fifth: by default it evicts pods below 10% free, or 15% if images are stored there too.
+const CACHE_FREE_SHARE_BESIDE_KUBELET: u64 = 5;
+/// The kubelet mounts this file from its own directory into every container, so the file's device is the kubelet's filesystem.
+const KUBELET_FILE: &str = "/dev/termination-log";
 
 /// Files looked at at a time, whether they are still there.
 const LOOKS: usize = 16;
@@ -157,8 +161,13 @@ impl Directory {
     }
     /// Whether cache buckets may take `bytes` more of the filesystem.
     pub fn has_room_for_cache(&self, bytes: u64) -> bool {
+        let kubelet = self.runtime.info(Path::new(KUBELET_FILE));
+        let share = match kubelet {
+            Ok(info) if info.device == self.device => CACHE_FREE_SHARE_BESIDE_KUBELET,
+            _ => RESERVED_FREE_SHARE,
+        };
         self.runtime.space(&self.path).is_ok_and(|(free, total)| {
-            let kept = (total / RESERVED_FREE_SHARE).max(CACHE_FREE_BYTES.min(total / CACHE_FREE_SHARE_IF_SMALL));
+            let kept = (total / share).max(CACHE_FREE_BYTES.min(total / CACHE_FREE_SHARE_IF_SMALL));
             free >= kept + bytes
         })
     }
@@ -280,3 +289,6 @@ impl Directory {
         self.runtime.sync_directory(&self.path).await
     }
 }
+
+#[cfg(test)]
+mod tests;

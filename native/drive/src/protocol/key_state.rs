@@ -1,7 +1,7 @@
 //! The state of a key on a drive: its versions without their bytes, its commit mark, and its minimum ballot.
 
 use crate::protocol::ballot::{Ballot, WriteId};
-use crate::protocol::record::{Coding, Kind};
+use crate::protocol::record::{Coding, Kind, Record};
 use bytes::Bytes;
 
 /// A version without its bytes.
@@ -22,6 +22,28 @@ pub struct Head {
     pub payload_size: u64,
     /// Whether the shard is held inside the record.
     pub inline: bool,
+}
+
+impl Head {
+    /// Copies the metadata, which would pin a receive buffer.
+    pub fn of(record: &Record, inline: bool) -> Head {
+        Head {
+            ballot: record.ballot,
+            write_id: record.write_id,
+            origin: record.origin,
+            base: record.base,
+            kind: record.kind,
+            unconditional: record.unconditional,
+            size: record.size,
+            etag: record.etag,
+            etag_parts: record.etag_parts,
+            metadata: Bytes::copy_from_slice(&record.metadata),
+            coding: record.coding,
+            slot: record.slot,
+            payload_size: record.payload_size,
+            inline,
+        }
+    }
 }
 
 /// All a drive knows of a key.

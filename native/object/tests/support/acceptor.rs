@@ -375,20 +375,5 @@ impl Acceptor {
 }
 
 fn head(record: &Record) -> Head {
-    Head {
-        ballot: record.ballot,
-        write_id: record.write_id,
-        origin: record.origin,
-        base: record.base,
-        kind: record.kind,
-        unconditional: record.unconditional,
-        size: record.size,
-        etag: record.etag,
-        etag_parts: record.etag_parts,
-        metadata: record.metadata.clone(),
-        coding: record.coding,
-        slot: record.slot,
-        payload_size: record.payload_size,
-        inline: matches!(record.shard, Shard::Inline(_)),
-    }
+    Head::of(record, matches!(record.shard, Shard::Inline(_)))
 }

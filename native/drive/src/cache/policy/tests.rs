@@ -45,6 +45,37 @@ fn an_eviction_passes_the_pins_of_a_whole_exists_request() {
 }
 
 #[test]
+fn writes_into_a_pinned_queue_pass_each_pinned_item_once() {
+    const PINNED: usize = 20_000;
+    const WRITES: usize = 100;
+    let (mut queue, items) = filled(PINNED);
+    let end = NOW + Duration::from_secs(10);
+    items.iter().for_each(|item| item.pin(end));
+    for item in PINNED..PINNED + WRITES {
+        queue.push(item, NOW);
+        assert_eq!(evict(&mut queue, NOW), Some(item));
+    }
+    // Every push and every step of an eviction takes a position.
+    assert_eq!(queue.last_position, (2 * PINNED + WRITES) as u64);
+    assert_eq!(evict(&mut queue, end), Some(0));
+}
+
+#[test]
+fn a_parked_item_is_still_walked_removed_renewed_and_pinned() {
+    let (mut queue, items) = filled(4);
+    let end = NOW + Duration::from_secs(10);
+    items.iter().for_each(|item| item.pin(end));
+    assert_eq!((evict(&mut queue, NOW), queue.len(), queue.oldest()), (None, 4, Some(NOW)));
+    queue.renew(&items[0], NOW);
+    queue.remove(&items[1]);
+    items[2].pin(Duration::MAX);
+    let walk = std::iter::successors(queue.after(0), |(position, _)| queue.after(*position));
+    assert_eq!(walk.map(|(_, queued)| queued.item).collect::<Vec<_>>(), [2, 3, 0]);
+    let order: Vec<usize> = std::iter::from_fn(|| evict(&mut queue, end)).collect();
+    assert_eq!(order, [3, 0]);
+}
+
+#[test]
 fn an_eviction_grants_a_bounded_number_of_second_chances() {
     let (mut queue, items) = filled(MOST_CHANCES + 2);
     items[..=MOST_CHANCES].iter().for_each(|item| item.mark_read());

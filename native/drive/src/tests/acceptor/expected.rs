@@ -280,21 +280,5 @@ impl Acceptor {
 }
 
 pub fn head_of(sent: &Sent) -> Head {
-    let record = &sent.record;
-    Head {
-        ballot: record.ballot,
-        write_id: record.write_id,
-        origin: record.origin,
-        base: record.base,
-        kind: record.kind,
-        unconditional: record.unconditional,
-        size: record.size,
-        etag: record.etag,
-        etag_parts: record.etag_parts,
-        metadata: record.metadata.clone(),
-        coding: record.coding,
-        slot: record.slot,
-        payload_size: record.payload_size,
-        inline: sent.inline,
-    }
+    Head::of(&sent.record, sent.inline)
 }
