@@ -20,12 +20,15 @@ const METRICS: Readonly<Record<keyof CacheCounters, MetricKey>> = {
 };
 
 export function viewCache({ limits, counters, unavailableDrives }: BucketCache): Type.Static<typeof CacheView> {
-  const { hits, misses, evictions } = counters;
+  const { hits, misses, lookupHits, lookupMisses, declined, evictions } = counters;
   return {
     maxBytes: limits.maxBytes,
     maxAgeSeconds: limits.maxAgeSeconds === 0 ? null : limits.maxAgeSeconds,
     hits,
     misses,
+    lookupHits,
+    lookupMisses,
+    declined,
     evictions,
     evictionAgeSeconds: evictions === 0 ? null : Math.round(counters.evictionAgeSeconds / evictions),
     unavailableDrives,

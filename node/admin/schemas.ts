@@ -228,9 +228,14 @@ export const CacheView = Type.Object(
     maxBytes: Type.Number(),
     /** Null: no limit. */
     maxAgeSeconds: Type.Union([Type.Number(), Type.Null()]),
-    /** GETs and evictions since each drive was opened. */
+    /** GETs. All counts start when a drive is opened. */
     hits: Type.Number(),
     misses: Type.Number(),
+    /** Keys of HEAD and `exists` requests. */
+    lookupHits: Type.Number(),
+    lookupMisses: Type.Number(),
+    /** Writes that a drive acknowledged without storing them. */
+    declined: Type.Number(),
     evictions: Type.Number(),
     /** The mean age at eviction; null before the first. */
     evictionAgeSeconds: Type.Union([Type.Number(), Type.Null()]),

@@ -16,6 +16,9 @@ export type CacheSummary = {
   readonly maxAgeSeconds: number | null;
   readonly hits: number | null;
   readonly misses: number | null;
+  readonly lookupHits: number | null;
+  readonly lookupMisses: number | null;
+  readonly declined: number | null;
   readonly evictions: number | null;
   readonly evictionAgeSeconds: number | null;
 };
@@ -26,12 +29,20 @@ export type CacheChange = { readonly maxBytes: number | undefined; readonly maxA
 /** A bucket and its response to HeadBucket. */
 type Bucket<Head = HttpResponse> = { readonly name: string; readonly head: Head };
 
-export const CACHE_COLUMNS = ['CACHE', 'MAX AGE', 'HITS', 'MISSES', 'EVICTIONS', 'EVICTION AGE'] as const;
+/** Lookups and GETs have a ratio each: an engine gets only the keys that it has looked up, so a sum would count its hits twice. */
+export const CACHE_COLUMNS = ['CACHE', 'MAX AGE', 'LOOKUP HITS', 'GET HITS', 'DECLINED', 'EVICTIONS', 'EVICTION AGE'] as const;
 
 export function cacheCells(cache: CacheSummary | undefined): readonly string[] {
   if (cache === undefined) return CACHE_COLUMNS.map(() => '-');
-  const counts = [cache.hits, cache.misses, cache.evictions].map((count) => String(count ?? '-'));
-  return [formatSize(cache.maxBytes), duration(cache.maxAgeSeconds), ...counts, duration(cache.evictionAgeSeconds)];
+  const ratios = [hitRatio(cache.lookupHits, cache.lookupMisses), hitRatio(cache.hits, cache.misses)];
+  const counts = [cache.declined, cache.evictions].map((count) => String(count ?? '-'));
+  return [formatSize(cache.maxBytes), duration(cache.maxAgeSeconds), ...ratios, ...counts, duration(cache.evictionAgeSeconds)];
+}
+
+/** Rounds down, so that 100% means no miss. */
+function hitRatio(hits: number | null, misses: number | null): string {
+  if (hits === null || misses === null || hits + misses === 0) return '-';
+  return `${Math.floor((100 * hits) / (hits + misses))}% of ${hits + misses}`;
 }
 
 const duration = (seconds: number | null): string => (seconds === null ? '-' : formatDuration(seconds));
@@ -50,6 +61,9 @@ function parseConfiguration(body: string): Omit<CacheSummary, 'maxBytes'> {
     maxAgeSeconds: number('MaxAgeSeconds'),
     hits: number('Hits'),
     misses: number('Misses'),
+    lookupHits: number('LookupHits'),
+    lookupMisses: number('LookupMisses'),
+    declined: number('Declined'),
     evictions: number('Evictions'),
     evictionAgeSeconds: number('EvictionAgeSeconds'),
   };

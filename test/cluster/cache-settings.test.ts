@@ -119,7 +119,7 @@ test('hits, misses and bytes are the same in the metrics, the S3 API and the com
   assert.deepEqual(['Objects', 'Bytes', 'Hits', 'Misses', 'Evictions'].map(described), exported.slice(0, 5));
   const { hits, misses, evictions, evictionAgeSeconds } = await summary('blocks');
   assert.deepEqual([hits, misses, evictions, evictionAgeSeconds], [20, 7, 0, null]);
-  assert.match(await cluster.run('bucket'), /CACHE +MAX AGE +HITS +MISSES +EVICTIONS +EVICTION AGE/);
+  assert.match(await cluster.run('bucket'), /CACHE +MAX AGE +LOOKUP HITS +GET HITS +DECLINED +EVICTIONS +EVICTION AGE/);
 
   for (let round = 0; round < 3; round += 1) await bucket.read(cluster.senders, keys);
   await waitForValue(

@@ -11,7 +11,8 @@ import { texts, xmlDocument } from '../request/xml-schema.ts';
 import { documentReply, emptyReply } from '../service.ts';
 import { bucketSetting, type SettingHandler } from './setting.ts';
 
-const USAGE = texts('Objects', 'Bytes', 'Hits', 'Misses', 'Evictions', 'EvictionAgeSeconds', 'UnavailableDrives');
+const REQUEST_COUNTS = ['Hits', 'Misses', 'LookupHits', 'LookupMisses', 'Declined'] as const;
+const USAGE = texts('Objects', 'Bytes', ...REQUEST_COUNTS, 'Evictions', 'EvictionAgeSeconds', 'UnavailableDrives');
 /** A PUT ignores Usage, so that a client can send back what it has read. */
 const DOCUMENT = xmlDocument('CacheConfiguration', { ...texts('MaxBytes', 'MaxAgeSeconds'), Usage: USAGE });
 
@@ -28,6 +29,9 @@ const get: SettingHandler = async ({ bucket }, { primitives }) => {
         Bytes: counters.bytes,
         Hits: counters.hits,
         Misses: counters.misses,
+        LookupHits: counters.lookupHits,
+        LookupMisses: counters.lookupMisses,
+        Declined: counters.declined,
         Evictions: counters.evictions,
         EvictionAgeSeconds: counters.evictions === 0 ? undefined : Math.round(counters.evictionAgeSeconds / counters.evictions),
         UnavailableDrives: unavailableDrives,

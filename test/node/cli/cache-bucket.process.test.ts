@@ -45,18 +45,23 @@ test('it creates a cache bucket, and an option that is left out keeps its value'
 });
 
 test('it shows the columns of caches only if there is one', async () => {
-  const counters = { hits: 5, misses: 7, evictions: 2, evictionAgeSeconds: 180 };
+  const requests = { hits: 5, misses: 0, lookupHits: 5, lookupMisses: 7, declined: 3 };
+  const counters = { ...requests, evictions: 2, evictionAgeSeconds: 180 };
   const cache = { ...emptyBucket(), cache: { maxBytes: GIB, maxAgeSeconds: 0 }, counters };
   await using endpoint = await serve(new Map<string, MemoryBucket>().set('blocks', cache).set('photos', emptyBucket()));
   const rows = (await endpoint.run('--region us-east-1')).stdout.trim().split('\n');
   assert.deepEqual(
     rows.map((row) => row.split(/ {2,}/).slice(5)),
-    [['CACHE', 'MAX AGE', 'HITS', 'MISSES', 'EVICTIONS', 'EVICTION AGE'], ['1.0 GiB', '-', '5', '7', '2', '1m30s'], Array(6).fill('-')],
+    [
+      ['CACHE', 'MAX AGE', 'LOOKUP HITS', 'GET HITS', 'DECLINED', 'EVICTIONS', 'EVICTION AGE'],
+      ['1.0 GiB', '-', '41% of 12', '100% of 5', '3', '2', '1m30s'],
+      Array(7).fill('-'),
+    ],
   );
   const { buckets } = JSON.parse((await endpoint.run('--json')).stdout) as { readonly buckets: readonly { readonly cache?: object }[] };
   assert.deepEqual(
     buckets.map((bucket) => bucket.cache),
-    [{ maxBytes: GIB, maxAgeSeconds: null, hits: 5, misses: 7, evictions: 2, evictionAgeSeconds: 90 }, undefined],
+    [{ maxBytes: GIB, maxAgeSeconds: null, ...requests, evictions: 2, evictionAgeSeconds: 90 }, undefined],
   );
   assert.doesNotMatch((await endpoint.run('photos')).stdout, /CACHE/);
 });

@@ -99,12 +99,24 @@ test('PutBucketTagging refuses the cache tags', async () => {
 });
 
 test('GET shows limits and usage, and its document can be put back', async () => {
-  const { buckets, send } = twoKinds({ counters: { objects: 2, bytes: 30, hits: 5, misses: 7, evictions: 4, evictionAgeSeconds: 242 } });
+  const requests = { hits: 5, misses: 7, lookupHits: 8, lookupMisses: 9, declined: 3 };
+  const { buckets, send } = twoKinds({ counters: { objects: 2, bytes: 30, ...requests, evictions: 4, evictionAgeSeconds: 242 } });
   const reply = await send(controlRequest('GET', '/cache?cache'));
   assert.deepEqual(documentOf(reply), {
     MaxBytes: String(GIB),
     MaxAgeSeconds: '3600',
-    Usage: { Objects: '2', Bytes: '30', Hits: '5', Misses: '7', Evictions: '4', EvictionAgeSeconds: '61', UnavailableDrives: '0' },
+    Usage: {
+      Objects: '2',
+      Bytes: '30',
+      Hits: '5',
+      Misses: '7',
+      LookupHits: '8',
+      LookupMisses: '9',
+      Declined: '3',
+      Evictions: '4',
+      EvictionAgeSeconds: '61',
+      UnavailableDrives: '0',
+    },
   });
   assert.equal((await send(controlRequest('PUT', '/cache?cache', { body: reply.body.replace('3600', '60') }))).status, 200);
   assert.deepEqual(buckets.get('cache')?.cache, { maxBytes: GIB, maxAgeSeconds: 60 });
