@@ -5,7 +5,7 @@ import { parseResponse } from '../../node/client/aws-client.ts';
 import { cacheTotals } from '../cluster/cache-metrics.ts';
 import { rawClient } from '../cluster/signed-request.ts';
 import { MIB } from './loads.ts';
-import { type Figures, generate, measure, measureClient, OVERRUN_SECONDS, type Store } from './measure.ts';
+import { type Figures, generate, IDLE_PRIORITY, measure, measureClient, OVERRUN_SECONDS, type Store } from './measure.ts';
 import { cancellation } from './processes.ts';
 import type { RunningStore } from './stores.ts';
 import { bucketOf, CACHE_BYTES, type CacheFeature, type Workload } from './workloads.ts';
@@ -59,7 +59,7 @@ const OVERLAP_SECONDS = 1;
 /** A round during another run of `openlake bench`. The CPU time of the two cannot be told apart, and is not reported. */
 export async function measureBeside(store: Store, workload: Workload, words: readonly string[], seconds: number): Promise<Figures> {
   const duration = ['--duration', `${Math.ceil((seconds + OVERLAP_SECONDS) * 1000)}ms`];
-  const concurrent = generate(store, [...words, ...duration], seconds + OVERRUN_SECONDS);
+  const concurrent = generate(store, [...words, ...duration], seconds + OVERRUN_SECONDS, IDLE_PRIORITY);
   const round = measure(store, workload, seconds);
   // If one fails, the other must not run on into the next row.
   await Promise.allSettled([concurrent, round]);

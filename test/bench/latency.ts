@@ -12,7 +12,7 @@ import { clusterConfigs } from '../node/engine/node-process.ts';
 import { testEnvironment } from '../runner/isolation.ts';
 import { Cluster, DRIVE_BYTES } from './latency-cluster.ts';
 import { KIB, MIB, wordsOf } from './loads.ts';
-import { fill, GENERATOR, generate, OVERRUN_SECONDS, runClient, type Store, settle } from './measure.ts';
+import { fill, GENERATOR, generate, IDLE_PRIORITY, OVERRUN_SECONDS, runClient, type Store, settle } from './measure.ts';
 import { median } from './median.ts';
 import { enterNetworkNamespace } from './network.ts';
 import { type Child, cancellation, exitCodeOf, pause, startPinned } from './processes.ts';
@@ -21,7 +21,7 @@ import { CLIENT_PROCESSOR } from './processor-time.ts';
 const HELP = `Usage: npm run bench:latency -- [OPTIONS]
 
 Measures the latency of cached 4 KiB GETs (8 connections, 2 + 2): on a quiet store, beside 16 MiB GETs, beside 16 MiB PUTs
-(4 connections each), while the cleaner compacts the log, while a blank drive heals, and while half of the objects move to an added
+(4 connections each), beside 2 MiB PUTs that evict from a cache bucket, while the cleaner compacts the log, while a blank drive heals, and while half of the objects move to an added
 pool, which doubles the nodes on the CPU. Figures are medians of rounds of 1.5 s.
 A round counts only if the nodes' metrics show that the background work advanced during it and after it. A row beside 16 MiB
 requests fails if their generator ends, or if a node responds with a 5xx status.
@@ -32,12 +32,13 @@ the kernel's time slices add to it. The columns with x are ratios to the quiet r
 and so flatter the ratios.
 
   --nodes N     1 (with four drives) or 4 (with one drive each); repeatable (default: both)
-  --only NAME   get, put, cleaner, heal or move, in addition to the quiet row; repeatable (default: all)
+  --only NAME   get, put, cache, cleaner, heal or move, in addition to the quiet row; repeatable (default: all)
   --rounds N    most rounds per row (default: 3)
   --addon FILE  run another build of native/openlake.node in the nodes
 
 Drives are directories in $TMPDIR, which needs 8 GiB. Exit codes: 0 success, 1 a row failed, 2 usage error.`;
 
+const OPENLAKE = join(import.meta.dirname, '../../node/cli/openlake.ts');
 const ROUND_MS = 1500;
 /** Fewer requests leave too few above the 99.9th percentile. */
 const LEAST_SAMPLES = 2000;
@@ -71,9 +72,8 @@ function generatorCommand(store: Store, words: readonly string[]): readonly stri
   return [process.execPath, GENERATOR, ...words, '--keep', '--json', ...store.endpoints.flatMap((endpoint) => ['--endpoint', endpoint])];
 }
 
-/** Runs at idle priority, so that the small load's generator preempts it. */
 function startLargeLoad(cluster: Cluster, words: readonly string[]): Child {
-  const command = ['chrt', '--idle', '0', ...generatorCommand(cluster, [...words, '--duration', '60m'])];
+  const command = [...IDLE_PRIORITY, ...generatorCommand(cluster, [...words, '--duration', '60m'])];
   return startPinned(CLIENT_PROCESSOR, command, { ...testEnvironment(process.env), ...cluster.env });
 }
 
@@ -91,6 +91,26 @@ const BACKGROUNDS: Readonly<Record<string, Background>> = {
     series: DRIVE_WRITES,
     verb: 'written to drives',
     load: ['put', ...large('uploads/', 8)],
+  },
+  cache: {
+    title: 'beside cache writes',
+    series: /^openlake_cache_written_bytes_total\{/,
+    verb: 'cached',
+    trigger: async (cluster) => {
+      await runClient(
+        cluster,
+        [process.execPath, OPENLAKE, 'bucket', 'cache', '--cache', '128MiB', '--endpoint', cluster.endpoints[0] ?? ''],
+        FILL_SECONDS,
+      );
+    },
+    load: [
+      'put',
+      '--bucket',
+      'cache',
+      '--payload',
+      'unsigned',
+      ...wordsOf({ prefix: '2m/', sizeBytes: 2 * MIB, concurrency: 4, objects: 1_000_000 }),
+    ],
   },
   cleaner: {
     title: 'while the cleaner runs',

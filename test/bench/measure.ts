@@ -55,11 +55,19 @@ function throwFirstFailure(error: unknown): never {
   throw new Error((JSON.parse(output) as { readonly failures: readonly string[] }).failures[0], { cause: error });
 }
 
-/** Runs `openlake bench`. Throws if any request fails. */
-export async function generate(store: Store, words: readonly string[], limitSeconds: number): Promise<readonly Operation[]> {
+/** Runs a generator of background load at idle priority, so that the measured generator on the same CPU preempts it. */
+export const IDLE_PRIORITY: readonly string[] = ['chrt', '--idle', '0'];
+
+/** Runs `openlake bench`, under the command `under` if there is one. Throws if any request fails. */
+export async function generate(
+  store: Store,
+  words: readonly string[],
+  limitSeconds: number,
+  under: readonly string[] = [],
+): Promise<readonly Operation[]> {
   const endpoints = store.endpoints.flatMap((endpoint) => ['--endpoint', endpoint]);
   seed += 1;
-  const command = [process.execPath, GENERATOR, ...words, ...endpoints, '--seed', String(seed), '--json'];
+  const command = [...under, process.execPath, GENERATOR, ...words, ...endpoints, '--seed', String(seed), '--json'];
   const output = await runClient(store, command, limitSeconds).catch(throwFirstFailure);
   return (JSON.parse(output) as { readonly operations: readonly Operation[] }).operations;
 }

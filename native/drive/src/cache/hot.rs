@@ -1,11 +1,11 @@
-//! Blocks of objects that were read more than once, in memory.
+//! Blocks of frequently read objects, in memory.
 //!
-//! The blocks of one read share its buffer. They are kept and dropped together, so nothing is copied.
+//! They are copies. The buffer of a read lies in the core's arena, and keeping it would leave no room there for other requests.
 
 use crate::cache::policy::{Queue, Queued};
 use crate::cache::version::Version;
-use crate::format::PAGE_BYTES;
 use crate::protocol::Block;
+use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
@@ -30,6 +30,8 @@ pub(super) struct Hot {
     queue: Queue<Run>,
     bytes: u64,
     limit_bytes: u64,
+    /// Sum of the sizes of all objects whose GETs needed the device. It is the clock that reuse distances are measured by.
+    missed_bytes: u64,
 }
 
 impl Hot {
@@ -39,6 +41,7 @@ impl Hot {
             queue: Queue::default(),
             bytes: 0,
             limit_bytes,
+            missed_bytes: 0,
         }
     }
     pub fn bytes(&self) -> u64 {
@@ -51,17 +54,32 @@ impl Hot {
         run.mark_read();
         Some(blocks.iter().cloned().map(Some).collect())
     }
-    /// Keeps the verified blocks of one read, from the version's second GET on.
+    /// Decides whether a GET that needs the device makes the version hot. A repeated GET does if there is room, or if the memory could have
+    /// held everything that was read since the last one. Otherwise a working set larger than the memory would be copied over and over.
+    pub fn note_miss(&mut self, version: &Version) {
+        let bytes = version.body.bytes;
+        if bytes > self.limit_bytes / LARGEST_SHARE {
+            return;
+        }
+        let before = version.missed_at_bytes.replace(Some(self.missed_bytes));
+        let has_room = self.bytes + bytes <= self.limit_bytes;
+        let is_hot = before.is_some_and(|before| has_room || self.missed_bytes - before <= self.limit_bytes);
+        version.is_hot.set(is_hot);
+        self.missed_bytes += bytes;
+    }
+    /// Keeps the verified blocks of one read, if the version is hot.
     pub fn offer(&mut self, version: &Version, first: u32, blocks: &[Option<Block>]) {
-        if version.reads.get() < 2 || version.body.bytes > self.limit_bytes / LARGEST_SHARE {
+        if !version.is_hot.get() {
             return;
         }
         let key = (version.serial, first);
-        let blocks: Vec<Block> = blocks.iter().map_while(Clone::clone).collect();
-        let pages = blocks
-            .iter()
-            .map(|block| block.bytes.len().next_multiple_of(PAGE_BYTES) + size_of::<Block>());
-        let bytes = (RUN_BYTES + pages.sum::<usize>()) as u64;
+        let copy = |block: &Block| Block {
+            bytes: Bytes::copy_from_slice(&block.bytes),
+            ..*block
+        };
+        let blocks: Vec<Block> = blocks.iter().map_while(Option::as_ref).map(copy).collect();
+        let sizes = blocks.iter().map(|block| block.bytes.len() + size_of::<Block>());
+        let bytes = (RUN_BYTES + sizes.sum::<usize>()) as u64;
         self.remove(key);
         self.runs.insert(key, self.queue.push(Run { key, blocks, bytes }, Duration::ZERO));
         self.bytes += bytes;

@@ -140,7 +140,7 @@ impl CacheBuckets {
             Progress::OnDevice(row, range) => (row, range),
         };
         let version = &row.version;
-        version.reads.set(version.reads.get().saturating_add(1));
+        self.contents.borrow_mut().hot.note_miss(version);
         let blocks = self.read_device(&row, &range).await?;
         self.admit(route, key)?;
         let mut contents = self.contents.borrow_mut();

@@ -40,8 +40,10 @@ pub(super) struct Version {
     pub serial: u64,
     pub head: Head,
     pub body: Body,
-    /// GETs that have begun.
-    pub reads: Cell<u32>,
+    /// When a GET last needed the device, by the clock of `hot.rs`.
+    pub missed_at_bytes: Cell<Option<u64>>,
+    /// Whether blocks that are read from the device are kept in memory.
+    pub is_hot: Cell<bool>,
     _memory: Charge,
 }
 
@@ -55,7 +57,8 @@ impl Version {
             serial,
             head,
             body,
-            reads: Cell::new(0),
+            missed_at_bytes: Cell::new(None),
+            is_hot: Cell::new(false),
             _memory: memory.charge(bytes as u64),
         }
     }
