@@ -47,7 +47,7 @@ export const Io = Type.Object(
     memory_bytes: Type.Integer({ minimum: MINIMUM_MEMORY_BYTES, default: DEFAULT_MEMORY_BYTES, unit: 'bytes' }),
     /** How long a drive must be failed or missing before a [spare drive](docs/operating/drives.md#spare-drives) replaces it. */
     spare_delay_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: 604_800_000, unit: 'ms', fallback: 600_000 })),
-    /** Bytes that [cache buckets](docs/operating/cache.md#drive-endurance) may write to each drive in a day. 0: no limit. */
+    /** Bytes that [cache buckets](docs/operating/cache-sizing.md#drive-endurance) may write to each drive in a day. 0: no limit. */
     cache_bytes_per_day: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, unit: 'bytes', fallback: 0 })),
   },
   closed,
