@@ -29,7 +29,13 @@ async function attempt<T>(failures: string[], name: string, step: () => Promise<
   }
 }
 
-async function measureRow({ options, folder }: Run, workload: Workload, all: readonly Side[], costs: Costs | undefined): Promise<Row> {
+/** `base`: the row that a goal refers to. Its rounds are repeated between this row's, so that drift affects both alike. */
+async function measureRow(
+  { options, folder }: Run,
+  [workload, base]: readonly [Workload, Workload | undefined],
+  all: readonly Side[],
+  costs: Costs | undefined,
+): Promise<Row> {
   const failures: string[] = [];
   const forPeer = selectWorkloads({ ...options, keys: options.peerKeys }, options).find(({ work }) => work === workload.work);
   const own = (side: Side): Workload => (side.role === 'peer' ? (forPeer ?? workload) : workload);
@@ -42,11 +48,14 @@ async function measureRow({ options, folder }: Run, workload: Workload, all: rea
   }
   const isCacheTable = workload.table === 'cache';
   const seconds = isCacheTable ? options.seconds / 2 : options.seconds;
-  for (let round = 0; round < options.rounds[workload.table === 'main' ? 'main' : 'others']; round += 1) {
+  const baseRounds: Figures[] = [];
+  for (let round = 0; round < options.rounds[workload.table === 'main' || base !== undefined ? 'main' : 'others']; round += 1) {
     for (const [side, seen] of rounds) {
       const figures = await attempt(failures, side.store.name, () => side.round(own(side), seconds, folder));
       if (figures === undefined) rounds.delete(side);
       else seen.push(figures);
+      const baseFigures = base && side.role === 'ours' && (await attempt(failures, base.work, () => side.round(base, seconds, folder)));
+      if (baseFigures) baseRounds.push(baseFigures);
     }
   }
   // The model of the floors assumes erasure coding.
@@ -55,7 +64,8 @@ async function measureRow({ options, folder }: Run, workload: Workload, all: rea
     const seen = [...rounds].find(([side]) => side.role === role)?.[1];
     return seen && medians(seen);
   };
-  return { workload, ours: of('ours'), peer: of('peer'), other: of('other'), floor, failures };
+  const row = { workload, ours: of('ours'), peer: of('peer'), other: of('other'), floor, failures };
+  return baseRounds.length === 0 ? row : { ...row, base: medians(baseRounds) };
 }
 
 /** Yields each row when it is measured. Throws if OpenLake does not start, or the run is cancelled. */
@@ -81,7 +91,8 @@ export async function* compare(run: Run, selected: readonly Workload[]): AsyncGe
       await attempt(startFailures, 'MinIO', async () => add('peer', await startMinio(folder, setup)));
     }
     for (const workload of group) {
-      const row = await measureRow(run, workload, sides, costs);
+      const base = workload.relativeGoal && group.find(({ work }) => work === workload.relativeTo);
+      const row = await measureRow(run, [workload, base], sides, costs);
       yield { ...row, failures: [...startFailures, ...row.failures] };
     }
   }

@@ -10,6 +10,8 @@ export type Row = {
   readonly peer: Figures | undefined;
   /** The build of `--addon`. */
   readonly other: Figures | undefined;
+  /** The row that its goal refers to, measured again between its own rounds. */
+  readonly base?: Figures;
   readonly floor: Floor | undefined;
   readonly failures: readonly string[];
 };
@@ -96,7 +98,7 @@ function relative({ relativeTo, relativeGoal }: Workload, figures: Figures, base
 /** The comparisons that have no column, and failures. */
 function notes(row: Row, all: readonly Row[]): readonly string[] {
   const { workload, ours, other } = row;
-  const plain = all.find((candidate) => candidate.workload.work === workload.relativeTo)?.ours;
+  const plain = row.base ?? all.find((candidate) => candidate.workload.work === workload.relativeTo)?.ours;
   return [
     ...(ours && plain ? [relative(workload, ours, plain)] : []),
     ...(ours && other && workload.beside === undefined
