@@ -2,11 +2,11 @@
  * Installs the released packages of vLLM, SGLang and LMCache into a cached folder, for the interpreter of python-package.mjs.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
-import { cachedFolder } from './go-program.mjs';
+import { cachedFolder, runIn } from './go-program.mjs';
 import { pythonFolder } from './python-clients.mjs';
 import { packagePython } from './python-package.mjs';
 
@@ -18,7 +18,10 @@ const WITHOUT_DEPENDENCIES = [
   'llguidance==1.7.6',
   'llvmlite==0.50.0',
   'meteorjson==3.13.0',
+  'nixl==1.5.2',
+  'nixl-cu12==1.5.2',
   'numba==0.68.1',
+  'sentencepiece==0.2.3',
   'triton==3.9.0',
   'xgrammar==0.2.9',
 ];
@@ -45,8 +48,37 @@ const LIBRARIES = [
   'uvloop==0.24.0',
 ];
 
+/**
+ * SGLang's NIXL backend imports torchvision and never calls it. PyPI's build needs PyTorch for CUDA. conda-forge has none for our versions
+ * of Python and PyTorch, but this one loads.
+ */
+const TORCHVISION = 'torchvision=0.28.0=cpu_py311_h8659422_2';
+
 /** For PYTHONPATH. */
-export const enginesFolder = cachedFolder('engines', [packagePython, ...ENGINES, ...WITHOUT_DEPENDENCIES, ...LIBRARIES].join(' '));
+export const enginesFolder = cachedFolder(
+  'engines',
+  [packagePython, ...ENGINES, ...WITHOUT_DEPENDENCIES, ...LIBRARIES, TORCHVISION].join(' '),
+);
+
+function installTorchvision() {
+  const prefix = join(enginesFolder, 'conda');
+  runIn(
+    enginesFolder,
+    'micromamba',
+    'create',
+    '--yes',
+    '--quiet',
+    '--no-deps',
+    '--prefix',
+    prefix,
+    '--channel',
+    'conda-forge',
+    TORCHVISION,
+  );
+  const packages = join(prefix, 'lib', 'python3.11', 'site-packages');
+  for (const name of readdirSync(packages)) renameSync(join(packages, name), join(enginesFolder, name));
+  rmSync(prefix, { recursive: true });
+}
 
 if (process.argv[1] === fileURLToPath(import.meta.url) && !existsSync(join(enginesFolder, 'ready'))) {
   console.log(`provision: ${ENGINES.join(', ')} (2 GB): the tests of the KV cache adapters`);
@@ -55,5 +87,6 @@ if (process.argv[1] === fileURLToPath(import.meta.url) && !existsSync(join(engin
   const install = ['--python', packagePython, '--disable-pip-version-check', 'install', '--quiet', '--no-compile'];
   run(pip, [...install, '--target', enginesFolder, ...LIBRARIES]);
   run(pip, [...install, '--target', enginesFolder, '--no-deps', ...ENGINES, ...WITHOUT_DEPENDENCIES]);
+  installTorchvision();
   writeFileSync(join(enginesFolder, 'ready'), '');
 }

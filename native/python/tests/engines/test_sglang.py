@@ -56,11 +56,13 @@ def attach(options):
         backend.close()
 
 
-def check_round_trip(first, second):
+def check_round_trip(first, second, loads_in_part=True):
     assert first.batch_set_v1(KEYS[:3], slots(0, 3)) == [True] * 3
     assert second.batch_exists(KEYS) == 3
     assert second.batch_exists([KEYS[0], KEYS[3], KEYS[1]]) == 1
-    assert second.batch_get_v1(KEYS, slots(5, 4)) == [True, True, True, False]
+    assert second.batch_get_v1(KEYS, slots(5, 4)) == [loads_in_part] * 3 + [False]
+    if not loads_in_part:
+        assert second.batch_get_v1(KEYS[:3], slots(5, 3)) == [True] * 3
     assert torch.equal(pages(second.mem_pool_host, 5, 3), pages(first.mem_pool_host, 0, 3))
 
 
@@ -73,6 +75,14 @@ def test_another_server_loads_the_pages(attach, options, layout, transport):
 def test_the_s3_backend_of_sglang_works_too(attach, cache_url):
     extra = {"endpoint": os.environ["AWS_ENDPOINT_URL"], "bucket": cache_url.removeprefix("s3://"), "region": os.environ["AWS_REGION"]}
     check_round_trip(attach(name="seaweedfs", **extra), attach(name="seaweedfs", **extra))
+
+
+@pytest.mark.parametrize("layout", ["page_first", "layer_first"])
+def test_the_nixl_backend_of_sglang_works_too(attach, cache_url, layout):
+    endpoint, bucket = os.environ["AWS_ENDPOINT_URL"], cache_url.removeprefix("s3://")
+    plugin = {"obj": {"active": True, "endpoint_override": endpoint, "bucket": bucket, "region": os.environ["AWS_REGION"]}}
+    # A batch is one NIXL transfer, which fails as a whole.
+    check_round_trip(attach(layout, name="nixl", plugin=plugin), attach(layout, name="nixl", plugin=plugin), loads_in_part=False)
 
 
 def test_pages_are_shared_only_if_their_bytes_are_the_same(attach):

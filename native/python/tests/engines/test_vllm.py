@@ -2,6 +2,7 @@
 
 import contextlib
 import hashlib
+import os
 import uuid
 
 import numpy as np
@@ -75,8 +76,7 @@ class Scheduler(contextlib.AbstractContextManager):
             return self.rows()[self.manager.prepare_load(KEYS[:count], self.request).chunk_ids]
 
 
-def test_another_engine_loads_the_chunks(options, transport):
-    tier = {**TIER, **options, "transport": transport}
+def check_round_trip(tier):
     with Scheduler(tier) as first:
         first.store(4)
     with Scheduler(tier) as second:
@@ -85,6 +85,16 @@ def test_another_engine_loads_the_chunks(options, transport):
         assert np.array_equal(second.read(4), CHUNKS[:4])
     with Scheduler(tier, "org/other") as other:
         assert not any(other.hits())
+
+
+def test_another_engine_loads_the_chunks(options, transport):
+    check_round_trip({**TIER, **options, "transport": transport})
+
+
+def test_the_s3_tier_of_vllm_works_too(cache_url):
+    scheme, address = os.environ["AWS_ENDPOINT_URL"].split("://")
+    store = {"bucket": cache_url.removeprefix("s3://"), "endpoint_override": address, "scheme": scheme, "region": os.environ["AWS_REGION"]}
+    check_round_trip({"type": "obj", "prefix": "vllm-s3", "store_config": store})
 
 
 def test_a_chunk_that_is_evicted_after_its_lookup_becomes_a_miss(options):
