@@ -11,17 +11,14 @@ use std::time::Duration;
 impl Contents {
     /// The answer to an `Accept` that changes nothing: it was applied before, or its base is not the current version.
     pub fn why_unchanged(&mut self, key: &Key, record: &Record, at: Moment) -> Option<Answer> {
-        let mut current = self.find(key.bucket, key.space, &key.name, at);
-        let bucket = self.buckets.get(&key.bucket)?;
-        // A lookup reports an overage object as absent even while it is pinned, and the base comes from a lookup.
-        let overage = current.take_if(|row| key.space == Space::Object && bucket.is_overage(&row.unit, at.now));
+        let current = self.find(key.bucket, key.space, &key.name, at);
         // A repeated Complete must not undo a later change of the object's metadata.
         let is_of_upload = |row: &Row| {
             let upload = &row.unit.item.key;
             key.space == Space::Object && upload.space == Space::Upload && upload.upload() == Some(record.write_id.0)
         };
         let is_applied = |row: &Row| row.version.head.write_id == record.write_id || is_of_upload(row);
-        if current.iter().chain(&overage).any(is_applied) {
+        if current.as_ref().is_some_and(is_applied) {
             self.staged.remove(&record.write_id);
             return Some(Answer::Ack);
         }

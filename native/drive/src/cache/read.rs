@@ -93,11 +93,11 @@ impl Contents {
     fn begin_read(&mut self, key: &Key, want: Want, at: Moment) -> Progress {
         let Want::Blocks { first, count } = want else {
             let row = match key.space {
-                Space::Object => self.look_up(key.bucket, &key.name, at),
+                Space::Object if want == Want::Heads => self.look_up(key.bucket, &key.name, at),
                 _ => self.readable(key, at),
             };
             // A GET may ask for the head first, and for the blocks by write id.
-            if let Some(row) = row.as_ref().filter(|_| key.space != Space::Upload) {
+            if let Some(row) = row.as_ref().filter(|_| key.space != Space::Upload && want == Want::Heads) {
                 row.unit.item.read_at.set(Some(at.now));
             }
             let state = row.map(|row| row.version.state()).unwrap_or_default();

@@ -20,6 +20,8 @@ pub enum Want {
     Heads,
     /// Blocks of the newest record's shard (all of an inline shard, regardless of the range).
     Blocks { first: u32, count: u32 },
+    /// Nothing, for a conditional write to a cache bucket. It finds whatever a GET would, and neither pins nor counts it.
+    Base,
 }
 
 /// Names the shard that a drive holds of one version.

@@ -48,7 +48,7 @@ impl Gather {
             return;
         }
         let bytes = match self.want {
-            Want::Heads | Want::Blocks { count: 0, .. } => 0,
+            Want::Heads | Want::Base | Want::Blocks { count: 0, .. } => 0,
             Want::Blocks { .. } => self.operation.first_blocks().mean(),
         };
         self.pending.ask(&self.operation, slot, request, bytes);

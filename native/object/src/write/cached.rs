@@ -70,7 +70,7 @@ async fn attempt(operation: &Operation, draft: &Proposal, condition: &Condition,
     if *condition != Condition::None || operation.has_permit() {
         let read = Request::Read {
             key: key.clone(),
-            want: Want::Heads,
+            want: Want::Base,
         };
         let Ok(Answer::State { state, .. }) = operation.call_home(&read, operation.remaining()).await else {
             return Ok(Attempt::Lost);

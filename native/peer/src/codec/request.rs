@@ -59,6 +59,7 @@ impl Wire for Want {
     fn encode(&self, writer: &mut Writer<'_>) {
         match self {
             Want::Heads => writer.u8(0),
+            Want::Base => writer.u8(2),
             Want::Blocks { first, count } => {
                 writer.u8(1);
                 writer.u32(*first);
@@ -73,6 +74,7 @@ impl Wire for Want {
                 first: cursor.u32()?,
                 count: cursor.u32()?,
             }),
+            2 => Ok(Want::Base),
             value => Err(DecodeError::Unknown {
                 field: "want",
                 value: value.into(),

@@ -76,6 +76,27 @@ fn a_pin_defers_the_age_limit_only_once() {
 }
 
 #[test]
+fn a_condition_sees_an_overage_object_as_long_as_a_get_does() {
+    simulate(async |client| {
+        client.change(|limits| limits.max_age_seconds = 5);
+        let stored = client.put(&key("a"), b"first").await;
+        assert_eq!(client.exists(&["a"]).await, 1);
+        client.sleep(7).await;
+        let (key, want) = (key("a"), Want::Base);
+        let Answer::State { state, .. } = client.ask(Request::Read { key: key.clone(), want }).await else {
+            panic!("no state");
+        };
+        assert_eq!(state.records.first().map(|head| head.ballot), Some(stored.ballot));
+        let if_absent = Record {
+            base: Some(Ballot::ZERO),
+            ..client.record(b"second")
+        };
+        assert!(matches!(client.accept(&key, &if_absent).await, Answer::Refuse { .. }));
+        assert_eq!((client.usage().lookup_hits, client.usage().hits), (1, 0));
+    });
+}
+
+#[test]
 fn a_full_device_evicts_the_oldest_of_all_buckets() {
     simulate(async |client| {
         client.change(|limits| (limits.share_bytes, limits.max_bytes) = (1 << 40, 1 << 40));
