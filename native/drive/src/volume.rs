@@ -7,7 +7,7 @@ pub mod flushes;
 pub mod shared;
 pub mod staged;
 
-use crate::device::io::{DriveIo, GROW_AGAIN};
+use crate::device::io::DriveIo;
 use crate::format::{Extent, Features};
 use crate::health::Health;
 use crate::health::state::Concern;
@@ -22,6 +22,10 @@ use openlake_io::{Instant, Runtime};
 use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::io;
 use std::rc::Rc;
+use std::time::Duration;
+
+/// A drive that has no free segment declines all cache writes until its next attempt to grow, so that follows soon.
+const LOAN_GROWTH_BACKOFF: Duration = Duration::from_secs(5);
 
 /// The components that every layer above the volume is built on.
 #[derive(Clone, Copy)]
@@ -196,7 +200,7 @@ impl Volume {
     /// Begins the next container for the sake of loans, and returns whether one is being made. A failure neither makes the drive suspect
     /// nor keeps durable data from trying.
     pub fn begin_growth_for_loans(self: &Rc<Volume>) -> bool {
-        let back_off = |volume: &Volume| volume.grow_for_loans_after.set(volume.runtime.now().after(GROW_AGAIN));
+        let back_off = |volume: &Volume| volume.grow_for_loans_after.set(volume.runtime.now().after(LOAN_GROWTH_BACKOFF));
         if self.may_grow_for_loans() {
             if self.io.has_room_for_cache_container() {
                 self.begin_growth(move |volume, _| back_off(volume));

@@ -22,7 +22,7 @@ const ZEROS_BUFFER_BYTES: usize = 64 << 10;
 const FLUSHES: usize = 4;
 
 /// On a filesystem without space for a container another try is made after this time.
-pub(crate) const GROW_AGAIN: Duration = Duration::from_secs(60);
+const GROW_AGAIN: Duration = Duration::from_secs(60);
 
 /// If no I/O completes for this long, the device hangs. New requests are refused, or they would pile up in memory. No request lives longer.
 const SILENT_AFTER: Duration = Duration::from_secs(3);
