@@ -74,6 +74,8 @@ impl UploadId<'_> {
             let changed = match upload.state {
                 UploadState::Done { .. } => return Err(StoreError::NoSuchUpload),
                 UploadState::Aborted => Ok(upload),
+                // A repeated Complete must still succeed.
+                _ if !was_open && matches!(self.current_manifest().await, Ok(Some(_))) => return Err(StoreError::NoSuchUpload),
                 _ => upload.change(&record, UploadState::Aborted).await,
             };
             match changed {

@@ -159,7 +159,8 @@ impl UploadId<'_> {
         };
         match upload.state {
             UploadState::Open => Ok(false),
-            UploadState::Aborted => Ok(true),
+            // In a cache bucket, a Complete that was in progress may still name the part. It is evicted with the record.
+            UploadState::Aborted => Ok(!self.is_cached()),
             // It may become `done` or `aborted`. If the part is not needed, a sweep finds it.
             UploadState::Aborting { .. } => Ok(false),
             UploadState::Completing { .. } => Ok(!upload.chosen(&record).await?.names(number, write_id)),
