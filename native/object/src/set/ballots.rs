@@ -11,6 +11,12 @@ const FAR_BOOT_BIT: u32 = 1 << 31;
 /// Clocks stay far enough below the end of their range that counting on from any minimum ballot cannot overflow.
 const LARGEST_CLOCK: u64 = u64::MAX - (1 << 32);
 
+/// The boot number in the ballots of a member's machine. A replacement starts from its own clock, so it can have a boot number of the previous
+/// machine. Shifted by 12 days for each incarnation, two equal numbers never come with equal clocks.
+pub(crate) fn ballot_boot(boot: u32, incarnation: u32) -> u32 {
+    boot.wrapping_sub(incarnation << 20) & !FAR_BOOT_BIT
+}
+
 /// Shared by all cores of a node.
 #[derive(Debug)]
 pub(crate) struct Ballots {
@@ -56,6 +62,14 @@ impl Ballots {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_replacement_with_the_same_boot_number_and_clock_has_other_ballots() {
+        let boot = 1_893_456_021;
+        let ballot = |incarnation| Ballots::new(Arc::default()).next(1_000, Ballot::ZERO, 3, ballot_boot(boot, incarnation));
+        assert_eq!(ballot(0).boot, boot);
+        assert!(ballot(0) != ballot(1) && ballot(1) != ballot(2));
+    }
 
     #[test]
     fn ballots_rise_and_a_far_min_ballot_does_not_drag_the_clock() {

@@ -3,7 +3,7 @@
 use crate::body::memory::{BodyBudget, Hold};
 use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
-use crate::set::ballots::Ballots;
+use crate::set::ballots::{Ballots, ballot_boot};
 use crate::set::bucket_view::BucketView;
 use crate::set::cache_record::CacheRecords;
 use crate::set::client_latency::CoreLatency;
@@ -97,6 +97,7 @@ pub(crate) struct Coordinator {
 
 impl Coordinator {
     pub fn new(runtime: &Runtime, slots: Rc<dyn Slots>, options: CoordinatorOptions) -> Rc<Coordinator> {
+        let boot = ballot_boot(options.boot, slots.incarnation());
         Rc::new(Coordinator {
             runtime: runtime.clone(),
             slots,
@@ -115,7 +116,7 @@ impl Coordinator {
             degraded_reads: RefCell::default(),
             keys: WrappingKeys::new(runtime, options.keys),
             node: options.node,
-            boot: options.boot,
+            boot,
             ballots: options.ballots,
             cluster_version: options.cluster_version,
             codes: RefCell::default(),
