@@ -1,0 +1,184 @@
+/** The requests and responses of the cluster API. It imports nothing, because the console's browser code uses it too. */
+
+export const CLUSTER_API_VERSION = '2026-12-01';
+export const STATUS_ACTION = 'openlake:GetClusterStatus';
+/** The most pairs in one GetPermissions request. */
+export const MAX_PERMISSIONS = 100;
+
+/** Healing: every drive serves, but some are not fully redundant yet. */
+export type HealthState = 'Healthy' | 'Healing' | 'Degraded' | 'ReadOnly' | 'Offline';
+
+/** Further failures that are tolerated, in the worst case: whole nodes, or drives of one set. */
+export type Tolerance = { readonly nodes: number; readonly drives: number };
+
+export type Problem = {
+  readonly severity: 'critical' | 'warning' | 'info';
+  readonly title: string;
+  readonly cause: string;
+  readonly nextStep: string;
+  /** A command for the next step. */
+  readonly command?: string;
+  /** IDs of the affected nodes. */
+  readonly nodes: readonly number[];
+};
+
+export type Capacity = {
+  /** All drives, including parity. */
+  readonly rawBytes: number;
+  /** Without parity. */
+  readonly usableBytes: number;
+  readonly usedBytes: number;
+  /** Free space that cache buckets borrow. */
+  readonly cacheBytes: number;
+  /** Of `usedBytes`. Null until the nodes have run long enough to measure it. */
+  readonly growthBytesPerSecond: number | null;
+  /** The period over which the growth was measured. */
+  readonly growthWindowSeconds: number;
+  /** Until the first drive is full. Null if usage does not grow. */
+  readonly fullInSeconds: number | null;
+};
+
+export type TrafficPoint = {
+  readonly timeMs: number;
+  readonly readBytesPerSecond: number;
+  readonly writeBytesPerSecond: number;
+  readonly requestsPerSecond: number;
+  /** Responses with a 5xx status. */
+  readonly errorsPerSecond: number;
+  /** Null without requests. */
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
+};
+
+export type DriveStatus = {
+  readonly index: number;
+  /** Empty if its node has never reported. */
+  readonly path: string;
+  /** Unreachable: its node is. */
+  readonly state: 'Healthy' | 'Healing' | 'Suspect' | 'Failed' | 'Unreachable' | 'Unused';
+  readonly reason: string;
+  readonly setId: number | null;
+  readonly slot: number | null;
+  /** The last known values; 0 if there are none. */
+  readonly capacityBytes: number;
+  readonly usedBytes: number;
+};
+
+export type NodeStatus = {
+  readonly id: number;
+  readonly name: string;
+  readonly address: string;
+  /** Degraded: it serves, but one of its drives does not. */
+  readonly state: 'Healthy' | 'Healing' | 'Degraded' | 'Starting' | 'Unreachable';
+  readonly reason: string;
+  readonly drives: readonly DriveStatus[];
+  /** Null if the node did not report, as nodes of older releases never do. */
+  readonly details: {
+    readonly version: string;
+    readonly uptimeSeconds: number;
+    readonly ioEngine: string;
+    readonly cores: number;
+    /** `hardware`: an RDMA NIC. `software`: only TCP or shared memory. */
+    readonly rdma: { readonly state: 'hardware' | 'software' | 'off'; readonly devices: readonly string[]; readonly reason: string };
+    readonly s3Tls: 'off' | 'offered' | 'required';
+    readonly peerTls: 'off' | 'offered' | 'required';
+    /** When the first of its certificates expires. */
+    readonly certificateExpiresMs: number | null;
+    readonly readBytesPerSecond: number;
+    readonly writeBytesPerSecond: number;
+  } | null;
+};
+
+export type SetStatus = {
+  readonly id: number;
+  readonly data: number;
+  readonly parity: number;
+  readonly state: HealthState;
+  /** By slot: the node's ID, and the drive's index on it. */
+  readonly slots: readonly { readonly node: number; readonly drive: number }[];
+};
+
+/** Background work with an end. */
+export type Activity = {
+  readonly kind: 'healing' | 'replacement' | 'rebalancing';
+  readonly title: string;
+  /** Its rate, or why it waits. */
+  readonly detail: string;
+  /** From 0 to 1; null if unknown. */
+  readonly progress: number | null;
+  readonly secondsLeft: number | null;
+};
+
+export type ClusterStatus = {
+  readonly timeMs: number;
+  readonly state: HealthState;
+  /** Whether the data is safe, in a few words and then in a sentence. */
+  readonly headline: string;
+  readonly summary: string;
+  /** Null: already unavailable. */
+  readonly tolerance: { readonly writes: Tolerance | null; readonly reads: Tolerance | null };
+  /** The most severe first. */
+  readonly problems: readonly Problem[];
+  readonly capacity: Capacity;
+  /** The last five minutes, oldest first. */
+  readonly traffic: readonly TrafficPoint[];
+  readonly activities: readonly Activity[];
+  readonly nodes: readonly NodeStatus[];
+  readonly sets: readonly SetStatus[];
+};
+
+export type CacheUsage = {
+  readonly maxBytes: number;
+  readonly maxAgeSeconds: number | null;
+  readonly hits: number;
+  readonly misses: number;
+  readonly lookupHits: number;
+  readonly lookupMisses: number;
+  readonly evictions: number;
+};
+
+export type BucketUsage = {
+  readonly name: string;
+  readonly createdMs: number;
+  /** Null if the caller may see only the name. At most 30 s old. */
+  readonly usage: {
+    readonly objects: number;
+    readonly bytes: number;
+    readonly noncurrentVersions: number;
+    readonly noncurrentVersionBytes: number;
+    readonly uploadBytes: number;
+    readonly maxObjects: number | null;
+    readonly maxBytes: number | null;
+    readonly cache: CacheUsage | null;
+  } | null;
+  /** The Kubernetes namespace whose OpenLakeBucket manages it. */
+  readonly namespace: string | null;
+  /** Only if the request names the bucket: its versioning, and the subresources that are configured, such as `lifecycle` or `policy`. */
+  readonly versioning?: 'Off' | 'Enabled' | 'Suspended';
+  readonly settings?: readonly string[];
+};
+
+/** `resource`: an ARN, or `*`. `context`: condition keys besides those of the request, such as `s3:prefix`. */
+export type PermissionQuery = { readonly action: string; readonly resource: string; readonly context?: Readonly<Record<string, string>> };
+
+export type PermissionResult = {
+  readonly outcome: 'allow' | 'explicit-deny' | 'implicit-deny';
+  /** A sentence. */
+  readonly reason: string;
+  /** Only with `Explain`: the policies that apply to the principal, and what each one decides alone. */
+  readonly policies?: readonly { readonly name: string; readonly source: string; readonly outcome: PermissionResult['outcome'] }[];
+};
+
+/** Parameters that are not strings are sent as JSON. */
+export type ClusterApi = {
+  readonly GetClusterStatus: { readonly input: Record<string, never>; readonly output: ClusterStatus };
+  readonly ListBucketUsage: {
+    readonly input: { readonly BucketName?: string };
+    /** `isComplete`: false if some erasure sets did not report, so that sizes are too low. */
+    readonly output: { readonly buckets: readonly BucketUsage[]; readonly isComplete: boolean };
+  };
+  readonly GetPermissions: {
+    readonly input: { readonly Permissions: readonly PermissionQuery[]; readonly PrincipalArn?: string; readonly Explain?: boolean };
+    readonly output: { readonly results: readonly PermissionResult[] };
+  };
+};

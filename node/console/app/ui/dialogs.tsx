@@ -1,0 +1,75 @@
+/** Confirmations and notifications. */
+import { Button, Group, List, Stack, Text, TextInput } from '@mantine/core';
+import { modals } from '@mantine/modals';
+import { notifications } from '@mantine/notifications';
+import { useMutation } from '@tanstack/react-query';
+import { type JSX, type ReactNode, useState } from 'react';
+import { formatCount } from './format.ts';
+import { ErrorAlert, messageOf } from './states.tsx';
+import { UserText } from './user-text.tsx';
+
+const MAX_LISTED = 8;
+
+type Deletion = {
+  /** A question, such as "Delete 3 objects?". */
+  readonly title: string;
+  /** What is deleted. */
+  readonly names: readonly string[];
+  /** The consequences. */
+  readonly description: ReactNode;
+  /** Text that the user must type first, for a deletion that is hard to repair. */
+  readonly typedConfirmation?: string;
+  /** Default: "Delete". */
+  readonly confirmLabel?: string;
+  /** The dialog stays open while this runs, and shows its error. */
+  readonly run: () => Promise<unknown>;
+};
+
+export function confirmDeletion(deletion: Deletion): void {
+  const id: string = modals.open({ title: deletion.title, children: <DeletionForm {...deletion} close={() => modals.close(id)} /> });
+}
+
+function DeletionForm(props: Deletion & { readonly close: () => void }): JSX.Element {
+  const { names, description, typedConfirmation, confirmLabel = 'Delete', run, close } = props;
+  const [typed, setTyped] = useState('');
+  const deletion = useMutation({ mutationFn: run, onSuccess: close });
+  return (
+    <Stack gap="sm">
+      <List listStyleType="none" className="name-list">
+        {names.slice(0, MAX_LISTED).map((name) => (
+          <List.Item key={name}>
+            <UserText>{name}</UserText>
+          </List.Item>
+        ))}
+        {names.length > MAX_LISTED && <List.Item>and {formatCount(names.length - MAX_LISTED)} more</List.Item>}
+      </List>
+      <Text component="div">{description}</Text>
+      {typedConfirmation !== undefined && (
+        <TextInput label={`Type ${typedConfirmation} to confirm`} value={typed} onChange={(event) => setTyped(event.target.value)} />
+      )}
+      <ErrorAlert error={deletion.error} />
+      <Group justify="flex-end" gap="xs">
+        <Button variant="default" onClick={close} data-autofocus>
+          Cancel
+        </Button>
+        <Button
+          color="red.9"
+          loading={deletion.isPending}
+          disabled={typed.trim() !== (typedConfirmation ?? '')}
+          onClick={() => deletion.mutate()}
+        >
+          {confirmLabel}
+        </Button>
+      </Group>
+    </Stack>
+  );
+}
+
+export function notifySuccess(message: string): void {
+  notifications.show({ message: <UserText>{message}</UserText>, color: 'green', withCloseButton: false });
+}
+
+export function notifyError(title: string, error: unknown): void {
+  const closeButtonProps = { 'aria-label': 'Dismiss' };
+  notifications.show({ title, message: <UserText>{messageOf(error)}</UserText>, color: 'red', autoClose: false, closeButtonProps });
+}
