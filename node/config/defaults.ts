@@ -9,6 +9,9 @@ export const DEFAULT_S3_PORT = 9000;
 export const DEFAULT_PEER_PORT = 9001;
 export const DEFAULT_ADMIN_PORT = 9002;
 
+/** The console's port follows the S3 port, so that nodes that share an address do not compete for it: 9080 by default. */
+export const CONSOLE_PORT_OFFSET = 80;
+
 /** The region that S3 clients assume when none is configured. */
 export const DEFAULT_REGION = 'us-east-1';
 

@@ -41,6 +41,7 @@ export function renderSharedPart(config: Omit<NodeConfig, 'node' | 'listen' | 'd
       nodes,
       moves,
       rebalance,
+      console: config.console,
     }),
     ...sets.map(renderSet),
   ].join('\n');

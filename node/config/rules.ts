@@ -23,6 +23,9 @@ const rules: readonly Rule[] = [
   vaultIsEnteredOneWay,
   peerNameIsAName,
   websitesHaveTheirOwnDomains,
+  consolePortIsItsOwn,
+  consoleUrlsAreUrls,
+  consoleOidcIsComplete,
   movesFitTheLayout,
   layoutHashMatches,
 ];
@@ -71,6 +74,27 @@ function portsAreDistinct(config: NodeConfig): Problem[] {
     if (other === undefined) return [];
     return [{ path: `listen.${name}`, value: endpoint, expected: `an endpoint that differs from listen.${other}` }];
   });
+}
+
+function consolePortIsItsOwn({ console: table, listen }: NodeConfig): Problem[] {
+  const [name] = Object.entries(listen).find(([, endpoint]) => splitEndpoint(endpoint)?.port === table?.port) ?? [];
+  return name === undefined ? [] : [{ path: 'console.port', value: table?.port, expected: `a port that differs from listen.${name}` }];
+}
+
+function consoleUrlsAreUrls({ console: table = {} }: NodeConfig): Problem[] {
+  const invalid = (['url', 's3_url', 'oidc_issuer'] as const).filter((key) => table[key] !== undefined && !URL.canParse(table[key]));
+  if (invalid.length > 0) return invalid.map((key) => ({ path: `console.${key}`, value: table[key], expected: 'a valid URL' }));
+  if (table.url === undefined || table.s3_url === undefined || new URL(table.url).origin !== new URL(table.s3_url).origin) return [];
+  const expected = 'another host or port than console.url, because a script in an object could read the sessions of the console';
+  return [{ path: 'console.s3_url', value: table.s3_url, expected }];
+}
+
+function consoleOidcIsComplete({ console: table = {} }: NodeConfig): Problem[] {
+  const given = Object.keys(table).find((key) => key.startsWith('oidc_'));
+  if (given === undefined) return [];
+  return (['oidc_issuer', 'oidc_client_id', 'oidc_roles'] as const)
+    .filter((key) => table[key] === undefined)
+    .map((key) => ({ path: `console.${key}`, value: undefined, expected: `a value, because console.${given} is set` }));
 }
 
 function nodesAreDistinct(config: NodeConfig): Problem[] {

@@ -9,6 +9,7 @@
  */
 import { Type } from 'typebox';
 import { MOST_MOVES } from '../layout/moves.ts';
+import { Console } from './console.ts';
 import {
   DEFAULT_ADMIN_PORT,
   DEFAULT_PEER_PORT,
@@ -326,6 +327,7 @@ export const NodeConfigSchema = Type.Object(
     node: Node,
     listen: Listen,
     s3: Type.Optional(S3),
+    console: Type.Optional(Console),
     secrets: Secrets,
     peer_tls: Type.Optional(PeerTls),
     s3_tls: Type.Optional(S3Tls),

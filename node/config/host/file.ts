@@ -148,6 +148,7 @@ function longForm(file: HostFile, wishes: HostWishes, record: HostRecord | undef
     admin: joinEndpoint(splitEndpoint(file.rpc_addr)?.address ?? '', self?.admin_port ?? 0),
   };
   const { region, cluster: named, s3, encryption, network, limits, log, rebalance } = file;
+  const passed = { s3, encryption, network, limits, log, rebalance, console: file.console };
   return {
     cluster: { id: record?.cluster ?? clusterId(file), name: 'openlake', ...named, region, bootstrap: false },
     ...layoutKeysOf(layout),
@@ -160,7 +161,7 @@ function longForm(file: HostFile, wishes: HostWishes, record: HostRecord | undef
     io: ioOf(file),
     ...peerTlsOf(file),
     ...s3TlsOf(file),
-    ...Object.fromEntries(Object.entries({ s3, encryption, network, limits, log, rebalance }).filter(([, table]) => table !== undefined)),
+    ...Object.fromEntries(Object.entries(passed).filter(([, table]) => table !== undefined)),
   };
 }
 

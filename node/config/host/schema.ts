@@ -113,6 +113,7 @@ export const HostFileSchema = Type.Object(
     network: Passed,
     limits: Passed,
     log: Passed,
+    console: Type.Optional(Type.Unknown({ sensitive: true })),
   },
   closed,
 );
