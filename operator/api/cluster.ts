@@ -6,6 +6,7 @@
  */
 
 import { Type } from 'typebox';
+import { Console } from './console.ts';
 import { Encryption } from './encryption.ts';
 import { LabelSelector } from './label-selector.ts';
 import { PodSettings } from './pod.ts';
@@ -234,6 +235,7 @@ export const SpecSchema = Type.Object(
     ),
     encryption: Encryption,
     service: Service,
+    console: Console,
     pod: PodSettings,
     update: Update,
     disruption: Disruption,

@@ -3,7 +3,8 @@ import { Type } from 'typebox';
 
 const closed = { additionalProperties: false } as const;
 
-const SecretField = (key: string, description: string) =>
+/** A reference to one key of a Secret. */
+export const SecretField = (key: string, description: string) =>
   Type.Object(
     {
       name: Type.String({ minLength: 1, maxLength: 253, expected: 'the name of a Secret in the namespace of the resource' }),

@@ -39,6 +39,7 @@ function describe(report: StatusReport): string {
     ...report.warnings.map((warning) => `warning: ${warning}`),
     `cluster ${report.name}: ${report.phase}, ${ready}/${report.nodes.length} nodes ready, ${healthy}/${report.sets.length} sets healthy`,
     `endpoint ${report.endpoint}, data ${report.dataDirectory}, supervisor ${report.supervisor === null ? 'none' : `pid ${report.supervisor.pid}`}`,
+    ...(report.console === null ? [] : [`console ${report.console}`]),
     ...(full.length === 0
       ? []
       : [`full: ${full.length === 1 ? 'set' : 'sets'} ${full.join(', ')} cannot accept new data until objects are deleted`]),

@@ -18,7 +18,7 @@ import type {
 } from '@kubernetes/client-node';
 import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../../node/runtime/service-account.ts';
 import { RESTART_FIELDS, REVISION } from '../api/annotations.ts';
-import type { ClusterSpec } from '../api/cluster.ts';
+import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { parseBytes } from '../api/quantity.ts';
 import type { DesiredInput } from './config.ts';
@@ -120,7 +120,7 @@ function container(input: DesiredInput, pool: PoolSpec): V1Container {
     terminationMessagePolicy: 'FallbackToLogsOnError',
     command: ['node', '/app/node/main.ts'],
     args: ['--config', `${CONFIG_MOUNT}/$(NODE_NAME).toml`],
-    env: [{ name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }, ...variables(pod.env ?? [])],
+    env: [{ name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }, ...variables(input.cluster)],
     ports: [
       { name: 's3', containerPort: network.s3Port },
       { name: 'peer', containerPort: network.peerPort },
@@ -150,9 +150,15 @@ const ownVariables = [
 ] as const;
 
 /** A variable in the resource overrides the default, because the API server rejects duplicate names. */
-function variables(given: NonNullable<ClusterSpec['pod']['env']>): { name: string; value: string }[] {
+function variables({ spec, metadata }: OpenLakeCluster): { name: string; value: string }[] {
+  const given = spec.pod.env ?? [];
+  // The console uses these in the commands that it suggests.
+  const location = [
+    { name: 'OPENLAKE_PLATFORM', value: 'kubernetes' },
+    { name: 'OPENLAKE_NAMESPACE', value: metadata.namespace },
+  ];
   const names = new Set(given.map(({ name }) => name));
-  return [...ownVariables.filter(({ name }) => !names.has(name)), ...given].map(({ name, value }) => ({ name, value }));
+  return [...[...ownVariables, ...location].filter(({ name }) => !names.has(name)), ...given].map(({ name, value }) => ({ name, value }));
 }
 
 /**

@@ -9,6 +9,7 @@ import { createServer, type Server } from 'node:http';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OpenLakeCluster } from '../api/cluster.ts';
+import { type ConsoleSpec, consolePortOf } from '../api/console.ts';
 
 /** Where a node listens: its address, and what is added to each port of the resource. */
 export type Placement = { readonly address: string; readonly portOffset: number };
@@ -37,9 +38,16 @@ export function controlPort(network: Ports): number {
 /** Reserves a block for `count` nodes, `preferred` if it is free. Throws if there is none. */
 export async function reserveAddresses(
   count: number,
-  { network, preferred }: { readonly network: Ports; readonly preferred: readonly Placement[] },
+  from: { readonly network: Ports; readonly console: Pick<ConsoleSpec, 'enabled' | 'port'>; readonly preferred: readonly Placement[] },
 ): Promise<Reservation> {
-  const ports = { control: controlPort(network), others: [network.s3Port, network.peerPort, network.adminPort] };
+  const { network, preferred } = from;
+  const hasRange = (await firstTaken(`127.0.0.${LAST}`, [0])) === undefined;
+  const consolePort = consolePortOf(from, hasRange ? undefined : 0);
+  const others = [network.s3Port, network.peerPort, network.adminPort, ...(consolePort === undefined ? [] : [consolePort])];
+  const ports = { control: controlPort(network), others };
+  if (consolePort === ports.control) {
+    throw new Error(`Cannot serve the console on port ${consolePort}, which the supervisor uses: set spec.console.port to another port`);
+  }
   // Ports that are distinct modulo the step never collide between nodes.
   let step = 10;
   while (new Set([ports.control, ...ports.others].map((port) => port % step)).size < new Set(ports.others).size + 1) step += 1;
@@ -47,7 +55,6 @@ export async function reserveAddresses(
     const block = await tryBlock(preferred, ports);
     if ('servers' in block) return block;
   }
-  const hasRange = (await firstTaken(`127.0.0.${LAST}`, [0])) === undefined;
   const placement = (x: number): Placement =>
     hasRange ? { address: `127.0.0.${x}`, portOffset: 0 } : { address: '127.0.0.1', portOffset: (x - 1) * step };
   // Two clusters that start concurrently may block each other. A pause of random length separates them.

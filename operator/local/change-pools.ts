@@ -39,10 +39,10 @@ export class PoolChanges {
     return { ...decision, portOffsets: offsets.some(([, offset]) => offset !== 0) ? Object.fromEntries(offsets) : undefined };
   }
 
-  async #reserve({ spec: { network } }: OpenLakeCluster, names: readonly string[]): Promise<void> {
+  async #reserve({ spec }: OpenLakeCluster, names: readonly string[]): Promise<void> {
     const missing = names.filter((name) => !this.#placements.has(name));
     if (missing.length === 0) return;
-    const { placements, servers } = await reserveAddresses(missing.length, { network, preferred: [] });
+    const { placements, servers } = await reserveAddresses(missing.length, { ...spec, preferred: [] });
     this.servers.push(...servers);
     for (const [index, placement] of placements.entries()) this.#placements.set(missing[index] ?? '', placement);
   }

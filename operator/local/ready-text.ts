@@ -9,6 +9,7 @@ export type ReadyTextInput = {
   readonly cluster: OpenLakeCluster;
   readonly secrets: ClusterSecrets;
   readonly endpoint: string;
+  readonly consoleUrl?: string | undefined;
   readonly state: LocalState;
   readonly paths: DataPaths;
   readonly background: boolean;
@@ -33,6 +34,7 @@ export function readyText(input: ReadyTextInput): string {
       : `Cluster ${name} is running, but only ${ready} of its nodes are ready: ${nodes}`,
     '',
     `  endpoint    ${endpoint}`,
+    ...(input.consoleUrl === undefined ? [] : [`  console     ${input.consoleUrl}`]),
     `  access key  ${root?.accessKey}`,
     `  secret key  ${root?.secretKey}`,
     `  data        ${folder} (credentials in ${folder}/env)`,

@@ -8,6 +8,7 @@ import { portsOf } from '../desired/config.ts';
 import { type AdminAccess, fetchInfo, fetchReports, fetchSetHealth } from '../observe/admin-client.ts';
 import { type SetHealth, withObjects } from '../plan/health/sets.ts';
 import { describePools, describeRebalance } from '../plan/pools/states.ts';
+import { consoleUrl } from './console-url.ts';
 import { readAdminTls } from './directory/admin-tls.ts';
 import type { ClusterPhase, LastExit, LocalState, PodPhase, PodState } from './directory/local-state.ts';
 import { lockHolder } from './directory/lock.ts';
@@ -42,7 +43,7 @@ export type NodeReport = {
   readonly restarts: number;
   readonly stoppedOnPurpose: boolean;
   readonly lastExit: LastExit | null;
-  readonly endpoints: { readonly s3: string; readonly peer: string; readonly admin: string };
+  readonly endpoints: { readonly s3: string; readonly peer: string; readonly admin: string; readonly console: string | null };
   readonly version: string | null;
   /** The I/O engine that the node uses. */
   readonly engine: string | null;
@@ -63,6 +64,8 @@ export type StatusReport = {
   readonly bootstrapped: boolean;
   readonly supervisor: { readonly pid: number } | null;
   readonly endpoint: string;
+  /** Null if the console is disabled. */
+  readonly console: string | null;
   readonly layout: { readonly epoch: number; readonly hash: string } | null;
   readonly nodes: readonly NodeReport[];
   readonly sets: readonly SetHealth[];
@@ -101,6 +104,7 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
     bootstrapped: state.bootstrapped,
     supervisor: supervisor === undefined ? null : { pid: supervisor.pid },
     endpoint: `${scheme}://${joinEndpoint(members[0]?.address ?? '', portsOf(network, portOffsets?.[members[0]?.nodeName ?? '']).s3Port)}`,
+    console: consoleUrl(state, members[0], scheme) ?? null,
     layout: layout === undefined ? null : { epoch: layout.epoch, hash: layout.hash },
     nodes,
     sets,
@@ -149,6 +153,7 @@ async function nodeReport(
     s3: `${scheme}://${joinEndpoint(member.address, s3Port)}`,
     peer: joinEndpoint(member.address, peerPort),
     admin: `${scheme}://${joinEndpoint(member.address, adminPort)}`,
+    console: consoleUrl(state, member, scheme) ?? null,
   };
   const base = { name: member.nodeName, id: member.id, pool: member.pool, ...process, endpoints, log: paths.node(member.nodeName).log };
   if ('error' in info) {

@@ -72,6 +72,7 @@ export function writeEnv(
   values: {
     readonly secrets: ClusterSecrets;
     readonly endpoint: string;
+    readonly consoleUrl?: string | undefined;
     readonly region: string;
     /** The CA bundle that clients must trust. */
     readonly caFile?: string | undefined;
@@ -89,6 +90,7 @@ export function writeEnv(
     `export AWS_DEFAULT_REGION=${values.region}`,
     // Clients in Rust, as in Polars and delta-rs, refuse plain HTTP without it.
     ...(values.endpoint.startsWith('http:') ? ['export AWS_ALLOW_HTTP=true'] : []),
+    ...(values.consoleUrl === undefined ? [] : [`export OPENLAKE_CONSOLE_URL=${values.consoleUrl}`]),
     '',
   ];
   replaceFile(paths.env, { text: lines.join('\n'), mode: 0o600 });

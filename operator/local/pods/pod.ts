@@ -73,7 +73,7 @@ function localPod(
   }
   const probe = (given: V1Probe): HttpProbe => httpProbe(given, address, host.portOffsets?.[nodeName]);
   const mounts = podMounts(template, place);
-  const env = podEnvironment(container, { nodeName, mounts });
+  const env = { ...podEnvironment(container, { nodeName, mounts }), OPENLAKE_PLATFORM: 'local' };
   const inside = (text: string): string =>
     mapPath(expand(text, env), [...mounts, { inside: '/app', outside: host.applicationRoot, secret: undefined }]);
   const [command = '', ...rest] = [...(container.command ?? []), ...(container.args ?? [])].map(inside);

@@ -92,7 +92,7 @@ export async function reserve(from: Pick<CheckedStart, 'cluster' | 'names' | 'pr
   const members = names.flatMap((name) => previous?.members.filter((member) => member.nodeName === name) ?? []);
   const preferred = members.map(({ address, nodeName }) => ({ address, portOffset: previous?.portOffsets?.[nodeName] ?? 0 }));
   try {
-    return await reserveAddresses(names.length, { network: cluster.spec.network, preferred });
+    return await reserveAddresses(names.length, { ...cluster.spec, preferred });
   } catch (error) {
     throw new LocalError(messageOf(error));
   }

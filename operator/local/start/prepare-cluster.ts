@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { joinEndpoint } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { controlPort, type Reservation } from '../addresses.ts';
+import { consoleUrl } from '../console-url.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import type { DataPaths } from '../directory/paths.ts';
 import { leftoverNodes } from '../directory/running-nodes.ts';
@@ -28,6 +29,7 @@ export type PreparedCluster = {
   readonly secrets: LocalSecrets;
   readonly reservation: Reservation;
   readonly endpoint: string;
+  readonly consoleUrl: string | undefined;
   readonly pods: readonly LocalPod[];
   readonly state: LocalState;
   /** The cluster as it was started, with the pools and the rebalance settings of another resource. */
@@ -66,7 +68,8 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
   const scheme = checked.s3Tls?.mode === 'require' ? 'https' : 'http';
   const endpoint = `${scheme}://${firstNode(cluster.spec.network.s3Port)}`;
   const env = { secrets, endpoint, region: cluster.spec.region, caFile: caFile(cluster, paths) };
-  writeEnv(paths, env);
+  const firstConsole = consoleUrl({ cluster, portOffsets }, first.members[0], scheme);
+  writeEnv(paths, { ...env, consoleUrl: firstConsole });
   const state: LocalState = {
     format: 1,
     cluster: checked.resource,
@@ -93,10 +96,14 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
     const nodes = { names: members.map(({ nodeName }) => nodeName), addresses: members.map(({ address }) => address) };
     const plan = planLocally({ cluster: localized(now.cluster), secrets, ...nodes, portOffsets: offsetsNow, recorded: now });
     const port = cluster.spec.network.s3Port + (offsetsNow?.[nodes.names[0] ?? ''] ?? 0);
-    writeEnv(paths, { ...env, endpoint: `${scheme}://${joinEndpoint(nodes.addresses[0] ?? '', port)}` });
+    writeEnv(paths, {
+      ...env,
+      endpoint: `${scheme}://${joinEndpoint(nodes.addresses[0] ?? '', port)}`,
+      consoleUrl: consoleUrl({ cluster, portOffsets: offsetsNow }, members[0], scheme),
+    });
     return mountPods(plan, { ...host, portOffsets: offsetsNow }, { firstStart: false });
   };
-  return { cluster, secrets, reservation, endpoint, pods, state, localized, reconfigure };
+  return { cluster, secrets, reservation, endpoint, consoleUrl: firstConsole, pods, state, localized, reconfigure };
 }
 
 /** Creates the volumes of the plan's pods. The nodes of an added pool and that of a replaced member get blank drives, as at a first start. */

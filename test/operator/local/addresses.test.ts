@@ -12,7 +12,11 @@ after(() => {
 });
 
 async function reserve(count: number, addresses: readonly string[] = []): Promise<{ readonly addresses: readonly string[] }> {
-  const reservation = await reserveAddresses(count, { network, preferred: addresses.map((address) => ({ address, portOffset: 0 })) });
+  const reservation = await reserveAddresses(count, {
+    network,
+    console: { enabled: true },
+    preferred: addresses.map((address) => ({ address, portOffset: 0 })),
+  });
   held.push(...reservation.servers);
   return { addresses: reservation.placements.map(({ address }) => address) };
 }
@@ -45,12 +49,30 @@ test('an address with a used port is passed over', async () => {
   assert.notEqual(addresses[0], '127.0.0.111');
 });
 
+test("the console's port must be free only if the console is enabled", async () => {
+  const server = net.createServer();
+  await new Promise<void>((resolve) => server.listen(network.s3Port + 80, '127.0.0.121', resolve));
+  held.push(server);
+  assert.notEqual((await reserve(1, ['127.0.0.121'])).addresses[0], '127.0.0.121');
+  const preferred = [{ address: '127.0.0.121', portOffset: 0 }];
+  const { placements, servers } = await reserveAddresses(1, { network, console: { enabled: false }, preferred });
+  held.push(...servers);
+  assert.deepEqual(placements, preferred);
+});
+
+test("the console cannot have the supervisor's port", async () => {
+  await assert.rejects(
+    reserveAddresses(1, { network, console: { enabled: true, port: 19_403 }, preferred: [] }),
+    /port 19403.*spec\.console\.port/,
+  );
+});
+
 test('a block that does not exist is refused with the ports and the last reason', async () => {
   const server = net.createServer();
   await new Promise<void>((resolve) => server.listen(19_410, '0.0.0.0', resolve));
   held.push(server);
   await assert.rejects(
-    reserveAddresses(2, { network: { s3Port: 19_410, peerPort: 19_411, adminPort: 19_412 }, preferred: [] }),
-    /Cannot find 2 consecutive addresses 127\.0\.0\.x with ports 19410, 19411, 19412 and 19413 free \(last tried: .*EADDRINUSE.*19410\)/,
+    reserveAddresses(2, { network: { s3Port: 19_410, peerPort: 19_411, adminPort: 19_412 }, console: { enabled: true }, preferred: [] }),
+    /Cannot find 2 consecutive addresses 127\.0\.0\.x with ports 19410, 19411, 19412, 19490 and 19413 free \(last tried: .*EADDRINUSE.*19410\)/,
   );
 });
