@@ -26,8 +26,12 @@ type Provider = AsyncDisposable & {
 };
 
 /** Dex with two users, at 127.0.0.1, with a certificate signed by this CA. The client `console` has no secret. */
-export async function startDex(folder: string, ca: CertificateAuthority, consoleOrigin = 'http://127.0.0.1'): Promise<Provider> {
-  const port = await reservePort();
+export async function startDex(
+  folder: string,
+  ca: CertificateAuthority,
+  options: { port?: number; consoleOrigin?: string } = {},
+): Promise<Provider> {
+  const { port = await reservePort(), consoleOrigin = 'http://127.0.0.1' } = options;
   const url = `https://127.0.0.1:${port}/dex`;
   const { certificate, key } = ca.issue({ names: 'IP:127.0.0.1' });
   const files = { tlsCert: join(folder, 'dex.crt'), tlsKey: join(folder, 'dex.key') };
