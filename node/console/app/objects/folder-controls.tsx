@@ -1,0 +1,142 @@
+/** Moving between folders, searching in one, and creating one. */
+import { PutObjectCommand } from '@aws-sdk/client-s3';
+import { Button, Group, Stack, TextInput } from '@mantine/core';
+import { useDebouncedCallback } from '@mantine/hooks';
+import { modals } from '@mantine/modals';
+import { useMutation, useQueryClient } from '@tanstack/react-query';
+import { FolderPlus, Search } from 'lucide-react';
+import { type JSX, useEffect, useRef, useState } from 'react';
+import { Link, useNavigate } from 'react-router';
+import { useConsole } from '../session/context.ts';
+import { CopyIcon } from '../ui/copy.tsx';
+import { ErrorAlert } from '../ui/states.tsx';
+import { UserText } from '../ui/user-text.tsx';
+import { foldersOf, keyProblem } from './keys.ts';
+import { refreshListings } from './listing.ts';
+import { linkTo, linkToFolder, type Place } from './place.ts';
+
+const TYPING_PAUSE_MS = 250;
+
+type Props = { readonly bucket: string; readonly place: Place };
+
+export function FolderPath({ bucket, place }: Props): JSX.Element {
+  return (
+    <nav aria-label="Folders" className="folder-path">
+      {[{ name: `${bucket}/`, prefix: '' }, ...foldersOf(place.prefix)].map(({ name, prefix }) => (
+        <Link key={prefix} to={linkToFolder(place, prefix)} aria-current={prefix === place.prefix ? 'location' : undefined}>
+          <UserText isTruncated>{name}</UserText>
+        </Link>
+      ))}
+      <CopyIcon text={`s3://${bucket}/${place.prefix}`} label="folder URI" />
+    </nav>
+  );
+}
+
+export function SearchField({ place }: { readonly place: Place }): JSX.Element {
+  const navigate = useNavigate();
+  const [text, setText] = useState(place.search);
+  const submitted = useRef(place.search);
+  const submit = useDebouncedCallback((search: string) => {
+    submitted.current = search;
+    void navigate(linkTo({ ...place, search }), { replace: true });
+  }, TYPING_PAUSE_MS);
+  // Follows links and the history, but not its own searches, which may be behind what was typed since.
+  useEffect(() => {
+    if (place.search !== submitted.current) setText(place.search);
+    submitted.current = place.search;
+  }, [place.search]);
+  return (
+    <TextInput
+      type="search"
+      aria-label="Search by prefix"
+      placeholder="Search by prefix"
+      flex="1 1 200px"
+      autoCapitalize="none"
+      spellCheck={false}
+      leftSection={<Search size={15} aria-hidden />}
+      value={text}
+      onChange={({ target }) => {
+        setText(target.value);
+        submit(target.value);
+      }}
+    />
+  );
+}
+
+/** For a user whose policy allows listing only some prefixes. */
+export function GoToFolder({ place }: { readonly place: Place }): JSX.Element {
+  const navigate = useNavigate();
+  const [text, setText] = useState(place.prefix);
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        void navigate(linkToFolder(place, text === '' || text.endsWith('/') ? text : `${text}/`));
+      }}
+    >
+      <Group gap="xs" wrap="nowrap">
+        <TextInput aria-label="Folder to open" placeholder="team/data/" value={text} onChange={({ target }) => setText(target.value)} />
+        <Button type="submit" variant="default">
+          Open
+        </Button>
+      </Group>
+    </form>
+  );
+}
+
+export function NewFolderButton({ bucket, place }: Props): JSX.Element {
+  const open = (): void => {
+    const id: string = modals.open({
+      title: 'New folder',
+      children: <NewFolderForm bucket={bucket} place={place} close={() => modals.close(id)} />,
+    });
+  };
+  return (
+    <Button variant="default" leftSection={<FolderPlus size={15} aria-hidden />} onClick={open}>
+      New folder
+    </Button>
+  );
+}
+
+function NewFolderForm({ bucket, place, close }: Props & { readonly close: () => void }): JSX.Element {
+  const { s3 } = useConsole().api;
+  const queries = useQueryClient();
+  const [name, setName] = useState('');
+  const key = `${place.prefix}${name.replace(/\/$/, '')}/`;
+  const problem = keyProblem(key);
+  const creation = useMutation({
+    mutationFn: async () => {
+      await s3.send(new PutObjectCommand({ Bucket: bucket, Key: key, Body: '', ContentType: 'application/x-directory' }));
+      await refreshListings(queries);
+    },
+    onSuccess: close,
+  });
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        creation.mutate();
+      }}
+    >
+      <Stack gap="sm">
+        <TextInput
+          label="Folder name"
+          description="A folder is an empty object whose key ends with a slash."
+          data-autofocus
+          value={name}
+          error={problem}
+          onChange={({ target }) => setName(target.value)}
+        />
+        <ErrorAlert error={creation.error} />
+        <Group justify="flex-end" gap="xs">
+          <Button variant="default" onClick={close}>
+            Cancel
+          </Button>
+          <Button type="submit" loading={creation.isPending} disabled={name === '' || problem !== undefined}>
+            Create folder
+          </Button>
+        </Group>
+      </Stack>
+    </form>
+  );
+}

@@ -1,0 +1,200 @@
+/** One object: its preview, details and versions, and what the user may do with it. */
+import { GetObjectTaggingCommand, HeadObjectCommand, type HeadObjectCommandOutput } from '@aws-sdk/client-s3';
+import { Button, Drawer, Group, Stack, Tabs, Text } from '@mantine/core';
+import { useModals } from '@mantine/modals';
+import { useQuery } from '@tanstack/react-query';
+import { Download, FileX, Link2, Lock, Trash2 } from 'lucide-react';
+import type { JSX } from 'react';
+import { useNavigate } from 'react-router';
+import { useConsole } from '../session/context.ts';
+import { bucketArn, objectArn, usePermissions } from '../session/permissions.ts';
+import { CopyIcon } from '../ui/copy.tsx';
+import { countOf, formatBytes, formatTime } from '../ui/format.ts';
+import { EmptyState, ErrorAlert, Loading } from '../ui/states.tsx';
+import { UserText } from '../ui/user-text.tsx';
+import { useDeletion } from './deletion.tsx';
+import { Facts } from './facts.tsx';
+import { baseNameOf } from './keys.ts';
+import type { Versioning } from './listing.ts';
+import { linkTo, type Place } from './place.ts';
+import { Preview } from './preview.tsx';
+import { openShareDialog } from './share.tsx';
+import { download, type ObjectName } from './transfers.ts';
+import { useVersions, Versions } from './versions.tsx';
+
+const ENCRYPTION_NAMES: Readonly<Record<string, string>> = { AES256: 'SSE-S3', 'aws:kms': 'SSE-KMS' };
+
+export function ObjectDrawer({
+  bucket,
+  versioning,
+  place,
+}: {
+  readonly bucket: string;
+  readonly versioning: Versioning;
+  readonly place: Place;
+}): JSX.Element {
+  const navigate = useNavigate();
+  const hasDialog = useModals().modals.length > 0;
+  const { key } = place;
+  const close = (): void => void navigate(linkTo({ ...place, key: '' }));
+  return (
+    <Drawer
+      opened={key !== ''}
+      onClose={close}
+      closeOnEscape={!hasDialog}
+      size={680}
+      title={<UserText isTruncated>{baseNameOf(key)}</UserText>}
+    >
+      {key !== '' && <ObjectPanel key={key} name={{ bucket, key }} versioning={versioning} close={close} />}
+    </Drawer>
+  );
+}
+
+type PanelProps = { readonly name: ObjectName; readonly versioning: Versioning; readonly close: () => void };
+
+function ObjectPanel({ name, versioning, close }: PanelProps): JSX.Element {
+  const { api } = useConsole();
+  const { bucket, key } = name;
+  const resource = objectArn(bucket, key);
+  const may = usePermissions({
+    get: { action: 's3:GetObject', resource },
+    getTags: { action: 's3:GetObjectTagging', resource },
+    getVersion: { action: 's3:GetObjectVersion', resource },
+    put: { action: 's3:PutObject', resource },
+    delete: { action: 's3:DeleteObject', resource },
+    deleteVersion: { action: 's3:DeleteObjectVersion', resource },
+    listVersions: { action: 's3:ListBucketVersions', resource: bucketArn(bucket), context: { 's3:prefix': key } },
+  });
+  const hasVersions = versioning !== 'Off' && may.listVersions;
+  const versions = useVersions(name, hasVersions);
+  const latest = versions.data?.pages[0]?.entries[0];
+  const isPending = may.isPending || versions.isLoading;
+  // The versions tell that an object is deleted, without a request that fails.
+  const isDeleted = versions.isSuccess && latest?.kind !== 'object';
+  const head = useQuery({
+    queryKey: ['object', name, latest?.versionId],
+    enabled: may.get && !isPending && !isDeleted,
+    gcTime: 0,
+    queryFn: () => api.s3.send(new HeadObjectCommand({ Bucket: bucket, Key: key, ChecksumMode: 'ENABLED' })),
+  });
+  const deletion = useDeletion({ bucket, versioning, hasVersions: false }, close);
+  if (isPending) return <Loading />;
+  const whenRead = (content: (object: HeadObjectCommandOutput) => JSX.Element): JSX.Element => {
+    if (isDeleted) return <EmptyState icon={FileX} title="This object is deleted" />;
+    if (!may.get) return <EmptyState icon={Lock} title="You may not read this object" />;
+    if (head.isError) return <ErrorAlert error={describeFailedHead(head.error)} />;
+    return head.data === undefined ? <Loading /> : content(head.data);
+  };
+  const uri = `s3://${bucket}/${key}`;
+  return (
+    <Stack gap="sm">
+      <div className="code-block">
+        <Text component="div" inherit flex={1} miw={0} my={5}>
+          <UserText>{uri}</UserText>
+        </Text>
+        <CopyIcon text={uri} label="S3 URI" />
+      </div>
+      {!isDeleted && (
+        <Group gap="xs">
+          {may.get && (
+            <Button leftSection={<Download size={15} aria-hidden />} onClick={() => download(api, name)}>
+              Download
+            </Button>
+          )}
+          {may.get && (
+            <Button variant="default" leftSection={<Link2 size={15} aria-hidden />} onClick={() => openShareDialog(name)}>
+              Share
+            </Button>
+          )}
+          {may.delete && (
+            <Button
+              variant="default"
+              ml="auto"
+              disabled={head.isLoading}
+              leftSection={<Trash2 size={15} aria-hidden />}
+              onClick={() => deletion.mutate([{ kind: 'object', key, isLatest: true, sizeBytes: head.data?.ContentLength }])}
+            >
+              Delete
+            </Button>
+          )}
+        </Group>
+      )}
+      <Tabs defaultValue={isDeleted ? 'versions' : 'preview'} keepMounted={false}>
+        <Tabs.List mb="md">
+          <Tabs.Tab value="preview">Preview</Tabs.Tab>
+          <Tabs.Tab value="details">Details</Tabs.Tab>
+          {hasVersions && <Tabs.Tab value="versions">Versions</Tabs.Tab>}
+        </Tabs.List>
+        <Tabs.Panel value="preview">
+          {whenRead((object) => (
+            <Preview name={name} head={object} />
+          ))}
+        </Tabs.Panel>
+        <Tabs.Panel value="details">
+          {whenRead((object) => (
+            <Details name={name} head={object} mayGetTags={may.getTags} />
+          ))}
+        </Tabs.Panel>
+        {hasVersions && (
+          <Tabs.Panel value="versions">
+            <Versions name={name} versioning={versioning} versions={versions} may={may} />
+          </Tabs.Panel>
+        )}
+      </Tabs>
+    </Stack>
+  );
+}
+
+/** The response to a HEAD request has no body, and so no message. */
+function describeFailedHead(error: Error & { readonly $metadata?: { readonly httpStatusCode?: number } }): string {
+  const status = error.$metadata?.httpStatusCode;
+  if (status === 400) return 'The object cannot be read. It may be encrypted with a customer-provided key (SSE-C).';
+  if (status === 403) return 'You may not read this object.';
+  if (status === 404) return 'This object does not exist.';
+  return status === undefined ? error.message : `The request failed with status ${status}.`;
+}
+
+function Details({
+  name,
+  head,
+  mayGetTags,
+}: {
+  readonly name: ObjectName;
+  readonly head: HeadObjectCommandOutput;
+  readonly mayGetTags: boolean;
+}): JSX.Element {
+  const { s3 } = useConsole().api;
+  const tags = useQuery({
+    queryKey: ['object', name, head.VersionId, 'tags'],
+    enabled: mayGetTags,
+    gcTime: 0,
+    queryFn: () => s3.send(new GetObjectTaggingCommand({ Bucket: name.bucket, Key: name.key })),
+  });
+  const { ContentLength: size = 0, ServerSideEncryption: encryption, ObjectLockRetainUntilDate: retainUntil } = head;
+  return (
+    <Stack gap="lg">
+      <Facts
+        facts={[
+          ['Size', size < 1024 ? countOf(size, 'byte') : `${formatBytes(size)} (${countOf(size, 'byte')})`],
+          ['Type', head.ContentType],
+          ['Encoding', head.ContentEncoding],
+          ['Modified', head.LastModified && formatTime(head.LastModified)],
+          ['ETag', head.ETag?.replaceAll('"', '')],
+          ['CRC32', head.ChecksumCRC32],
+          ['CRC32C', head.ChecksumCRC32C],
+          ['CRC64NVME', head.ChecksumCRC64NVME],
+          ['SHA-256', head.ChecksumSHA256],
+          ['Version ID', head.VersionId],
+          ['Encryption', encryption === undefined ? 'None' : (ENCRYPTION_NAMES[encryption] ?? encryption)],
+          ['KMS key', head.SSEKMSKeyId],
+          ['Retention', retainUntil && `${head.ObjectLockMode} until ${formatTime(retainUntil)}`],
+          ['Legal hold', head.ObjectLockLegalHoldStatus],
+          ['Cache control', head.CacheControl],
+        ]}
+      />
+      <Facts title="Metadata" facts={Object.entries(head.Metadata ?? {})} />
+      <Facts title="Tags" facts={(tags.data?.TagSet ?? []).map(({ Key = '', Value = '' }) => [Key, Value])} />
+      <ErrorAlert error={tags.error} title="The tags could not be read" />
+    </Stack>
+  );
+}

@@ -1,0 +1,97 @@
+/** The rows of a folder. */
+import { Checkbox, Table } from '@mantine/core';
+import { File, FileX, Folder } from 'lucide-react';
+import { type Dispatch, type JSX, memo, type SetStateAction } from 'react';
+import { Link } from 'react-router';
+import { StatusBadge } from '../ui/badges.tsx';
+import { formatBytes, formatTime } from '../ui/format.ts';
+import { UserText } from '../ui/user-text.tsx';
+import type { Entry } from './listing.ts';
+import { linkTo, linkToFolder, type Place } from './place.ts';
+
+const ICONS = { folder: Folder, object: File, 'delete-marker': FileX } as const;
+
+type Select = Dispatch<SetStateAction<ReadonlySet<string>>>;
+/** Without `select`, rows have no checkboxes. */
+type Props = {
+  readonly entries: readonly Entry[];
+  readonly place: Place;
+  readonly selected: ReadonlySet<string>;
+  readonly select: Select | undefined;
+};
+type RowProps = {
+  readonly entry: Entry;
+  readonly name: string;
+  readonly target: string;
+  readonly isSelected: boolean;
+  readonly select: Select | undefined;
+};
+
+export function ObjectTable({ entries, place, selected, select }: Props): JSX.Element {
+  const count = entries.filter(({ key }) => selected.has(key)).length;
+  return (
+    <Table highlightOnHover layout="fixed" aria-label="Objects" className="object-table">
+      <Table.Thead>
+        <Table.Tr>
+          {select !== undefined && (
+            <Table.Th w={32} pr={0}>
+              <Checkbox
+                size="xs"
+                aria-label="Select all"
+                checked={count === entries.length}
+                indeterminate={count > 0 && count < entries.length}
+                onChange={() => select(new Set(count === entries.length ? [] : entries.map(({ key }) => key)))}
+              />
+            </Table.Th>
+          )}
+          <Table.Th>Name</Table.Th>
+          <Table.Th w={104} ta="right">
+            Size
+          </Table.Th>
+          <Table.Th w={210} visibleFrom="sm">
+            Modified
+          </Table.Th>
+        </Table.Tr>
+      </Table.Thead>
+      <Table.Tbody>
+        {entries.map((entry) => (
+          <Row
+            key={entry.key}
+            entry={entry}
+            name={entry.key.slice(place.prefix.length) || '(this folder)'}
+            target={(entry.kind === 'folder' ? linkToFolder(place, entry.key) : linkTo({ ...place, key: entry.key })).search}
+            isSelected={selected.has(entry.key)}
+            select={select}
+          />
+        ))}
+      </Table.Tbody>
+    </Table>
+  );
+}
+
+const Row = memo(({ entry, name, target, isSelected, select }: RowProps): JSX.Element => {
+  const { kind, key, sizeBytes, modified } = entry;
+  const Icon = ICONS[kind];
+  const toggle = (): void => select?.((keys) => keys.symmetricDifference(new Set([key])));
+  return (
+    <Table.Tr data-selected={isSelected || undefined}>
+      {select !== undefined && (
+        <Table.Td pr={0}>
+          <Checkbox size="xs" aria-label={`Select ${name}`} checked={isSelected} onChange={toggle} />
+        </Table.Td>
+      )}
+      <Table.Td>
+        <Link to={{ search: target }} className="object-link" data-kind={kind}>
+          <Icon size={16} aria-hidden />
+          <UserText isTruncated>{name.trim() === '' ? JSON.stringify(name) : name}</UserText>
+        </Link>
+      </Table.Td>
+      <Table.Td ta="right" c="dimmed">
+        {kind === 'delete-marker' ? <StatusBadge>Deleted</StatusBadge> : sizeBytes !== undefined && formatBytes(sizeBytes)}
+      </Table.Td>
+      <Table.Td c="dimmed" visibleFrom="sm">
+        {modified !== undefined && formatTime(modified)}
+      </Table.Td>
+    </Table.Tr>
+  );
+});

@@ -1,0 +1,50 @@
+/** A presigned link to an object. */
+import { Alert, NativeSelect, Stack, Text } from '@mantine/core';
+import { modals } from '@mantine/modals';
+import { useQuery } from '@tanstack/react-query';
+import { type JSX, useState } from 'react';
+import { useConsole } from '../session/context.ts';
+import { CodeBlock } from '../ui/copy.tsx';
+import { formatDuration, formatTime } from '../ui/format.ts';
+import { ErrorAlert } from '../ui/states.tsx';
+import { downloadUrl, type ObjectName } from './transfers.ts';
+
+/** Signature Version 4 allows at most seven days. */
+const LIFETIMES = [900, 3600, 43_200, 86_400, 604_800].map((seconds) => ({ value: String(seconds), label: formatDuration(seconds) }));
+
+export function openShareDialog(name: ObjectName): void {
+  modals.open({ title: 'Share by link', size: 'lg', children: <ShareForm name={name} /> });
+}
+
+function ShareForm({ name }: { readonly name: ObjectName }): JSX.Element {
+  const { api, session } = useConsole();
+  const [seconds, setSeconds] = useState(3600);
+  const link = useQuery({
+    queryKey: ['link', name, seconds],
+    gcTime: 0,
+    staleTime: Infinity,
+    queryFn: () => downloadUrl(api, name, seconds),
+  });
+  return (
+    <Stack gap="sm">
+      <NativeSelect
+        label="Expires after"
+        data={LIFETIMES}
+        value={String(seconds)}
+        onChange={({ target }) => setSeconds(Number(target.value))}
+      />
+      {link.data !== undefined && <CodeBlock code={link.data} label="link" />}
+      <ErrorAlert error={link.error} />
+      <Text size="sm" c="dimmed">
+        Anyone who has the link and can reach the endpoint can download the object in your name. The link stops working earlier if your
+        access key is deactivated or you lose access to the object.
+      </Text>
+      {session.sessionToken !== undefined && (
+        <Alert color="gray" p="sm">
+          You signed in with temporary credentials. The link ends when they expire
+          {session.temporarySecretKey !== undefined && `, at ${formatTime(session.expiresMs)}`}.
+        </Alert>
+      )}
+    </Stack>
+  );
+}

@@ -1,0 +1,142 @@
+/** The uploads of this tab. They are kept outside React, so that they continue while the user moves between pages. */
+import type { S3Client } from '@aws-sdk/client-s3';
+import { messageOf } from '../ui/states.tsx';
+import { CONCURRENT_REQUESTS, type FileUpload, uploadFile } from './transfers.ts';
+
+/** `exists`: the key is taken, and the user has not agreed to replace its object. */
+export type UploadState = 'waiting' | 'running' | 'done' | 'failed' | 'exists' | 'cancelled';
+
+export type Upload = {
+  readonly id: number;
+  readonly s3: S3Client;
+  request: FileUpload;
+  state: UploadState;
+  sentBytes: number;
+  problem: string;
+  controller: AbortController;
+};
+
+export const isActive = ({ state }: Upload): boolean => state === 'waiting' || state === 'running';
+
+class UploadQueue {
+  #uploads: Upload[] = [];
+  #snapshot: readonly Readonly<Upload>[] = [];
+  readonly #waiting = new Set<Upload>();
+  readonly #listeners = new Set<() => void>();
+  readonly #turns: (() => void)[] = [];
+  #nextId = 0;
+  #runningFiles = 0;
+  #runningRequests = 0;
+  #isRenderDue = false;
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  };
+
+  readonly snapshot = (): readonly Upload[] => this.#snapshot;
+
+  get isBusy(): boolean {
+    return this.#runningFiles > 0;
+  }
+
+  add(s3: S3Client, requests: readonly FileUpload[]): void {
+    if (!this.isBusy) this.#uploads = this.#uploads.filter(({ state }) => state !== 'done');
+    for (const request of requests) {
+      const upload: Upload = {
+        id: this.#nextId++,
+        s3,
+        request,
+        state: 'waiting',
+        sentBytes: 0,
+        problem: '',
+        controller: new AbortController(),
+      };
+      this.#uploads.push(upload);
+      this.#waiting.add(upload);
+    }
+    this.#advance();
+  }
+
+  cancel(uploads: readonly Upload[]): void {
+    for (const upload of uploads.filter(isActive)) {
+      upload.controller.abort();
+      if (this.#waiting.delete(upload)) upload.state = 'cancelled';
+    }
+    this.#advance();
+  }
+
+  /** Retrying an upload in the state `exists` replaces the object. */
+  retry(uploads: readonly Upload[]): void {
+    for (const upload of uploads.filter((one) => !isActive(one))) {
+      if (upload.state === 'exists') upload.request = { ...upload.request, mayReplace: true };
+      Object.assign(upload, { state: 'waiting', sentBytes: 0, problem: '', controller: new AbortController() });
+      this.#waiting.add(upload);
+    }
+    this.#advance();
+  }
+
+  /** Cancels and forgets all uploads. */
+  clear(): void {
+    this.#snapshot = [];
+    this.cancel(this.#uploads.splice(0));
+  }
+
+  #advance(): void {
+    for (const upload of this.#waiting) {
+      if (this.#runningFiles >= CONCURRENT_REQUESTS) break;
+      this.#waiting.delete(upload);
+      void this.#run(upload);
+    }
+    this.#render();
+  }
+
+  async #run(upload: Upload): Promise<void> {
+    const { signal } = upload.controller;
+    const onSent = (bytes: number): void => {
+      upload.sentBytes += bytes;
+      this.#render();
+    };
+    upload.state = 'running';
+    this.#runningFiles += 1;
+    try {
+      await uploadFile(upload.s3, upload.request, { signal, onSent, inTurn: (request) => this.#inTurn(request) });
+      upload.state = 'done';
+    } catch (error) {
+      const isTaken = error instanceof Error && error.name === 'PreconditionFailed';
+      Object.assign(upload, {
+        state: signal.aborted ? 'cancelled' : isTaken ? 'exists' : 'failed',
+        sentBytes: 0,
+        problem: messageOf(error),
+      });
+    }
+    this.#runningFiles -= 1;
+    this.#advance();
+  }
+
+  /** Bounds the requests of all files together, and so the parts in memory. */
+  async #inTurn<Result>(request: () => Promise<Result>): Promise<Result> {
+    if (this.#runningRequests < CONCURRENT_REQUESTS) this.#runningRequests += 1;
+    else await new Promise<void>((resolve) => this.#turns.push(resolve));
+    try {
+      return await request();
+    } finally {
+      const next = this.#turns.shift();
+      if (next === undefined) this.#runningRequests -= 1;
+      else next();
+    }
+  }
+
+  /** At most once per frame, however many files finish. */
+  #render(): void {
+    if (this.#isRenderDue) return;
+    this.#isRenderDue = true;
+    requestAnimationFrame(() => {
+      this.#isRenderDue = false;
+      this.#snapshot = [...this.#uploads];
+      for (const listener of this.#listeners) listener();
+    });
+  }
+}
+
+export const uploadQueue = new UploadQueue();
