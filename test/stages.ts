@@ -47,6 +47,7 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
     'write-off',
   ]),
   ...onlyInAll('faults', ['availability', 'cache-partition', 'crowds', 'stopped-node', 'wrong-drives']),
+  ...onlyInAll('console', ['large-bucket']),
   ...onlyInAll('drive', ['lacking-drives']),
 };
 
@@ -95,6 +96,7 @@ function checks(): readonly Job[] {
   return [
     ...commands(check('types'), {
       tsc: [bin('tsc'), '--noEmit', '-p', '.'],
+      'tsc for the console': [bin('tsc'), '--noEmit', '-p', 'node/console/app'],
       // As an installed package runs, on older versions of Node too.
       'tsc for the package': [bin('tsc'), '--noEmit', '-p', 'operator/cli/package.tsconfig.json'],
     }),
@@ -215,6 +217,8 @@ function systemTests(): readonly Job[] {
       /^test\/cluster\/(?!openid-provider\.)/,
     ),
     ...files(withNodes('cluster', 'all', 'python', 'dex'), /^test\/cluster\/openid-provider\./),
+    ...files(withNodes('console', 'standard', 'chromium'), /^test\/console\/(?!oidc\.)/),
+    ...files(withNodes('console', 'all', 'chromium', 'dex'), /^test\/console\/oidc\./),
     ...files(withNodes('kube', 'standard', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
     ...files(withNodes('kube', 'all', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
     ...files(withNodes('faults', 'standard', 'root', 'firewall'), /^test\/faults\//),

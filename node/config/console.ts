@@ -27,7 +27,11 @@ export const Console = Type.Object(
     s3_url: Type.Optional(Origin('https://s3.example.com')),
     /** The issuer URL of the IAM OpenID Connect provider that users sign in with. Requires `oidc_client_id` and `oidc_roles`. */
     oidc_issuer: Type.Optional(
-      Type.String({ pattern: '^https?://[^\\s/@?#]+(/[^\\s?#]*)?$', maxLength: 255, expected: 'a URL, as https://login.example.com' }),
+      Type.String({
+        pattern: '^https://[^\\s/@?#]+(/[^\\s?#]*)?$',
+        maxLength: 255,
+        expected: 'an https URL, as https://login.example.com',
+      }),
     ),
     /** The console's client ID at that provider. */
     oidc_client_id: Type.Optional(Word(255, 'a client ID without spaces')),
@@ -39,10 +43,6 @@ export const Console = Type.Object(
     oidc_scopes: Type.Optional(Type.Array(Word(255, 'a scope without spaces'), { maxItems: 32 })),
     /** The provider's name on the sign-in page. If absent, the issuer's host. */
     oidc_name: Type.Optional(Type.String({ minLength: 1, maxLength: 64 })),
-    /** Selects the commands that the console suggests: `kubernetes`, `hosts` or `local`. If absent, the node detects it. */
-    platform: Type.Optional(Type.Enum(['kubernetes', 'hosts', 'local'])),
-    /** The namespace of the OpenLakeCluster, for those commands. If absent, the namespace of the node's pod. */
-    namespace: Type.Optional(Type.String({ minLength: 1, maxLength: 63 })),
   },
   live,
 );
@@ -67,6 +67,7 @@ export type ConsoleConfig = {
   readonly url: string | undefined;
   readonly s3Url: string | undefined;
   readonly oidc: ConsoleOidc | undefined;
+  /** Selects the commands that the console suggests. The operator sets it, and the namespace of the OpenLakeCluster. */
   readonly platform: 'kubernetes' | 'hosts' | 'local';
   readonly namespace: string | undefined;
 };
@@ -79,14 +80,16 @@ export function defaultConsolePort(s3Port: number): number {
 }
 
 export function consoleOf({ console: table = {}, listen }: Source): ConsoleConfig {
+  // Not keys, because older nodes would report them as unknown in every cluster.
+  const platform = process.env['OPENLAKE_PLATFORM'];
   return {
     enabled: table.enabled ?? true,
     port: table.port ?? defaultConsolePort(splitEndpoint(listen.s3)?.port ?? DEFAULT_S3_PORT),
     url: parsed(table.url)?.origin,
     s3Url: parsed(table.s3_url)?.origin,
     oidc: oidcOf(table),
-    platform: table.platform ?? 'hosts',
-    namespace: table.namespace,
+    platform: platform === 'kubernetes' || platform === 'local' ? platform : 'hosts',
+    namespace: platform === 'kubernetes' ? process.env['OPENLAKE_NAMESPACE'] : undefined,
   };
 }
 

@@ -1,7 +1,7 @@
-/** Fetches the public keys of OpenID providers over HTTPS (OpenID Connect Discovery 1.0). */
+/** Fetches the metadata and the public keys of OpenID providers over HTTPS (OpenID Connect Discovery 1.0). */
 
 import { decodeJwt } from 'jose';
-import { type HttpRequest, httpRequest } from '../client/http-request.ts';
+import { type HttpRequest, type HttpResponse, httpRequest } from '../client/http-request.ts';
 import type { ApiServer } from '../runtime/service-account.ts';
 import { findPinned, isUnknownCa } from './pinned-certificate.ts';
 import type { FetchKeys } from './web-tokens.ts';
@@ -19,7 +19,8 @@ export function providerKeys(apiServer: () => ApiServer | undefined): FetchKeys 
     if (own === undefined || decodeJwt(own.token).iss !== url) return await fetchPublicKeys(url, signal, thumbprints);
     const headers = { authorization: `Bearer ${own.token}` };
     try {
-      return await fetchText(`${own.url}/openid/v1/jwks`, { signal, ca: own.ca, headers });
+      const keys = `${own.url}/openid/v1/jwks`;
+      return bodyOf(await send(keys, { signal, ca: own.ca, headers }), keys);
     } catch (error) {
       // Unauthenticated clients see the message, so it omits the address.
       const { code, message } = error as NodeJS.ErrnoException;
@@ -28,30 +29,44 @@ export function providerKeys(apiServer: () => ApiServer | undefined): FetchKeys 
   };
 }
 
-const fetchPublicKeys: FetchKeys = async (url, signal, thumbprints) => {
-  const place = `${url.replace(/\/$/, '')}/.well-known/openid-configuration`;
-  const { issuer, jwks_uri: keys } = readObject(await fetchPinned(place, signal, thumbprints), place);
-  if (issuer !== url) throw new Error(`${place} names a different issuer, ${JSON.stringify(issuer)}`);
-  if (typeof keys !== 'string' || !keys.startsWith('https://')) {
-    throw new Error(`${place} has ${JSON.stringify(keys)} as jwks_uri, expected an https URL`);
-  }
-  return await fetchPinned(keys, signal, thumbprints);
+/** `thumbprints`: those that are registered for the provider. */
+export type Trust = { readonly signal: AbortSignal; readonly thumbprints: readonly string[] };
+
+const fetchPublicKeys: FetchKeys = async (issuer, signal, thumbprints) => {
+  const { url } = await discoverEndpoint(issuer, 'jwks_uri', { signal, thumbprints });
+  return bodyOf(await requestPinned(url, {}, { signal, thumbprints }), url);
 };
 
+/** The URL that the provider's metadata has in `field`. */
+export async function discoverEndpoint(
+  issuer: string,
+  field: 'jwks_uri' | 'authorization_endpoint' | 'token_endpoint',
+  trust: Trust,
+): Promise<{ readonly url: string; readonly metadata: Readonly<Record<string, unknown>> }> {
+  const place = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+  const metadata = readObject(bodyOf(await requestPinned(place, {}, trust), place), place);
+  const { issuer: named, [field]: url } = metadata;
+  if (named !== issuer) throw new Error(`${place} names a different issuer, ${JSON.stringify(named)}`);
+  if (typeof url !== 'string' || !url.startsWith('https://')) {
+    throw new Error(`${place} has ${JSON.stringify(url)} as ${field}, expected an https URL`);
+  }
+  return { url, metadata };
+}
+
 /** Thumbprints apply only if the CA is unknown, because they change with every certificate renewal. */
-async function fetchPinned(url: string, signal: AbortSignal, thumbprints: readonly string[]): Promise<string> {
+export async function requestPinned(url: string, request: HttpRequest, { signal, thumbprints }: Trust): Promise<HttpResponse> {
   try {
-    return await fetchText(url, { signal });
+    return await send(url, { ...request, signal });
   } catch (error) {
     if (!isUnknownCa(error)) throw error;
     const pinned = await findPinned(url, thumbprints, signal);
-    if (pinned !== undefined) return await fetchText(url, { signal, ca: pinned, allowPartialTrustChain: true });
+    if (pinned !== undefined) return await send(url, { ...request, signal, ca: pinned, allowPartialTrustChain: true });
     const expected = 'expected a public CA, or a certificate whose thumbprint is registered for the provider';
     throw new Error(`${new URL(url).host} has a certificate from an unknown CA (${error.message}), ${expected}`, { cause: error });
   }
 }
 
-function readObject(text: string, place: string): Readonly<Record<string, unknown>> {
+export function readObject(text: string, place: string): Readonly<Record<string, unknown>> {
   try {
     const value = JSON.parse(text) as unknown;
     if (typeof value === 'object' && value !== null) return value as Readonly<Record<string, unknown>>;
@@ -61,10 +76,13 @@ function readObject(text: string, place: string): Readonly<Record<string, unknow
   throw new Error(`${place} did not return a JSON object`);
 }
 
-/** The body of a response with status 200. */
-async function fetchText(url: string, request: HttpRequest): Promise<string> {
+function send(url: string, request: HttpRequest): Promise<HttpResponse> {
   const headers = { accept: 'application/json, application/jwk-set+json', ...request.headers };
-  const { status, body } = await httpRequest(url, { ...request, headers, maximumBytes: MAXIMUM_BYTES, connection: 'pooled' });
+  return httpRequest(url, { ...request, headers, maximumBytes: MAXIMUM_BYTES, connection: 'pooled' });
+}
+
+/** The body of a response with status 200. */
+function bodyOf({ status, body }: HttpResponse, url: string): string {
   if (status !== 200) throw new Error(`${url} returned status ${status}`);
   return body;
 }

@@ -10,9 +10,13 @@ import { rdmaWatch } from './rdma-watch.ts';
 
 const LOOK_EVERY_MS = 2_000;
 
-/** Watches until the result is disposed. */
-export async function watchStatus(engine: Engine, { io }: NodeConfig, log: Log): Promise<Disposable> {
-  const { engineKind, engineReason: reason, cores, boot, drives } = await engine.status();
+type Watchers = { readonly log: Log; readonly onStatus: (status: Awaited<ReturnType<Engine['status']>>) => void };
+
+/** Watches until the result is disposed. `onStatus` gets every status that is read. */
+export async function watchStatus(engine: Engine, { io }: NodeConfig, { log, onStatus }: Watchers): Promise<Disposable> {
+  const first = await engine.status();
+  onStatus(first);
+  const { engineKind, engineReason: reason, cores, boot, drives } = first;
   log.info('data plane runs', { engine: engineKind, reason, cores, processors: availableParallelism(), boot });
   const watchDrives = driveWatch(log);
   watchDrives(drives);
@@ -23,6 +27,7 @@ export async function watchStatus(engine: Engine, { io }: NodeConfig, log: Log):
     const now = await engine.status();
     watchDrives(now.drives);
     watchRdma(now.rdma);
+    onStatus(now);
   };
   // An engine that is ending answers nothing any more.
   return every(LOOK_EVERY_MS, () => void look().catch(() => undefined), { background: true });

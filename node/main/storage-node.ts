@@ -6,12 +6,9 @@
  * main.ts drives it. The admin port opens first, so that it can report what the start is waiting for.
  */
 
-import type { Server } from 'node:net';
-import type { FastifyInstance } from 'fastify';
 import { type ConfigState, type NodeState, NotStartedError } from '../admin/node-state.ts';
-import { createAdminServer } from '../admin/server.ts';
 import { amongMembers } from '../admin/sets.ts';
-import { describeProblem, splitEndpoint } from '../config/check.ts';
+import { describeProblem } from '../config/check.ts';
 import { configHash } from '../config/hash.ts';
 import { layoutOf } from '../config/layout-record.ts';
 import { recommendedMemoryBytes } from '../config/memory.ts';
@@ -22,10 +19,11 @@ import type { Notice } from '../engine/addon.ts';
 import { later, monotonicMs, wallMs, within } from '../engine/clock.ts';
 import { type Engine, startEngine } from '../engine/engine.ts';
 import { engineConfig, liveConfig } from '../engine/engine-config.ts';
-import { addIamRoutes, type IamAdmin } from '../iam/admin-routes.ts';
+import type { IamAdmin } from '../iam/admin-routes.ts';
 import type { IamService } from '../iam/calls.ts';
 import { whyNotSuccessor } from '../layout/succession.ts';
 import { ControlCounters } from '../metrics/control-counters.ts';
+import { Overview } from '../overview/overview.ts';
 import { withDevices } from '../rdma/device-names.ts';
 import { lockShortage, readLockLimit } from '../rdma/locked-memory.ts';
 import { readNics } from '../rdma/ports.ts';
@@ -38,10 +36,9 @@ import { maintainIdentities } from './identity-maintenance.ts';
 import { endForLayout, type HostedNode, NO_WISHES } from './layout-follower.ts';
 import { letClientsLeave } from './let-clients-leave.ts';
 import type { Log } from './log.ts';
-import { openLoopback } from './loopback.ts';
 import { restartDelayMs } from './lost-core.ts';
+import { NodePorts } from './node-ports.ts';
 import { nodeTables } from './node-tables.ts';
-import { checkPortIsFree } from './ports.ts';
 import { pinningOf, rdmaLinks } from './rdma-links.ts';
 import { watchStatus } from './status-watch.ts';
 import { StoredLayout } from './stored-layout.ts';
@@ -62,7 +59,7 @@ export type NodeOptions = {
   readonly first: FirstFiles;
   readonly version: string;
   readonly log: Log;
-  /** S3 and the admin API answer at 127.0.0.1 too. */
+  /** S3, the admin API and the console answer at 127.0.0.1 too. */
   readonly loopback: boolean;
   /** Saves the applied files for the next start. Rejects if that fails. */
   readonly keep: (files: NodeFiles) => Promise<void>;
@@ -81,6 +78,8 @@ export class StorageNode {
   readonly #startMs = monotonicMs();
   readonly #counters = new ControlCounters();
   readonly #layout: StoredLayout;
+  readonly #overview: Overview;
+  readonly #ports: NodePorts;
   /** The applied configuration: what the process started with, and what was changed live since. */
   #config: NodeConfig;
   /** Its source files; undefined while the last valid ones of an earlier run are in use. */
@@ -94,8 +93,6 @@ export class StorageNode {
   #replaced = '';
   #engine: Engine | undefined;
   #iam: IamService | undefined;
-  #admin: FastifyInstance | undefined;
-  #adminLoopback: Server | undefined;
   #stopping: Promise<void> | undefined;
   /** Resolves when the last configuration was saved, or saving failed. */
   #kept: Promise<void> = Promise.resolve();
@@ -111,6 +108,8 @@ export class StorageNode {
     this.#good = options.first;
     this.#files = refusal === '' ? files : undefined;
     this.#configState = { hash: laterKeys?.ownHash ?? configHash(config), restartKeys: [], refusal, later: laterKeys };
+    this.#overview = new Overview(this.#state());
+    this.#ports = new NodePorts(this.#state(), { ...options, iam: this.#iamAdmin(), overview: this.#overview });
   }
 
   /** From nothing to serving. Rejects with the reason when that is impossible; waits for peers as long as it takes. */
@@ -123,17 +122,8 @@ export class StorageNode {
 
   async #start(): Promise<void> {
     const { log, first, hosts } = this.#options;
-    const { listen } = this.#config;
     warnOfExpired(first, { log, nowMs: wallMs() });
-    this.#admin = await createAdminServer(this.#state(), (server) => addIamRoutes(server, this.#iamAdmin()));
-    const admin = splitEndpoint(listen.admin);
-    await this.#admin.listen({ host: admin?.address ?? '', port: admin?.port ?? 0 }).catch((error: unknown) => {
-      throw new Error(`Cannot serve the admin API on ${listen.admin}: ${messageOf(error)}`);
-    });
-    await checkPortIsFree('S3', listen.s3);
-    await checkPortIsFree('peers', listen.peer);
-    const loopback = this.#options.loopback ? await openLoopback(listen, { admin: this.#admin.server, log }) : undefined;
-    this.#adminLoopback = loopback?.admin;
+    const listenS3Also = await this.#ports.open();
     await this.#layout.awaitDefiniteConfig();
     const opening = (await hosts?.settle(this.#hosted())) ?? this.#config;
     this.#opensDrives = true;
@@ -152,7 +142,7 @@ export class StorageNode {
         {
           peerTls: certificates.peerTls.tls,
           s3Tls: certificates.s3Tls.tls,
-          listenS3Also: loopback?.s3,
+          listenS3Also,
           rdmaDevices: withDevices(config.network?.rdma_devices ?? []),
           rdmaNics: pinning.devices,
           rdmaLinks: links,
@@ -169,6 +159,7 @@ export class StorageNode {
             kms: () => this.#config.encryption?.kms,
             logNamespace: () => this.#config.log.access_log_namespace,
             network: () => this.#config,
+            clusterStatus: () => this.#overview.clusterStatus(),
             log,
           },
           (outcome, request) => {
@@ -192,7 +183,7 @@ export class StorageNode {
       [this.#config, this.#good, this.#configState] = [config, certificates, configState];
       this.refuse(messageOf(error));
     }
-    this.#watch = await watchStatus(this.#engine, this.#config, log);
+    this.#watch = await watchStatus(this.#engine, this.#config, { log, onStatus: (status) => this.#overview.sample(status) });
     await this.#layout.awaitAgreement(this.#engine);
     if (this.#isEnding()) return;
     this.#phase = 'joining';
@@ -279,6 +270,7 @@ export class StorageNode {
     if (live.length > 0) this.#reloadEngine(config, good);
     this.#config = config;
     this.#good = good;
+    this.#ports.update();
     warnOfExpired(good, { log, nowMs: wallMs() });
     const hash = laterKeys?.ownHash ?? configHash(next);
     this.#configState = { hash, restartKeys: decision.restart, refusal: '', later: laterKeys };
@@ -332,8 +324,7 @@ export class StorageNode {
     }
     await within(STOP_TIMEOUT_MS, this.#kept);
     this.#phase = 'stopped';
-    this.#adminLoopback?.close();
-    await this.#admin?.close();
+    await this.#ports.close();
     log.info('stopped');
   }
 

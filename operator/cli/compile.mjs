@@ -3,13 +3,13 @@
  *
  * Node runs no TypeScript below node_modules, and the user's Node may be as old as 20. A checkout does not need this.
  *
- *     .dist/operator, .dist/node    as in the repository, with .js for .ts
+ *     .dist/operator, .dist/node    as in the repository, with .js for .ts, and with the console's bundle for its sources
  *
  * package.tsconfig.json names the programs, and the language and library of Node 20. `npm run check` checks types with it, this script does
  * not.
  */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -19,6 +19,7 @@ const root = join(folder, '..', '..');
 const output = join(root, '.dist');
 const settings = join(folder, 'package.tsconfig.json');
 const OLDER_NODE = 'node/runtime/older-node.js';
+const BUNDLE = 'node/console/.built/bundle.json';
 
 const compiler = findCompiler();
 if (compiler === undefined) {
@@ -29,6 +30,10 @@ if (compiler === undefined) {
 for (const part of ['operator', 'node']) rmSync(join(output, part), { recursive: true, force: true });
 const compiled = spawnSync(process.execPath, [compiler, '-p', settings, '--noCheck'], { stdio: 'inherit' });
 if (compiled.status !== 0) process.exit(1);
+
+const bundled = spawnSync(process.execPath, [join(root, 'node', 'console', 'build.mjs')], { stdio: 'inherit' });
+if (bundled.status === 0) cpSync(join(root, BUNDLE), join(output, BUNDLE));
+else if (process.env.npm_lifecycle_event === 'prepack') process.exit(1);
 
 // Every program first adds what an older Node lacks.
 const programs = JSON.parse(readFileSync(settings, 'utf8')).files.filter((file) => !file.endsWith('.d.ts'));

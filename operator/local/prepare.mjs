@@ -1,5 +1,5 @@
 /**
- * Prepares a checkout for `npm start`: installs the packages, Node 26 among them, and builds the native part.
+ * Prepares a checkout for `npm start`: installs the packages, Node 26 among them, and builds the native part and the console.
  *
  * It is plain JavaScript, as it runs with the machine's own Node, which may be as old as 20.
  */
@@ -52,4 +52,6 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   process.once('exit', () => build.kill());
   build.once('close', (code) => (process.exitCode = code ?? 1));
   installPackages();
+  // A cluster runs without its console, so a failure is only printed.
+  spawnSync(process.execPath, [join(root, 'node', 'console', 'build.mjs')], { stdio: 'inherit' });
 }

@@ -26,7 +26,7 @@ function forbidden(path: string, target: string): string | undefined {
 }
 
 test('TypeScript imports point down the import table', () => {
-  const files = sourceFiles(/^(node|operator)\/.*\.ts$/);
+  const files = sourceFiles(/^(node|operator)\/.*\.tsx?$/);
   assert.ok(files.length > 20, `expected to find the sources, found ${files.length} files`);
   const wrong = files.flatMap((path) => repositoryImports(path).flatMap((target) => forbidden(path, target) ?? []));
   assert.deepEqual(wrong, []);
@@ -73,13 +73,13 @@ test('the layer check itself refuses an upward import', () => {
 });
 
 test('TypeScript files form no import cycle', () => {
-  const files = sourceFiles(/^(node|operator|helm|test)\/.*\.ts$/);
+  const files = sourceFiles(/^(node|operator|helm|test)\/.*\.tsx?$/);
   const state = new Map<string, 'open' | 'done'>();
   const visit = (path: string, trail: readonly string[]): void => {
     if (state.get(path) === 'done') return;
     assert.notEqual(state.get(path), 'open', `import cycle: ${[...trail, path].join(' -> ')}`);
     state.set(path, 'open');
-    for (const target of repositoryImports(path)) if (target.endsWith('.ts')) visit(target, [...trail, path]);
+    for (const target of repositoryImports(path)) if (/\.tsx?$/.test(target)) visit(target, [...trail, path]);
     state.set(path, 'done');
   };
   for (const path of files) visit(path, []);

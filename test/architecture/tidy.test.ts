@@ -6,7 +6,7 @@ import { readSource, sourceFiles } from './sources.ts';
 /** At this length a file holds more than one concept. */
 const MAXIMUM_LINES = 400;
 
-const code = sourceFiles(/\.(ts|mjs|rs)$/).filter((path) => !/\/fixtures\/|\.generated\.ts$/.test(path));
+const code = sourceFiles(/\.(tsx?|mjs|rs)$/).filter((path) => !/\/fixtures\/|\.generated\.ts$/.test(path));
 
 function violations(files: readonly string[], pattern: RegExp): readonly string[] {
   return files.flatMap((path) =>
@@ -28,7 +28,7 @@ test(`no source file is longer than ${MAXIMUM_LINES} lines`, () => {
 
 test('environment, exit, clock, randomness and timers are used only in boundary modules', () => {
   const edge =
-    /^(test\/|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|runtime\/|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
+    /^(test\/|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|runtime\/|console\/(app\/|build\.mjs)|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
   const inner = code.filter((path) => /\.(ts|mjs)$/.test(path) && !edge.test(path));
   assert.deepEqual(
     violations(inner, /\bprocess\.(env|exit)\b|\bDate\.now\(|\bMath\.random\(|\bset(Timeout|Interval)\(|\bnew Date\(\)/),
@@ -46,8 +46,14 @@ test('only node/runtime/installation.ts finds files by its own place', () => {
 
 test('only node/client/http-request.ts sends HTTP requests, apart from the transport to the Kubernetes API', () => {
   const sends = /\bhttps?\)?\.(request|get)\(|(?<![.#\w])fetch\(|\b(request|get)\b.* from 'node:http|'node:http[s2]'|'undici'/;
-  const senders = code.filter((path) => /^(node|operator)\//.test(path) && violations([path], sends).length > 0);
+  const senders = code.filter((path) => /^(node(?!\/console\/app\/)|operator)\//.test(path) && violations([path], sends).length > 0);
   assert.deepEqual(senders, ['node/client/http-request.ts', 'operator/kube/client.ts']);
+});
+
+test('the browser code parses no text as HTML, and imports nothing from Node', () => {
+  const browser = code.filter((path) => path.startsWith('node/console/app/'));
+  assert.ok(browser.length > 20);
+  assert.deepEqual(violations(browser, /dangerouslySetInnerHTML|\.(inner|outer)HTML\b|insertAdjacentHTML|<iframe|from 'node:/), []);
 });
 
 test('only native/io reaches files, sockets, threads and clocks', () => {
@@ -102,7 +108,7 @@ test('documentation of Rust holds drawings, no examples: those would be compiled
 });
 
 test('the repository speaks of the product alone', () => {
-  const texts = sourceFiles(/\.(ts|mjs|rs|md|toml|yaml|yml)$|^package\.json$|Dockerfile|^\.ci\//);
+  const texts = sourceFiles(/\.(tsx?|mjs|rs|md|toml|yaml|yml)$|^package\.json$|Dockerfile|^\.ci\//);
   const strays = violations(texts, new RegExp(['(^|[^A-Za-z0-9_.])/', '(wo', 'rk|fa', 'rm)/'].join('')));
   assert.deepEqual(strays, []);
 });

@@ -28,7 +28,8 @@ export const NEEDS = {
   openssl: { packages: { openssl: 'openssl' } },
   libfabric: { packages: { fi_info: 'libfabric-bin', '/usr/include/rdma/fabric.h': 'libfabric-dev' } },
   crates: { whyNot: whyNoRust, commands: [`cargo fetch ${CARGO}`] },
-  'data plane': { whyNot: whyNoRust, commands: ['node native/build.mjs'] },
+  'data plane': { whyNot: whyNoRust, commands: ['node native/build.mjs', 'node node/console/build.mjs'] },
+  chromium: { packages: { chromium: 'chromium' } },
   'rust tests': { whyNot: whyNoRust, commands: [script('rust-tests.mjs')] },
   // With the features of all crates, so that it reuses what the Rust tests compiled.
   torture: { whyNot: whyNoRust, commands: [`cargo build ${CARGO} --workspace --example torture --quiet`] },

@@ -8,10 +8,11 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { CONSOLE_PORT_OFFSET } from '../../node/config/defaults.ts';
 
 const FIRST_PORT = 20_000;
 /** Linux assigns from 32768 upward, macOS from 49152. */
-const LAST_PORT = 32_767;
+const LAST_PORT = 32_767 - CONSOLE_PORT_OFFSET;
 
 let next = FIRST_PORT;
 
@@ -33,6 +34,8 @@ async function tryReserve(port: number): Promise<boolean> {
 export async function reservePort(): Promise<number> {
   while (next <= LAST_PORT) {
     const port = next++;
+    // Every other block is left to the consoles of nodes whose S3 port is in the block before it.
+    if (Math.floor((port - FIRST_PORT) / CONSOLE_PORT_OFFSET) % 2 === 1) continue;
     if (await tryReserve(port)) return port;
   }
   throw new Error(`No port from ${FIRST_PORT} to ${LAST_PORT} is free`);
