@@ -10,7 +10,7 @@ const FORECAST_LIMIT_SECONDS = 5 * 365 * DAY_SECONDS;
 
 function forecast({ growthBytesPerSecond: growth, growthWindowSeconds, fullInSeconds }: Capacity): readonly [string, string] {
   if (growth === null) return ['No forecast yet', 'The nodes are still measuring growth.'];
-  const period = `over the last ${formatDuration(growthWindowSeconds)}`;
+  const period = `over ${formatDuration(growthWindowSeconds)}`;
   if (fullInSeconds === null) return ['Usage is not growing', `Measured ${period}`];
   const when = fullInSeconds > FORECAST_LIMIT_SECONDS ? 'more than 5 years' : `about ${formatDuration(fullInSeconds)}`;
   return [`First drive full in ${when}`, `At ${formatBytes(growth * DAY_SECONDS)} a day, measured ${period}`];

@@ -53,7 +53,10 @@ export function nodeTile(node: NodeStatus, hasProblem: boolean): Tile {
   const summary = [state, ...(troubles.length > 0 ? troubles : usage)].join(', ');
   if (drives.some((drive) => drive.state === 'Failed')) return { id, name, drives, summary, tone: 'critical' };
   if (state !== 'Healthy') return { id, name, drives, summary, tone: TONES[state] };
-  return { id, name, drives, summary, tone: hasProblem || troubles.length > 0 ? 'warning' : undefined };
+  if (troubles.length > 0) return { id, name, drives, summary, tone: 'warning' };
+  return hasProblem
+    ? { id, name, drives, summary: 'Serving, with a problem', tone: 'warning' }
+    : { id, name, drives, summary, tone: undefined };
 }
 
 export function setTile(set: ErasureSet): Tile {
