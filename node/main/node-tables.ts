@@ -1,4 +1,6 @@
 /** The settings that the data plane receives as JSON: `Tables` in native/http and `NodeSettings` in native/node. Pure. */
+import { isIPv6 } from 'node:net';
+import type { ConsoleTable } from '../config/console.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { settingsOf } from '../config/settings.ts';
 import { accountIdOf } from '../policy/account-id.ts';
@@ -16,20 +18,23 @@ type ServerConfig = Parameters<typeof settingsOf>[0] &
     readonly cluster: Pick<NodeConfig['cluster'], 'id' | 'region'>;
     readonly node: Pick<NodeConfig['node'], 'address'>;
     readonly log?: Partial<NodeConfig['log']>;
+    readonly console?: ConsoleTable | undefined;
+    /** Absent without a cluster, and then there is no console. */
+    readonly nodes?: readonly { readonly address: string }[];
   };
 
 /** The configuration's settings as `table.key`, and the values that are derived from it or fixed. */
 export function nodeTables(config: ServerConfig) {
   const { id: owner, region } = config.cluster;
   const [accessLogBucket = '', ...prefix] = config.log?.access_log_bucket?.split('/') ?? [];
-  // Local clients resolve `BUCKET.localhost` without DNS.
-  const isLoopback = config.node.address.startsWith('127.') || config.node.address === '::1';
   return {
     ...settingsOf(config),
     region,
     owner,
     account: accountIdOf(owner),
-    domains: [...(config.s3?.domains ?? []), ...(isLoopback ? ['localhost'] : [])],
+    // Local clients resolve `BUCKET.localhost` without DNS.
+    domains: [...(config.s3?.domains ?? []), ...(isLoopback(config.node.address) ? ['localhost'] : [])],
+    consoleHosts: consoleHosts(config),
     controlBodyBytes: CONTROL_BODY_BYTES,
     objectBytes: OBJECT_BYTES,
     accessLogBucket,
@@ -39,4 +44,17 @@ export function nodeTables(config: ServerConfig) {
     errorTemplate: ERROR_TEMPLATE,
     headerRules: headerRules(owner),
   };
+}
+
+/** The hosts from which a browser may have loaded the console, as it writes them in `Origin`. Null if there is no console. */
+function consoleHosts({ console: table, nodes }: ServerConfig): readonly string[] | null {
+  if (nodes === undefined || table?.enabled === false) return null;
+  const addresses = nodes.map(({ address }) => address);
+  const hosts = [...addresses, ...(addresses.some(isLoopback) ? ['localhost', '127.0.0.1'] : [])];
+  const urls = [...hosts.map((host) => `http://${isIPv6(host) ? `[${host}]` : host}`), table?.url ?? ''];
+  return [...new Set(urls.filter((url) => URL.canParse(url)).map((url) => new URL(url).hostname))].toSorted();
+}
+
+function isLoopback(address: string): boolean {
+  return address.startsWith('127.') || address === '::1';
 }

@@ -1,6 +1,7 @@
 //! S3 operations, one file each.
 
 pub(crate) mod batch;
+pub(crate) mod console_origin;
 pub(crate) mod copy_object;
 pub(crate) mod copying;
 pub(crate) mod cross_origin;

@@ -102,6 +102,8 @@ pub struct Tables {
     /// Empty: any address.
     #[serde(rename = "network.rdma_client_networks", default)]
     pub rdma_client_networks: Vec<String>,
+    /// The hosts of the console's origins besides the request's own, in lower case, IPv6 addresses in brackets. `None`: it is disabled.
+    pub console_hosts: Option<Vec<String>>,
     pub identities: Vec<Identity>,
     #[serde(flatten)]
     pub limits: Limits,

@@ -128,8 +128,10 @@ fn in_front(host: &str, domains: &[String]) -> Option<String> {
 }
 
 /// A host without its port, in lower case. A full stop at the end spares searches in DNS, and means the same host.
-fn name_of(host: &str) -> String {
-    let mut name = host.rsplit_once(':').map_or(host, |(name, _)| name).to_ascii_lowercase();
+pub(crate) fn name_of(host: &str) -> String {
+    // The last colon may be inside an IPv6 address.
+    let with_port = host.rsplit_once(':').filter(|_| !host.ends_with(']'));
+    let mut name = with_port.map_or(host, |(name, _)| name).to_ascii_lowercase();
     if name.ends_with('.') {
         name.pop();
     }

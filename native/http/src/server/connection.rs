@@ -9,6 +9,7 @@ use crate::metrics::kind::RequestKind;
 use crate::metrics::slow::Times;
 use crate::objects::Objects;
 use crate::operations::batch::get_objects::Batch;
+use crate::operations::console_origin::{console_origin, console_preflight, expose_to_console};
 use crate::operations::error_page::error_page;
 use crate::operations::query_refusal::query_refusal;
 use crate::rdma::queue_pairs::Step;
@@ -171,6 +172,9 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
         let path = head.target.split('?').next().unwrap_or_default();
         failure_reply(&settings, &failure, path, id, to_head)
     });
+    if let Some(origin) = console_origin(&settings, &head) {
+        expose_to_console(&mut reply, origin);
+    }
     close |= !input.is_drainable(DRAIN_BYTES);
     // Without chunks, the end of the connection ends the body.
     close |= batch.is_some() && !head.accepts_chunks;
@@ -242,6 +246,10 @@ async fn answer<'r, O: Objects>(
 ) -> (RequestKind, Result<Reply<O::Reader>, Failure>) {
     if let Some(reply) = probe::answer(state, head) {
         return (RequestKind::Live, Ok(reply));
+    }
+    // Before any refusal: a browser hides the reason for a failed preflight from the page.
+    if head.method == "OPTIONS" && console_origin(settings, head).is_some() {
+        return (RequestKind::Preflight, Ok(console_preflight(head)));
     }
     let refuse = |code, reason| (RequestKind::Refused, Err(Failure::new(code, no_effect(reason))));
     if excess {

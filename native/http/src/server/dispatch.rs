@@ -10,6 +10,7 @@ use crate::metrics::kind::RequestKind;
 use crate::objects::Objects;
 use crate::operations::batch::get_objects::{Batch, get_objects};
 use crate::operations::batch::head_objects::head_objects;
+use crate::operations::console_origin::console_origin;
 use crate::operations::copy_object::copy_object;
 use crate::operations::cross_origin::{add_cors_headers, preflight};
 use crate::operations::delete::delete_object;
@@ -52,7 +53,7 @@ pub(crate) async fn operate<'r, O: Objects>(
         }
         None => operate_signed(state, settings, head, id, input, batch).await,
     };
-    if head.header("origin").is_none() {
+    if head.header("origin").is_none() || console_origin(settings, head).is_some() {
         return (kind, outcome);
     }
     (kind, add_cors_headers(state, settings, head, outcome).await)

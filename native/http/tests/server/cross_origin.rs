@@ -83,3 +83,31 @@ fn every_reply_has_cors_headers() {
         assert_eq!((plain.status, plain.header("vary")), (200, None));
     });
 }
+
+#[test]
+fn only_the_console_bypasses_the_rules_of_a_bucket() {
+    with_server(async |world: World| {
+        let marked = "authorization,x-openlake-console";
+        for (origin, names, is_allowed) in [
+            ("http://a:9080", marked, true),
+            ("https://console.example.org", marked, true),
+            ("http://[fd00::1]", marked, true),
+            ("http://[fd00::2]", marked, false),
+            ("https://console.example.org", "authorization", false),
+            ("https://console.example.org.example.com", marked, false),
+            ("null", marked, false),
+        ] {
+            let asked = format!("origin: {origin}\r\naccess-control-request-method: PUT\r\naccess-control-request-headers: {names}\r\n");
+            let answer = ask_before(&world, "/none/key", &asked).await;
+            assert_eq!(answer.status, if is_allowed { 200 } else { 403 }, "{origin} {names}");
+            assert_eq!(answer.header("access-control-allow-origin"), is_allowed.then_some(origin));
+            assert_eq!(answer.header("access-control-allow-headers"), is_allowed.then_some(names));
+        }
+        let origin = "https://console.example.org";
+        let ask = Ask::new("GET", "/bucket/none").header("origin", origin);
+        let answer = world.ask(ask.header("x-openlake-console", "1")).await;
+        assert_eq!((answer.status, answer.header("access-control-allow-origin")), (404, Some(origin)));
+        assert_eq!(answer.header("access-control-expose-headers"), Some("*"));
+        assert_eq!(answer.header("access-control-allow-credentials"), None);
+    });
+}

@@ -138,6 +138,7 @@ pub fn tables(limits: Limits) -> Arc<Tables> {
         account: "123456789012".to_owned(),
         domains: vec!["s3.example.org".to_owned()],
         website_domains: vec!["web.example.org".to_owned()],
+        console_hosts: Some(vec!["console.example.org".to_owned(), "[fd00::1]".to_owned()]),
         identities,
         limits,
         errors: errors(),
