@@ -7,7 +7,7 @@ import { fits } from './wildcards.ts';
 /** `name` in lower case, as AWS ignores the case of actions. */
 export type Action = { readonly name: string; readonly target: 'bucket' | 'object' };
 
-const ACTIONS: readonly Action[] = [
+const SPELLED: readonly Action[] = [
   ...actions(
     'bucket',
     `CreateBucketMetadataTableConfiguration DeleteBucket DeleteBucketMetadataTableConfiguration DeleteBucketPolicy DeleteBucketWebsite
@@ -35,8 +35,13 @@ const ACTIONS: readonly Action[] = [
   ),
 ];
 
+const ACTIONS: readonly Action[] = SPELLED.map(({ name, target }) => ({ name: name.toLowerCase(), target }));
+
+/** As AWS spells them, with those that only an identity-based policy can name. */
+export const S3_ACTION_NAMES: readonly string[] = [...SPELLED.map(({ name }) => name), 's3:CreateBucket', 's3:ListAllMyBuckets'].toSorted();
+
 function actions(target: Action['target'], names: string): readonly Action[] {
-  return names.split(/\s+/).map((name) => ({ name: `s3:${name.toLowerCase()}`, target }));
+  return names.split(/\s+/).map((name) => ({ name: `s3:${name}`, target }));
 }
 
 /** All actions that a pattern is about, like `s3:Get*`. `*` alone means every action of every service. */

@@ -1,6 +1,5 @@
 /** The conditions of a statement: operators, keys and values. */
 
-import { isIP } from 'node:net';
 import { readDateTime } from '../text/time.ts';
 import { invalidSyntax, isObject, shown } from './document.ts';
 import type { Json, JsonObject } from './json.ts';
@@ -104,9 +103,15 @@ function readDate(value: string): string | undefined {
 /** The length of a range's prefix, and whether it is of IPv4; an address is the range of itself. */
 export function rangeOf(value: string): { readonly version: 4 | 6; readonly prefix: number } | undefined {
   const [address = '', prefix, ...more] = value.split('/');
-  const version = isIP(address);
-  if ((version !== 4 && version !== 6) || address.includes('%') || more.length > 0) return undefined;
+  const version = ipVersionOf(address);
+  if (version === undefined || more.length > 0) return undefined;
   const most = version === 4 ? 32 : 128;
   if (prefix === undefined) return { version, prefix: most };
   return /^\d{1,3}$/.test(prefix) && Number(prefix) <= most ? { version, prefix: Number(prefix) } : undefined;
+}
+
+/** Uses the URL parser, because the console runs this in a browser. It accepts more forms of IPv4, but prints only the standard one. */
+function ipVersionOf(address: string): 4 | 6 | undefined {
+  if (/^[\d.]+$/.test(address)) return URL.parse(`http://${address}`)?.hostname === address ? 4 : undefined;
+  return /^[\da-f:.]+$/i.test(address) && URL.canParse(`http://[${address}]`) ? 6 : undefined;
 }

@@ -48,9 +48,8 @@ function checkTexts(document: string): void {
 
 /** The length in bytes without the white space between texts, which AWS does not count. */
 export function compactBytes(document: string): number {
-  return Buffer.byteLength(
-    document.replace(TOKENS, (token, string?: string) =>
-      string === undefined ? token.trim() : string + token.slice(string.length).trim(),
-    ),
+  const compact = document.replace(TOKENS, (token, string?: string) =>
+    string === undefined ? token.trim() : string + token.slice(string.length).trim(),
   );
+  return new TextEncoder().encode(compact).length;
 }

@@ -1,5 +1,4 @@
 /** Resolves the principals of a bucket policy, in all the forms that AWS accepts. */
-import { accountIdOf } from './account-id.ts';
 import { type Field, isObject, shown, textsOf } from './document.ts';
 import type { Json, JsonObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
@@ -16,6 +15,8 @@ export type Name =
 export type People = {
   /** The id of the cluster's owner, as lists of buckets show it. */
   readonly ownerId: string;
+  /** The account ID in ARNs. */
+  readonly account: string;
   /** Resolves a reference; undefined if there is no such principal. `principal`: the text in the policy. */
   readonly find: (name: Name, principal: string) => Who | undefined;
 };
@@ -49,8 +50,7 @@ function otherwise(kind: string, name: string, { ownerId }: People): Who | undef
   return kind === 'Service' && name === LOG_SERVICE ? LOG_DELIVERY : undefined;
 }
 
-function whoIs(name: string, { ownerId, find }: People): Who | undefined {
-  const account = accountIdOf(ownerId);
+function whoIs(name: string, { ownerId, account, find }: People): Who | undefined {
   if (name === '*') return '*';
   if ([account, `arn:aws:iam::${account}:root`, ownerId].includes(name)) return 'root';
   const parsed = parseName(name, account);
@@ -81,7 +81,7 @@ export function replacePrincipals(document: string, replace: (principal: string)
   return replaced === JSON.stringify(policy) ? document : replaced;
 }
 
-function nobody(named: string, { ownerId }: People, place: string): PolicyError {
-  const expected = `expected "*", or a principal of this cluster, such as the root user "arn:aws:iam::${accountIdOf(ownerId)}:root"`;
+function nobody(named: string, { account }: People, place: string): PolicyError {
+  const expected = `expected "*", or a principal of this cluster, such as the root user "arn:aws:iam::${account}:root"`;
   return new PolicyError('Invalid principal in policy', `${place}: Principal is ${named}, ${expected}.`);
 }

@@ -96,7 +96,7 @@ async function readStatements(
     return person?.who;
   };
   try {
-    const statements = readBucketPolicy(source, { bucket, people: { ownerId: owner.id, find } });
+    const statements = readBucketPolicy(source, { bucket, people: { ownerId: owner.id, account: directory.account, find } });
     await requireAllNodesEvaluate(statements, () => primitives.clusterVersion());
     return { statements, people };
   } catch (error) {

@@ -14,7 +14,7 @@ test('every policy on the page is accepted', () => {
   assert.ok(documents.length > 3);
   for (const text of documents) {
     const policy = text.includes('"Statement"') ? text : `{"Statement":${text}}`;
-    readBucketPolicy(policy, { bucket: 'models', people: { ownerId: 'owner-id', find: () => undefined } });
+    readBucketPolicy(policy, { bucket: 'models', people: { ownerId: 'owner-id', account: '123456789012', find: () => undefined } });
   }
 });
 

@@ -11,6 +11,7 @@ export const ACCOUNT = accountIdOf(OWNER);
 /** The owner with a key of theirs, the user Ann and the role Trainer. */
 const people: People = {
   ownerId: OWNER,
+  account: ACCOUNT,
   find: ({ kind, name }) => {
     if (kind === 'id' || kind === 'session') return name === 'AKIAOWNER' ? 'root' : undefined;
     return (kind === 'user' ? 'Ann' : 'Trainer') === name ? `${kind} ${name}` : undefined;
