@@ -51,9 +51,9 @@ export class Connection {
 
   /** Resolves for every status. Without credentials, the request is anonymous. */
   async send(credentials: SigningCredentials | undefined, request: ApiRequest): Promise<Response> {
-    const { service, method, query = [], body, signal } = request;
-    const [index, path] = [this.#current, browserPath(request.path)];
-    const origin = this.#origin();
+    const { service, method, path, query = [], body, signal } = request;
+    const [index, origin] = [this.#current, this.#origin()];
+    const url = urlOf(origin, path, query);
     const unsigned = { ...request.headers, 'x-openlake-console': '1' };
     const isHashed = typeof body === 'string' || (!(body instanceof Blob) && (body?.length ?? 0) <= MAX_HASHED_BYTES);
     const payloadHash = isHashed ? sha256Hex(body ?? '') : UNSIGNED_PAYLOAD;
@@ -62,7 +62,7 @@ export class Connection {
     // Objects must not stay in the browser's cache. A POST is never cached, and `no-store` would repeat its preflight request.
     const cache = method === 'POST' ? 'default' : 'no-store';
     try {
-      return await fetch(urlOf(origin, path, query), { method, headers, body: body ?? null, signal: signal ?? null, cache });
+      return await fetch(url, { method, headers, body: body ?? null, signal: signal ?? null, cache });
     } catch (error) {
       if (error instanceof DOMException && error.name === 'AbortError') throw error;
       if (index === this.#current) this.#current = (index + 1) % this.#origins.length;
@@ -74,8 +74,8 @@ export class Connection {
   }
 
   /** A URL for a GET. `path` is URI-encoded. */
-  presign(credentials: SigningCredentials, { path: encoded, query = [] }: Pick<ApiRequest, 'path' | 'query'>, seconds: number): string {
-    const [origin, path] = [this.#origin(), browserPath(encoded)];
+  presign(credentials: SigningCredentials, { path, query = [] }: Pick<ApiRequest, 'path' | 'query'>, seconds: number): string {
+    const origin = this.#origin();
     const request = { method: 'GET', host: new URL(origin).host, path, query, nowMs: this.nowMs() };
     return urlOf(origin, path, signQuery(credentials, request, seconds));
   }
@@ -86,10 +86,13 @@ export class Connection {
 }
 
 function urlOf(origin: string, path: string, query: Query): string {
-  return `${origin}${path}${query.length === 0 ? '' : `?${queryString(query)}`}`;
+  return `${origin}${browserPath(path)}${query.length === 0 ? '' : `?${queryString(query)}`}`;
 }
 
-/** Browsers resolve `.` and `..` in a path, which would address another object. They leave encoded slashes alone. */
+/**
+ * Browsers resolve `.` and `..` in a path, which would address another object. They leave encoded slashes alone. The server decodes those
+ * before it verifies a signature, so the original path is the one to sign.
+ */
 function browserPath(path: string): string {
   const [, bucket = '', ...segments] = path.split('/');
   if (!segments.some((segment) => segment === '.' || segment === '..')) return path;
