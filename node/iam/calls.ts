@@ -134,7 +134,8 @@ function refusalOf({ problem, message: detail }: WebTokenError): IamError {
   return problem === 'unknown provider' ? new IamError(code, message + detail) : new IamError(code, message, detail);
 }
 
-function callerOf({ principal, session }: Sender): Caller {
+/** Throws for an anonymous sender. */
+export function callerOf({ principal, session }: Sender): Caller {
   if (principal === 'root') return { kind: 'root' };
   const [, kind, name = ''] = /^(user|role) (.+)$/.exec(principal) ?? [];
   if (kind === undefined) throw new IamError('MissingAuthenticationToken', 'Request is missing Authentication Token');

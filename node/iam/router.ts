@@ -25,7 +25,7 @@ export function isQuery({ method, bucket, query, headers }: ControlRequest): boo
 }
 
 /** If a parameter is repeated, the first value is used. */
-function formOf({ method, query, body }: ControlRequest): Form {
+export function formOf({ method, query, body }: ControlRequest): Form {
   return method === 'GET' ? query : new Map([...new URLSearchParams(body.toString())].toReversed());
 }
 

@@ -5,7 +5,7 @@
 import { isAllowed } from '../engine/access.ts';
 import type { AccessTerms } from '../engine/addon.ts';
 import { arnOf, rootArn } from '../identity/arns.ts';
-import type { Role } from '../identity/identities.ts';
+import { findNamed, type Role } from '../identity/identities.ts';
 import { boundId } from '../identity/people.ts';
 import { claimValues } from '../identity/web-tokens.ts';
 import { PolicyError } from '../policy/policy-error.ts';
@@ -14,6 +14,7 @@ import { isProviderKey, readTrustPolicy, type TrustedName, type TrustStatement }
 import { callerArn, callerId, resourceTagContext } from './authorization.ts';
 import type { Context } from './operation.ts';
 
+type Requester = Pick<Context, 'identities' | 'account' | 'caller' | 'terms'>;
 type ContextEntry = readonly [key: string, value: string];
 type AssumeRequest = {
   readonly role: Role;
@@ -23,7 +24,14 @@ type AssumeRequest = {
   readonly contextEntries: readonly ContextEntry[];
 };
 
-export function mayAssume(context: Context, { role, action, contextEntries }: AssumeRequest): boolean {
+/** The role that an AssumeRole request names. */
+export function roleOfArn({ identities, account }: Pick<Context, 'identities' | 'account'>, roleArn: string): Role | undefined {
+  const [, owner, path = '', name = ''] = /^arn:aws:iam::(\d+):role(\/(?:.*\/)?)([^/]+)$/.exec(roleArn) ?? [];
+  const role = findNamed(identities.roles, name);
+  return owner === account && role?.path === path ? role : undefined;
+}
+
+export function mayAssume(context: Requester, { role, action, contextEntries }: AssumeRequest): boolean {
   const { account, caller } = context;
   const terms = caller.kind === 'bearer' && context.terms !== undefined ? withoutSigner(context.terms) : context.terms;
   const statements = statementsOf(role);
@@ -57,7 +65,7 @@ function statementsOf({ trust }: Role): readonly TrustStatement[] | undefined {
   }
 }
 
-function isCaller(context: Context, { trustBindings = {} }: Role, principal: TrustedName): boolean {
+function isCaller(context: Requester, { trustBindings = {} }: Role, principal: TrustedName): boolean {
   const { kind, name } = principal;
   if (context.caller.kind === 'bearer') return kind === 'Federated' && name === callerArn(context);
   if (kind !== 'AWS' || isEveryone(principal)) return isEveryone(principal);
@@ -75,7 +83,7 @@ function withoutSigner({ contextEntries }: AccessTerms): AccessTerms {
 }
 
 /** The claims that the statements ask for. The data plane supplies all other keys. */
-function claimContext({ caller }: Context, statements: readonly TrustStatement[]): readonly ContextEntry[] {
+function claimContext({ caller }: Requester, statements: readonly TrustStatement[]): readonly ContextEntry[] {
   if (caller.kind !== 'bearer') return [];
   const keys = new Set(statements.flatMap(({ conditions }) => conditions.map(({ key }) => key)).filter(isProviderKey));
   return [...keys].flatMap((key) => claimValues(caller.token, key).map((value) => [evaluatedKey(key), value] as const));

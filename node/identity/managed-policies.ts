@@ -1,4 +1,4 @@
-/** The AWS managed policies that are relevant here. They are immutable. */
+/** The AWS managed policies that are relevant here, and one for the cluster API. They are immutable. */
 import { encodeStatements } from '../policy/statement.ts';
 import { readUserPolicy } from '../policy/user-policy.ts';
 import type { Policy, PolicyText } from './identities.ts';
@@ -19,6 +19,11 @@ export const managedPolicies: readonly Policy[] = [
     id: 'ANPAJKSO7NDY4T57MWDSQ',
     what: 'read-only access to users, groups, roles and policies',
     actions: ['iam:Generate*', 'iam:Get*', 'iam:List*', 'iam:Simulate*'],
+  }),
+  managed('OpenLakeClusterReadOnlyAccess', {
+    id: 'ANPAOPENLAKECLUSTERRO',
+    what: 'read-only access to the status of the cluster, and to the names and sizes of all buckets',
+    actions: 'openlake:GetClusterStatus',
   }),
 ];
 

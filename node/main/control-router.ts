@@ -1,4 +1,6 @@
-/** Routes control requests to the S3 API, or to IAM and STS. */
+/** Routes control requests to the S3 API, to IAM and STS, or to the cluster API. */
+import type { ClusterStatus } from '../cluster-api/contract.ts';
+import { clusterRouter, isClusterQuery } from '../cluster-api/router.ts';
 import type { KmsConfig, NodeConfig } from '../config/schema.ts';
 import { every, wallMs } from '../engine/clock.ts';
 import type { Primitives } from '../engine/primitives.ts';
@@ -27,12 +29,13 @@ type Cluster = {
   /** `log.access_log_namespace` as it is configured now. */
   readonly logNamespace: () => string | undefined;
   readonly network: () => ClusterNetwork;
+  readonly clusterStatus: () => Promise<ClusterStatus>;
   readonly log: Pick<Log, 'warn'>;
 };
 
 /** `observe` is called for every request. `iam` is for the admin port. */
 export function controlRouter(
-  { primitives, cluster, credentials, kms, logNamespace, network, log }: Cluster,
+  { primitives, cluster, credentials, kms, logNamespace, network, clusterStatus, log }: Cluster,
   observe: (observation: Observation, request: ControlRequest) => void,
 ): { readonly answer: RequestHandler; readonly iam: IamService } {
   const identities = new IdentityStore(primitives);
@@ -54,11 +57,13 @@ export function controlRouter(
     clusterVersion: () => primitives.clusterVersion(),
   };
   const answerIam = iamRouter(iam, observe);
+  const answerCluster = clusterRouter({ primitives, identities, account: iam.account, clusterStatus }, observe);
+  const answerQuery: RequestHandler = (request) => (isClusterQuery(request) ? answerCluster(request) : answerIam(request));
   const answer: RequestHandler = async (request) => {
     if (request.method === KEY_METHOD) return await keys.answer(request.headers);
     if (request.method === LOG_TARGET_METHOD) return await answerLogTarget(request, { primitives, namespace: logNamespace() });
     const use = readUse(request);
-    if (use === undefined) return await (isQuery(request) ? answerIam(request) : answerS3(request));
+    if (use === undefined) return await (isQuery(request) ? answerQuery(request) : answerS3(request));
     await uses.note(...use);
     return { status: 204, headers: {}, body: '' };
   };

@@ -10,7 +10,7 @@ import { arn, holderName, policyPath, required, withDefault } from '../parameter
 import { QUOTAS } from '../quotas.ts';
 
 /** Nodes below cluster version 3 do not know these policies, and would drop their permissions. */
-const SINCE_VERSION_3 = ['arn:aws:iam::aws:policy/IAMReadOnlyAccess'];
+const SINCE_VERSION_3 = ['arn:aws:iam::aws:policy/IAMReadOnlyAccess', 'arn:aws:iam::aws:policy/OpenLakeClusterReadOnlyAccess'];
 
 export const attachedPolicies = [...operationsOn('users'), ...operationsOn('groups'), ...operationsOn('roles')];
 

@@ -1,6 +1,6 @@
 /** The STS operations that issue temporary credentials: for a role that trusts the caller, or with the caller's own permissions. */
 import { sessionArn } from '../../identity/arns.ts';
-import { findNamed, type Role } from '../../identity/identities.ts';
+import type { Role } from '../../identity/identities.ts';
 import type { Session } from '../../identity/session-token.ts';
 import { callerArn } from '../authorization.ts';
 import { time } from '../contents.ts';
@@ -9,7 +9,7 @@ import { IamError } from '../errors.ts';
 import { findPolicy } from '../find.ts';
 import { type Context, operation } from '../operation.ts';
 import { arn, document, externalId, listOf, numberFrom, optional, required, sessionName, webToken } from '../parameters.ts';
-import { mayAssume } from '../trust.ts';
+import { mayAssume, roleOfArn } from '../trust.ts';
 
 const HOUR = 3600;
 const QUARTER = 900;
@@ -41,7 +41,7 @@ export const sessions = [
     run: (input, context) => {
       const { caller } = context;
       if (caller.kind === 'root') throw new IamError('AccessDenied', 'Roles may not be assumed by root accounts.');
-      const role = findRole(context, input.RoleArn);
+      const role = roleOfArn(context, input.RoleArn);
       const action = 'sts:AssumeRole';
       const contextEntries = [
         ['sts:RoleSessionName', input.RoleSessionName],
@@ -63,7 +63,7 @@ export const sessions = [
     parameters: { ...common, WebIdentityToken: required(webToken) },
     run: (input, context) => {
       const { caller } = context;
-      const role = findRole(context, input.RoleArn);
+      const role = roleOfArn(context, input.RoleArn);
       const action = 'sts:AssumeRoleWithWebIdentity';
       if (caller.kind !== 'bearer' || role === undefined) throw new IamError('AccessDenied', `Not authorized to perform ${action}`);
       const { provider, subject, audience } = caller.token;
@@ -89,12 +89,6 @@ export const sessions = [
     },
   }),
 ];
-
-function findRole({ identities, account }: Context, roleArn: string): Role | undefined {
-  const [, owner, path = '', name = ''] = /^arn:aws:iam::(\d+):role(\/(?:.*\/)?)([^/]+)$/.exec(roleArn) ?? [];
-  const role = findNamed(identities.roles, name);
-  return owner === account && role?.path === path ? role : undefined;
-}
 
 function tooLong(limit: string): IamError {
   return new IamError('ValidationError', `The requested DurationSeconds exceeds ${limit}`);
