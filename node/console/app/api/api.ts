@@ -16,6 +16,8 @@ export type Api = {
   readonly sts: STSClient;
   /** Calls the cluster API. Like the SDK, it throws an error whose `name` is the error code. */
   readonly call: <Name extends keyof ClusterApi>(name: Name, input: ClusterApi[Name]['input']) => Promise<ClusterApi[Name]['output']>;
+  /** Calls IAM with parameters or results that the SDK may not know, such as a key's `Expiration`. Throws like `call`. */
+  readonly iamQuery: (action: string, parameters: Readonly<Record<string, string>>) => Promise<Document>;
   /** An S3 request that the SDK does not have, such as `PUT /BUCKET?quota`. Throws like `call`. */
   readonly request: (request: Omit<ApiRequest, 'service'>) => Promise<Response>;
   /** A URL with which anyone can GET the object for so many seconds. */
@@ -70,6 +72,12 @@ export function createApi(connection: Connection, credentials: SigningCredential
       );
       return (await response.json()) as ClusterApi[typeof name]['output'];
     },
+    iamQuery: async (Action, parameters) => {
+      const body = new URLSearchParams({ Action, Version: '2010-05-08', ...parameters }).toString();
+      const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+      const response = await succeeded(await connection.send(credentials, { service: 'iam', method: 'POST', path: '/', headers, body }));
+      return new DOMParser().parseFromString(await response.text(), 'text/xml');
+    },
     request: async (request) => await succeeded(await connection.send(credentials, { ...request, service: 's3' })),
     presign: (bucket, key, seconds, query = []) => {
       if (credentials === undefined) throw new Error('A link needs a session.');
@@ -85,5 +93,6 @@ async function succeeded(response: Response): Promise<Response> {
   const xml = text.startsWith('<') ? new DOMParser().parseFromString(text, 'text/xml') : undefined;
   const json = text.startsWith('{') ? (JSON.parse(text) as { readonly code?: string; readonly message?: string }) : {};
   const message = xml?.querySelector('Message')?.textContent ?? json.message ?? `The request failed with status ${response.status}.`;
-  throw Object.assign(new Error(message), { name: xml?.querySelector('Code')?.textContent ?? json.code ?? 'Error' });
+  const detail = xml?.querySelector('Detail')?.textContent ?? '';
+  throw Object.assign(new Error(`${message} ${detail}`.trim()), { name: xml?.querySelector('Code')?.textContent ?? json.code ?? 'Error' });
 }

@@ -1,0 +1,129 @@
+/** A user's access keys. */
+import { Button, Group, Stack, Text } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import type { JSX } from 'react';
+import { QUOTAS } from '../../../iam/quotas.ts';
+import { useConsole } from '../session/context.ts';
+import { StatusBadge } from '../ui/badges.tsx';
+import { confirmDeletion, notifyError } from '../ui/dialogs.tsx';
+import { Section } from '../ui/page.tsx';
+import { type Entity, fieldOf, readOne, useListing, useMay, useRefresh } from './iam.ts';
+import { expirationOf, NewKeyForm, useLifetime } from './new-key.tsx';
+import { DialogForm, Listed, openDialog, Row, Rows, SMALL_BUTTON, timeOf } from './parts.tsx';
+
+type Props = { readonly user: Pick<Entity, 'name' | 'arn'> };
+
+export function AccessKeys({ user }: Props): JSX.Element {
+  const listing = useListing(['ListAccessKeys', { UserName: user.name }], user.arn);
+  const mayCreate = useMay('CreateAccessKey', user.arn);
+  const isFull = listing.items.length >= QUOTAS.AccessKeysPerUserQuota;
+  const create = (): void =>
+    openDialog(`New access key for ${user.name}`, (close) => <NewKeyForm userName={user.name} close={close} />, 'lg');
+  return (
+    <Section
+      title="Access keys"
+      isFlush
+      description={`A user has at most ${QUOTAS.AccessKeysPerUserQuota} keys. To rotate one, create another, switch your clients to it, and delete the old one.`}
+      actions={
+        mayCreate && (
+          <Button {...SMALL_BUTTON} disabled={isFull} onClick={create}>
+            Create access key
+          </Button>
+        )
+      }
+    >
+      <Listed listing={listing} empty="The user has no access key.">
+        <Rows>
+          {listing.items.map((item) => (
+            <KeyRow key={fieldOf(item, 'AccessKeyId')} user={user} item={item} />
+          ))}
+        </Rows>
+      </Listed>
+    </Section>
+  );
+}
+
+function useLastUse(AccessKeyId: string, arn: string): string | undefined {
+  const { api } = useConsole();
+  return useQuery({
+    // Not under `iam`, because a refresh would ask for a key that was just deleted.
+    queryKey: ['key-use', AccessKeyId],
+    enabled: useMay('GetAccessKeyLastUsed', arn),
+    queryFn: async () => {
+      const time = fieldOf(await readOne(api, ['GetAccessKeyLastUsed', { AccessKeyId }], 'AccessKeyLastUsed'), 'LastUsedDate');
+      return time === '' ? 'No use recorded' : `Last used ${timeOf(time)}`;
+    },
+  }).data;
+}
+
+function KeyRow({ user, item }: Props & { readonly item: Element }): JSX.Element {
+  const { api, session, signOut } = useConsole();
+  const refresh = useRefresh();
+  const [id, expiration, isActive] = [fieldOf(item, 'AccessKeyId'), fieldOf(item, 'Expiration'), fieldOf(item, 'Status') === 'Active'];
+  const hasExpired = !isActive && Date.parse(expiration) <= Date.now();
+  const isCurrent = id === session.accessKeyId;
+  const mayUpdate = useMay('UpdateAccessKey', user.arn);
+  const mayDelete = useMay('DeleteAccessKey', user.arn);
+  const expiry = expiration === '' ? 'Never expires' : `${hasExpired ? 'Expired' : 'Expires'} ${timeOf(expiration)}`;
+  const facts = [`Created ${timeOf(fieldOf(item, 'CreateDate'))}`, useLastUse(id, user.arn), expiry];
+  const key = { UserName: user.name, AccessKeyId: id };
+  const update = (parameters: Readonly<Record<string, string>>): Promise<unknown> =>
+    api.iamQuery('UpdateAccessKey', { ...key, ...parameters });
+  const revoke = (verb: string, run: () => Promise<unknown>): void =>
+    confirmDeletion({
+      title: `${verb} this access key?`,
+      names: [id],
+      description: `Clients that use it lose access.${isCurrent ? ' You signed in with this key, so your session ends.' : ''}`,
+      confirmLabel: verb,
+      run: () => run().then(() => (isCurrent ? signOut() : void refresh())),
+    });
+  const activate = (): void =>
+    void update({ Status: 'Active' }).then(
+      () => refresh(),
+      (error: unknown) => notifyError('The key was not activated', error),
+    );
+  const setExpiry = (): void => {
+    const save = (Expiration: string): Promise<unknown> => update({ Status: isActive || hasExpired ? 'Active' : 'Inactive', Expiration });
+    openDialog(`Expiry of ${id}`, (close) => <ExpiryForm label={hasExpired ? 'Save and activate' : 'Save'} save={save} close={close} />);
+  };
+  const button = (label: string, onClick: () => void): JSX.Element => (
+    <Button {...SMALL_BUTTON} aria-label={`${label} ${id}`} onClick={onClick}>
+      {label}
+    </Button>
+  );
+  const actions = (
+    <>
+      {mayUpdate && button('Set expiry', setExpiry)}
+      {mayUpdate && isActive && button('Deactivate', () => revoke('Deactivate', () => update({ Status: 'Inactive' })))}
+      {mayUpdate && !isActive && !hasExpired && button('Activate', activate)}
+      {mayDelete && button('Delete', () => revoke('Delete', () => api.iamQuery('DeleteAccessKey', key)))}
+    </>
+  );
+  return (
+    <Row actions={actions}>
+      <Stack gap={2}>
+        <Group gap="xs">
+          <Text size="sm" ff="monospace">
+            {id}
+          </Text>
+          {isActive ? <StatusBadge tone="good">Active</StatusBadge> : <StatusBadge>{hasExpired ? 'Expired' : 'Inactive'}</StatusBadge>}
+          {isCurrent && <StatusBadge tone="busy">This session</StatusBadge>}
+        </Group>
+        <Text size="xs" c="dimmed">
+          {facts.filter((fact) => fact !== undefined).join(' · ')}
+        </Text>
+      </Stack>
+    </Row>
+  );
+}
+
+type ExpiryProps = { readonly label: string; readonly save: (expiration: string) => Promise<unknown>; readonly close: () => void };
+
+function ExpiryForm({ label, save, close }: ExpiryProps): JSX.Element {
+  const [lifetime, select] = useLifetime();
+  return (
+    <DialogForm label={label} isReady run={() => save(expirationOf(lifetime))} close={close}>
+      {select}
+    </DialogForm>
+  );
+}

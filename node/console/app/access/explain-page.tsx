@@ -1,0 +1,174 @@
+/** "Check access": what the cluster's evaluator decides about a request, and why. The question is in the URL, so it can be shared. */
+import { Autocomplete, Button, Group, SimpleGrid, Stack, Text } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import { type JSX, useState } from 'react';
+import { useLocation, useSearchParams } from 'react-router';
+import { type PermissionResult, STATUS_ACTION } from '../../../cluster-api/contract.ts';
+import { OWN_KEY_ACTIONS, policyOf } from '../policy/templates.ts';
+import { useConsole } from '../session/context.ts';
+import { bucketArn } from '../session/permissions.ts';
+import { StatusBadge } from '../ui/badges.tsx';
+import { CodeBlock } from '../ui/copy.tsx';
+import { Page, Section } from '../ui/page.tsx';
+import { ErrorAlert, Loading } from '../ui/states.tsx';
+import { UserText } from '../ui/user-text.tsx';
+import { useBucketNames } from './give-key.tsx';
+import { fieldOf, listCall, useListing, useMay } from './iam.ts';
+import { Note, Row, Rows } from './parts.tsx';
+import { MAX_OPTIONS } from './relations.tsx';
+
+const S3_ACTIONS = `GetObject PutObject DeleteObject ListBucket ListAllMyBuckets CreateBucket DeleteBucket GetObjectVersion DeleteObjectVersion
+  ListBucketVersions AbortMultipartUpload GetObjectTagging PutObjectTagging GetBucketPolicy PutBucketPolicy PutBucketVersioning`;
+const ACTIONS = [
+  ...S3_ACTIONS.split(/\s+/).map((name) => `s3:${name}`),
+  ...[...OWN_KEY_ACTIONS, 'ListUsers', 'CreateUser'].map((name) => `iam:${name}`),
+  'sts:AssumeRole',
+  STATUS_ACTION,
+];
+const VERDICTS = {
+  allow: { tone: 'good', overall: 'Allowed', alone: 'Allows' },
+  'explicit-deny': { tone: 'critical', overall: 'Explicitly denied', alone: 'Denies' },
+  'implicit-deny': { tone: 'neutral', overall: 'Not allowed', alone: 'No matching statement' },
+} as const satisfies Record<PermissionResult['outcome'], object>;
+
+/** `principal` is an ARN, or empty for the signed-in user. */
+type Question = { readonly action: string; readonly resource: string; readonly principal: string };
+
+function arnOf(resource: string): string {
+  if (resource === '' || resource === '*') return '*';
+  return resource.startsWith('arn:') ? resource : bucketArn(resource.replace(/^s3:\/\//, ''));
+}
+
+export function ExplainPage(): JSX.Element {
+  const [parameters, setParameters] = useSearchParams();
+  const { key, search } = useLocation();
+  const [action = '', resource = '', principal = ''] = ['action', 'resource', 'principal'].map((name) => parameters.get(name) ?? '');
+  return (
+    <Page title="Check access" description="Find out whether a request is allowed, and which policy decides it.">
+      <QuestionForm key={search} initial={{ action, resource, principal }} onAsk={setParameters} />
+      {action !== '' && <Answer question={{ action, resource: arnOf(resource), principal }} attempt={key} />}
+    </Page>
+  );
+}
+
+function QuestionForm({ initial, onAsk }: { readonly initial: Question; readonly onAsk: (question: Question) => void }): JSX.Element {
+  const iam = `arn:aws:iam::${useConsole().session.identity.account}:`;
+  const [action, setAction] = useState(initial.action);
+  const [resource, setResource] = useState(initial.resource);
+  const [principal, setPrincipal] = useState(initial.principal.replace(iam, ''));
+  const buckets = useBucketNames();
+  const maySimulate = useMay('SimulatePrincipalPolicy', `${iam}user/*`);
+  const who = principal.trim();
+  const principalArn = who === '' || who.startsWith('arn:') ? who : `${iam}${who.includes('/') ? '' : 'user/'}${who}`;
+  return (
+    <Section>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          onAsk({ action: action.trim(), resource, principal: principalArn });
+        }}
+      >
+        <SimpleGrid cols={{ base: 1, md: maySimulate ? 3 : 2 }}>
+          <Autocomplete
+            label="Action"
+            description="As policies name it"
+            placeholder="s3:GetObject"
+            data={ACTIONS}
+            value={action}
+            onChange={setAction}
+          />
+          <Autocomplete
+            label="Resource"
+            description="A bucket, bucket/key, or an ARN"
+            placeholder="*"
+            limit={MAX_OPTIONS}
+            data={buckets}
+            value={resource}
+            onChange={setResource}
+          />
+          {(maySimulate || initial.principal !== '') && <PrincipalInput iam={iam} value={principal} onChange={setPrincipal} />}
+        </SimpleGrid>
+        <Button type="submit" mt="md" disabled={action.trim() === ''}>
+          Check
+        </Button>
+      </form>
+    </Section>
+  );
+}
+
+function PrincipalInput({
+  iam,
+  value,
+  onChange,
+}: {
+  readonly iam: string;
+  readonly value: string;
+  readonly onChange: (value: string) => void;
+}): JSX.Element {
+  const names = [...useListing(listCall('user')).items, ...useListing(listCall('role')).items].map((item) =>
+    fieldOf(item, 'Arn').replace(iam, ''),
+  );
+  return (
+    <Autocomplete
+      label="User or role"
+      description="Leave empty to check your own access"
+      limit={MAX_OPTIONS}
+      data={names}
+      value={value}
+      onChange={onChange}
+    />
+  );
+}
+
+/** `attempt` changes whenever the user asks again. */
+function Answer({ question, attempt }: { readonly question: Question; readonly attempt: string }): JSX.Element {
+  const { api, session } = useConsole();
+  const { action, resource, principal } = question;
+  const input = { Permissions: [{ action, resource }], Explain: true, ...(principal === '' ? {} : { PrincipalArn: principal }) };
+  const { data, error } = useQuery({
+    queryKey: ['explanation', input, attempt],
+    gcTime: 0,
+    queryFn: () => api.call('GetPermissions', input),
+  });
+  const result = data?.results[0];
+  if (result === undefined) return error === null ? <Loading /> : <ErrorAlert error={error} />;
+  const { outcome, reason, policies = [] } = result;
+  return (
+    <>
+      <Section title="Decision">
+        <Stack gap="xs" role="status">
+          <Group gap="xs">
+            <StatusBadge tone={outcome === 'implicit-deny' ? 'warning' : VERDICTS[outcome].tone}>{VERDICTS[outcome].overall}</StatusBadge>
+            <Text size="sm" c="dimmed">
+              <UserText>{`${action} on ${resource} for ${principal || session.identity.arn}`}</UserText>
+            </Text>
+          </Group>
+          <Text>
+            <UserText>{reason}</UserText>
+          </Text>
+          {outcome === 'explicit-deny' && <Text>No Allow overrides a Deny. The denying statement must be narrowed or removed.</Text>}
+        </Stack>
+      </Section>
+      <Section title="Policies" description="What each policy decides by itself." isFlush>
+        {policies.length === 0 && <Note>No policy applies.</Note>}
+        <Rows>
+          {policies.map(({ name, source, outcome: own }) => (
+            <Row key={`${source} ${name}`} actions={<StatusBadge tone={VERDICTS[own].tone}>{VERDICTS[own].alone}</StatusBadge>}>
+              <Text size="sm" fw={500}>
+                <UserText>{name}</UserText>
+              </Text>
+              <Text size="sm" c="dimmed">
+                <UserText>{source}</UserText>
+              </Text>
+            </Row>
+          ))}
+        </Rows>
+      </Section>
+      {outcome === 'implicit-deny' && (
+        <Section title="A policy that would allow it" description="An administrator can add it to the user or role as an inline policy.">
+          <CodeBlock code={policyOf([{ Effect: 'Allow', Action: action, Resource: resource }])} label="policy" />
+        </Section>
+      )}
+    </>
+  );
+}

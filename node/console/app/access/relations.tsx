@@ -1,0 +1,136 @@
+/** The links between entities: a holder's attached policies, a user's groups, and a group's members. */
+import { Button, Select, TextInput } from '@mantine/core';
+import { type JSX, useState } from 'react';
+import { useConsole } from '../session/context.ts';
+import { confirmDeletion } from '../ui/dialogs.tsx';
+import { Section } from '../ui/page.tsx';
+import { type Call, type Entity, entityOf, KINDS, type Kind, listCall, named, useListing, useMay, useRefresh } from './iam.ts';
+import { DialogForm, EntityTable, Listed, openDialog, SMALL_BUTTON } from './parts.tsx';
+
+export const MAX_OPTIONS = 50;
+
+export type Relation = {
+  readonly title: string;
+  readonly target: Kind;
+  readonly list: string;
+  readonly add: string;
+  readonly remove: string;
+  readonly addLabel: string;
+  readonly removeLabel: string;
+  readonly empty: string;
+};
+
+const MEMBERSHIP = { add: 'AddUserToGroup', remove: 'RemoveUserFromGroup', removeLabel: 'Remove' };
+
+export function relationsOf(kind: Kind): readonly Relation[] {
+  if (kind === 'policy') return [];
+  const { word } = KINDS[kind];
+  const actions = { list: `ListAttached${word}Policies`, add: `Attach${word}Policy`, remove: `Detach${word}Policy` };
+  const labels = { title: 'Attached policies', addLabel: 'Attach policy', removeLabel: 'Detach', empty: 'No policy is attached.' };
+  const attached: Relation = { target: 'policy', ...actions, ...labels };
+  if (kind === 'role') return [attached];
+  const membership: Relation =
+    kind === 'user'
+      ? {
+          ...MEMBERSHIP,
+          target: 'group',
+          list: 'ListGroupsForUser',
+          title: 'Groups',
+          addLabel: 'Add to group',
+          empty: 'The user is in no group.',
+        }
+      : { ...MEMBERSHIP, target: 'user', list: 'GetGroup', title: 'Members', addLabel: 'Add member', empty: 'The group has no members.' };
+  return [membership, attached];
+}
+
+type Props = { readonly owner: Entity; readonly relation: Relation };
+
+export function RelationSection({ owner, relation }: Props): JSX.Element {
+  const { title, target, list, add, addLabel, empty } = relation;
+  const { account } = useConsole().session.identity;
+  const listing = useListing([list, named(owner)], owner.arn);
+  // IAM authorizes membership on the group.
+  const mayAdd = useMay(add, target === 'group' ? `arn:aws:iam::${account}:group/*` : owner.arn);
+  const entities = listing.items.map((item) => entityOf(target, item));
+  const open = (): void => openDialog(addLabel, (close) => <AddForm owner={owner} relation={relation} present={entities} close={close} />);
+  return (
+    <Section
+      title={title}
+      isFlush
+      actions={
+        mayAdd && (
+          <Button {...SMALL_BUTTON} onClick={open}>
+            {addLabel}
+          </Button>
+        )
+      }
+    >
+      <Listed listing={listing} empty={empty}>
+        <EntityTable
+          entities={entities}
+          noun={title.toLowerCase()}
+          aside={(other) => <RemoveButton owner={owner} relation={relation} other={other} />}
+        />
+      </Listed>
+    </Section>
+  );
+}
+
+function RemoveButton({ owner, relation, other }: Props & { readonly other: Entity }): JSX.Element | null {
+  const { api } = useConsole();
+  const refresh = useRefresh();
+  const { remove, removeLabel } = relation;
+  const isPolicy = other.kind === 'policy';
+  const may = useMay(remove, other.kind === 'group' ? other.arn : owner.arn, isPolicy ? { 'iam:PolicyARN': other.arn } : undefined);
+  const [user, group] = owner.kind === 'user' ? [owner, other] : [other, owner];
+  const ask = (): void =>
+    confirmDeletion({
+      title: isPolicy ? `Detach this policy from ${owner.name}?` : `Remove this user from ${group.name}?`,
+      names: [isPolicy ? other.name : user.name],
+      description: isPolicy ? `The policy no longer applies to the ${owner.kind}.` : "The group's policies no longer apply to the user.",
+      confirmLabel: removeLabel,
+      run: () => api.iamQuery(remove, { ...named(owner), ...named(other) }).then(() => void refresh()),
+    });
+  return may ? (
+    <Button {...SMALL_BUTTON} aria-label={`${removeLabel} ${other.name}`} onClick={ask}>
+      {removeLabel}
+    </Button>
+  ) : null;
+}
+
+/** The value of an option is what requests name the entity by. */
+export function optionOf({ kind, name, arn }: Entity): { readonly value: string; readonly label: string } {
+  return { value: kind === 'policy' ? arn : name, label: name };
+}
+
+function AddForm({
+  owner,
+  relation,
+  present,
+  close,
+}: Props & { readonly present: readonly Entity[]; readonly close: () => void }): JSX.Element {
+  const { api } = useConsole();
+  const { target, add, addLabel } = relation;
+  const { word } = KINDS[target];
+  const listing = useListing(listCall(target));
+  const [value, setValue] = useState('');
+  const taken = new Set(present.map((entity) => optionOf(entity).value));
+  const options = listing.items.map((item) => optionOf(entityOf(target, item))).filter((option) => !taken.has(option.value));
+  const call: Call = [add, { ...named(owner), ...named({ kind: target, name: value, arn: value }) }];
+  return (
+    <DialogForm label={addLabel} isReady={value !== ''} run={() => api.iamQuery(...call)} close={close}>
+      {listing.isPending || (listing.isAllowed && listing.error === null) ? (
+        <Select
+          label={word}
+          searchable
+          limit={MAX_OPTIONS}
+          data={options}
+          nothingFoundMessage={listing.isPending ? 'Loading' : 'Nothing found'}
+          onChange={(chosen) => setValue(chosen ?? '')}
+        />
+      ) : (
+        <TextInput label={target === 'policy' ? 'Policy ARN' : `${word} name`} onChange={(event) => setValue(event.target.value.trim())} />
+      )}
+    </DialogForm>
+  );
+}
