@@ -25,7 +25,7 @@ const Token = Type.Object({ redirectUri: Text(512), code: Text(8192), codeVerifi
 export type OidcSource = {
   readonly oidc: () => ConsoleOidc | undefined;
   /** The IAM OpenID Connect provider with this issuer URL. */
-  readonly provider: (issuer: string) => Promise<Provider | undefined>;
+  readonly provider: (issuer: string) => Promise<Pick<Provider, 'thumbprints'> | undefined>;
 };
 
 export function addOidcRoutes(server: TypedServer, source: OidcSource, originOf: (request: FastifyRequest) => URL): void {

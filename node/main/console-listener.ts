@@ -15,7 +15,7 @@ const RETRY_MS = 2_000;
 const MAXIMUM_CONNECTIONS = 512;
 
 type Port = { readonly server: Server; readonly sockets: Set<Socket> };
-type Options = { readonly loopback: boolean; readonly log: Log };
+type Options = { readonly loopback: boolean; readonly log: Log; readonly bundleFile?: string };
 
 export class ConsoleListener {
   readonly #source: ConsoleSource;
@@ -86,7 +86,7 @@ export class ConsoleListener {
 
   async #serve(socket: Socket): Promise<void> {
     try {
-      this.#routes ??= createConsoleServer(this.#source);
+      this.#routes ??= createConsoleServer(this.#source, this.#options.bundleFile);
       const { server } = await this.#routes;
       if (!socket.destroyed) server.emit('connection', socket);
     } catch (error) {

@@ -23,6 +23,7 @@ function wholeSample(): NodeConfig {
     encryption: {},
     moves: [{ epoch: 1, weights: [100] }],
     rebalance: {},
+    console: {},
     network: {},
     s3: { domains: ['s3.example.com'], website_domains: ['web.example.com'] },
   };
