@@ -1,0 +1,86 @@
+/** One bucket: its header, and the tabs for its objects, its settings and the snippets. */
+import { Anchor, Tabs } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import { SearchX } from 'lucide-react';
+import type { JSX } from 'react';
+import { Link, useNavigate } from 'react-router';
+import type { BucketUsage } from '../../../cluster-api/contract.ts';
+import { ObjectBrowser } from '../objects/object-browser.tsx';
+import { useConsole } from '../session/context.ts';
+import { StatusBadge } from '../ui/badges.tsx';
+import { countOf, formatBytes } from '../ui/format.ts';
+import { Page, Section } from '../ui/page.tsx';
+import { EmptyState, ErrorAlert, Loading } from '../ui/states.tsx';
+import { ConnectTab } from './connect-tab.tsx';
+import { CreateBucketButton } from './create-bucket.tsx';
+import { SettingsTab } from './settings/settings-tab.tsx';
+import { bucketPath, bucketQuery, REFRESH_MS, totalBytes, type Usage } from './usage.ts';
+import { BucketBadges, hiddenBytesText, hitRateText, IncompleteNote, LimitBar } from './usage-parts.tsx';
+
+export type BucketTab = 'objects' | 'settings' | 'connect';
+
+const PARENT = (
+  <Anchor component={Link} to="/buckets" size="sm" c="dimmed">
+    Buckets
+  </Anchor>
+);
+
+function describe(usage: Usage): string {
+  const hidden = hiddenBytesText(usage);
+  const size = `${formatBytes(totalBytes(usage))}${hidden === '' ? '' : ` (${hidden})`}`;
+  return [size, countOf(usage.objects, 'object'), ...(usage.cache === null ? [] : [hitRateText(usage.cache)])].join(' · ');
+}
+
+export function BucketPage({ name, tab }: { readonly name: string; readonly tab: BucketTab }): JSX.Element {
+  const { api, session } = useConsole();
+  const navigate = useNavigate();
+  const { data, error, isFetched } = useQuery({ ...bucketQuery(api, name), refetchInterval: REFRESH_MS });
+  // Other users may have access to a bucket that is hidden from them.
+  const isMissing = error?.name === 'NoSuchBucket' || (data?.buckets.length === 0 && session.identity.kind === 'root');
+  if (isMissing) {
+    return (
+      <Page title={name} parent={PARENT}>
+        <Section isFlush>
+          <EmptyState icon={SearchX} title="This bucket does not exist" action={<CreateBucketButton name={name} />} />
+        </Section>
+      </Page>
+    );
+  }
+  const bucket: BucketUsage = data?.buckets[0] ?? { name, createdMs: 0, usage: null, namespace: null };
+  const { usage, versioning = 'Off' } = bucket;
+  return (
+    <Page
+      title={name}
+      parent={PARENT}
+      description={usage === null ? undefined : describe(usage)}
+      actions={usage === null ? undefined : <LimitBar name={name} usage={usage} />}
+      badges={
+        <>
+          {versioning !== 'Off' && <StatusBadge>{versioning === 'Enabled' ? 'Versioned' : 'Versioning suspended'}</StatusBadge>}
+          {bucket.settings?.includes('object-lock') && <StatusBadge>Object Lock</StatusBadge>}
+          <BucketBadges bucket={bucket} />
+        </>
+      }
+    >
+      <ErrorAlert error={error} title="The usage could not be read" />
+      {data?.isComplete === false && <IncompleteNote />}
+      <Tabs
+        value={tab}
+        activateTabWithKeyboard={false}
+        onChange={(next) => void navigate(bucketPath(name) + (next === 'objects' ? '' : `/${next}`))}
+      >
+        <Tabs.List aria-label="Bucket">
+          <Tabs.Tab value="objects">Objects</Tabs.Tab>
+          <Tabs.Tab value="settings">Settings</Tabs.Tab>
+          <Tabs.Tab value="connect">Connect</Tabs.Tab>
+        </Tabs.List>
+        <Tabs.Panel value={tab} pt="md">
+          {!isFetched && <Loading />}
+          {isFetched && tab === 'objects' && <ObjectBrowser bucket={name} versioning={versioning} />}
+          {isFetched && tab === 'settings' && <SettingsTab bucket={bucket} />}
+          {isFetched && tab === 'connect' && <ConnectTab bucket={bucket} />}
+        </Tabs.Panel>
+      </Tabs>
+    </Page>
+  );
+}

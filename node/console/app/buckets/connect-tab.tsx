@@ -1,0 +1,112 @@
+/** Snippets that use a bucket from the AWS CLI, Python and a pod. They contain no credentials. */
+import { Alert, Anchor, Stack } from '@mantine/core';
+import { Info } from 'lucide-react';
+import type { JSX } from 'react';
+import { Link } from 'react-router';
+import type { BucketUsage } from '../../../cluster-api/contract.ts';
+import { useConsole } from '../session/context.ts';
+import { CodeBlock } from '../ui/copy.tsx';
+import { Section } from '../ui/page.tsx';
+
+type Target = { readonly bucket: string; readonly endpoint: string; readonly region: string };
+
+const SECRET = 'openlake-client';
+const LOOPBACK = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\])(:|$)/;
+
+const shell = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`);
+/** A JSON string is also valid in Python and YAML. */
+const quoted = (text: string): string => JSON.stringify(text);
+
+const awsCli = ({ bucket, endpoint, region }: Target): string => `export AWS_ENDPOINT_URL=${shell(endpoint)} AWS_REGION=${shell(region)}
+echo hello | aws s3 cp - ${shell(`s3://${bucket}/hello.txt`)}
+aws s3 ls ${shell(`s3://${bucket}/`)}`;
+
+const boto3 = ({ bucket, endpoint, region }: Target): string => `import boto3
+
+s3 = boto3.client("s3", endpoint_url=${quoted(endpoint)}, region_name=${quoted(region)})
+s3.put_object(Bucket=${quoted(bucket)}, Key="hello.txt", Body=b"hello")
+print(s3.get_object(Bucket=${quoted(bucket)}, Key="hello.txt")["Body"].read())`;
+
+const openlake = ({ bucket, endpoint, region }: Target): string => `import openlake
+
+client = openlake.Client(endpoint_url=${quoted(endpoint)}, region=${quoted(region)})
+client.put_from(${quoted(`s3://${bucket}/hello.txt`)}, b"hello")
+print(client.get(${quoted(`s3://${bucket}/hello.txt`)}))`;
+
+const secretCommand = ({ endpoint, region }: Target): string => `kubectl create secret generic ${SECRET} \\
+  --from-literal=AWS_ACCESS_KEY_ID="$AWS_ACCESS_KEY_ID" \\
+  --from-literal=AWS_SECRET_ACCESS_KEY="$AWS_SECRET_ACCESS_KEY" \\
+  --from-literal=${shell(`AWS_ENDPOINT_URL=${endpoint}`)} \\
+  --from-literal=${shell(`AWS_REGION=${region}`)}`;
+
+const pod = (bucket: string, secret: string, metadata: string): string => `apiVersion: v1
+kind: Pod
+metadata: ${metadata}
+spec:
+  restartPolicy: Never
+  containers:
+    - name: aws
+      image: amazon/aws-cli
+      args: [s3, ls, ${quoted(`s3://${bucket}/`)}]
+      envFrom:
+        - secretRef: { name: ${quoted(secret)} }`;
+
+function userAndPod(bucket: string, namespace: string, cluster: { readonly name: string; readonly namespace: string }): string {
+  const user = `${bucket.replaceAll('.', '-').slice(0, 40)}-client`;
+  const metadata = `{ name: ${quoted(user)}, namespace: ${quoted(namespace)} }`;
+  return `apiVersion: openlake.dev/v1alpha2
+kind: OpenLakeUser
+metadata: ${metadata}
+spec:
+  clusterRef: { name: ${quoted(cluster.name)}, namespace: ${quoted(cluster.namespace)} }
+  buckets:
+    - { name: ${quoted(bucket)}, access: ReadWrite }
+---
+${pod(bucket, user, metadata)}
+      # If the cluster requires TLS and the Secret has ca.crt, add:
+      # env: [{ name: AWS_CA_BUNDLE, value: /etc/openlake/ca.crt }]
+      # volumeMounts: [{ name: ca, mountPath: /etc/openlake }]
+  # volumes: [{ name: ca, secret: { secretName: ${quoted(user)}, items: [{ key: ca.crt, path: ca.crt }] } }]`;
+}
+
+export function ConnectTab({ bucket: { name, namespace } }: { readonly bucket: BucketUsage }): JSX.Element {
+  const { s3Url, settings } = useConsole();
+  const target = { bucket: name, endpoint: s3Url, region: settings.region };
+  const reach = LOOPBACK.test(s3Url) ? ' This endpoint is a loopback address: replace it with one that the pod can reach.' : '';
+  return (
+    <Stack gap="md">
+      <Alert color="gray" role="note" icon={<Info size={18} aria-hidden />}>
+        The snippets read an{' '}
+        <Anchor component={Link} to="/access/keys" inherit underline="always">
+          access key
+        </Anchor>{' '}
+        from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+        {s3Url.startsWith('https:') && ' If the certificate is from a private CA, set AWS_CA_BUNDLE to the file of that CA.'}
+      </Alert>
+      <Section title="AWS CLI">
+        <CodeBlock label="AWS CLI commands" code={awsCli(target)} />
+      </Section>
+      <Section title="Python with boto3">
+        <CodeBlock label="boto3 code" code={boto3(target)} />
+      </Section>
+      <Section title="Python with the OpenLake client" description="It reads into buffers and tensors, and uses RDMA where it can.">
+        <CodeBlock label="OpenLake client code" code={openlake(target)} />
+      </Section>
+      {namespace !== null && settings.namespace !== null ? (
+        <Section
+          title="Pod"
+          description="The operator writes the user's key, the endpoint and the region to a Secret with the user's name."
+        >
+          <CodeBlock label="manifests" code={userAndPod(name, namespace, { name: settings.clusterName, namespace: settings.namespace })} />
+        </Section>
+      ) : (
+        <Section title="Pod" description={`Store the key and the endpoint in a Secret, and apply the manifest.${reach}`}>
+          <Stack gap="xs">
+            <CodeBlock label="kubectl command" code={secretCommand(target)} />
+            <CodeBlock label="pod manifest" code={pod(name, SECRET, `{ name: ${SECRET} }`)} />
+          </Stack>
+        </Section>
+      )}
+    </Stack>
+  );
+}

@@ -1,0 +1,141 @@
+/** The dialog that creates a durable bucket or a cache bucket. */
+import { CreateBucketCommand } from '@aws-sdk/client-s3';
+import { Button, Group, Radio, Stack, TextInput } from '@mantine/core';
+import { modals } from '@mantine/modals';
+import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
+import { Plus } from 'lucide-react';
+import { type JSX, useState } from 'react';
+import { useNavigate } from 'react-router';
+import { bucketNameProblem } from '../../../names/bucket-name.ts';
+import { CACHE_AGE_TAG, CACHE_SIZE_TAG } from '../../../text/cache-limits.ts';
+import type { Api } from '../api/api.ts';
+import { useConsole } from '../session/context.ts';
+import { bucketArn, type Permissions, usePermissions } from '../session/permissions.ts';
+import { notifyError, notifySuccess } from '../ui/dialogs.tsx';
+import { ErrorAlert } from '../ui/states.tsx';
+import { areValid, type Field, Fields, isChecked, type Values } from './fields.tsx';
+import { CACHE_AGE, CACHE_SIZE } from './quantities.ts';
+import { CACHE_FIELDS, QUOTA_FIELDS, writeQuota } from './settings/limits.ts';
+import { writeVersioning } from './settings/protection.ts';
+import { bucketListQuery, bucketPath } from './usage.ts';
+
+type Allowed = Permissions<'create' | 'version' | 'lock' | 'quota'>;
+
+const TAKEN = 'A bucket with this name exists.';
+const VERSIONING: Field = {
+  name: 'versioning',
+  kind: 'checkbox',
+  label: 'Versioning',
+  description: 'Keeps overwritten and deleted objects as noncurrent versions.',
+  isShown: (values) => !isChecked(values['lock']),
+};
+const LOCK: Field = {
+  name: 'lock',
+  kind: 'checkbox',
+  label: 'Object Lock',
+  description: 'Lets you protect versions from deletion. It enables versioning, and neither can be turned off later.',
+};
+
+/** With `name`, it is also offered to users who may create only certain names. */
+export function CreateBucketButton({ name }: { readonly name?: string }): JSX.Element | null {
+  const resource = bucketArn(name ?? '*');
+  const may = usePermissions({
+    create: { action: 's3:CreateBucket', resource },
+    version: { action: 's3:PutBucketVersioning', resource },
+    lock: { action: 's3:PutBucketObjectLockConfiguration', resource },
+    quota: { action: 's3:PutBucketQuota', resource },
+  });
+  if (!may.create || (name !== undefined && bucketNameProblem(name) !== undefined)) return null;
+  const open = (): void =>
+    void modals.open({ title: 'Create a bucket', size: 500, children: <CreateForm initialName={name ?? ''} may={may} /> });
+  return (
+    <Button leftSection={<Plus size={15} aria-hidden />} onClick={open}>
+      Create {name ?? 'bucket'}
+    </Button>
+  );
+}
+
+async function createCache(api: Api, Bucket: string, values: Values): Promise<void> {
+  // An older release would store the tags, and create a durable bucket.
+  const description = await api.request({ method: 'GET', path: '/', query: [['openlake', '']] });
+  const { features } = (await description.json()) as { readonly features: readonly string[] };
+  if (!features.includes('cache'))
+    throw new Error('This cluster does not support cache buckets. If it is being upgraded, try again afterwards.');
+  const limits = { [CACHE_SIZE_TAG]: CACHE_SIZE.read(values['cacheSize']), [CACHE_AGE_TAG]: CACHE_AGE.read(values['cacheAge']) };
+  const Tags = Object.entries(limits).flatMap(([Key, limit]) => (limit === undefined ? [] : [{ Key, Value: String(limit) }]));
+  await api.s3.send(new CreateBucketCommand({ Bucket, CreateBucketConfiguration: { Tags } }));
+}
+
+async function createDurable(api: Api, Bucket: string, values: Values): Promise<void> {
+  const isLocked = isChecked(values['lock']);
+  await api.s3.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: isLocked || undefined }));
+  // The bucket exists now, so a failure must not keep the dialog open.
+  if (isChecked(values['versioning']) && !isLocked)
+    await writeVersioning(api, Bucket, 'Enabled').catch((error: unknown) => notifyError('Versioning was not enabled', error));
+  if (QUOTA_FIELDS.some(({ name }) => values[name]?.trim()))
+    await writeQuota(api, Bucket, values).catch((error: unknown) => notifyError('The quota was not set', error));
+}
+
+function CreateForm({ initialName, may }: { readonly initialName: string; readonly may: Allowed }): JSX.Element {
+  const { api } = useConsole();
+  const [client, navigate] = [useQueryClient(), useNavigate()];
+  const [name, setName] = useState(initialName);
+  const [kind, setKind] = useState('durable');
+  const [values, setValues] = useState<Values>({});
+  const list = useQuery(bucketListQuery(api));
+  const isIn = (listed: typeof list.data): boolean => listed?.buckets.some((bucket) => bucket.name === name) === true;
+  const creation = useMutation({
+    mutationFn: async () => {
+      // In us-east-1, CreateBucket succeeds for an existing bucket, and would change its settings.
+      if (isIn((await list.refetch({ throwOnError: true })).data)) throw new Error(TAKEN);
+      await (kind === 'cache' ? createCache : createDurable)(api, name, values);
+    },
+    onSuccess: () => {
+      modals.closeAll();
+      notifySuccess(`Created the bucket ${name}`);
+      void client.invalidateQueries({ queryKey: ['buckets'] });
+      void navigate(bucketPath(name));
+    },
+  });
+  const durableFields = [...(may.quota ? QUOTA_FIELDS : []), ...(may.version ? [VERSIONING, ...(may.lock ? [LOCK] : [])] : [])];
+  const fields = kind === 'cache' ? CACHE_FIELDS : durableFields;
+  const rule = bucketNameProblem(name);
+  const problem = rule === undefined ? isIn(list.data) && !creation.isSuccess && TAKEN : `Invalid name: ${rule}.`;
+  const submit = (event: { preventDefault: () => void }): void => {
+    event.preventDefault();
+    creation.mutate();
+  };
+  return (
+    <form onSubmit={submit}>
+      <Stack gap="md">
+        <TextInput
+          data-autofocus
+          label="Name"
+          description="3 to 63 lower-case letters, digits, dots and hyphens. It cannot be changed."
+          autoComplete="off"
+          autoCapitalize="none"
+          spellCheck={false}
+          value={name}
+          error={!/^[a-z0-9]{0,2}$/.test(name) && problem}
+          onChange={(event) => setName(event.target.value)}
+        />
+        <Radio.Group label="Type" value={kind} onChange={setKind}>
+          <Stack gap="xs" mt={6}>
+            <Radio value="durable" label="Durable" description="Erasure-coded. Objects stay until they are deleted." />
+            <Radio value="cache" label="Cache" description="One copy in free space. Any object can disappear at any time." />
+          </Stack>
+        </Radio.Group>
+        <Fields fields={fields} value={values} onChange={setValues} isReadOnly={false} />
+        <ErrorAlert error={creation.error} />
+        <Group justify="flex-end" gap="xs">
+          <Button variant="default" onClick={() => modals.closeAll()}>
+            Cancel
+          </Button>
+          <Button type="submit" loading={creation.isPending} disabled={problem !== false || !areValid(fields, values)}>
+            Create
+          </Button>
+        </Group>
+      </Stack>
+    </form>
+  );
+}

@@ -1,0 +1,84 @@
+/** The two shapes of a setting: one set of fields, or a list of rows that each have the same fields. */
+import { ActionIcon, Button, Group, Stack, Text } from '@mantine/core';
+import { Plus, X } from 'lucide-react';
+import { UserText } from '../../ui/user-text.tsx';
+import { areValid, type Field, Fields, type Values } from '../fields.tsx';
+import type { Editor, EditorContext } from './setting.tsx';
+
+/** `adapt` can restrict the choices by the bucket's state. */
+export function fieldsEditor(fields: readonly Field[], adapt?: (field: Field, context: EditorContext<Values>) => Field): Editor<Values> {
+  return {
+    isValid: (values) => areValid(fields, values),
+    render: (context) => <Fields {...context} fields={fields.map((field) => adapt?.(field, context) ?? field)} />,
+  };
+}
+
+/** `original`: the stored item, for its parts that have no field. */
+export type Row<Item> = { readonly id: number; readonly values: Values; readonly original?: Item };
+export type Rows<Item> = readonly Row<Item>[];
+
+export function rowsOf<Item>(items: readonly Item[] | undefined, toValues: (item: Item) => Values): Rows<Item> {
+  return (items ?? []).map((original, id) => ({ id, values: toValues(original), original }));
+}
+
+type RowsOptions<Item> = {
+  readonly noun: string;
+  readonly fields: readonly Field[];
+  readonly initial?: Values;
+  /** Describes the parts without a field. */
+  readonly note?: (original: Item) => string;
+};
+
+export function rowsEditor<Item>({ noun, fields, initial = {}, note }: RowsOptions<Item>): Editor<Rows<Item>> {
+  return {
+    isValid: (rows) => rows.every(({ values }) => areValid(fields, values)),
+    render: ({ value: rows, onChange, isReadOnly }) => (
+      <Stack gap="xs">
+        {rows.map((row, index) => (
+          <div
+            key={row.id}
+            role="group"
+            aria-label={`${noun} ${index + 1}`}
+            className={fields.length > 2 ? 'bucket-setting-row' : undefined}
+          >
+            <Group gap="xs" wrap="nowrap" align="flex-start">
+              <Fields
+                fields={fields}
+                value={row.values}
+                isReadOnly={isReadOnly}
+                onChange={(values) => onChange(rows.with(index, { ...row, values }))}
+              />
+              {!isReadOnly && (
+                <ActionIcon mt={28} aria-label={`Remove ${noun} ${index + 1}`} onClick={() => onChange(rows.toSpliced(index, 1))}>
+                  <X size={15} aria-hidden />
+                </ActionIcon>
+              )}
+            </Group>
+            {row.original !== undefined && note?.(row.original) && (
+              <Text size="sm" c="dimmed" mt="xs">
+                <UserText>{note(row.original)}</UserText>
+              </Text>
+            )}
+          </div>
+        ))}
+        <Group gap="sm">
+          {!isReadOnly && (
+            <Button
+              variant="default"
+              size="xs"
+              leftSection={<Plus size={14} aria-hidden />}
+              onClick={() => onChange([...rows, { id: (rows.at(-1)?.id ?? -1) + 1, values: initial }])}
+            >
+              Add {noun}
+            </Button>
+          )}
+          {rows.length === 0 && (
+            <Text size="sm" c="dimmed">
+              No {noun}s
+            </Text>
+          )}
+        </Group>
+      </Stack>
+    ),
+  };
+}

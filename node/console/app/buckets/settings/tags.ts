@@ -1,0 +1,26 @@
+/** The tags of a bucket. */
+import { DeleteBucketTaggingCommand, GetBucketTaggingCommand, PutBucketTaggingCommand, type Tag } from '@aws-sdk/client-s3';
+import { type Rows, rowsEditor, rowsOf } from './editors.tsx';
+import { defineSetting } from './setting.tsx';
+
+export const tags = defineSetting<Rows<Tag>>({
+  title: 'Tags',
+  description: 'Labels for your own use, such as a team or a cost center.',
+  getAction: 's3:GetBucketTagging',
+  putAction: 's3:PutBucketTagging',
+  absent: { subresource: 'tagging', draft: [] },
+  editor: rowsEditor({
+    noun: 'tag',
+    fields: [
+      { name: 'key', label: 'Key', isRequired: true },
+      { name: 'value', label: 'Value' },
+    ],
+  }),
+  read: async ({ s3 }, Bucket) =>
+    rowsOf((await s3.send(new GetBucketTaggingCommand({ Bucket }))).TagSet, ({ Key, Value }) => ({ key: Key, value: Value })),
+  write: ({ s3 }, Bucket, rows) => {
+    if (rows.length === 0) return s3.send(new DeleteBucketTaggingCommand({ Bucket }));
+    const TagSet = rows.map(({ values: { key, value = '' } }) => ({ Key: key, Value: value }));
+    return s3.send(new PutBucketTaggingCommand({ Bucket, Tagging: { TagSet } }));
+  },
+});
