@@ -4,6 +4,7 @@ import { useQuery } from '@tanstack/react-query';
 import { type JSX, useState } from 'react';
 import { useLocation, useSearchParams } from 'react-router';
 import { type PermissionResult, STATUS_ACTION } from '../../../cluster-api/contract.ts';
+import { S3_ACTION_NAMES } from '../../../policy/actions.ts';
 import { OWN_KEY_ACTIONS, policyOf } from '../policy/templates.ts';
 import { useConsole } from '../session/context.ts';
 import { bucketArn } from '../session/permissions.ts';
@@ -17,10 +18,11 @@ import { fieldOf, listCall, useListing, useMay } from './iam.ts';
 import { Note, Row, Rows } from './parts.tsx';
 import { MAX_OPTIONS } from './relations.tsx';
 
-const S3_ACTIONS = `GetObject PutObject DeleteObject ListBucket ListAllMyBuckets CreateBucket DeleteBucket GetObjectVersion DeleteObjectVersion
-  ListBucketVersions AbortMultipartUpload GetObjectTagging PutObjectTagging GetBucketPolicy PutBucketPolicy PutBucketVersioning`;
+const COMMON_ACTIONS = ['GetObject', 'PutObject', 'DeleteObject', 'ListBucket', 'ListAllMyBuckets', 'CreateBucket'].map(
+  (name) => `s3:${name}`,
+);
 const ACTIONS = [
-  ...S3_ACTIONS.split(/\s+/).map((name) => `s3:${name}`),
+  ...new Set([...COMMON_ACTIONS, ...S3_ACTION_NAMES]),
   ...[...OWN_KEY_ACTIONS, 'ListUsers', 'CreateUser'].map((name) => `iam:${name}`),
   'sts:AssumeRole',
   STATUS_ACTION,

@@ -14,8 +14,9 @@ export function problemOf(text: string, { kind, bucket, account }: Subject): Pro
   try {
     if (kind === 'user') readUserPolicy(text);
     if (kind === 'trust') readTrustPolicy(text);
-    // Only the server knows whether a principal exists.
-    if (kind === 'bucket') readBucketPolicy(text, { bucket, people: { account, ownerId: undefined, find: () => 'root' } });
+    // Only the server knows which principals exist, and the owner's ID.
+    const ownerId = /"CanonicalUser"[\s:[]*"(\w+)"/.exec(text)?.[1] ?? '';
+    if (kind === 'bucket') readBucketPolicy(text, { bucket, people: { account, ownerId, find: () => 'root' } });
     return undefined;
   } catch (error) {
     if (!(error instanceof PolicyError)) throw error;

@@ -8,7 +8,7 @@ import { EditorView, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 import { Button, Group, Menu, Stack, Text } from '@mantine/core';
 import { ChevronDown } from 'lucide-react';
-import { type JSX, useEffect, useEffectEvent, useId, useMemo, useRef } from 'react';
+import { type JSX, useEffectEvent, useId, useLayoutEffect, useMemo, useRef } from 'react';
 import { useConsole } from '../session/context.ts';
 import { cspNonce } from '../ui/nonce.ts';
 import { UserText } from '../ui/user-text.tsx';
@@ -60,7 +60,7 @@ export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOn
   const report = useEffectEvent((isValid: boolean) => onValidity?.(isValid));
   const currentValue = useEffectEvent(() => value);
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (parent.current === null) return undefined;
     const attributes = { 'aria-label': LABELS[kind], tabindex: '0', ...(readOnly ? {} : { 'aria-describedby': statusId }) };
     const extensions = [
@@ -75,7 +75,8 @@ export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOn
     return () => created.destroy();
   }, [kind, readOnly, parent, view, statusId]);
 
-  useEffect(() => {
+  // A passive effect could run after the next keystroke, and would overwrite it.
+  useLayoutEffect(() => {
     const editor = view.current;
     if (editor === null) return;
     if (editor.state.doc.toString() !== value) editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert: value } });
@@ -90,7 +91,7 @@ export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOn
     );
   }, [value, shown, view]);
 
-  useEffect(() => void report(problem === undefined), [problem]);
+  useLayoutEffect(() => void report(problem === undefined), [problem]);
 
   const verdict = value === '' ? 'Write a policy, or start from a template.' : 'The policy is well-formed.';
   return (
