@@ -23,7 +23,7 @@ export const Console = Type.Object(
     port: Type.Optional(Type.Integer({ minimum: 1, maximum: 65535 })),
     /** The console's public URL behind a proxy. */
     url: Type.Optional(Origin('https://console.example.com')),
-    /** The S3 URL for browsers that came through `url`, or for all if `url` is absent. If absent, the page's host with the S3 port. */
+    /** The S3 URL for browsers that came through `url`, or without `url` for all remote ones. Others use the page's host and the S3 port. */
     s3_url: Type.Optional(Origin('https://s3.example.com')),
     /** The issuer URL of the IAM OpenID Connect provider that users sign in with. Requires `oidc_client_id` and `oidc_roles`. */
     oidc_issuer: Type.Optional(

@@ -11,6 +11,7 @@ import { discoverEndpoint, readObject, requestPinned, type Trust } from '../iden
 import { messageOf } from '../text/message-of.ts';
 import type { AuthorizationRequest, AuthorizationResponse, TokenRequest, TokenResponse } from './public-settings.ts';
 import { Refusal } from './refusal.ts';
+import { isLoopback } from './settings.ts';
 
 const CALLBACK_PATH = '/oidc/callback';
 /** For all requests to the provider that one route makes. */
@@ -34,7 +35,9 @@ export function addOidcRoutes(server: TypedServer, source: OidcSource, originOf:
     const oidc = source.oidc();
     if (oidc === undefined) throw new Refusal(404, 'Sign-in with OpenID Connect is not configured');
     const expected = `${page.origin}${CALLBACK_PATH}`;
-    if (redirectUri !== expected) {
+    // `kubectl openlake console` adds TLS on the way.
+    const isForwarded = isLoopback(page.hostname) && redirectUri === `http://${page.host}${CALLBACK_PATH}`;
+    if (redirectUri !== expected && !isForwarded) {
       throw new Refusal(400, `redirectUri is ${JSON.stringify(redirectUri)}, expected ${expected}. Behind a proxy, set console.url.`);
     }
     if (pending >= MAXIMUM_PENDING) throw new Refusal(429, 'Too many sign-ins are in progress. Try again.');

@@ -25,7 +25,8 @@ export function pageOrigin(config: NodeConfig, request: { readonly host: string;
 export function s3Endpoints(config: NodeConfig, page: URL): S3Endpoints {
   const { url, s3Url } = consoleOf(config);
   const s3Port = splitEndpoint(config.listen.s3)?.port ?? 0;
-  if (s3Url !== undefined && (url === undefined || url === page.origin)) return { s3Url, s3Port, fallbackUrls: [] };
+  const isPublic = url === undefined ? !isLoopback(page.hostname) : url === page.origin;
+  if (s3Url !== undefined && isPublic) return { s3Url, s3Port, fallbackUrls: [] };
   // A browser that came through a proxy or a forwarded port has no route to the members, and is not told their addresses.
   const isDirect = config.nodes.some(({ address }) => {
     const member = hostnameOf(address);
@@ -51,9 +52,9 @@ export function clusterSettings(config: NodeConfig): Pick<PublicSettings, 'clust
 }
 
 export function contentSecurityPolicy(page: URL, { s3Url, s3Port, fallbackUrls }: S3Endpoints, nonce: string): string {
-  // `kubectl openlake console` forwards S3 to a local port that the node does not know.
-  const own = `${page.protocol}//${page.hostname}:${isLoopback(page.hostname) ? '*' : s3Port}`;
-  const origins = [...(s3Url === null || isLoopback(page.hostname) ? [own] : []), ...(s3Url === null ? [] : [s3Url]), ...fallbackUrls];
+  // `kubectl openlake console` forwards S3 to a local port that the node does not know, and may add TLS on the way. `http` covers both.
+  const own = isLoopback(page.hostname) ? `http://${page.hostname}:*` : `${page.protocol}//${page.hostname}:${s3Port}`;
+  const origins = [s3Url ?? own, ...fallbackUrls];
   // The policy's grammar has no IPv6 literals, so only the port can be restricted for them.
   const sources = new Set(origins.map((origin) => origin.replace(/\[.*\]/, '*')));
   return [
@@ -75,6 +76,6 @@ function hostnameOf(address: string): string {
   return URL.canParse(url) ? new URL(url).hostname : address;
 }
 
-function isLoopback(hostname: string): boolean {
+export function isLoopback(hostname: string): boolean {
   return /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
 }

@@ -35,11 +35,12 @@ test('other browsers learn no address of a member', () => {
   assert.deepEqual(allowed(configOf('10.0.0.'), '127.0.0.1:41000'), ['http://127.0.0.1:*']);
 });
 
-test('s3_url applies to browsers that came through url, or to all without it', () => {
+test('s3_url applies to browsers that came through url, or without it to all remote ones', () => {
   const [url, s3_url] = ['https://Console.example.com:443/', 'https://s3.example.com'];
   assert.deepEqual(allowed(configOf('10.0.0.', { url, s3_url }), 'console.example.com'), [s3_url]);
   assert.deepEqual(allowed(configOf('10.0.0.', { url, s3_url }), 'localhost:41000'), ['http://localhost:*']);
   assert.deepEqual(allowed(configOf('10.0.0.', { s3_url }), '10.0.0.4:9080'), [s3_url]);
+  assert.deepEqual(allowed(configOf('10.0.0.', { s3_url }), '127.0.0.1:41000'), ['http://127.0.0.1:*']);
 });
 
 test('a Host that is no host never reaches the policy', () => {
