@@ -132,7 +132,7 @@ test("AWS's own policies can be given, and not changed", async () => {
   };
   assert.deepEqual(await listed({ Scope: 'Local' }), [own]);
   assert.deepEqual(await listed({ OnlyAttached: 'true' }), [READS]);
-  assert.equal(((await listed({})) as readonly string[]).length, 5);
+  assert.equal(((await listed({})) as readonly string[]).length, 6);
 });
 
 test('a role has policies like a user, and says who may take it', async () => {
