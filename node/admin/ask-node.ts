@@ -4,9 +4,12 @@
  * Nodes without an operator have server certificates only for the names that clients use, so they cannot verify each other by them. TLS
  * protects the token from passive eavesdroppers, but not from an attacker who can impersonate a node.
  */
+import type { Agent } from 'node:http';
 import { httpRequest } from '../client/http-request.ts';
 import { joinEndpoint } from '../config/check.ts';
 import { messageOf } from '../text/message-of.ts';
+
+const MAXIMUM_REPLY_BYTES = 16 * 2 ** 20;
 
 export type NodeReply = {
   /** 0: no response; `text` has the reason. */
@@ -20,6 +23,8 @@ type AdminCall = {
   readonly route: string;
   readonly token: string;
   readonly timeoutMs: number;
+  /** Keep connections open between calls. */
+  readonly agents?: Readonly<Record<'http' | 'https', Agent>>;
 };
 
 /** With TLS first where this node has it, as the others most likely do; and the other way if they don't. */
@@ -34,10 +39,14 @@ export async function askNode(call: AdminCall, { prefersTls }: { readonly prefer
 
 type Attempt = NodeReply & { readonly speaksNoTls?: boolean };
 
-async function ask({ address, port, route, token, timeoutMs }: AdminCall, scheme: 'http' | 'https'): Promise<Attempt> {
+async function ask({ address, port, route, token, timeoutMs, agents }: AdminCall, scheme: 'http' | 'https'): Promise<Attempt> {
   const request = { headers: { authorization: `Bearer ${token}` }, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
   try {
-    const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(address, port)}${route}`, request);
+    const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(address, port)}${route}`, {
+      ...request,
+      connection: agents?.[scheme],
+      maximumBytes: MAXIMUM_REPLY_BYTES,
+    });
     return { status, text: body };
   } catch (error) {
     return { status: 0, text: messageOf(error), speaksNoTls: (error as NodeJS.ErrnoException).code?.startsWith('ERR_SSL') === true };

@@ -40,7 +40,7 @@ export async function viewRebalance(state: NodeState, names: BucketNames): Promi
   };
 }
 
-function viewSet(set: SetStatus, names: BucketNames): RebalanceView['sets'][number] {
+export function viewSet(set: SetStatus, names: BucketNames): RebalanceView['sets'][number] {
   const { sequence, placementEpoch, needsPurge, message, movedKeys, movedBytes, plannedBytes, bytesPerSecond } = set;
   const waiting = WAITING_REASONS.find((reason) => reason === set.waiting);
   const stuck = set.stuck.map(({ bucket, name, kind, reason }) => {

@@ -11,17 +11,24 @@ export type HttpRequest = Pick<https.RequestOptions, 'method' | 'headers' | 'sig
   readonly idleTimeoutMs?: number;
   /** Limit of the response body. */
   readonly maximumBytes?: number;
-  /** An established connection, or `pooled` for Node's global agent (keep-alive, proxy settings). Default: a new connection. */
-  readonly connection?: Socket | 'pooled' | undefined;
+  /** An established connection, an agent, or `pooled` for Node's global agent (keep-alive, proxy settings). Default: a new connection. */
+  readonly connection?: Socket | http.Agent | 'pooled' | undefined;
 };
 
 export type HttpResponse = { readonly status: number; readonly headers: http.IncomingHttpHeaders; readonly body: string };
 
+function transportOf(connection: HttpRequest['connection']): http.RequestOptions {
+  if (connection === 'pooled') return {};
+  // Node ignores `createConnection` if `agent` is set, even to false.
+  return connection === undefined || connection instanceof http.Agent
+    ? { agent: connection ?? false }
+    : { createConnection: () => connection };
+}
+
 /** Resolves for every status, and follows no redirect. Rejects with the socket's own error, so that callers can read its `code`. */
 export function httpRequest(url: string, request: HttpRequest = {}): Promise<HttpResponse> {
   const { body, idleTimeoutMs, maximumBytes = Infinity, connection, ...options } = request;
-  // Node ignores `createConnection` if `agent` is set, even to false.
-  const transport = connection === 'pooled' ? {} : connection === undefined ? { agent: false } : { createConnection: () => connection };
+  const transport = transportOf(connection);
   const timeout = idleTimeoutMs === undefined ? {} : { timeout: idleTimeoutMs };
   return new Promise((resolve, reject) => {
     const fail = (problem: string): void => {

@@ -151,7 +151,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
   });
 }
 
-const isNic = ({ provider }: RdmaStatus['devices'][number]): boolean => provider.startsWith('verbs');
+export const isNic = ({ provider }: RdmaStatus['devices'][number]): boolean => provider.startsWith('verbs');
 
 function viewRdma({ loaded, reason, devices, reasons }: RdmaStatus): RdmaView {
   return {

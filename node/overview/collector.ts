@@ -1,0 +1,163 @@
+/** Collects the reports of the other members from their admin ports, and keeps the last one of each. */
+import http from 'node:http';
+import https from 'node:https';
+import { Compile } from 'typebox/compile';
+import { askNode } from '../admin/ask-node.ts';
+import type { NodeConfig } from '../config/schema.ts';
+import { monotonicMs, wallMs, within } from '../engine/clock.ts';
+import type { Cursor } from './own-report.ts';
+import { proofFor } from './proof.ts';
+import { type Observation, Report } from './report.ts';
+import { HISTORY_MS } from './traffic.ts';
+
+export const REPORT_ROUTE = '/report';
+
+/** A later response still counts for the next status. */
+const WAIT_MS = 700;
+const TIMEOUT_MS = 5_000;
+const IDLE_CONNECTION_MS = 15_000;
+/** Longer than two rounds in the largest cluster. */
+const CURRENT_MS = 12_000;
+/** Rounds are a second apart up to 50 nodes, and five seconds with 256. */
+const MINIMUM_PERIOD_MS = 1_000;
+const PERIOD_PER_NODE_MS = 20;
+const INTRODUCTIONS_AT_ONCE = 4;
+const INTRODUCTION_RETRY_MS = 60_000;
+
+type Member = NodeConfig['nodes'][number];
+type Collected = Omit<Observation, 'id' | 'address' | 'linkFailure'>;
+type Known = {
+  collected: Omit<Collected, 'isCurrent'>;
+  cursor: Cursor;
+  askedMs: number;
+  answeredMs: number;
+  isAsking: boolean;
+};
+
+type Settings = Pick<NodeConfig, 'nodes' | 'secrets' | 's3_tls'> & { readonly node: { readonly id: number } };
+
+export class Collector {
+  readonly #config: () => Settings;
+  readonly #known = new Map<string, Known>();
+  readonly #validator = Compile(Report);
+  readonly #agents = {
+    http: new http.Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS }),
+    https: new https.Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS }),
+  };
+  #roundMs = -Infinity;
+
+  constructor(config: () => Settings) {
+    this.#config = config;
+  }
+
+  /** Asks all members, unless the last round is recent. Resolves with the time at which that round began. */
+  async collect(): Promise<number> {
+    const nowMs = monotonicMs();
+    if (nowMs - this.#roundMs < Math.max(MINIMUM_PERIOD_MS, PERIOD_PER_NODE_MS * this.#config().nodes.length)) return this.#roundMs;
+    this.#roundMs = nowMs;
+    const asked = this.#others().map((member) => ({
+      wasSilent: this.#of(member).collected.failure === 'silent' && nowMs - this.#of(member).askedMs < CURRENT_MS,
+      answer: this.#ask(member, { withTraffic: true }),
+    }));
+    await within(WAIT_MS, Promise.all(asked.flatMap(({ wasSilent, answer }) => (wasSilent ? [] : [answer]))));
+    return nowMs;
+  }
+
+  /** Asks a few connected members that have never reported, so that a node which fails before anyone looks has a name and a size. */
+  introduce(connected: ReadonlySet<number>): void {
+    const isDue = (member: Member): boolean => {
+      const { collected, askedMs } = this.#of(member);
+      return connected.has(member.id) && !collected.report?.drives.length && monotonicMs() - askedMs >= INTRODUCTION_RETRY_MS;
+    };
+    for (const member of this.#others().filter(isDue).slice(0, INTRODUCTIONS_AT_ONCE)) void this.#ask(member, { withTraffic: false });
+  }
+
+  collected(member: Member): Collected {
+    const { collected, answeredMs } = this.#of(member);
+    return { ...collected, isCurrent: monotonicMs() - answeredMs <= CURRENT_MS };
+  }
+
+  close(): void {
+    for (const agent of Object.values(this.#agents)) agent.destroy();
+  }
+
+  #others(): Member[] {
+    const { nodes, node } = this.#config();
+    return nodes.filter(({ id }) => id !== node.id);
+  }
+
+  /** A member that is given to another machine starts anew. */
+  #of({ id, address, incarnation = 0 }: Member): Known {
+    const key = `${id} ${address} ${incarnation}`;
+    const known = this.#known.get(key) ?? {
+      collected: { clockOffsetMs: 0, traffic: [] },
+      cursor: { run: '', afterMs: 0 },
+      askedMs: -Infinity,
+      answeredMs: -Infinity,
+      isAsking: false,
+    };
+    this.#known.set(key, known);
+    return known;
+  }
+
+  /** Never rejects. */
+  async #ask(member: Member, { withTraffic }: { readonly withTraffic: boolean }): Promise<void> {
+    const known = this.#of(member);
+    if (known.isAsking) return;
+    const { secrets, s3_tls: tls } = this.#config();
+    const query = new URLSearchParams({ run: known.cursor.run, afterMs: String(known.cursor.afterMs) });
+    [known.isAsking, known.askedMs] = [true, monotonicMs()];
+    const { status, text } = await askNode(
+      {
+        address: member.address,
+        port: member.admin_port,
+        route: withTraffic ? `${REPORT_ROUTE}?${query}` : REPORT_ROUTE,
+        token: proofFor({ token: secrets.admin_token, node: member.id, nowMs: wallMs() }),
+        timeoutMs: TIMEOUT_MS,
+        agents: this.#agents,
+      },
+      { prefersTls: tls !== undefined },
+    );
+    known.isAsking = false;
+    const report = status === 200 ? this.#parse(text) : undefined;
+    if (report?.node === member.id) accept(known, report);
+    else known.collected = { ...known.collected, failure: FAILURES[status] ?? 'silent' };
+  }
+
+  #parse(text: string): Report | undefined {
+    try {
+      const report: unknown = JSON.parse(text);
+      return this.#validator.Check(report) ? report : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+const FAILURES: Readonly<Record<number, Observation['failure']>> = { 200: 'unsupported', 401: 'refused', 404: 'unsupported' };
+
+function accept(known: Known, report: Report): void {
+  const nowMs = monotonicMs();
+  // The report was made at some moment of the round trip.
+  const uncertaintyMs = (nowMs - known.askedMs) / 2;
+  const aheadMs = report.wallMs - (wallMs() - uncertaintyMs);
+  const shiftMs = nowMs - uncertaintyMs - report.monotonicMs;
+  const before = known.collected;
+  const kept = before.traffic.filter(({ endMs }) => nowMs - endMs <= HISTORY_MS);
+  // The shift varies with the round trip. Intervals that follow each other must still meet, or the series would have dips and peaks.
+  const isContinued = report.run === known.cursor.run && report.traffic[0]?.startMs === known.cursor.afterMs;
+  const joinMs = isContinued ? kept.at(-1)?.endMs : undefined;
+  const added = report.traffic.map((interval, index) => ({
+    ...interval,
+    startMs: (index === 0 ? joinMs : undefined) ?? interval.startMs + shiftMs,
+    endMs: interval.endMs + shiftMs,
+  }));
+  const last = report.traffic.at(-1);
+  if (last !== undefined) known.cursor = { run: report.run, afterMs: last.endMs };
+  known.answeredMs = nowMs;
+  known.collected = {
+    report: { ...report, traffic: [] },
+    clockOffsetMs: Math.sign(aheadMs) * Math.max(0, Math.abs(aheadMs) - uncertaintyMs),
+    traffic: [...kept, ...added],
+  };
+}

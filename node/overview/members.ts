@@ -1,0 +1,98 @@
+/** The state of each node and drive, from the layout and what was observed of the members. Pure. */
+import type { DriveStatus, NodeStatus } from '../cluster-api/contract.ts';
+import type { ErasureSet } from '../layout/layout.ts';
+import type { DriveReport, Observation, Report } from './report.ts';
+import { latestRates } from './traffic.ts';
+
+export type Drive = {
+  readonly node: number;
+  readonly status: DriveStatus;
+  /** Only if it is current, and the node is reachable. */
+  readonly report: DriveReport | undefined;
+  /** It counts toward quorums. */
+  readonly isVoting: boolean;
+};
+
+export type Member = {
+  readonly observed: Observation;
+  readonly status: NodeStatus;
+  /** Only if it is current. */
+  readonly report: Report | undefined;
+  readonly drives: readonly Drive[];
+};
+
+type Place = { readonly node: number; readonly index: number; readonly setId: number | null; readonly slot: number | null };
+
+export function assessMembers(observations: readonly Observation[], sets: readonly ErasureSet[]): Member[] {
+  const places = sets.flatMap(({ id, slots }) => slots.map(({ node, drive }, slot): Place => ({ node, index: drive, setId: id, slot })));
+  const byNode = Map.groupBy(places, ({ node }) => node);
+  return observations.map((observed) => assessMember(observed, byNode.get(observed.id) ?? []));
+}
+
+function assessMember(observed: Observation, places: readonly Place[]): Member {
+  const { id, address, linkFailure, failure, isCurrent } = observed;
+  const isGone = linkFailure !== undefined && failure !== undefined;
+  const report = isCurrent && !isGone ? observed.report : undefined;
+  const unused = (observed.report?.drives ?? [])
+    .filter(({ index }) => !places.some((place) => place.index === index))
+    .map(({ index }): Place => ({ node: id, index, setId: null, slot: null }));
+  const drives = [...places, ...unused].toSorted((left, right) => left.index - right.index).map((place) => assessDrive(place, observed));
+  const state = stateOf(linkFailure, report, drives);
+  const status = {
+    id,
+    name: observed.report?.name ?? `node ${id}`,
+    address,
+    ...state,
+    drives: drives.map((drive) => drive.status),
+    details: report === undefined || state.state === 'Unreachable' ? null : detailsOf(report, observed),
+  };
+  return { observed, status, report, drives };
+}
+
+function detailsOf(report: Report, { traffic }: Observation): NodeStatus['details'] {
+  const { version, uptimeSeconds, ioEngine, cores, rdma, s3Tls, peerTls, certificateExpiresMs } = report;
+  return { version, uptimeSeconds, ioEngine, cores, rdma, s3Tls, peerTls, certificateExpiresMs, ...latestRates(traffic) };
+}
+
+function stateOf(
+  linkFailure: string | undefined,
+  report: Report | undefined,
+  drives: readonly Drive[],
+): Pick<NodeStatus, 'state' | 'reason'> {
+  const waitsFor = report?.waitsFor ?? '';
+  if (/^(starting|joining)/.test(waitsFor)) return { state: 'Starting', reason: waitsFor };
+  if (linkFailure !== undefined) return { state: 'Unreachable', reason: waitsFor || linkFailure };
+  const find = (state: DriveStatus['state']): DriveStatus | undefined => drives.find(({ status }) => status.state === state)?.status;
+  const [failed, healing] = [find('Failed'), find('Healing')];
+  if (failed !== undefined) return { state: 'Degraded', reason: `drive ${failed.index} has failed` };
+  if (healing !== undefined) return { state: 'Healing', reason: `drive ${healing.index} is healing` };
+  return { state: 'Healthy', reason: report === undefined ? 'connected, but it reports no details' : waitsFor };
+}
+
+function assessDrive({ node, index, setId, slot }: Place, { report: last, isCurrent, linkFailure }: Observation): Drive {
+  const known = last?.drives.find((drive) => drive.index === index);
+  const report = isCurrent && linkFailure === undefined && setId !== null ? known : undefined;
+  const { path = '', capacityBytes = 0, usedBytes = 0 } = known ?? {};
+  const drive = (state: DriveStatus['state'], reason: string, isVoting: boolean): Drive => ({
+    node,
+    status: { index, path, state, reason, setId, slot, capacityBytes, usedBytes },
+    report,
+    isVoting,
+  });
+  if (setId === null) return drive('Unused', 'no set uses this drive', false);
+  if (linkFailure !== undefined) return drive('Unreachable', linkFailure, false);
+  if (report === undefined && isCurrent) return drive('Unreachable', 'its node has not opened it yet', false);
+  if (report === undefined) return drive('Healthy', 'its node reports no details', true);
+  if (report.state === 'Failed') return drive('Failed', report.reason, false);
+  if (report.state === 'Unused') return drive('Failed', 'it is not open', false);
+  if (report.state === 'Rebuilding') return drive('Healing', 'its index is being rebuilt', false);
+  if (report.redundancy !== 'Redundant')
+    return drive('Healing', report.healing?.waitsFor || HEALING[report.redundancy], report.redundancy !== 'Blank');
+  return drive(report.state, report.reason, true);
+}
+
+const HEALING = {
+  Blank: 'a replacement that awaits adoption',
+  Backfilling: 'a replacement that is being backfilled',
+  Healing: 'catching up with its erasure set',
+} as const;

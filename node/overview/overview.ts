@@ -1,0 +1,107 @@
+/** The status of the whole cluster, as this node sees it: samples this node, serves its report, and assesses the reports of all. */
+import type { FastifyInstance } from 'fastify';
+import { Type } from 'typebox';
+import { BucketNames } from '../admin/bucket-names.ts';
+import type { NodeState } from '../admin/node-state.ts';
+import { isRefused } from '../admin/secured-port.ts';
+import { amongMembers } from '../admin/sets.ts';
+import type { ClusterStatus } from '../cluster-api/contract.ts';
+import { layoutOf } from '../config/layout-record.ts';
+import type { EngineStatus } from '../engine/addon.ts';
+import { monotonicMs, wallMs } from '../engine/clock.ts';
+import { assess } from './assess.ts';
+import { Collector, REPORT_ROUTE } from './collector.ts';
+import { History } from './history.ts';
+import { ownReport, type Sources } from './own-report.ts';
+import { isProven } from './proof.ts';
+import type { Observation } from './report.ts';
+import { mergeTraffic, STEP_MS } from './traffic.ts';
+
+/** All viewers share a status for this long. */
+const SHARED_MS = 500;
+/** By then every node has sampled a step. */
+const TRAFFIC_DELAY_MS = STEP_MS + 200;
+
+const ReportQuery = Type.Object({ run: Type.Optional(Type.String({ maxLength: 64 })), afterMs: Type.Number({ default: 0 }) });
+
+export class Overview {
+  readonly #sources: Sources;
+  readonly #collector: Collector;
+  #sampled: EngineStatus | undefined;
+  #shared: { readonly status: Promise<ClusterStatus>; untilMs: number } | undefined;
+
+  constructor(state: NodeState) {
+    this.#sources = { state, history: new History(), names: new BucketNames(() => state.primitives?.()) };
+    this.#collector = new Collector(() => state.config());
+  }
+
+  /** Takes the status of the data plane, every two seconds. */
+  sample(status: EngineStatus): void {
+    const { state, history } = this.#sources;
+    this.#sampled = amongMembers(status, state.config());
+    history.add(this.#sampled, monotonicMs());
+    if (state.readiness().ready)
+      this.#collector.introduce(new Set(status.peers.flatMap(({ node, connected }) => (connected ? [node] : []))));
+  }
+
+  /** Serves this node's report on the admin port. */
+  addRoute(server: FastifyInstance): void {
+    const { state } = this.#sources;
+    const schema = { hide: true, querystring: ReportQuery };
+    server.get<{ Querystring: Type.Static<typeof ReportQuery> }>(REPORT_ROUTE, { schema }, (request, reply) => {
+      if (isRefused(request.raw, state.s3Tls())) return reply.code(403).send({ error: 'Expected a request over TLS: use https://' });
+      const { secrets, node } = state.config();
+      if (!isProven(request.headers.authorization, { token: secrets.admin_token, node: node.id, nowMs: wallMs() }))
+        return reply.code(401).send({ error: 'Expected a request from another node of this cluster' });
+      const { run, afterMs } = request.query;
+      return reply.send(ownReport(this.#sources, this.#sampled, run === undefined ? undefined : { run, afterMs }));
+    });
+  }
+
+  /** Reads no stored data, so it works without a quorum. Rejects while the data plane does not run. */
+  clusterStatus(): Promise<ClusterStatus> {
+    if (this.#shared !== undefined && monotonicMs() < this.#shared.untilMs) return this.#shared.status;
+    const status = this.#assess().finally(() => {
+      shared.untilMs = monotonicMs() + SHARED_MS;
+    });
+    const shared = { status, untilMs: Infinity };
+    this.#shared = shared;
+    return status;
+  }
+
+  close(): void {
+    this.#collector.close();
+  }
+
+  async #assess(): Promise<ClusterStatus> {
+    const { state, history } = this.#sources;
+    const collectedMs = await this.#collector.collect();
+    // Read after the wait, so that a node that has just failed shows at once.
+    const status = await state.status();
+    const config = state.config();
+    const links = new Map(status.peers.map((peer) => [peer.node, peer]));
+    const members = config.nodes.map((member): Observation => {
+      const { id, address } = member;
+      if (id === config.node.id)
+        return {
+          id,
+          address,
+          report: ownReport(this.#sources, status),
+          isCurrent: true,
+          clockOffsetMs: 0,
+          traffic: history.trafficAfter(0),
+        };
+      const link = links.get(id);
+      const linkFailure = link?.connected === true ? undefined : link?.reason || 'not connected yet';
+      return { id, address, linkFailure, ...this.#collector.collected(member) };
+    });
+    const nowMs = wallMs();
+    // Rounded, so that a point keeps its time from one response to the next.
+    const wallOffsetMs = Math.round((nowMs - monotonicMs()) / 100) * 100;
+    const intervals = members.flatMap(({ traffic }) => traffic);
+    const traffic = mergeTraffic(intervals, { untilMs: collectedMs - TRAFFIC_DELAY_MS, wallOffsetMs });
+    const { OPENLAKE_PLATFORM: named, OPENLAKE_NAMESPACE: namespace = '' } = process.env;
+    const platform = named === 'kubernetes' || named === 'local' ? named : 'hosts';
+    return assess({ nowMs, layout: layoutOf(config), members, traffic, site: { platform, namespace, cluster: config.cluster.name } });
+  }
+}

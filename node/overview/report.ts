@@ -1,0 +1,87 @@
+/** What a node tells the others about itself. Unknown keys are allowed, because the caller may be older. */
+import { Type } from 'typebox';
+import { RebalanceView, Redundancy } from '../admin/schemas.ts';
+
+const TlsMode = Type.Enum(['off', 'offered', 'required']);
+const NumberOrNull = Type.Union([Type.Number(), Type.Null()]);
+
+/** The requests that ended between two samples. */
+const Interval = Type.Object({
+  /** On a monotonic clock: the sender's in a report, the receiver's once it is collected. */
+  startMs: Type.Number(),
+  endMs: Type.Number(),
+  readBytes: Type.Number(),
+  writeBytes: Type.Number(),
+  errors: Type.Number(),
+  /** The upper bound of each latency bucket that has requests, in microseconds, and their number. */
+  latencies: Type.Array(Type.Tuple([Type.Number(), Type.Number()])),
+});
+
+const DriveReport = Type.Object({
+  index: Type.Integer(),
+  path: Type.String(),
+  state: Type.Enum(['Healthy', 'Suspect', 'Rebuilding', 'Failed', 'Unused']),
+  reason: Type.String(),
+  warnings: Type.Array(Type.String()),
+  redundancy: Redundancy,
+  capacityBytes: Type.Number(),
+  usedBytes: Type.Number(),
+  cacheBytes: Type.Number(),
+  isFull: Type.Boolean(),
+  unrecoverableObjects: Type.Number(),
+  /** Absent until it is measured. */
+  growth: Type.Optional(Type.Object({ bytesPerSecond: Type.Number(), windowSeconds: Type.Number() })),
+  /** Absent while the drive is fully redundant. */
+  healing: Type.Optional(
+    Type.Object({ doneBytes: Type.Number(), leftBytes: Type.Number(), secondsLeft: NumberOrNull, waitsFor: Type.String() }),
+  ),
+});
+
+export const Report = Type.Object({
+  node: Type.Integer(),
+  name: Type.String(),
+  version: Type.String(),
+  /** Differs after each restart. */
+  run: Type.String(),
+  wallMs: Type.Number(),
+  monotonicMs: Type.Number(),
+  uptimeSeconds: Type.Number(),
+  /** Why the node is not ready; empty if it is. */
+  waitsFor: Type.String(),
+  ioEngine: Type.String(),
+  cores: Type.Integer(),
+  rdma: Type.Object({ state: Type.Enum(['hardware', 'software', 'off']), devices: Type.Array(Type.String()), reason: Type.String() }),
+  s3Tls: TlsMode,
+  peerTls: TlsMode,
+  certificateExpiresMs: NumberOrNull,
+  configRefusal: Type.String(),
+  restartKeys: Type.Array(Type.String()),
+  /** Members to which its link has been down for longer than a reconnect takes. */
+  lostPeers: Type.Array(Type.Integer()),
+  /** Empty until its data plane runs. */
+  drives: Type.Array(DriveReport),
+  rebalance: RebalanceView.properties.sets,
+  /** Those that the caller does not have yet. */
+  traffic: Type.Array(Interval),
+});
+
+export type Interval = Type.Static<typeof Interval>;
+export type DriveReport = Type.Static<typeof DriveReport>;
+export type Report = Type.Static<typeof Report>;
+
+/** What the collecting node knows of a member. */
+export type Observation = {
+  readonly id: number;
+  readonly address: string;
+  /** Why the peer link to it is down; undefined while it is up. */
+  readonly linkFailure?: string | undefined;
+  /** Its last report, however old. */
+  readonly report?: Report | undefined;
+  readonly isCurrent: boolean;
+  /** Why the last request for a report failed. */
+  readonly failure?: 'unsupported' | 'refused' | 'silent' | undefined;
+  /** How far its clock is at least ahead of the collector's. Negative: behind. */
+  readonly clockOffsetMs: number;
+  /** On the collector's monotonic clock. */
+  readonly traffic: readonly Interval[];
+};

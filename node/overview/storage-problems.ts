@@ -1,0 +1,152 @@
+/** The problems of erasure sets, drives and moves. They follow docs/operating/troubleshooting.md. Pure. */
+import type { NodeStatus, Problem } from '../cluster-api/contract.ts';
+import { MOST_FULL_PERCENT } from '../layout/capacity.ts';
+import type { WaitingReason } from '../layout/progress.ts';
+import { type Facts, type Finding, problemOf } from './findings.ts';
+import type { Drive } from './members.ts';
+import type { SetSafety } from './safety.ts';
+import { count, driveName, list, logCommand, sentence, statusCommand } from './wording.ts';
+
+const FREE_SPACE = 'Delete objects and noncurrent versions, abort incomplete uploads, or add a pool.';
+
+export function storageProblems(facts: Facts): Problem[] {
+  return [...setProblems(facts), ...faultProblems(facts), ...spaceProblems(facts), ...moveProblems(facts)];
+}
+
+function setProblems({ sets, site }: Facts): Problem[] {
+  const missing = ({ drives }: SetSafety): number[] => drives.flatMap(({ isVoting, node }) => (isVoting ? [] : [node]));
+  const find = (
+    matches: (set: SetSafety) => boolean,
+    [one, many]: readonly [string, string],
+    text: Pick<Finding, 'cause' | 'nextStep'>,
+  ) => {
+    const found = sets.filter(matches);
+    return problemOf(found, missing, ({ set }) => ({
+      severity: 'critical',
+      title: found.length === 1 ? `Erasure set ${set.id} ${one}` : `${count(found.length, 'erasure set')} ${many}`,
+      command: statusCommand(site),
+      ...text,
+    }));
+  };
+  const nextStep = 'Bring back the unavailable nodes and drives. Do not wipe them, and do not restart other nodes.';
+  return [
+    ...find(({ state }) => state === 'Offline', ['is offline', 'are offline'], {
+      cause: 'Too few drives are available for reads or writes. Requests for the affected objects, and listings, fail with 503.',
+      nextStep,
+    }),
+    ...find(({ state, isFull }) => state === 'ReadOnly' && !isFull, ['has lost write quorum', 'have lost write quorum'], {
+      cause: 'Too few drives are available for writes, which fail with 503.',
+      nextStep,
+    }),
+    ...find(({ isFull }) => isFull, ['is full', 'are full'], {
+      cause: 'Too few drives have free space. Writes fail with 507; reads and deletes still work.',
+      nextStep: FREE_SPACE,
+    }),
+  ];
+}
+
+type Located = Drive & { readonly host: NodeStatus };
+type DriveFinding = Omit<Finding, 'title'> & { readonly verbs: readonly [one: string, many: string] };
+
+/** `describe` gets the first drive that matches. */
+function driveProblem({ members }: Facts, matches: (drive: Drive) => boolean, describe: (first: Located) => DriveFinding): Problem[] {
+  const found = members.flatMap(({ drives, status: host }) => drives.filter(matches).map((drive) => ({ ...drive, host })));
+  const names = found.map(({ status, host }) => driveName(status, host));
+  return problemOf(
+    found,
+    ({ node }) => [node],
+    (first) => {
+      const { verbs, cause, ...finding } = describe(first);
+      if (found.length === 1)
+        return { ...finding, title: `Drive ${first.status.index} of ${first.host.name} ${verbs[0]}`, cause: sentence(cause) };
+      return { ...finding, title: `${count(found.length, 'drive')} ${verbs[1]}`, cause: `Affected: ${list(names)}. ${sentence(cause)}` };
+    },
+  );
+}
+
+const withPath = ({ status }: Drive, text: string): string => `The drive at ${status.path} reports: ${text}`;
+
+function faultProblems(facts: Facts): Problem[] {
+  const { site } = facts;
+  const lost = (drive: Drive): number => drive.report?.unrecoverableObjects ?? 0;
+  // The drives of a local cluster are directories on one disk by design.
+  const isAtRisk = ({ report }: Drive): boolean => site.platform !== 'local' && (report?.warnings.length ?? 0) > 0;
+  return [
+    ...driveProblem(
+      facts,
+      (drive) => lost(drive) > 0,
+      () => ({
+        severity: 'critical',
+        verbs: ['has unrecoverable objects', 'have unrecoverable objects'],
+        cause: 'Too few intact shards remain. GET /v1/heal on the admin port lists the objects.',
+        nextStep: 'If a removed drive still exists, reinstall it. Otherwise delete the objects, or restore them from a backup.',
+        command: statusCommand(site),
+      }),
+    ),
+    ...driveProblem(
+      facts,
+      ({ status }) => status.state === 'Failed',
+      (first) => ({
+        severity: 'warning',
+        verbs: ['has failed', 'have failed'],
+        cause: withPath(first, first.status.reason),
+        nextStep: 'Check the mount, dmesg and SMART data. If the drive is broken, install a blank one; the node keeps running.',
+        command: logCommand(site, first.host),
+      }),
+    ),
+    ...driveProblem(
+      facts,
+      ({ report }) => report?.state === 'Suspect',
+      (first) => ({
+        severity: 'warning',
+        verbs: ['reports errors', 'report errors'],
+        cause: withPath(first, first.report?.reason ?? ''),
+        nextStep: 'The drive is still in service. Check dmesg and SMART data, and replace it if the errors continue.',
+        command: logCommand(site, first.host),
+      }),
+    ),
+    ...driveProblem(facts, isAtRisk, (first) => ({
+      severity: 'warning',
+      verbs: ['weakens fault tolerance', 'weaken fault tolerance'],
+      cause: withPath(first, first.report?.warnings[0] ?? ''),
+      nextStep: 'Give each drive a disk of its own, as a raw device or with XFS or ext4.',
+      command: logCommand(site, first.host),
+    })),
+  ];
+}
+
+function spaceProblems(facts: Facts): Problem[] {
+  const isNearlyFull = ({ report }: Drive): boolean =>
+    report !== undefined && !report.isFull && 100 * report.usedBytes > MOST_FULL_PERCENT * report.capacityBytes;
+  const common = { severity: 'warning', nextStep: FREE_SPACE, command: statusCommand(facts.site) } as const;
+  return [
+    ...driveProblem(
+      facts,
+      ({ report }) => report?.isFull === true,
+      () => ({ ...common, verbs: ['is full', 'are full'], cause: 'A full drive accepts no new data.' }),
+    ),
+    ...driveProblem(facts, isNearlyFull, () => ({
+      ...common,
+      verbs: ['is nearly full', 'are nearly full'],
+      cause: `More than ${MOST_FULL_PERCENT}% of the space is used.`,
+    })),
+  ];
+}
+
+/** A move that is paused, or waits for nodes to apply the layout, needs no action of its own. */
+const STALLED: Readonly<Partial<Record<WaitingReason | 'Moving' | 'Purging', string>>> = {
+  Stuck: 'Bring back the drives of these objects, or overwrite or delete the objects.',
+  TargetFull: FREE_SPACE,
+  SourceUnavailable: 'Bring back the nodes and drives of the erasure set.',
+  TargetDegraded: 'Bring back the nodes and drives of the erasure set.',
+};
+
+function moveProblems({ rebalance, site }: Facts): Problem[] {
+  const nextStep = rebalance && STALLED[rebalance.state];
+  if (rebalance === undefined || nextStep === undefined) return [];
+  const stuck = rebalance.stuck.map(({ bucket, key }) => `${bucket}/${key}`);
+  const cause =
+    stuck.length > 0 ? `These objects cannot be read: ${list(stuck)}.` : sentence(rebalance.message || 'an erasure set is not ready');
+  const command = statusCommand(site);
+  return [{ severity: 'warning', title: 'Rebalancing is stalled', cause, nextStep, ...(command && { command }), nodes: [] }];
+}
