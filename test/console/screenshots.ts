@@ -35,7 +35,6 @@ const PAGES = {
   'object-text': objectPath('README.md'),
   'object-image': objectPath('attention.png'),
   'object-tensors': objectPath('model.safetensors'),
-  'object-versions': '/buckets/models?prefix=ranker/&versions=1',
   'bucket-settings': '/buckets/checkpoints/settings',
   'bucket-cache': '/buckets/kv-cache/settings',
   'bucket-connect': '/buckets/models/connect',
@@ -93,6 +92,7 @@ const wanted = new RegExp(filter);
 const shots: readonly Shot[] = [
   ...overviewShots(4),
   ...overviewShots(256),
+  { name: 'object-versions', path: objectPath('config.json'), act: (page) => page.getByRole('tab', { name: 'Versions' }).click() },
   ...Object.entries(PAGES).map(([name, path]) => ({ name, path })),
 ];
 mkdirSync(folder, { recursive: true });
