@@ -53,7 +53,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
       title={name}
       parent={PARENT}
       description={usage === null ? undefined : describe(usage)}
-      actions={usage === null ? undefined : <LimitBar name={name} usage={usage} />}
+      actions={usage === null ? data?.buckets.length === 0 && <CreateBucketButton name={name} /> : <LimitBar name={name} usage={usage} />}
       badges={
         <>
           {versioning !== 'Off' && <StatusBadge>{versioning === 'Enabled' ? 'Versioned' : 'Versioning suspended'}</StatusBadge>}

@@ -1,0 +1,170 @@
+/** The console's bucket list, creation, settings and snippets, checked against the S3 API. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { S3 } from '@aws-sdk/client-s3';
+import type { Locator, Page } from 'playwright-core';
+import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
+
+const HTML = '<img src=x onerror=alert(1)>';
+const rig = sharedConsole();
+
+function rootClient(): S3 {
+  const { cluster, rootKeys } = rig();
+  return new S3({
+    endpoint: cluster.env['AWS_ENDPOINT_URL'] ?? '',
+    region: 'us-east-1',
+    credentials: { ...rootKeys },
+    forcePathStyle: true,
+  });
+}
+
+const button = (scope: Page | Locator, name: string): Locator => scope.getByRole('button', { name, exact: true });
+const textbox = (scope: Page | Locator, name: string): Locator => scope.getByRole('textbox', { name, exact: true });
+const setting = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
+
+async function save(form: Locator, { isConfirmed = false } = {}): Promise<void> {
+  await button(form, 'Save').click();
+  if (isConfirmed) await button(form.page().getByRole('dialog'), 'Apply').click();
+  await button(form, 'Discard').waitFor({ state: 'detached' });
+  await form.page().getByRole('dialog').waitFor({ state: 'detached' });
+}
+
+test('an administrator creates a durable bucket with a quota, and deletes it', needsChromium, async () => {
+  const [s3, Bucket] = [rootClient(), 'checkpoints'];
+  await using tab = await rig().signIn('/buckets');
+  const { page } = tab;
+  await button(page, 'Create bucket').click();
+  const dialog = page.getByRole('dialog');
+  await textbox(dialog, 'Name').fill('Check_points');
+  await dialog.getByText('Invalid name: expected only lower-case').waitFor();
+  assert.ok(await button(dialog, 'Create').isDisabled());
+  await textbox(dialog, 'Name').fill(Bucket);
+  await textbox(dialog, 'Size limit').fill('1.5 GiB');
+  await dialog.getByRole('checkbox', { name: 'Versioning' }).check();
+  await assertAccessible(page);
+  await button(dialog, 'Create').click();
+  await page.getByRole('tab', { name: 'Settings' }).click();
+  assert.equal((await s3.getBucketVersioning({ Bucket })).Status, 'Enabled');
+  assert.equal(await textbox(setting(page, 'Quota'), 'Size limit').inputValue(), '1536 MiB');
+
+  await button(page, 'Delete bucket').click();
+  await textbox(dialog, `Type ${Bucket} to confirm`).fill(Bucket);
+  await button(dialog, 'Delete').click();
+  await page.getByRole('heading', { name: 'Buckets', exact: true }).waitFor();
+  await assert.rejects(s3.headBucket({ Bucket }), { name: 'NotFound' });
+});
+
+test('a cache bucket is resized without losing its age, and offers only what it supports', needsChromium, async () => {
+  await using tab = await rig().signIn('/buckets');
+  const { page } = tab;
+  await button(page, 'Create bucket').click();
+  const dialog = page.getByRole('dialog');
+  await textbox(dialog, 'Name').fill('kv-cache');
+  await dialog.getByRole('radio', { name: 'Cache' }).check();
+  await textbox(dialog, 'Cache size').fill('64MiB');
+  await textbox(dialog, 'Maximum age').fill('1h30m');
+  await button(dialog, 'Create').click();
+  await page.getByRole('tab', { name: 'Settings' }).click();
+  const limits = setting(page, 'Cache limits');
+  await textbox(limits, 'Cache size').fill('128 MiB');
+  await save(limits);
+  assert.equal(await textbox(limits, 'Cache size').inputValue(), '128 MiB');
+  assert.equal(await textbox(limits, 'Maximum age').inputValue(), '90m');
+  for (const name of ['Versioning', 'Quota', 'Lifecycle rules', 'Object Lock']) assert.equal(await setting(page, name).count(), 0, name);
+
+  await page.getByRole('tab', { name: 'Connect' }).click();
+  await page.getByText('aws s3 ls s3://kv-cache/').waitFor();
+  assert.ok(!(await page.content()).includes(rig().rootKeys.secretAccessKey));
+  await assertAccessible(page);
+});
+
+test('forms write settings, and keep the parts that they do not show', needsChromium, async () => {
+  const [s3, Bucket] = [rootClient(), 'configured'];
+  await s3.createBucket({ Bucket });
+  const Filter = { And: { Prefix: 'tmp/', Tags: [{ Key: 'kind', Value: 'scratch' }], ObjectSizeGreaterThan: 1000 } };
+  const rule = { ID: 'scratch', Status: 'Enabled', Filter, Expiration: { Days: 7 } } as const;
+  await s3.putBucketLifecycleConfiguration({ Bucket, LifecycleConfiguration: { Rules: [rule] } });
+  await using tab = await rig().signIn(`/buckets/${Bucket}/settings`);
+  const { page } = tab;
+
+  const lifecycle = setting(page, 'Lifecycle rules');
+  await textbox(lifecycle, 'Expire objects after').fill('2w');
+  await save(lifecycle, { isConfirmed: true });
+  assert.deepEqual((await s3.getBucketLifecycleConfiguration({ Bucket })).Rules, [{ ...rule, Expiration: { Days: 14 } }]);
+
+  await setting(page, 'Versioning').getByRole('combobox').selectOption('Enabled');
+  await save(setting(page, 'Versioning'));
+  const lock = setting(page, 'Object Lock');
+  await lock.getByRole('combobox', { name: 'Status' }).selectOption('Enabled');
+  await lock.getByRole('combobox', { name: 'Default retention' }).selectOption('GOVERNANCE');
+  await textbox(lock, 'Period').fill('3');
+  await save(lock, { isConfirmed: true });
+  const { ObjectLockConfiguration } = await s3.getObjectLockConfiguration({ Bucket });
+  assert.deepEqual(ObjectLockConfiguration?.Rule, { DefaultRetention: { Mode: 'GOVERNANCE', Days: 3 } });
+
+  const cors = setting(page, 'CORS');
+  await button(cors, 'Add rule').click();
+  await textbox(cors, 'Allowed origins').fill('https://a.example\nhttps://b.example');
+  await save(cors);
+  assert.deepEqual((await s3.getBucketCors({ Bucket })).CORSRules?.[0]?.AllowedOrigins, ['https://a.example', 'https://b.example']);
+  await assertAccessible(page);
+  await button(cors, 'Remove rule 1').click();
+  await save(cors);
+  await assert.rejects(s3.getBucketCors({ Bucket }), { name: 'NoSuchCORSConfiguration' });
+});
+
+test("a form does not overwrite another client's change", needsChromium, async () => {
+  const [s3, Bucket] = [rootClient(), 'contended'];
+  await s3.createBucket({ Bucket });
+  await using tab = await rig().signIn(`/buckets/${Bucket}/settings`);
+  const tags = setting(tab.page, 'Tags');
+  await button(tags, 'Add tag').click();
+  await textbox(tags, 'Key').fill('mine');
+  const TagSet = [{ Key: 'theirs', Value: '1' }];
+  await s3.putBucketTagging({ Bucket, Tagging: { TagSet } });
+  await button(tags, 'Save').click();
+  await tags.getByText('Someone else has changed this setting').waitFor();
+  assert.deepEqual((await s3.getBucketTagging({ Bucket })).TagSet, TagSet);
+  await button(tags, 'Discard').click();
+  assert.equal(await textbox(tags, 'Key').inputValue(), 'theirs');
+});
+
+test('the list counts noncurrent versions, filters, and sorts by size', needsChromium, async () => {
+  const s3 = rootClient();
+  for (const Bucket of ['sized-a', 'sized-b', 'unrelated']) await s3.createBucket({ Bucket });
+  await s3.putBucketVersioning({ Bucket: 'sized-b', VersioningConfiguration: { Status: 'Enabled' } });
+  for (const bytes of [2048, 1024]) await s3.putObject({ Bucket: 'sized-b', Key: 'weights', Body: Buffer.alloc(bytes) });
+  await using tab = await rig().signIn('/buckets');
+  const { page } = tab;
+  await page.getByRole('row', { name: /sized-b 3 KiB 2 KiB in noncurrent versions/ }).waitFor();
+  await page.getByLabel('Filter buckets').fill('sized');
+  await button(page, 'Size').click();
+  assert.deepEqual(await page.getByRole('table').getByRole('link').allTextContents(), ['sized-b', 'sized-a']);
+  await assertAccessible(page);
+});
+
+test('a read-only user is offered no change, and HTML in settings stays text', needsChromium, async () => {
+  const [s3, Bucket] = [rootClient(), 'shared'];
+  await s3.createBucket({ Bucket });
+  const Rules = [{ ID: HTML, Status: 'Disabled' as const, Filter: { Tag: { Key: 'note', Value: HTML } }, Expiration: { Days: 1 } }];
+  await s3.putBucketLifecycleConfiguration({ Bucket, LifecycleConfiguration: { Rules } });
+  const Action = ['s3:ListBucket', 's3:GetLifecycleConfiguration', 's3:GetBucketTagging'];
+  const keys = await rig().createUser('reader', [{ Action, Resource: `arn:aws:s3:::${Bucket}` }]);
+  await using tab = await rig().signIn('/buckets', keys);
+  const { page } = tab;
+  await page.getByRole('link', { name: Bucket }).waitFor();
+  assert.equal(await button(page, 'Create bucket').count(), 0);
+  await button(page, 'Open a bucket by name').click();
+  await textbox(page, 'Bucket').fill(`s3://${Bucket}`);
+  await button(page, 'Open').click();
+  await page.getByRole('tab', { name: 'Settings' }).click();
+  const lifecycle = setting(page, 'Lifecycle rules');
+  await lifecycle.getByText(`Only objects with the tag note=${HTML}.`).waitFor();
+  await page.getByText('No tags').waitFor();
+  assert.equal(await textbox(lifecycle, 'Name').inputValue(), HTML);
+  assert.equal(await textbox(lifecycle, 'Name').isEditable(), false);
+  const panel = page.getByRole('tabpanel');
+  assert.deepEqual(await panel.getByRole('heading', { level: 3 }).allTextContents(), ['Lifecycle rules', 'Tags']);
+  assert.equal(await panel.locator('button, img').count(), 0);
+  await assertAccessible(page);
+});
