@@ -22,7 +22,8 @@ export function problemOf(text: string, { kind, bucket, account }: Subject): Pro
     if (!(error instanceof PolicyError)) throw error;
     const range = rangeOf(text, error.detail);
     const isGeneric = error.message === 'Syntax errors in policy.';
-    const message = isGeneric ? error.detail : `${error.message.replace(/[.!]$/, '')}. ${error.detail}`;
+    const sentence = /[.!]$/.test(error.message) ? error.message : `${error.message}.`;
+    const message = isGeneric ? error.detail : `${sentence} ${error.detail}`;
     return { ...range, message, line: text.slice(0, range.from).split('\n').length };
   }
 }
