@@ -44,10 +44,10 @@ async function killAndRecover(t: TestContext, isServing: boolean): Promise<void>
     await verdict(page).getByText('3 of 4', { exact: true }).waitFor();
     t.diagnostic(`the page showed the failure after ${Math.round(performance.now() - killedMs)} ms, with poll ${polls}`);
     assert.ok(polls <= MAX_POLLS, `it took ${polls} polls`);
-    await verdict(page).getByText('No more nodes').waitFor();
+    await verdict(page).getByText('No more nodes', { exact: true }).waitFor();
     await nodeCard(page, victim.name).getByText('Unreachable').first().waitFor();
     const problem = page.getByRole('region', { name: 'Problems' }).getByRole('group').filter({ hasText: victim.name }).first();
-    await problem.getByText('Next step').waitFor();
+    await problem.getByText('Next step', { exact: true }).waitFor();
     await assertAccessible(page);
   } finally {
     await cluster.startNode(victim.name);
@@ -140,7 +140,7 @@ test('256 nodes are one tab stop, and the filters find those with problems', nee
   await picture.getByRole('button', { name: troubled.name }).first().waitFor();
   assert.ok((await picture.getByRole('button').count()) < 256);
   await picture.getByLabel('Only problems').uncheck();
-  await picture.getByText('By set').click();
+  await picture.getByText('By set', { exact: true }).click();
   await picture.getByRole('toolbar', { name: 'Erasure sets' }).waitFor();
   await picture.getByLabel('Filter by name').fill('no-such-node');
   await picture.getByText('No erasure set matches').waitFor();

@@ -64,7 +64,7 @@ function overviewShots(nodes: 4 | 256): Shot[] {
     shot('empty'),
     shot('healthy'),
     shot('degraded'),
-    { ...shot('degraded', '-sets'), act: (page) => page.getByText('By set').click() },
+    { ...shot('degraded', '-sets'), act: (page) => page.getByText('By set', { exact: true }).click() },
     { ...shot('degraded', '-node'), act: (page) => firstNode(page).click() },
   ];
 }
