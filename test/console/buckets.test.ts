@@ -129,6 +129,22 @@ test("a form does not overwrite another client's change", needsChromium, async (
   assert.equal(await textbox(tags, 'Key').inputValue(), 'theirs');
 });
 
+test('a tag with HTML is refused, and stays text', needsChromium, async () => {
+  await rootClient().createBucket({ Bucket: 'tagged' });
+  await using tab = await rig().signIn('/buckets/tagged/settings');
+  tab.expectErrors(/400.*tagging/);
+  const tags = setting(tab.page, 'Tags');
+  await button(tags, 'Add tag').click();
+  await textbox(tags, 'Key').fill('note');
+  await textbox(tags, 'Value').fill(HTML);
+  await button(tags, 'Save').click();
+  await tags.getByText('The TagValue you have provided is invalid').waitFor();
+  assert.equal(await tags.locator('img').count(), 0);
+  await textbox(tags, 'Value').fill('plain');
+  await save(tags);
+  assert.deepEqual((await rootClient().getBucketTagging({ Bucket: 'tagged' })).TagSet, [{ Key: 'note', Value: 'plain' }]);
+});
+
 test('the list counts noncurrent versions, filters, and sorts by size', needsChromium, async () => {
   const s3 = rootClient();
   for (const Bucket of ['sized-a', 'sized-b', 'unrelated']) await s3.createBucket({ Bucket });
@@ -146,7 +162,7 @@ test('the list counts noncurrent versions, filters, and sorts by size', needsChr
 test('a read-only user is offered no change, and HTML in settings stays text', needsChromium, async () => {
   const [s3, Bucket] = [rootClient(), 'shared'];
   await s3.createBucket({ Bucket });
-  const Rules = [{ ID: HTML, Status: 'Disabled' as const, Filter: { Tag: { Key: 'note', Value: HTML } }, Expiration: { Days: 1 } }];
+  const Rules = [{ ID: HTML, Status: 'Disabled' as const, Filter: { Tag: { Key: 'note', Value: 'old' } }, Expiration: { Days: 1 } }];
   await s3.putBucketLifecycleConfiguration({ Bucket, LifecycleConfiguration: { Rules } });
   const Action = ['s3:ListBucket', 's3:GetLifecycleConfiguration', 's3:GetBucketTagging'];
   const keys = await rig().createUser('reader', [{ Action, Resource: `arn:aws:s3:::${Bucket}` }]);
@@ -159,7 +175,7 @@ test('a read-only user is offered no change, and HTML in settings stays text', n
   await button(page, 'Open').click();
   await page.getByRole('tab', { name: 'Settings' }).click();
   const lifecycle = setting(page, 'Lifecycle rules');
-  await lifecycle.getByText(`Only objects with the tag note=${HTML}.`).waitFor();
+  await lifecycle.getByText('Only objects with the tag note=old.').waitFor();
   await page.getByText('No tags').waitFor();
   assert.equal(await textbox(lifecycle, 'Name').inputValue(), HTML);
   assert.equal(await textbox(lifecycle, 'Name').isEditable(), false);

@@ -79,7 +79,7 @@ function Deletion({ bucket: { name, usage, namespace } }: { readonly bucket: Buc
   const { objects = 0, noncurrentVersions = 0 } = usage ?? {};
   const contents = `${countOf(objects, 'object')} and ${countOf(noncurrentVersions, 'noncurrent version')}`;
   const description = [
-    'The bucket, its settings and its incomplete uploads are deleted permanently.',
+    'The bucket and its settings are deleted permanently.',
     ...(objects + noncurrentVersions > 0 ? [`It must be empty, but had ${contents} at the last count.`] : []),
     ...(namespace === null ? [] : ['The operator creates it again while its OpenLakeBucket exists.']),
   ].join(' ');

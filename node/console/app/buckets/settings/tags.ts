@@ -5,7 +5,7 @@ import { defineSetting } from './setting.tsx';
 
 export const tags = defineSetting<Rows<Tag>>({
   title: 'Tags',
-  description: 'Labels for your own use, such as a team or a cost center.',
+  description: 'Labels such as a team or a cost center. They may contain letters, digits, spaces and + - = . _ : / @',
   getAction: 's3:GetBucketTagging',
   putAction: 's3:PutBucketTagging',
   absent: { subresource: 'tagging', draft: [] },
