@@ -28,6 +28,8 @@ const latinFonts = {
   },
 };
 
+const pathOf = (file) => `/assets/${basename(file.path)}`;
+
 function hashOf(sources) {
   const hash = createHash('sha256');
   for (const source of sources) hash.update(`\0${source}\0`).update(existsSync(join(root, source)) ? readFileSync(join(root, source)) : '');
@@ -77,7 +79,6 @@ async function buildBundle() {
   });
   const inputs = Object.keys(metafile.inputs).filter((input) => existsSync(join(root, input)));
   const sources = [...SETTINGS, ...inputs.filter((input) => !input.includes('node_modules/'))];
-  const pathOf = (file) => `/assets/${basename(file.path)}`;
   const [script, style, icon] = ['.js', '.css', '.svg'].map((type) => pathOf(outputFiles.find(({ path }) => extname(path) === type)));
   const contents = [...outputFiles.map((file) => [pathOf(file), file.contents]), ['/licenses.txt', licenseNotices(inputs)]];
   const gzipped = Object.fromEntries(contents.map(([path, content]) => [path, gzipSync(content, { level: 9 }).toString('base64')]));
