@@ -84,7 +84,7 @@ export class BucketUsages {
     return rows;
   }
 
-  /** Whoever uses objects learns of versioning from their version IDs. A setting is named only to those who may read it. */
+  /** Version IDs reveal versioning to any caller who uses objects. A setting is named only to those who may read it. */
   async #details(
     { name, usage }: BucketUsage,
     terms: AccessTerms,
