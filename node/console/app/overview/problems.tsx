@@ -78,9 +78,7 @@ export function Activities({ activities }: { readonly activities: readonly Activ
             {progress !== null && <span>{Math.floor(progress * 100)}%</span>}
           </p>
           {progress !== null && <Progress value={Math.floor(progress * 100)} size={5} color="var(--busy)" aria-label={title} />}
-          <span className="caption">
-            {[detail, secondsLeft === null ? '' : `About ${formatDuration(secondsLeft)} left`].filter(Boolean).join(' · ')}
-          </span>
+          <span className="caption">{[detail, secondsLeft === null ? '' : `About ${formatDuration(secondsLeft)} left.`].join(' ')}</span>
         </div>
       ))}
     </Section>
