@@ -1361,6 +1361,146 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.domains) || !has(self.websiteDomains) || !self.websiteDomains.exists(n, n in self.domains)"
                       message: "expected websiteDomains that are not in domains: a name is either an S3 endpoint or a website endpoint"
+                console:
+                  type: object
+                  properties:
+                    enabled:
+                      type: boolean
+                      default: true
+                      description: Whether nodes serve the web console.
+                    port:
+                      type: integer
+                      minimum: 1
+                      maximum: 65535
+                      description: Port of the console on the nodes and its Service. Defaults to `network.s3Port` + 80.
+                    url:
+                      type: string
+                      pattern: ^https?://([a-z0-9]([-a-z0-9.]*[a-z0-9])?|\[[0-9a-f:]+\])(:[1-9][0-9]{0,4})?$
+                      maxLength: 267
+                      description: Public URL of the console behind a proxy. Defaults to that of `ingress.host`.
+                    s3Url:
+                      type: string
+                      pattern: ^https?://([a-z0-9]([-a-z0-9.]*[a-z0-9])?|\[[0-9a-f:]+\])(:[1-9][0-9]{0,4})?$
+                      maxLength: 267
+                      description: URL at which browsers reach the S3 API. Defaults to that of `ingress.s3Host`.
+                    service:
+                      type: object
+                      properties:
+                        type:
+                          type: string
+                          enum:
+                            - ClusterIP
+                            - NodePort
+                            - LoadBalancer
+                          default: ClusterIP
+                          description: "Type of the Service `NAME-console`: `ClusterIP`, `NodePort` (set `s3Url` too) or `LoadBalancer`."
+                        annotations:
+                          type: object
+                          additionalProperties:
+                            type: string
+                            maxLength: 4096
+                          maxProperties: 32
+                          description: Annotations of the console's Service.
+                      default:
+                        type: ClusterIP
+                    ingress:
+                      type: object
+                      properties:
+                        className:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          maxLength: 253
+                          description: IngressClass of the Ingress. If unset, the default class applies.
+                        host:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          maxLength: 253
+                          description: Host name of the console. If `ingress` is set, the operator creates the Ingress `NAME-console`.
+                        s3Host:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          maxLength: 253
+                          description: Host name that the Ingress routes to the S3 API, which browsers call directly. Required without `s3Url`.
+                        tlsSecretName:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          maxLength: 253
+                          description: Secret with a certificate for both host names. If set, their URLs use `https`.
+                        annotations:
+                          type: object
+                          additionalProperties:
+                            type: string
+                            maxLength: 4096
+                          maxProperties: 32
+                          description: Annotations of the Ingress.
+                      required:
+                        - host
+                    oidc:
+                      type: object
+                      properties:
+                        issuer:
+                          type: string
+                          pattern: ^https://[^ /@?#]+(/[^ ?#]*)?$
+                          maxLength: 255
+                          description: URL of the OpenID Connect provider that users sign in with. It must also be an IAM OIDC provider of the cluster.
+                        clientId:
+                          type: string
+                          pattern: ^[!-~]+$
+                          maxLength: 255
+                          description: Client ID of the console at the provider.
+                        roles:
+                          type: array
+                          items:
+                            type: string
+                            pattern: ^[!-~]+$
+                            maxLength: 2048
+                          minItems: 1
+                          maxItems: 16
+                          description: Names or ARNs of IAM roles. A user gets the first role that their token can assume.
+                        scopes:
+                          type: array
+                          items:
+                            type: string
+                            pattern: ^[!-~]+$
+                            maxLength: 128
+                          minItems: 1
+                          maxItems: 16
+                          description: Scopes in addition to `openid`. Defaults to `profile` and `email`.
+                        name:
+                          type: string
+                          minLength: 1
+                          maxLength: 64
+                          description: Name of the provider on the sign-in page.
+                        clientSecretRef:
+                          type: object
+                          properties:
+                            name:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                            key:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              default: clientSecret
+                          description: Secret with the client secret. If unset, the console is a public client.
+                          required:
+                            - name
+                      required:
+                        - issuer
+                        - clientId
+                        - roles
+                  default:
+                    enabled: true
+                    service:
+                      type: ClusterIP
+                  x-kubernetes-validations:
+                    - rule: "!has(self.ingress) || has(self.ingress.s3Host) || has(self.s3Url)"
+                      message: expected ingress.s3Host or s3Url, because browsers call the S3 API directly
+                    - rule: "!has(self.ingress) || !has(self.ingress.s3Host) || self.ingress.host != self.ingress.s3Host"
+                      message: "expected an s3Host other than host: an object could run scripts in the origin of the console"
+                    - rule: (!has(self.url) || !has(self.s3Url) || self.url != self.s3Url) && (!has(self.ingress) || ((!has(self.s3Url) || !self.s3Url.endsWith('/' + self.ingress.host)) && (!has(self.url) || !has(self.ingress.s3Host) || !self.url.endsWith('/' + self.ingress.s3Host))))
+                      message: "expected different URLs for the console and for S3: an object could run scripts in the origin of the console"
                 pod:
                   type: object
                   properties:
@@ -1653,6 +1793,12 @@ spec:
               x-kubernetes-validations:
                 - rule: self.region == oldSelf.region
                   message: "expected no change: region is immutable"
+                - rule: "!has(self.console.port) || !(self.console.port in [self.network.s3Port, self.network.peerPort, self.network.adminPort])"
+                  message: expected a console.port other than the ports in network
+                - rule: "!has(self.service.domains) || !self.service.domains.exists(d, (has(self.console.ingress) && (self.console.ingress.host == d || self.console.ingress.host.endsWith('.' + d))) || (has(self.console.url) && (self.console.url.endsWith('/' + d) || self.console.url.endsWith('.' + d))))"
+                  message: expected a console host that is not in or below service.domains, where buckets have their hosts
+                - rule: "!has(self.service.websiteDomains) || !self.service.websiteDomains.exists(d, (has(self.console.ingress) && (self.console.ingress.host == d || self.console.ingress.host.endsWith('.' + d))) || (has(self.console.url) && (self.console.url.endsWith('/' + d) || self.console.url.endsWith('.' + d))))"
+                  message: expected a console host that is not in or below service.websiteDomains, where buckets have their hosts
             status:
               type: object
               properties:
@@ -2246,6 +2392,9 @@ spec:
                     admin:
                       type: string
                       maxLength: 300
+                    console:
+                      type: string
+                      maxLength: 300
                 conditions:
                   type: array
                   items:
@@ -2675,6 +2824,15 @@ rules:
     - get
     - list
     - watch
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - networking.k8s.io
+    resources:
+    - ingresses
+    verbs:
+    - get
     - create
     - patch
     - delete

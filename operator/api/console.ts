@@ -1,5 +1,6 @@
 /** The web console: its port on the nodes, its Service and Ingress, and sign-in with OpenID Connect. No field restarts a pod. */
 import { Type } from 'typebox';
+import { defaultConsolePort } from '../../node/config/console.ts';
 import { SecretField } from './encryption.ts';
 import { Strings } from './pod.ts';
 
@@ -32,23 +33,30 @@ const Ingress = Type.Object(
   closed,
 );
 
-const Word = (maxLength: number) => Type.String({ pattern: '^[!-~]+$', maxLength, expected: 'printable ASCII without spaces' });
+const Word = (maxLength: number, options: { readonly description?: string } = {}) =>
+  Type.String({ pattern: '^[!-~]+$', maxLength, expected: 'printable ASCII without spaces', ...options });
 
 const Oidc = Type.Object(
   {
     issuer: Type.String({
       pattern: '^https://[^ /@?#]+(/[^ ?#]*)?$',
       maxLength: 255,
-      expected: 'an https URL without a query',
+      expected: 'an https URL without a query, such as https://login.example.com',
       description: 'URL of the OpenID Connect provider that users sign in with. It must also be an IAM OIDC provider of the cluster.',
     }),
-    clientId: Type.String({ minLength: 1, maxLength: 255, description: 'Client ID of the console at the provider.' }),
+    clientId: Word(255, { description: 'Client ID of the console at the provider.' }),
     roles: Type.Array(Word(2048), {
       minItems: 1,
       maxItems: 16,
       description: 'Names or ARNs of IAM roles. A user gets the first role that their token can assume.',
     }),
-    scopes: Type.Optional(Type.Array(Word(128), { minItems: 1, maxItems: 16, description: 'OAuth scopes that the console requests.' })),
+    scopes: Type.Optional(
+      Type.Array(Word(128), {
+        minItems: 1,
+        maxItems: 16,
+        description: 'Scopes in addition to `openid`. Defaults to `profile` and `email`.',
+      }),
+    ),
     name: Type.Optional(Type.String({ minLength: 1, maxLength: 64, description: 'Name of the provider on the sign-in page.' })),
     clientSecretRef: Type.Optional(SecretField('clientSecret', 'Secret with the client secret. If unset, the console is a public client.')),
   },
@@ -86,8 +94,6 @@ export const Console = Type.Object(
 
 export type ConsoleSpec = Type.Static<typeof Console>;
 
-const PORT_ABOVE_S3 = 80;
-
 type WithConsole = {
   readonly console: Pick<ConsoleSpec, 'enabled' | 'port'>;
   readonly network: { readonly s3Port: number; readonly peerPort: number; readonly adminPort: number };
@@ -102,8 +108,8 @@ type WithConsole = {
 export function consolePortOf({ console: { enabled, port }, network }: WithConsole, offset?: number): number | undefined {
   if (!enabled) return undefined;
   if (port !== undefined && offset === undefined) return port;
-  const preset = network.s3Port + PORT_ABOVE_S3;
-  return preset > 65535 || preset === network.peerPort || preset === network.adminPort ? undefined : preset + (offset ?? 0);
+  const preset = defaultConsolePort(network.s3Port);
+  return preset === network.peerPort || preset === network.adminPort ? undefined : preset + (offset ?? 0);
 }
 
 /** The origins that browsers use behind a proxy. */

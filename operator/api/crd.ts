@@ -9,6 +9,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
 import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_FOR_CACHES } from './bucket.ts';
 import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './cluster.ts';
+import { consoleRules, consoleSpecRules } from './console-rules.ts';
 import { referencePage } from './reference-page.ts';
 import {
   drivesRules,
@@ -36,7 +37,7 @@ import { USER_KIND, USER_PLURAL, UserSpecSchema, UserStatusSchema } from './user
 
 /** The rules (rules.ts) and the field path of the object that each validates. `[]` denotes the entries of a list. */
 const rulePlaces: readonly { readonly at: readonly string[]; readonly rules: readonly { cel: string; expected: string }[] }[] = [
-  { at: [], rules: specTransitions },
+  { at: [], rules: [...specTransitions, ...consoleSpecRules] },
   { at: ['pools'], rules: poolsRules },
   { at: ['pools', '[]'], rules: [...poolRules, ...poolTransitions] },
   { at: ['pools', '[]', 'nodes'], rules: nodesRules },
@@ -46,6 +47,7 @@ const rulePlaces: readonly { readonly at: readonly string[]; readonly rules: rea
   { at: ['rebalance'], rules: rebalanceRules },
   { at: ['io'], rules: ioRules },
   { at: ['service'], rules: serviceRules },
+  { at: ['console'], rules: consoleRules },
   { at: ['encryption'], rules: encryptionRules },
   { at: ['pod'], rules: podRules },
   { at: ['tls', 'peer'], rules: peerTlsRules },

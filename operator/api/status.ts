@@ -207,7 +207,11 @@ export const StatusSchema = Type.Object(
       ),
     ),
     endpoints: Type.Optional(
-      Type.Object({ s3: Type.Optional(Type.String({ maxLength: 300 })), admin: Type.Optional(Type.String({ maxLength: 300 })) }),
+      Type.Object({
+        s3: Type.Optional(Type.String({ maxLength: 300 })),
+        admin: Type.Optional(Type.String({ maxLength: 300 })),
+        console: Type.Optional(Type.String({ maxLength: 300 })),
+      }),
     ),
     conditions: Type.Optional(
       Type.Array(Condition, { maxItems: 32, 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] }),

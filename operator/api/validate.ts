@@ -5,6 +5,7 @@
  */
 import { check, type Problem } from '../../node/config/check.ts';
 import { ClusterSchema, type OpenLakeCluster } from './cluster.ts';
+import { consoleRules, consoleSpecRules } from './console-rules.ts';
 import {
   drivesRules,
   encryptionRules,
@@ -55,6 +56,8 @@ function checkRules(cluster: OpenLakeCluster): Problem[] {
     ...apply(rebalanceRules, { self: cluster.spec.rebalance ?? {}, path: 'spec.rebalance' }),
     ...apply(ioRules, { self: io, path: 'spec.io' }),
     ...apply(serviceRules, { self: service, path: 'spec.service' }),
+    ...apply(consoleRules, { self: cluster.spec.console, path: 'spec.console' }),
+    ...apply(consoleSpecRules, { self: cluster.spec, path: 'spec' }),
     ...apply(encryptionRules, { self: cluster.spec.encryption, path: 'spec.encryption' }),
     ...apply(podRules, { self: pod, path: 'spec.pod' }),
     ...apply(peerTlsRules, { self: tls.peer, path: 'spec.tls.peer' }),

@@ -66,8 +66,8 @@ async function applyAction(action: Action, context: ApplyContext): Promise<strin
     case 'apply':
       await applyChild(action, context);
       return undefined;
-    case 'request-certificate':
-      await requestCertificate(action.objects, context);
+    case 'try-apply':
+      await tryApply(action, context);
       return undefined;
     case 'delete-child': {
       const resource = childResource(action.childKind);
@@ -105,11 +105,11 @@ async function applyChild(action: Extract<Action, { kind: 'apply' }>, context: A
   await applyObject(context.client, object);
 }
 
-async function requestCertificate(objects: readonly KubernetesObject[], context: ApplyContext): Promise<void> {
+async function tryApply({ objects, reason }: Extract<Action, { kind: 'try-apply' }>, context: ApplyContext): Promise<void> {
   try {
     for (const object of objects) await applyChild({ kind: 'apply', object, owned: true }, context);
   } catch (error) {
-    context.warn({ type: 'Warning', reason: 'CertificateNotRequested', message: messageOf(error) });
+    context.warn({ type: 'Warning', reason, message: messageOf(error) });
   }
 }
 

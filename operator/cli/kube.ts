@@ -1,4 +1,4 @@
-/** `openlake kube`, also `kubectl openlake`: inspects clusters on Kubernetes, and replaces their nodes. */
+/** `openlake kube`, also `kubectl openlake`: inspects clusters on Kubernetes, opens their console, and replaces their nodes. */
 import { ApiError, ConnectionError } from '../kube/errors.ts';
 import { LocalError } from '../local/local-error.ts';
 import { type Command, parseOptions, print, requireKubernetesClient, UsageError } from './command.ts';
@@ -12,6 +12,7 @@ const OPTIONS = {
   'allow-zone-change': { type: 'boolean' },
   'powered-off': { type: 'boolean' },
   'dry-run': { type: 'boolean' },
+  'no-browser': { type: 'boolean' },
 } as const;
 
 /** The positional arguments of a command, and the options that only it has. */
@@ -19,6 +20,7 @@ type Verb = { readonly positionals?: number; readonly optional?: number; readonl
 
 const VERBS: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['status', { optional: 1, own: [] }],
+  ['console', { optional: 1, own: ['no-browser'] }],
   ['plan', { own: ['file'] }],
   ['report', { positionals: 1, own: ['output'] }],
   ['replace', { positionals: 2, own: ['allow-zone-change', 'powered-off', 'dry-run'] }],
@@ -28,6 +30,7 @@ export const kube: Command = {
   name: 'kube',
   summary: 'manage clusters on Kubernetes (also `kubectl openlake`)',
   help: `Usage: kubectl openlake status [NAME]
+       kubectl openlake console [NAME] [--no-browser]
        kubectl openlake plan --file FILE
        kubectl openlake report NAME [--output DIR]
        kubectl openlake replace OLD NEW [--allow-zone-change] [--powered-off] [--dry-run]
@@ -35,6 +38,7 @@ export const kube: Command = {
 Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but replace are read-only.
 
   status   show problems, pools, members, erasure sets, healing and rebalancing. Exit code 1: a cluster is not Ready
+  console  forward the web console and the S3 API to free ports on 127.0.0.1, and open a browser. Runs until Ctrl-C
   plan     show what applying a resource would change, which pods it would restart and how much data would move. For the applied
            resource, show the progress of its move. Exit code 1: it would be rejected, or a move would not begin
   report   write a support bundle: the resource, Events, pods, nodes, recent logs and metrics. It contains node names,
@@ -45,6 +49,7 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
   -n, --namespace NAME  the namespace (default: the context's)
   --context NAME        the kubeconfig context (default: the current one)
   --kubeconfig FILE     the kubeconfig (default: $KUBECONFIG, then ~/.kube/config)
+  --no-browser          print the console's URL without opening a browser
   -f, --file FILE       the resource as YAML; - reads standard input
   -o, --output DIR      the directory to create (default: openlake-report-NAME)
   --allow-zone-change   accept a node in another zone than OLD
@@ -62,6 +67,12 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
     const access = connect(values);
     try {
       if (verb === 'status') return await (await import('./kube/status.ts')).showStatus(access, { name, print });
+      if (verb === 'console')
+        return await (await import('./kube/console.ts')).forwardConsole(access, {
+          name,
+          opensBrowser: values['no-browser'] !== true,
+          print,
+        });
       if (verb === 'report')
         return await (await import('./kube/report.ts')).writeReport(access, { name: name ?? '', folder: values.output, print });
       if (verb === 'replace') {
@@ -85,7 +96,7 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
 function parseArguments(verb: string | undefined, args: readonly string[]): ReturnType<typeof parseOptions<typeof OPTIONS>> {
   const expected = VERBS.get(verb ?? '');
   if (expected === undefined)
-    throw new UsageError(`${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, plan, report or replace`);
+    throw new UsageError(`${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, console, plan, report or replace`);
   const parsed = parseOptions(args, { ...expected, options: OPTIONS });
   const foreign = [...VERBS.values()].flatMap((other) => (other === expected ? [] : other.own));
   const misplaced = foreign.find((option) => parsed.values[option] !== undefined);

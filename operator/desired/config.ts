@@ -24,6 +24,7 @@ import type { PoolSpec } from '../api/pool.ts';
 import { parseBytes } from '../api/quantity.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
 import { namesOf, splitConfig } from './config-compatibility.ts';
+import { consoleTable } from './console.ts';
 import { decodeLayout } from './layout.ts';
 import { nodeKeysOf } from './node-keys.ts';
 import { type PeerTlsSettings, peerTlsFiles, peerTlsTable } from './peer-tls.ts';
@@ -40,6 +41,8 @@ export type ClusterSecrets = {
   readonly masterKeys?: readonly string[] | undefined;
   /** If absent, SSE-KMS is refused. */
   readonly kms?: KmsConfig | undefined;
+  /** The console's OIDC client secret. If absent, it is a public client. */
+  readonly consoleSecret?: string | undefined;
   /** If absent, links between nodes are authenticated, but not encrypted. */
   readonly peerTls?: PeerTlsSettings | undefined;
   /** If absent, S3 and the admin API are served without TLS. */
@@ -119,7 +122,11 @@ export function renderConfigs(input: DesiredInput): RenderedConfigs {
 /** Throws if the pool of the member is not in the resource. The plan checks that before (plan/members/check-members.ts). */
 export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfig {
   const { spec, metadata } = input.cluster;
-  const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);
+  const { s3, io, limits, log, console: _annotated, ...otherTables } = nodeKeysOf(spec);
+  const consoleKeys = consoleTable(spec.console, {
+    clientSecret: input.secrets.consoleSecret,
+    sharesAddress: input.portOffsets !== undefined,
+  });
   const { layout, ...placement } = layoutKeysOf(decodeLayout(input.layout));
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
@@ -157,6 +164,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     },
     log: { level: 'info', ...log, ...(spec.service.accessLogBucket === undefined ? {} : { access_log_namespace: metadata.namespace }) },
     ...otherTables,
+    ...(consoleKeys && { console: consoleKeys }),
   };
 }
 

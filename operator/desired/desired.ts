@@ -3,8 +3,9 @@
  *
  * The operator applies them to an API server (operator/apply). `openlake up` runs the same objects as processes (operator/local).
  */
-import type { V1DaemonSet, V1Secret, V1Service, V1ServiceAccount } from '@kubernetes/client-node';
+import type { KubernetesObject, V1DaemonSet, V1Secret, V1Service, V1ServiceAccount } from '@kubernetes/client-node';
 import { type DesiredInput, type LaterPart, renderConfigs } from './config.ts';
+import { consoleObjects } from './console.ts';
 import { poolDaemonSet } from './daemonset.ts';
 import { desiredGuards, type Guard } from './guard.ts';
 import { childMetadata, configSecretName } from './names.ts';
@@ -19,6 +20,8 @@ export type Children = {
   /** Undefined if the resource names an existing one. */
   readonly serviceAccount: V1ServiceAccount | undefined;
   readonly services: readonly V1Service[];
+  /** The Service and the Ingress of the web console. The cluster does not depend on them. */
+  readonly console: readonly KubernetesObject[];
   readonly daemonSets: readonly V1DaemonSet[];
   /** Empty if the resource disables them. */
   readonly guards: readonly Guard[];
@@ -48,6 +51,7 @@ export function desiredChildren(input: DesiredInput): Children {
           }
         : undefined,
     services: [headlessService(cluster), clientService(cluster, input.platform)],
+    console: consoleObjects(cluster),
     guards: desiredGuards(input),
     daemonSets: cluster.spec.pools.map((pool) => poolDaemonSet(input, pool)),
   };

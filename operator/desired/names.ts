@@ -14,6 +14,11 @@ export function configSecretName(cluster: { readonly metadata: { readonly name: 
   return `${cluster.metadata.name}-config`;
 }
 
+/** The Service and the Ingress of the web console. */
+export function consoleName(cluster: { readonly name: string }): string {
+  return `${cluster.name}-console`;
+}
+
 export function daemonSetName(cluster: OpenLakeCluster, pool: string): string {
   return `${cluster.metadata.name}-${pool}`;
 }

@@ -46,6 +46,8 @@ export const namespaceRules: readonly PolicyRule[] = [
   rule('', ['events'], ['list', 'create']),
   rule('apps', ['daemonsets', 'deployments'], own),
   rule('policy', ['poddisruptionbudgets'], own),
+  // For the console. Not watched, so that the operator also starts with a Role that lacks this rule.
+  rule('networking.k8s.io', ['ingresses'], ['get', 'create', 'patch', 'delete']),
   // For S3 clients, where cert-manager is installed.
   rule('cert-manager.io', ['issuers', 'certificates'], ['get', 'create', 'patch']),
 ];

@@ -27,6 +27,7 @@ export const resources = {
   daemonSets: namespaced('apps/v1', 'DaemonSet', 'daemonsets'),
   deployments: namespaced('apps/v1', 'Deployment', 'deployments'),
   disruptionBudgets: namespaced('policy/v1', 'PodDisruptionBudget', 'poddisruptionbudgets'),
+  ingresses: namespaced('networking.k8s.io/v1', 'Ingress', 'ingresses'),
   events: namespaced('v1', 'Event', 'events'),
   priorityClasses: { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', plural: 'priorityclasses', namespaced: false },
   issuers: namespaced('cert-manager.io/v1', 'Issuer', 'issuers'),

@@ -9,7 +9,7 @@ import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
 import { CLUSTER_ID_LABEL, MASTER_KEY_LABEL, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
 import type { ClusterStatus, MemberStatus } from '../api/status.ts';
-import { configSecretName, identitySecretName, rootSecretName } from '../desired/names.ts';
+import { configSecretName, consoleName, identitySecretName, rootSecretName } from '../desired/names.ts';
 import { s3SecretName } from '../desired/s3-tls-mode.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isNotFound } from '../kube/errors.ts';
@@ -69,7 +69,7 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
     .flatMap((pod) => (pod.metadata?.labels?.['app.kubernetes.io/instance'] === name ? [observePod(pod)] : []));
   const pods = await explainPods(options.client, namespace, seen);
   const secrets = observeSecrets(caches, cluster);
-  const children = observeChildren(caches, cluster.uid);
+  const children = observeChildren(caches, cluster.uid, await readIngresses(options.client, cluster));
   // Before a cluster takes a node, it must know exactly which nodes other clusters chose (plan/members/claims.ts).
   const { members = [], pools = [], observedGeneration } = cluster.status;
   const mayGrow = observedGeneration !== cluster.generation || pools.some(({ state }) => state === 'Pending');
@@ -117,6 +117,7 @@ function observeCluster(raw: RawCluster): ObservedCluster {
 /** The part of a spec that names Secrets. It was not validated yet. */
 type WrittenSpec = {
   readonly adopt?: string;
+  readonly console?: { readonly oidc?: { readonly clientSecretRef?: { readonly name?: string } } };
   readonly encryption?: {
     readonly kms?: { readonly tokenSecretRef?: { readonly name?: string }; readonly caSecretRef?: { readonly name?: string } };
   };
@@ -134,7 +135,8 @@ function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): Obse
   const { secretRef, caSecretRef } = spec?.tls?.peer ?? {};
   const roots = (spec?.credentials?.root ?? []).map((entry) => entry.secretRef);
   const { tokenSecretRef, caSecretRef: kmsCaSecretRef } = spec?.encryption?.kms ?? {};
-  for (const reference of [...roots, secretRef, caSecretRef, spec?.tls?.s3?.secretRef, tokenSecretRef, kmsCaSecretRef])
+  const clientSecretRef = spec?.console?.oidc?.clientSecretRef;
+  for (const reference of [...roots, secretRef, caSecretRef, spec?.tls?.s3?.secretRef, tokenSecretRef, kmsCaSecretRef, clientSecretRef])
     if (reference?.name !== undefined) names.add(reference.name);
   const isWanted = ({ metadata }: V1Secret): boolean =>
     names.has(metadata?.name ?? '') ||
@@ -165,12 +167,22 @@ async function observeConfigFiles(client: KubeClient, cluster: ObservedCluster):
   }
 }
 
-function observeChildren(caches: NamespaceCaches, uid: string): ObservedChild[] {
+/** The console's Ingress, if it exists. It has no cache, because an informer would never sync if the operator's Role lacks Ingresses. */
+async function readIngresses(client: KubeClient, cluster: ObservedCluster): Promise<KubernetesObject[]> {
+  try {
+    return [await getObject(client, resources.ingresses, { namespace: cluster.namespace, name: consoleName(cluster) })];
+  } catch (error) {
+    if (isNotFound(error) || isForbidden(error)) return [];
+    throw error;
+  }
+}
+
+function observeChildren(caches: NamespaceCaches, uid: string, uncached: readonly KubernetesObject[]): ObservedChild[] {
   const { daemonSets, deployments, disruptionBudgets, services, serviceAccounts, secrets } = caches;
   const objects: readonly KubernetesObject[] = [daemonSets, deployments, disruptionBudgets, services, serviceAccounts, secrets].flatMap(
     (informer): readonly KubernetesObject[] => informer.list(),
   );
-  return objects
+  return [...objects, ...uncached]
     .filter(({ metadata }) => metadata?.ownerReferences?.some((owner) => owner.uid === uid && owner.controller === true) === true)
     .map((child) => {
       const { kind = '', metadata } = child;

@@ -6,6 +6,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { certificatesOf } from '../../node/tls/peer-certificates.ts';
 import type { S3TlsSettings } from '../desired/s3-tls.ts';
@@ -24,16 +25,15 @@ export function adminTlsOf(settings: S3TlsSettings | undefined): AdminTls | unde
   return { certificates: previous === undefined ? [certificate] : [certificate, previous], isRequired: mode === 'require' };
 }
 
-/** A TLS connection; undefined if the node has no TLS and TLS is optional. Otherwise rejects with the reason. */
+/** A TLS connection; undefined if the node has no TLS and TLS is optional. Otherwise rejects with the reason. `tunnel` replaces TCP. */
 export async function connectPinned(
-  place: { readonly address: string; readonly port: number; readonly timeoutMs: number },
+  place: { readonly address: string; readonly port: number; readonly timeoutMs: number; readonly tunnel?: Duplex },
   { certificates, isRequired }: AdminTls,
 ): Promise<Socket | undefined> {
   const where = `${place.address} port ${place.port}`;
   // The certificate is verified below, before anything is sent.
   const options = {
-    host: place.address,
-    port: place.port,
+    ...(place.tunnel === undefined ? { host: place.address, port: place.port } : { socket: place.tunnel }),
     rejectUnauthorized: false,
     ALPNProtocols: ['http/1.1'],
     timeout: place.timeoutMs,

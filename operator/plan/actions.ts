@@ -10,8 +10,8 @@ export type Action =
   | { readonly kind: 'create'; readonly object: KubernetesObject }
   /** Applies a child of the resource, or (`owned` is false) a Secret that outlives the resource. */
   | { readonly kind: 'apply'; readonly object: KubernetesObject; readonly owned: boolean }
-  /** Applies cert-manager objects. If that fails, the pass continues: a cluster must not depend on cert-manager. */
-  | { readonly kind: 'request-certificate'; readonly objects: readonly KubernetesObject[] }
+  /** Applies children that a cluster must not depend on. If that fails, a Warning with `reason` is recorded and the pass continues. */
+  | { readonly kind: 'try-apply'; readonly objects: readonly KubernetesObject[]; readonly reason: Reason }
   | { readonly kind: 'delete-child'; readonly childKind: string; readonly name: string; readonly uid: string }
   /** Changes annotations only, for which no pod restarts. */
   | { readonly kind: 'annotate-pod'; readonly name: string; readonly annotations: Readonly<Record<string, string>> }

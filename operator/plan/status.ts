@@ -1,10 +1,13 @@
 /** Builds the complete status of a cluster from the observations and decisions of one pass. apply/status.ts writes it if it changed. */
+
 import type { ClusterSpec } from '../api/cluster.ts';
+import { consolePortOf, publicUrlsOf } from '../api/console.ts';
 import type { ConditionType, Reason } from '../api/reasons.ts';
 import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
 import type { ClusterStatus, LayoutStatus, MemberStatus, RolloutStatus } from '../api/status.ts';
 import { keepOf } from '../api/update.ts';
 import { cannotSpareNode } from '../desired/layout.ts';
+import { consoleName } from '../desired/names.ts';
 import { type Finding, type Findings, no, writeConditions, yes } from './conditions.ts';
 import { summarizeProgress } from './health/healing.ts';
 import { describeMember, type ObservedMember } from './health/members.ts';
@@ -75,10 +78,17 @@ export function buildStatus(input: StatusInput): ClusterStatus {
           endpoints: {
             s3: `${scheme}://${cluster.name}.${cluster.namespace}.svc:${spec.network.s3Port}`,
             admin: `${scheme}://${cluster.name}-nodes.${cluster.namespace}.svc:${spec.network.adminPort}`,
+            ...consoleEndpoint(spec, `${scheme}://${consoleName(cluster)}.${cluster.namespace}.svc`),
           },
         }),
     conditions: writeConditions(conditions, { previous: previous.conditions ?? [], generation: cluster.generation, nowMs: input.nowMs }),
   };
+}
+
+/** The public URL if there is one, otherwise that of the Service. */
+function consoleEndpoint(spec: ClusterSpec, service: string): { readonly console?: string } {
+  const port = consolePortOf(spec);
+  return port === undefined ? {} : { console: publicUrlsOf(spec.console).url ?? `${service}:${port}` };
 }
 
 /** Every condition: the finding of the pass, or else one derived from members and sets. */

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
+import * as consoleRules from '../../operator/api/console-rules.ts';
 import * as rules from '../../operator/api/rules.ts';
 import { createNamespace, sharedControlPlane } from './shared.ts';
 
@@ -47,6 +48,22 @@ const large = (name: string): object => ({
 /** For each message, a change that breaks the rule, when a resource is created or (for fields that may not change) updated. */
 const breaking: Readonly<Record<string, Change>> = {
   'at most 256 nodes in all pools together': { pools: [large('a'), large('b')] },
+  'ingress.s3Host or s3Url, because browsers call the S3 API directly': { console: { ingress: { host: 'a.example.com' } } },
+  'an s3Host other than host: an object could run scripts in the origin of the console': {
+    console: { ingress: { host: 'a.example.com', s3Host: 'a.example.com' } },
+  },
+  'different URLs for the console and for S3: an object could run scripts in the origin of the console': {
+    console: { ingress: { host: 'a.example.com' }, s3Url: 'https://a.example.com' },
+  },
+  'a console.port other than the ports in network': { console: { port: 9002 } },
+  'a console host that is not in or below service.domains, where buckets have their hosts': {
+    console: { ingress: { host: 'a.example.com', s3Host: 'example.com' } },
+    service: { domains: ['example.com'] },
+  },
+  'a console host that is not in or below service.websiteDomains, where buckets have their hosts': {
+    console: { url: 'https://a.example.com' },
+    service: { websiteDomains: ['example.com'] },
+  },
   'a parity below setSize': { 'pools.0.erasure': { setSize: 4, parity: 4 } },
   'a setSize that divides the drives of the pool (nodes.count x drives per node)': { 'pools.0.erasure': { setSize: 3, parity: 1 } },
   'names or a selector, not both': {
@@ -92,7 +109,7 @@ type RuleText = { readonly cel: string; readonly expected: string };
 /** It takes a status to break this rule, so pools.test.ts does. */
 const NEEDS_STATUS = 'no change: a decommission that has begun cannot be canceled';
 
-const all = Object.entries(rules)
+const all = Object.entries({ ...rules, ...consoleRules })
   .flatMap(([name, value]) =>
     Array.isArray(value) ? (value as readonly RuleText[]).map((rule) => ({ rule, transition: name.endsWith('Transitions') })) : [],
   )

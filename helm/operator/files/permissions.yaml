@@ -82,6 +82,15 @@ watched:
       - patch
       - delete
   - apiGroups:
+      - networking.k8s.io
+    resources:
+      - ingresses
+    verbs:
+      - get
+      - create
+      - patch
+      - delete
+  - apiGroups:
       - cert-manager.io
     resources:
       - issuers

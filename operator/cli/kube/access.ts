@@ -9,7 +9,7 @@ import { readTextFile } from '../../../node/text/text-file.ts';
 import { createClient, type KubeClient } from '../../kube/client.ts';
 import { LocalError } from '../../local/local-error.ts';
 
-export type Access = { readonly client: KubeClient; readonly namespace: string };
+export type Access = { readonly client: KubeClient; readonly config: KubeConfig; readonly namespace: string };
 
 /** Throws LocalError if there is no kubeconfig, or no such context in it. */
 export function connect(options: {
@@ -38,5 +38,5 @@ export function connect(options: {
   }
   if (config.getCurrentCluster() === null) throw new LocalError('The kubeconfig has no current context: expected --context NAME');
   const namespace = options.namespace ?? config.getContextObject(config.getCurrentContext())?.namespace ?? 'default';
-  return { client: createClient(config), namespace };
+  return { client: createClient(config), config, namespace };
 }

@@ -20,6 +20,7 @@ export function localize(
   const pools = cluster.spec.pools.map((pool) => localizePool(pool, notes));
   const { io, credentials, adopt, encryption, ...spec } = cluster.spec;
   const { kms, ...masterKey } = encryption;
+  const { ingress: _ingress, ...webConsole } = spec.console;
   const cores = io.cores === 'Auto' ? Math.max(1, Math.floor(machine.cores / nodes)) : io.cores;
   // All nodes together get half of the memory, but each at least what it needs to start.
   const share = Math.max(64, Math.floor(machine.memoryBytes / 2 / nodes / 2 ** 20));
@@ -27,12 +28,22 @@ export function localize(
   if (asked > share) notes.push(`io.memory is ${share}Mi per node instead of ${io.memory}: all nodes share this machine`);
   if (adopt !== undefined) notes.push('adopt is ignored: the data directory determines which cluster its drives belong to');
   if (spec.replacement?.automatic !== undefined) notes.push('replacement.automatic is ignored: there are no spare nodes on this machine');
+  if (spec.console.ingress !== undefined) notes.push('console.ingress is ignored: Ingresses exist only on Kubernetes');
+  if (spec.console.oidc?.clientSecretRef !== undefined)
+    notes.push('console.oidc.clientSecretRef is ignored: Secrets exist only on Kubernetes');
   if (kms !== undefined) notes.push('encryption.kms is ignored: Secrets exist only on Kubernetes');
   if (credentials.root !== undefined) notes.push('root credentials are generated; Secrets exist only on Kubernetes');
   return {
     cluster: {
       ...cluster,
-      spec: { ...spec, pools, credentials: {}, encryption: masterKey, io: { ...io, cores, memory: `${Math.min(asked, share)}Mi` } },
+      spec: {
+        ...spec,
+        pools,
+        credentials: {},
+        console: webConsole,
+        encryption: masterKey,
+        io: { ...io, cores, memory: `${Math.min(asked, share)}Mi` },
+      },
     },
     notes,
   };

@@ -9,7 +9,7 @@ import type { ObservedMember } from '../health/members.ts';
 import type { ObservedChild } from '../snapshot.ts';
 
 /** Deletion order. Workload controllers go first, or they would replace the terminating pods. */
-const REMOVAL_ORDER = ['DaemonSet', 'Deployment', 'PodDisruptionBudget', 'Service', 'ServiceAccount', 'Secret'] as const;
+const REMOVAL_ORDER = ['DaemonSet', 'Deployment', 'PodDisruptionBudget', 'Ingress', 'Service', 'ServiceAccount', 'Secret'] as const;
 
 /** Applies all desired children except those `held` back, then removes what is there and not desired. */
 export function childActions(children: Children, observed: readonly ObservedChild[], held: ReadonlySet<KubernetesObject>): Action[] {
@@ -20,10 +20,12 @@ export function childActions(children: Children, observed: readonly ObservedChil
     ...children.daemonSets,
     ...children.guards.flatMap(({ deployment, budget }) => [deployment, budget]),
   ];
-  const wanted = new Set(objects.map((object) => `${object.kind}/${object.metadata?.name}`));
+  const wanted = new Set([...objects, ...children.console].map((object) => `${object.kind}/${object.metadata?.name}`));
   const surplus = observed.filter((child) => !wanted.has(`${child.kind}/${child.name}`));
   const written = objects.filter((object) => !held.has(object));
-  return [...written.map((object): Action => ({ kind: 'apply', object, owned: true })), ...removeChildren(surplus)];
+  const optional: Action[] =
+    children.console.length === 0 ? [] : [{ kind: 'try-apply', objects: children.console, reason: 'ConsoleNotExposed' }];
+  return [...written.map((object): Action => ({ kind: 'apply', object, owned: true })), ...optional, ...removeChildren(surplus)];
 }
 
 /**

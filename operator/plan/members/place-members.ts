@@ -146,13 +146,14 @@ function chooseDevices({ snapshot }: Draft, from: { readonly resource: OpenLakeC
 }
 
 function planChildren({ snapshot }: Draft, input: ClusterInput & { readonly known: Recorded; readonly devices: RdmaDevices }): ClusterPlan {
-  const { resource, identity, credentials, kms, peerTls, s3Tls, masterKeys, known, devices } = input;
+  const { resource, identity, credentials, kms, consoleSecret, peerTls, s3Tls, masterKeys, known, devices } = input;
+  const { peerSecrets, adminToken } = identity;
   return planCluster({
     cluster: resource,
     candidates: snapshot.nodes,
     platform: snapshot.platform,
     templates: lastTemplates(resource, snapshot),
-    secrets: { peerSecrets: identity.peerSecrets, adminToken: identity.adminToken, credentials, kms, peerTls, s3Tls, masterKeys },
+    secrets: { peerSecrets, adminToken, credentials, kms, consoleSecret, peerTls, s3Tls, masterKeys },
     hasUnnamedGuard: snapshot.children.some(({ kind, name }) => kind === 'Deployment' && name === guardName(resource, undefined)),
     rdmaResources: devices.asked,
     omittedResources: devices.leftOut,

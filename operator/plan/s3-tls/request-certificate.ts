@@ -60,7 +60,7 @@ export function requestCertificate(
   if (members.length > 0 || !desired.isDefault) {
     const { hash, objects } = certificateRequest(resource, members);
     const isSettled = secret?.labels[REQUEST_LABEL] === hash && found.finding.reason === 'CertificatesFound';
-    if (!isSettled) actions.push({ kind: 'request-certificate', objects });
+    if (!isSettled) actions.push({ kind: 'try-apply', objects, reason: 'CertificateNotRequested' });
   }
   if (secret !== undefined) return found;
   const message = `waiting for cert-manager to issue ${title}: kubectl -n ${cluster.namespace} describe certificate ${cluster.name}-s3`;

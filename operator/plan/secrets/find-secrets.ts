@@ -1,5 +1,5 @@
 /**
- * The step that loads a cluster's identity, root credentials and KMS settings.
+ * The step that loads a cluster's identity, root credentials, KMS settings and OIDC client secret.
  *
  * Missing Secrets are created in one pass and used in the next, after they were read back: the API server is the source of truth.
  */
@@ -7,11 +7,12 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
 import { no } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
+import { planConsoleSecret } from './console-secret.ts';
 import { planCredentials } from './credentials.ts';
 import { type Identity, identitySecret, planIdentity } from './identity.ts';
 import { planKms } from './kms.ts';
 
-export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets, 'credentials' | 'kms'>;
+export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets, 'credentials' | 'kms' | 'consoleSecret'>;
 
 /** The secrets; undefined while one of them has to be created or corrected first. */
 export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecrets | undefined {
@@ -42,5 +43,10 @@ export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecre
     findings.CredentialsValid = no(kms.reason, kms.message);
     return undefined;
   }
-  return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms };
+  const client = planConsoleSecret(resource, snapshot);
+  if (client.kind === 'blocked') {
+    findings.CredentialsValid = no(client.reason, client.message);
+    return undefined;
+  }
+  return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms, consoleSecret: client.secret };
 }

@@ -111,7 +111,7 @@ test('a request that cert-manager rejects is reported, and later actions still r
   const told: PlannedEvent[] = [];
   const certificate = { ...child(), apiVersion: 'cert-manager.io/v1', kind: 'Certificate' };
   const actions = [
-    { kind: 'request-certificate', objects: [certificate] },
+    { kind: 'try-apply', objects: [certificate], reason: 'CertificateNotRequested' },
     { kind: 'apply', object: child(), owned: true },
   ] as const;
   await applyActions(actions, { ...context, warn: (event) => told.push(event) });

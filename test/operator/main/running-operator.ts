@@ -79,6 +79,7 @@ export const EXPECTED: readonly string[] = [
   'Secret sample-config',
   'Service sample-nodes',
   'Service sample',
+  'Service sample-console',
   'ServiceAccount sample-node',
   'DaemonSet sample-p0',
   'Deployment sample-guard',

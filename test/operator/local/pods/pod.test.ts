@@ -11,7 +11,7 @@ import { planCluster } from '../../../../operator/plan/members/plan-cluster.ts';
 import { sampleCandidates, sampleCluster, samplePlanInput, wholeConfigs } from '../../sample-cluster.ts';
 
 /** The environment of every storage pod. */
-const own = { LISTEN_ON_LOOPBACK: 'true', OOM_SCORE_ADJUST: '0' };
+const own = { LISTEN_ON_LOOPBACK: 'true', OOM_SCORE_ADJUST: '0', OPENLAKE_PLATFORM: 'local', OPENLAKE_NAMESPACE: 'default' };
 const machine = { cores: 8, memoryBytes: 2 ** 34 };
 
 function samplePods(change?: Parameters<typeof sampleCluster>[0]): {

@@ -24,7 +24,9 @@ const passes = (snapshot: Snapshot, count: number): Snapshot =>
   count === 0 ? snapshot : passes(carryOut(snapshot, planPass(snapshot)), count - 1);
 const requested = (pass: Pass): readonly Record<string, unknown>[] =>
   pass.actions.flatMap((action) =>
-    action.kind === 'request-certificate' ? action.objects.map((object) => (object as { spec?: Record<string, unknown> }).spec ?? {}) : [],
+    action.kind === 'try-apply' && action.reason === 'CertificateNotRequested'
+      ? action.objects.map((object) => (object as { spec?: Record<string, unknown> }).spec ?? {})
+      : [],
   );
 const isRequested = (snapshot: Snapshot): boolean => requested(planPass(snapshot)).length > 0;
 
