@@ -6,6 +6,7 @@ import type { NodeState } from '../admin/node-state.ts';
 import { isRefused } from '../admin/secured-port.ts';
 import { amongMembers } from '../admin/sets.ts';
 import type { ClusterStatus } from '../cluster-api/contract.ts';
+import { consoleOf } from '../config/console.ts';
 import { layoutOf } from '../config/layout-record.ts';
 import type { EngineStatus } from '../engine/addon.ts';
 import { monotonicMs, wallMs } from '../engine/clock.ts';
@@ -100,8 +101,7 @@ export class Overview {
     const wallOffsetMs = Math.round((nowMs - monotonicMs()) / 100) * 100;
     const intervals = members.flatMap(({ traffic }) => traffic);
     const traffic = mergeTraffic(intervals, { untilMs: collectedMs - TRAFFIC_DELAY_MS, wallOffsetMs });
-    const { OPENLAKE_PLATFORM: named, OPENLAKE_NAMESPACE: namespace = '' } = process.env;
-    const platform = named === 'kubernetes' || named === 'local' ? named : 'hosts';
+    const { platform, namespace = '' } = consoleOf(config);
     return assess({ nowMs, layout: layoutOf(config), members, traffic, site: { platform, namespace, cluster: config.cluster.name } });
   }
 }

@@ -13,7 +13,9 @@ const OLD_SETS = 112;
 
 export function recordedStatus(nodes: 4 | 256, condition: 'empty' | 'healthy' | 'degraded'): ClusterStatus {
   const next = random(nodes);
-  const empty = healthyCluster(nodes, 8, nodes === 4 ? { data: 8, parity: 8 } : { data: 12, parity: 4 });
+  // Four nodes need this much parity to accept writes without a node and a further drive.
+  const small = condition === 'degraded' ? { data: 6, parity: 10 } : { data: 8, parity: 8 };
+  const empty = healthyCluster(nodes, 8, nodes === 4 ? small : { data: 12, parity: 4 });
   const inUse = { ...empty, members: empty.members.map((member) => used(member, next)) };
   const idle = { ...empty, members: empty.members.map((member) => ({ ...member, traffic: intervals(() => ({})) })) };
   const cluster = { empty: idle, healthy: inUse, degraded: degraded(inUse) }[condition];
@@ -57,7 +59,6 @@ function used(member: Observation, next: () => number): Observation {
 
 function degraded(cluster: Observed): Observed {
   const isLarge = cluster.members.length > 4;
-  // With four nodes every set has drives on the node that is down, and a further failed drive stops its writes.
   const [down, failed, replaced] = isLarge ? [16, 90, 141] : [2, 0, 3];
   const healing = { doneBytes: 0.62 * USED_BYTES, leftBytes: 0.38 * USED_BYTES, secondsLeft: 1260, waitsFor: '' };
   const members = cluster.members.map((member) => (member.id === down ? { ...member, traffic: member.traffic.slice(0, -40) } : member));
