@@ -16,14 +16,15 @@ import type { ConsoleRig } from './browser.ts';
 
 const HIDDEN_SIZE = 256;
 
+const chunk = (type: string, data: Buffer): Buffer => {
+  const bytes = Buffer.concat([Buffer.alloc(4), Buffer.from(type), data, Buffer.alloc(4)]);
+  bytes.writeUInt32BE(data.length);
+  bytes.writeUInt32BE(crc32(bytes.subarray(4, -4)), bytes.length - 4);
+  return bytes;
+};
+
 /** A color gradient, in 8-bit RGB. */
 function png(width: number, height: number): Buffer {
-  const chunk = (type: string, data: Buffer): Buffer => {
-    const bytes = Buffer.concat([Buffer.alloc(4), Buffer.from(type), data, Buffer.alloc(4)]);
-    bytes.writeUInt32BE(data.length);
-    bytes.writeUInt32BE(crc32(bytes.subarray(4, -4)), bytes.length - 4);
-    return bytes;
-  };
   const header = Buffer.from([0, 0, 0, 0, 0, 0, 0, 0, 8, 2, 0, 0, 0]);
   header.writeUInt32BE(width);
   header.writeUInt32BE(height, 4);
@@ -77,9 +78,10 @@ async function addBuckets({ s3, cluster }: ConsoleRig): Promise<void> {
   }
 }
 
+const policy = (statement: object): string =>
+  JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', ...statement }] }, null, 2);
+
 async function addIdentities({ iam, createUser }: ConsoleRig): Promise<void> {
-  const policy = (statement: object): string =>
-    JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', ...statement }] }, null, 2);
   const writeCheckpoints = { Action: ['s3:GetObject', 's3:PutObject'], Resource: 'arn:aws:s3:::checkpoints/*' };
   await createUser('alice', [writeCheckpoints]);
   await createUser('bob', []);

@@ -50,6 +50,8 @@ const PAGES = {
   explain: '/access/explain?action=s3:DeleteObject&resource=arn:aws:s3:::models/ranker/config.json',
 };
 
+const firstNode = (page: Page) => page.getByRole('region', { name: 'Nodes and drives' }).getByRole('button').first();
+
 function overviewShots(nodes: 4 | 256): Shot[] {
   const shot = (state: 'empty' | 'healthy' | 'degraded', detail = ''): Shot => ({
     name: `overview-${nodes}-${state}${detail}`,
@@ -59,7 +61,6 @@ function overviewShots(nodes: 4 | 256): Shot[] {
       if (state === 'empty') await replay(page, 'ListBucketUsage', { buckets: [], isComplete: true });
     },
   });
-  const firstNode = (page: Page) => page.getByRole('region', { name: 'Nodes and drives' }).getByRole('button').first();
   return [
     shot('empty'),
     shot('healthy'),

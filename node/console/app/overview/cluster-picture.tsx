@@ -18,6 +18,7 @@ const VIEWS = [
   { value: 'nodes', label: 'By node' },
   { value: 'sets', label: 'By set' },
 ];
+const WORDS = { nodes: { noun: 'node', label: 'Nodes' }, sets: { noun: 'erasure set', label: 'Erasure sets' } } as const;
 
 type View = 'nodes' | 'sets';
 type Selection = { readonly view: View; readonly id: number };
@@ -60,8 +61,7 @@ export function ClusterPicture({ status, isStale }: { readonly status: ClusterSt
   const troubled = found.filter(({ tone }) => tone !== undefined);
   const tiles = isProblemsOnly ? troubled : found;
   const ids = new Set(tiles.map(({ id }) => id));
-  const noun = view === 'nodes' ? 'node' : 'erasure set';
-  const label = view === 'nodes' ? 'Nodes' : 'Erasure sets';
+  const { noun, label } = WORDS[view];
 
   const node = selection?.view === 'nodes' ? nodes.find(({ id }) => id === selection.id) : undefined;
   const set = selection?.view === 'sets' ? sets.find(({ id }) => id === selection.id) : undefined;
