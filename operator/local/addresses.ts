@@ -48,9 +48,10 @@ export async function reserveAddresses(
   if (consolePort === ports.control) {
     throw new Error(`Cannot serve the console on port ${consolePort}, which the supervisor uses: set spec.console.port to another port`);
   }
-  // Ports that are distinct modulo the step never collide between nodes.
+  // The smallest step with which no two nodes of the block share a port.
+  const all = [...new Set([ports.control, ...others])];
   let step = 10;
-  while (new Set([ports.control, ...ports.others].map((port) => port % step)).size < new Set(ports.others).size + 1) step += 1;
+  while (all.some((high) => all.some((low) => high > low && (high - low) % step === 0 && (high - low) / step < count))) step += 1;
   if (preferred.length === count && preferred.every(({ portOffset }) => portOffset % step === 0)) {
     const block = await tryBlock(preferred, ports);
     if ('servers' in block) return block;

@@ -81,6 +81,7 @@ const CHILDREN = [
   'secrets/minimal-master-key-ID',
   'serviceaccounts/minimal-node',
   'services/minimal',
+  'services/minimal-console',
   'services/minimal-nodes',
 ];
 

@@ -1,6 +1,7 @@
 /** Fields of the resource that are keys of a node's TOML. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Console } from '../../../node/config/console.ts';
 import { Rebalance } from '../../../node/config/schema.ts';
 import { settingsOf } from '../../../node/config/settings.ts';
 import { SpecSchema } from '../../../operator/api/cluster.ts';
@@ -10,7 +11,11 @@ import { sampleCluster } from '../sample-cluster.ts';
 test("every nodeKey annotation names a key of the node's settings", () => {
   const annotated = [...JSON.stringify(SpecSchema).matchAll(/"nodeKey":"([^"]*)"/g)].map(([, key = '']) => key);
   assert.ok(annotated.includes('log.delivery_seconds'));
-  const known = [...Object.keys(settingsOf({})), ...Object.keys(Rebalance.properties).map((key) => `rebalance.${key}`)];
+  const tables = Object.entries({ rebalance: Rebalance, console: Console });
+  const known = [
+    ...Object.keys(settingsOf({})),
+    ...tables.flatMap(([table, { properties }]) => Object.keys(properties).map((key) => `${table}.${key}`)),
+  ];
   assert.deepEqual(
     annotated.filter((key) => !known.includes(key)),
     [],

@@ -34,6 +34,7 @@ test('secrets come first, then members in status, and only when they were read b
     'apply DaemonSet sample-p0',
     'apply Deployment sample-guard',
     'apply PodDisruptionBudget sample-guard',
+    'try-apply',
   ]);
   assert.equal(condition(third.status, 'Ready'), 'False Bootstrapping');
   assert.equal(condition(third.status, 'Reconciling'), 'True Progressing');
