@@ -17,6 +17,11 @@ export type HttpRequest = Pick<https.RequestOptions, 'method' | 'headers' | 'sig
 
 export type HttpResponse = { readonly status: number; readonly headers: http.IncomingHttpHeaders; readonly body: string };
 
+/** Agents that use no proxy, and keep an unused connection open for `idleMs`. */
+export function keepAliveAgents(idleMs: number): Readonly<Record<'http' | 'https', http.Agent>> {
+  return { http: new http.Agent({ keepAlive: true, timeout: idleMs }), https: new https.Agent({ keepAlive: true, timeout: idleMs }) };
+}
+
 function transportOf(connection: HttpRequest['connection']): http.RequestOptions {
   if (connection === 'pooled') return {};
   // Node ignores `createConnection` if `agent` is set, even to false.

@@ -1,8 +1,7 @@
 /** Collects the reports of the other members from their admin ports, and keeps the last one of each. */
-import http from 'node:http';
-import https from 'node:https';
 import { Compile } from 'typebox/compile';
 import { askNode } from '../admin/ask-node.ts';
+import { keepAliveAgents } from '../client/http-request.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { monotonicMs, wallMs, within } from '../engine/clock.ts';
 import type { Cursor } from './own-report.ts';
@@ -40,10 +39,7 @@ export class Collector {
   readonly #config: () => Settings;
   readonly #known = new Map<string, Known>();
   readonly #validator = Compile(Report);
-  readonly #agents = {
-    http: new http.Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS }),
-    https: new https.Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS }),
-  };
+  readonly #agents = keepAliveAgents(IDLE_CONNECTION_MS);
   #roundMs = -Infinity;
 
   constructor(config: () => Settings) {
@@ -86,7 +82,7 @@ export class Collector {
     return nodes.filter(({ id }) => id !== node.id);
   }
 
-  /** A member that is given to another machine starts anew. */
+  /** A member that is given to another machine starts without history. */
   #of({ id, address, incarnation = 0 }: Member): Known {
     const key = `${id} ${address} ${incarnation}`;
     const known = this.#known.get(key) ?? {

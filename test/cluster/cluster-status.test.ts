@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { CLUSTER_API_VERSION, type ClusterStatus } from '../../node/cluster-api/contract.ts';
+import { CertificateAuthority, placeCertificate } from '../certificates.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 import { rawClient } from './signed-request.ts';
 
@@ -10,7 +11,17 @@ const OBJECT_BYTES = 2 ** 20;
 
 test('the status follows traffic, failures and recovery, also without a quorum', async () => {
   using folder = temporaryFolder();
-  const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 });
+  const authority = new CertificateAuthority(folder.path, 'ca');
+  const { certificate_file, key_file } = placeCertificate(folder.path, {
+    ...authority.issue({ names: 'DNS:s3.example' }),
+    ca: authority.pem,
+  });
+  // As while TLS is being enabled, so that reports are collected over both schemes.
+  const modes = ['accept', undefined, 'require', 'require'] as const;
+  const configs = (await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 })).map((config, id) => {
+    const mode = modes[id];
+    return mode === undefined ? config : { ...config, s3_tls: { mode, certificate_file, key_file } };
+  });
   await using stack = new AsyncDisposableStack();
   const nodes = configs.map((config) => stack.use(new NodeProcess(folder.path, config)));
   await Promise.all(nodes.map((node) => node.ready()));
@@ -40,6 +51,10 @@ test('the status follows traffic, failures and recovery, also without a quorum',
   assert.ok(
     idle.traffic.every(({ requestsPerSecond }) => requestsPerSecond === 0),
     'watching is no traffic',
+  );
+  assert.deepEqual(
+    idle.nodes.map(({ details }) => details?.s3Tls),
+    ['offered', 'off', 'required', 'required'],
   );
   assert.equal((await fetch(`http://${configs[1]?.listen.admin}/report`)).status, 401);
 
