@@ -7,6 +7,7 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { startCluster, type TestCluster } from '../cluster/cluster.ts';
+import { eventually } from '../support/wait.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
 /** Not a limit on the console's speed: it only ends the wait for an element that never appears. */
@@ -68,6 +69,8 @@ export async function openTab(browser: Browser, url: string, options: BrowserCon
   const close = async (): Promise<void> => {
     const unexpected = errors.filter((error) => !expected.some((pattern) => pattern.test(error)));
     await context.close();
+    // If the test has failed too, its report shows neither error.
+    if (unexpected.length > 0) console.error(unexpected.join('\n'));
     assert.deepEqual(unexpected, [], "errors in the browser's log");
   };
   return { page, expectErrors: (pattern) => void expected.push(pattern), [Symbol.asyncDispose]: close };
@@ -129,7 +132,7 @@ export function sharedConsole(): () => ConsoleRig {
 /** Fails if axe finds a serious or critical violation. */
 export async function assertAccessible(page: Page): Promise<void> {
   // Text that is still fading in has too little contrast.
-  await page.waitForFunction('document.getAnimations().every((one) => one.effect.getTiming().iterations === Infinity)');
+  await eventually(() => page.evaluate<boolean>('document.getAnimations().every((one) => one.effect.getTiming().iterations === Infinity)'));
   const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
   const texts = serious.flatMap(({ id, nodes }) =>

@@ -1,7 +1,7 @@
 //! The wire format of requests to a slot.
 //!
 //! ```text
-//!  1 read        key, want u8: 0 heads | 1 blocks: first u32, count u32
+//!  1 read        key, want u8: 0 heads | 1 blocks: first u32, count u32 | 2 base (cache buckets)
 //!  2 blocks      key, write id 16, first u32, count u32
 //!  3 stage       key, write id 16, block shift u8, shard length u64, offset u64, bytes bulk
 //!  4 unstage     write id 16
