@@ -49,6 +49,8 @@ async function ask({ address, port, route, token, timeoutMs, agents }: AdminCall
     });
     return { status, text: body };
   } catch (error) {
-    return { status: 0, text: messageOf(error), speaksNoTls: (error as NodeJS.ErrnoException).code?.startsWith('ERR_SSL') === true };
+    // A plain HTTP response to the handshake is EPROTO if it fails a pending write.
+    const speaksNoTls = /^(ERR_SSL|EPROTO$)/.test((error as NodeJS.ErrnoException).code ?? '');
+    return { status: 0, text: messageOf(error), speaksNoTls };
   }
 }
