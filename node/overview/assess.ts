@@ -38,7 +38,7 @@ export function assess({ nowMs, site, layout, members: observations, traffic }: 
   const facts = { nowMs, site, members, sets, rebalance: summarizeRebalance(layout, moves) };
   const state = worstState(sets.map((set) => set.state));
   const tolerance = { writes: leastTolerance(sets.map(({ writes }) => writes)), reads: leastTolerance(sets.map(({ reads }) => reads)) };
-  const problems = [...storageProblems(facts), ...nodeProblems(facts)];
+  const problems = [...nodeProblems(facts), ...storageProblems(facts)];
   return {
     timeMs: nowMs,
     state,
