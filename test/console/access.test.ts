@@ -11,7 +11,7 @@ import {
   ListGroupsForUserCommand,
   ListPolicyVersionsCommand,
 } from '@aws-sdk/client-iam';
-import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from '@aws-sdk/client-s3';
+import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { assertAccessible, type Keys, needsChromium, sharedConsole } from './browser.ts';
 
@@ -29,7 +29,7 @@ async function submit(page: Page, name: string): Promise<void> {
 async function link(page: Page, action: string, field: string, name: string): Promise<void> {
   await button(page, action).click();
   await page.getByRole('dialog').getByLabel(field, { exact: true }).and(page.locator('input')).click();
-  await page.getByRole('option', { name, exact: true }).click();
+  await page.getByRole('option', { name }).click();
   await submit(page, action);
   await page.getByRole('link', { name, exact: true }).waitFor();
 }
@@ -44,7 +44,7 @@ test('an administrator gives someone a key with just the chosen access, and dele
   const { s3, s3As, iam, signIn } = rig();
   for (const Bucket of ['shared', 'private']) {
     await s3.send(new CreateBucketCommand({ Bucket }));
-    await s3.send(new PutObjectCommand({ Bucket, Key: 'a', Body: 'text' }));
+    for (const Key of ['t*/a', 't*-other/a', 'team/a']) await s3.send(new PutObjectCommand({ Bucket, Key, Body: 'text' }));
   }
   await using tab = await signIn('/access/users');
   const { page } = tab;
@@ -53,16 +53,26 @@ test('an administrator gives someone a key with just the chosen access, and dele
   await dialog.getByLabel('Name').fill('ada');
   await dialog.getByLabel('Bucket', { exact: true }).and(page.locator('input')).fill('sha');
   await page.getByRole('option', { name: 'shared' }).click();
+  await dialog.getByLabel('Folder').fill('t*');
+  await dialog.getByText('The user can list and read every object in shared/t*/', { exact: true }).waitFor();
   await dialog.getByLabel('Key expires').selectOption('In 30 days');
   await assertAccessible(page);
   await button(dialog, 'Create user and key').click();
   const keys = await shownKey(page);
+  // Escape must not discard the only copy of the secret.
+  await page.keyboard.press('Escape');
   await submit(page, 'Done');
 
-  const { Body } = await s3As(keys).send(new GetObjectCommand({ Bucket: 'shared', Key: 'a' }));
+  const { Body } = await s3As(keys).send(new GetObjectCommand({ Bucket: 'shared', Key: 't*/a' }));
   assert.equal(await Body?.transformToString(), 'text');
-  await assert.rejects(s3As(keys).send(new PutObjectCommand({ Bucket: 'shared', Key: 'b', Body: '' })), { name: 'AccessDenied' });
-  await assert.rejects(s3As(keys).send(new GetObjectCommand({ Bucket: 'private', Key: 'a' })), { name: 'AccessDenied' });
+  await assert.rejects(s3As(keys).send(new PutObjectCommand({ Bucket: 'shared', Key: 't*/b', Body: '' })), { name: 'AccessDenied' });
+  await assert.rejects(s3As(keys).send(new GetObjectCommand({ Bucket: 'private', Key: 't*/a' })), { name: 'AccessDenied' });
+  const list = (Prefix: string) => s3As(keys).send(new ListObjectsV2Command({ Bucket: 'shared', Prefix }));
+  assert.equal((await list('t*/')).KeyCount, 1);
+  for (const outside of ['t*-other/', 'team/']) {
+    await assert.rejects(list(outside), { name: 'AccessDenied' });
+    await assert.rejects(s3As(keys).send(new GetObjectCommand({ Bucket: 'shared', Key: `${outside}a` })), { name: 'AccessDenied' });
+  }
   const kept = await page.evaluate<string>('JSON.stringify([location.href, localStorage, sessionStorage, document.body.innerHTML])');
   assert.ok(!kept.includes(keys.secretAccessKey));
 

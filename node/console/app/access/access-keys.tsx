@@ -1,7 +1,7 @@
 /** A user's access keys. */
 import { Button, Group, Stack, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
-import type { JSX } from 'react';
+import { type JSX, useState } from 'react';
 import { QUOTAS } from '../../../iam/quotas.ts';
 import { useConsole } from '../session/context.ts';
 import { StatusBadge } from '../ui/badges.tsx';
@@ -9,7 +9,7 @@ import { confirmDeletion, notifyError } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
 import { type Entity, fieldOf, readOne, useListing, useMay, useRefresh } from './iam.ts';
 import { expirationOf, NewKeyForm, useLifetime } from './new-key.tsx';
-import { DialogForm, Listed, openDialog, Row, Rows, SMALL_BUTTON, timeOf } from './parts.tsx';
+import { DialogForm, Listed, openDialog, Row, Rows, rowButton, SMALL_BUTTON, timeOf } from './parts.tsx';
 
 type Props = { readonly user: Pick<Entity, 'name' | 'arn'> };
 
@@ -59,8 +59,9 @@ function useLastUse(AccessKeyId: string, arn: string): string | undefined {
 function KeyRow({ user, item }: Props & { readonly item: Element }): JSX.Element {
   const { api, session, signOut } = useConsole();
   const refresh = useRefresh();
+  const [nowMs] = useState(Date.now);
   const [id, expiration, isActive] = [fieldOf(item, 'AccessKeyId'), fieldOf(item, 'Expiration'), fieldOf(item, 'Status') === 'Active'];
-  const hasExpired = !isActive && Date.parse(expiration) <= Date.now();
+  const hasExpired = !isActive && Date.parse(expiration) <= nowMs;
   const isCurrent = id === session.accessKeyId;
   const mayUpdate = useMay('UpdateAccessKey', user.arn);
   const mayDelete = useMay('DeleteAccessKey', user.arn);
@@ -82,21 +83,16 @@ function KeyRow({ user, item }: Props & { readonly item: Element }): JSX.Element
       () => refresh(),
       (error: unknown) => notifyError('The key was not activated', error),
     );
+  const save = (Expiration: string): Promise<unknown> => update({ Status: isActive || hasExpired ? 'Active' : 'Inactive', Expiration });
   const setExpiry = (): void => {
-    const save = (Expiration: string): Promise<unknown> => update({ Status: isActive || hasExpired ? 'Active' : 'Inactive', Expiration });
     openDialog(`Expiry of ${id}`, (close) => <ExpiryForm label={hasExpired ? 'Save and activate' : 'Save'} save={save} close={close} />);
   };
-  const button = (label: string, onClick: () => void): JSX.Element => (
-    <Button {...SMALL_BUTTON} aria-label={`${label} ${id}`} onClick={onClick}>
-      {label}
-    </Button>
-  );
   const actions = (
     <>
-      {mayUpdate && button('Set expiry', setExpiry)}
-      {mayUpdate && isActive && button('Deactivate', () => revoke('Deactivate', () => update({ Status: 'Inactive' })))}
-      {mayUpdate && !isActive && !hasExpired && button('Activate', activate)}
-      {mayDelete && button('Delete', () => revoke('Delete', () => api.iamQuery('DeleteAccessKey', key)))}
+      {mayUpdate && rowButton('Set expiry', id, setExpiry)}
+      {mayUpdate && isActive && rowButton('Deactivate', id, () => revoke('Deactivate', () => update({ Status: 'Inactive' })))}
+      {mayUpdate && !isActive && !hasExpired && rowButton('Activate', id, activate)}
+      {mayDelete && rowButton('Delete', id, () => revoke('Delete', () => api.iamQuery('DeleteAccessKey', key)))}
     </>
   );
   return (
@@ -120,7 +116,8 @@ function KeyRow({ user, item }: Props & { readonly item: Element }): JSX.Element
 type ExpiryProps = { readonly label: string; readonly save: (expiration: string) => Promise<unknown>; readonly close: () => void };
 
 function ExpiryForm({ label, save, close }: ExpiryProps): JSX.Element {
-  const [lifetime, select] = useLifetime();
+  // With the default of a new key, saving would make an expiring key permanent.
+  const [lifetime, select] = useLifetime('30');
   return (
     <DialogForm label={label} isReady run={() => save(expirationOf(lifetime))} close={close}>
       {select}

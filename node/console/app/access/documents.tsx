@@ -36,7 +36,7 @@ export function DocumentForm({
   const [text, setText] = useState(initial);
   const [name, setName] = useState('');
   const [isValid, setValid] = useState(false);
-  const isTaken = takenNames?.includes(name) === true;
+  const isTaken = takenNames?.some((taken) => taken.toLowerCase() === name.toLowerCase()) === true;
   const isNamed = takenNames === undefined || (isName(name) && !isTaken);
   return (
     <DialogForm label={label} isReady={isReady && isValid && isNamed} run={() => save(text, name)} close={close}>

@@ -151,7 +151,7 @@ function Answer({ question, attempt }: { readonly question: Question; readonly a
           {outcome === 'explicit-deny' && <Text>No Allow overrides a Deny. The denying statement must be narrowed or removed.</Text>}
         </Stack>
       </Section>
-      <Section title="Policies" description="What each policy decides by itself." isFlush>
+      <Section title="Policies" description="The decision of each policy in isolation." isFlush>
         {policies.length === 0 && <Note>No policy applies.</Note>}
         <Rows>
           {policies.map(({ name, source, outcome: own }) => (
@@ -167,7 +167,10 @@ function Answer({ question, attempt }: { readonly question: Question; readonly a
         </Rows>
       </Section>
       {outcome === 'implicit-deny' && (
-        <Section title="A policy that would allow it" description="An administrator can add it to the user or role as an inline policy.">
+        <Section
+          title="A policy that would allow it"
+          description={`An administrator can add it to the user or role as an inline policy.${/[*?]/.test(action + resource) ? ' In a policy, * and ? are wildcards, so it allows every request that matches.' : ''}`}
+        >
           <CodeBlock code={policyOf([{ Effect: 'Allow', Action: action, Resource: resource }])} label="policy" />
         </Section>
       )}

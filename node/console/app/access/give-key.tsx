@@ -6,6 +6,7 @@ import type { Api } from '../api/api.ts';
 import { bucketStatements, policyOf } from '../policy/templates.ts';
 import { useConsole } from '../session/context.ts';
 import { messageOf } from '../ui/states.tsx';
+import { UserText } from '../ui/user-text.tsx';
 import { type Call, entityOf, KINDS, listCall, useListing, useMay } from './iam.ts';
 import { CreatedKey, createKey, type Key, useLifetime } from './new-key.tsx';
 import { DialogForm, isName, NameInput } from './parts.tsx';
@@ -80,7 +81,9 @@ export function GiveKeyForm({ close }: { readonly close: () => void }): JSX.Elem
   const user = { UserName: name };
   // Without the slash, the prefix `team` would also grant `team-secrets/`.
   const folder = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
-  const PolicyDocument = policyOf(bucketStatements({ bucket, prefix: folder, isWritable: level === ACCESS_LEVELS[1] }));
+  const isWritable = level === ACCESS_LEVELS[1];
+  const PolicyDocument = policyOf(bucketStatements({ bucket, prefix: folder, isWritable }));
+  const grant = `The user can ${isWritable ? 'list, read, overwrite and delete' : 'list and read'} every object in ${bucket}/${folder}`;
   const steps = [
     step('CreateUser', 'DeleteUser', user),
     ...(bucket === '' ? [] : [step('PutUserPolicy', 'DeleteUserPolicy', { ...user, PolicyName: `bucket-${bucket}` }, { PolicyDocument })]),
@@ -107,6 +110,11 @@ export function GiveKeyForm({ close }: { readonly close: () => void }): JSX.Elem
       )}
       {bucket !== '' && (
         <TextInput label="Folder" placeholder="The whole bucket" value={prefix} onChange={(event) => setPrefix(event.target.value)} />
+      )}
+      {bucket !== '' && isBucketValid && (
+        <Text size="sm" c="dimmed" role="status">
+          <UserText>{buckets.includes(bucket) ? grant : `${grant} (not one of the buckets that you can see)`}</UserText>
+        </Text>
       )}
       {mayJoin && <Choices kind="group" onChange={setGroups} />}
       {mayAttach && <Choices kind="policy" onChange={setPolicies} />}

@@ -95,6 +95,8 @@ export function useRefresh(): (refetchType?: 'active' | 'none') => Promise<unkno
 export function useChange(run: () => Promise<unknown>, onSuccess?: () => void): UseMutationResult<void, Error, void> {
   const refresh = useRefresh();
   return useMutation({
+    // The cache would otherwise keep `run`, and through it the state of a closed dialog.
+    gcTime: 0,
     mutationFn: async () => {
       await run();
     },

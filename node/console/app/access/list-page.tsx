@@ -21,6 +21,8 @@ const DESCRIPTIONS = {
   policy: 'Permissions that you can attach to users, groups and roles.',
 } as const;
 
+const give = (): void => openDialog('Give someone a key', (close) => <GiveKeyForm close={close} />, 'lg');
+
 export function ListPage({ kind }: { readonly kind: Kind }): JSX.Element {
   const { word, plural, title } = KINDS[kind];
   const any = `arn:aws:iam::${useConsole().session.identity.account}:${kind}/*`;
@@ -30,7 +32,6 @@ export function ListPage({ kind }: { readonly kind: Kind }): JSX.Element {
   const entities = listing.items.map((item) => entityOf(kind, item));
   const size = kind === 'role' || kind === 'policy' ? 'xl' : 'md';
   const create = (): void => openDialog(`Create ${kind}`, (close) => <CreateForm kind={kind} close={close} />, size);
-  const give = (): void => openDialog('Give someone a key', (close) => <GiveKeyForm close={close} />, 'lg');
   const actions = (
     <>
       {mayCreate && (

@@ -42,7 +42,7 @@ function UserKeys(): JSX.Element {
   return (
     <Section
       title="You may not manage your own keys"
-      description="Ask an administrator to give you this policy. It applies only to your own keys."
+      description="Ask an administrator to give you this policy. It applies only to your own keys, and lets you create keys that never expire."
     >
       <CodeBlock code={policyOf([ownKeysStatement(identity.account)])} label="policy" />
     </Section>

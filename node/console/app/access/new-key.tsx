@@ -21,8 +21,8 @@ export function expirationOf(lifetime: string): string {
   return lifetime === NEVER ? NEVER : new Date(Date.now() + Number(lifetime) * DAY_MS).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
-export function useLifetime(): readonly [lifetime: string, select: JSX.Element] {
-  const [lifetime, setLifetime] = useState(NEVER);
+export function useLifetime(initial = NEVER): readonly [lifetime: string, select: JSX.Element] {
+  const [lifetime, setLifetime] = useState(initial);
   return [
     lifetime,
     <NativeSelect

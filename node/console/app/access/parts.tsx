@@ -1,8 +1,9 @@
 /** The dialogs and tables that the access pages share. */
 import { Anchor, Button, Group, Pagination, Stack, Table, Text, TextInput } from '@mantine/core';
-import { modals } from '@mantine/modals';
+import { randomId } from '@mantine/hooks';
+import { modals, useModals } from '@mantine/modals';
 import { Search } from 'lucide-react';
-import { type JSX, type ReactNode, useState } from 'react';
+import { Fragment, type JSX, type ReactNode, useState } from 'react';
 import { Link } from 'react-router';
 import { formatCount, formatTime } from '../ui/format.ts';
 import { ErrorAlert, Loading } from '../ui/states.tsx';
@@ -16,7 +17,10 @@ export const SMALL_BUTTON = { variant: 'default', size: 'compact-sm' } as const;
 export const timeOf = (text: string): string => (text === '' ? '' : formatTime(new Date(text)));
 
 export function openDialog(title: string, content: (close: () => void) => ReactNode, size = 'md'): void {
-  const id: string = modals.open({ title, size, closeOnClickOutside: false, children: content(() => modals.close(id)) });
+  const modalId = randomId();
+  // Without a key, a dialog that opens while the last one fades out inherits its state, which can be a secret.
+  const children = <Fragment key={modalId}>{content(() => modals.close(modalId))}</Fragment>;
+  modals.open({ modalId, title, size, closeOnClickOutside: false, children });
 }
 
 type FormProps = {
@@ -31,18 +35,23 @@ type FormProps = {
 
 export function DialogForm({ label, isReady, run, close, onDone = close, children }: FormProps): JSX.Element {
   const change = useChange(run, onDone);
+  const modalId = useModals().modals.at(-1)?.id ?? '';
+  // Closing the dialog would not stop the change, and would lose its error or the new secret key.
+  const setClosable = (is: boolean): void => modals.updateModal({ modalId, closeOnEscape: is, withCloseButton: is });
   return (
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        if (isReady && !change.isPending) change.mutate();
+        if (!isReady || change.isPending) return;
+        setClosable(false);
+        change.mutate(undefined, { onError: () => setClosable(true) });
       }}
     >
       <Stack gap="sm">
         {children}
         <ErrorAlert error={change.error} />
         <Group justify="flex-end" gap="xs">
-          <Button variant="default" onClick={close}>
+          <Button variant="default" disabled={change.isPending} onClick={close}>
             Cancel
           </Button>
           <Button type="submit" disabled={!isReady} loading={change.isPending}>
@@ -115,6 +124,15 @@ export function Row({ children, actions }: { readonly children: ReactNode; reado
         </Group>
       </Table.Td>
     </Table.Tr>
+  );
+}
+
+/** `name` is what the button acts on, for screen readers. */
+export function rowButton(verb: string, name: string, run: (name: string) => void): JSX.Element {
+  return (
+    <Button {...SMALL_BUTTON} aria-label={`${verb} ${name}`} onClick={() => run(name)}>
+      {verb}
+    </Button>
   );
 }
 

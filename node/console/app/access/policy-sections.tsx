@@ -12,7 +12,7 @@ import { Section } from '../ui/page.tsx';
 import { ErrorAlert, Loading } from '../ui/states.tsx';
 import { DocumentForm, showDocument } from './documents.tsx';
 import { decodeDocument, type Entity, entityOf, fieldOf, isBuiltIn, KINDS, named, readOne, useListing, useMay, useRefresh } from './iam.ts';
-import { EntityTable, Listed, openDialog, Row, Rows, SMALL_BUTTON, timeOf } from './parts.tsx';
+import { EntityTable, Listed, openDialog, Row, Rows, rowButton, SMALL_BUTTON, timeOf } from './parts.tsx';
 
 type Props = { readonly policy: Entity };
 
@@ -125,11 +125,6 @@ function Versions({ policy }: Props): JSX.Element {
       description: 'You cannot restore it afterward.',
       run: () => change('DeletePolicyVersion', id),
     });
-  const button = (verb: string, id: string, run: (id: string) => void): JSX.Element => (
-    <Button {...SMALL_BUTTON} aria-label={`${verb} ${id}`} onClick={() => run(id)}>
-      {verb}
-    </Button>
-  );
   return (
     <Section title="Versions" isFlush>
       <Listed listing={listing} empty="">
@@ -138,9 +133,9 @@ function Versions({ policy }: Props): JSX.Element {
             const [id, isDefault] = [fieldOf(item, 'VersionId'), fieldOf(item, 'IsDefaultVersion') === 'true'];
             const actions = (
               <>
-                {mayRead && button('View', id, view)}
-                {maySet && button('Restore', id, restore)}
-                {mayDelete && button('Delete', id, remove)}
+                {mayRead && rowButton('View', id, view)}
+                {maySet && rowButton('Restore', id, restore)}
+                {mayDelete && rowButton('Delete', id, remove)}
               </>
             );
             return (

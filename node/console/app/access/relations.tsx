@@ -4,7 +4,7 @@ import { type JSX, useState } from 'react';
 import { useConsole } from '../session/context.ts';
 import { confirmDeletion } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
-import { type Call, type Entity, entityOf, KINDS, type Kind, listCall, named, useListing, useMay, useRefresh } from './iam.ts';
+import { type Call, type Entity, entityOf, isBuiltIn, KINDS, type Kind, listCall, named, useListing, useMay, useRefresh } from './iam.ts';
 import { DialogForm, EntityTable, Listed, openDialog, SMALL_BUTTON } from './parts.tsx';
 
 export const MAX_OPTIONS = 50;
@@ -98,9 +98,10 @@ function RemoveButton({ owner, relation, other }: Props & { readonly other: Enti
   ) : null;
 }
 
-/** The value of an option is what requests name the entity by. */
-export function optionOf({ kind, name, arn }: Entity): { readonly value: string; readonly label: string } {
-  return { value: kind === 'policy' ? arn : name, label: name };
+/** The value is what requests name the entity by. The label tells a built-in policy from another one of the same name. */
+export function optionOf(entity: Entity): { readonly value: string; readonly label: string } {
+  const { kind, name, arn } = entity;
+  return { value: kind === 'policy' ? arn : name, label: isBuiltIn(entity) ? `${name} (built in)` : name };
 }
 
 function AddForm({

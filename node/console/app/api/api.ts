@@ -1,5 +1,4 @@
 /** The clients of one session: S3, IAM, STS, and OpenLake's own requests. */
-import { IAMClient } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { STSClient } from '@aws-sdk/client-sts';
 import { CLUSTER_API_VERSION, type ClusterApi } from '../../../cluster-api/contract.ts';
@@ -12,11 +11,10 @@ const CALL_TIMEOUT_MS = 20_000;
 
 export type Api = {
   readonly s3: S3Client;
-  readonly iam: IAMClient;
   readonly sts: STSClient;
   /** Calls the cluster API. Like the SDK, it throws an error whose `name` is the error code. */
   readonly call: <Name extends keyof ClusterApi>(name: Name, input: ClusterApi[Name]['input']) => Promise<ClusterApi[Name]['output']>;
-  /** Calls IAM with parameters or results that the SDK may not know, such as a key's `Expiration`. Throws like `call`. */
+  /** Calls IAM without the SDK, which drops OpenLake's extensions, such as a key's `Expiration`. Throws like `call`. */
   readonly iamQuery: (action: string, parameters: Readonly<Record<string, string>>) => Promise<Document>;
   /** An S3 request that the SDK does not have, such as `PUT /BUCKET?quota`. Throws like `call`. */
   readonly request: (request: Omit<ApiRequest, 'service'>) => Promise<Response>;
@@ -60,7 +58,6 @@ export function createApi(connection: Connection, credentials: SigningCredential
   });
   return {
     s3: new S3Client({ ...options('s3'), forcePathStyle: true, responseChecksumValidation: 'WHEN_REQUIRED' }),
-    iam: new IAMClient(options('iam')),
     sts: new STSClient(options('sts')),
     call: async (name, input) => {
       const values = Object.entries(input).map(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value)]);

@@ -53,7 +53,9 @@ type Props = {
 
 export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOnly = false }: Props): JSX.Element {
   const { account } = useConsole().session.identity;
-  const [parent, view, statusId] = [useRef<HTMLDivElement>(null), useRef<EditorView>(null), useId()];
+  const parent = useRef<HTMLDivElement>(null);
+  const view = useRef<EditorView>(null);
+  const statusId = useId();
   const problem = useMemo(() => problemOf(value, { kind, bucket: bucket ?? '', account }), [value, kind, bucket, account]);
   const shown = readOnly || value === '' ? undefined : problem;
   const edited = useEffectEvent((text: string) => text !== value && onChange?.(text));
@@ -73,7 +75,7 @@ export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOn
     const created = new EditorView({ parent: parent.current, doc: currentValue(), extensions });
     view.current = created;
     return () => created.destroy();
-  }, [kind, readOnly, parent, view, statusId]);
+  }, [kind, readOnly, statusId]);
 
   // A passive effect could run after the next keystroke, and would overwrite it.
   useLayoutEffect(() => {
@@ -89,7 +91,7 @@ export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOn
         marks.map((mark) => ({ ...mark, severity: 'error' })),
       ),
     );
-  }, [value, shown, view]);
+  }, [value, shown]);
 
   useLayoutEffect(() => void report(problem === undefined), [problem]);
 
