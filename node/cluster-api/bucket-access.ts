@@ -1,6 +1,7 @@
 /** How much of a bucket a caller may use. Every answer is a decision of the real evaluator. */
 import { evaluate } from '../engine/access.ts';
 import type { AccessTerms, Permission, ResourcePolicies } from '../engine/addon.ts';
+import { yieldToEventLoop } from '../engine/clock.ts';
 import { fits } from '../policy/wildcards.ts';
 import { s3Arn } from '../s3/access/authorization.ts';
 import { escapedLines } from '../text/lines.ts';
@@ -10,18 +11,27 @@ export type BucketAccess = 'list' | 'part' | 'none';
 
 /** Bounds the work for one bucket. */
 const MAX_EXAMPLES = 32;
+/** Other requests run between batches of this many buckets. */
+const BATCH_BUCKETS = 32;
 const ARN_PREFIX = s3Arn('');
 
 /** A resource pattern, as the pattern of its bucket and a key that it matches. */
 type Example = { readonly buckets: string; readonly key: string };
 type Examples = { readonly objects: readonly Example[]; readonly prefixes: readonly string[] };
+type Bucket = { readonly name: string; readonly policies: ResourcePolicies | undefined };
 
 /** In the order of `buckets`. */
-export function accessTo(
-  terms: AccessTerms,
-  buckets: readonly { readonly name: string; readonly policies: ResourcePolicies | undefined }[],
-): readonly BucketAccess[] {
+export async function accessTo(terms: AccessTerms, buckets: readonly Bucket[]): Promise<readonly BucketAccess[]> {
   const own = examplesIn(terms.identity, terms);
+  const access: BucketAccess[] = [];
+  for (let start = 0; start < buckets.length; start += BATCH_BUCKETS) {
+    await yieldToEventLoop();
+    access.push(...accessToBatch(terms, own, buckets.slice(start, start + BATCH_BUCKETS)));
+  }
+  return access;
+}
+
+function accessToBatch(terms: AccessTerms, own: Examples, buckets: readonly Bucket[]): readonly BucketAccess[] {
   const checks = buckets.map(({ name, policies }) => ({
     policies,
     permissions: permissionsOn(name, policies === undefined ? [own] : [own, examplesIn(policies.policy, terms)]),

@@ -49,7 +49,7 @@ export class BucketUsages {
     const seesNames = isAllowed(terms, { action: 's3:ListAllMyBuckets', resource: s3Arn('*') });
     const policies = seesAll && named === undefined ? [] : await this.#policies.of(rows);
     const withPolicies = rows.map(({ name }, index) => ({ name, policies: policies[index] }));
-    const access = seesAll ? rows.map((): BucketAccess => 'list') : accessTo(terms, withPolicies);
+    const access = seesAll ? rows.map((): BucketAccess => 'list') : await accessTo(terms, withPolicies);
     const usable = rows.filter((_, index) => access[index] !== 'none');
     const [usage, namespaces] = await Promise.all([
       access.includes('list') ? unlessMissing(this.#primitives.usage(named)) : undefined,

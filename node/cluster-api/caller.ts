@@ -1,6 +1,6 @@
 /** What the operations of the cluster API work with: the node's services, and the authenticated caller. */
 import { evaluate } from '../engine/access.ts';
-import type { AccessTerms } from '../engine/addon.ts';
+import type { AccessTerms, ContextEntries } from '../engine/addon.ts';
 import type { Primitives } from '../engine/primitives.ts';
 import type { IamService } from '../iam/calls.ts';
 import { IamError } from '../iam/errors.ts';
@@ -16,8 +16,8 @@ export type ClusterService = Pick<IamService, 'identities' | 'account'> & {
 export type Principal = { readonly caller: Caller; readonly terms: AccessTerms; readonly isSession: boolean };
 
 /** Throws AccessDenied. */
-export function requirePermission({ terms }: Principal, action: string, resource: string): void {
-  const [decision] = evaluate(terms, [{ action, resource }]);
+export function requirePermission({ terms }: Principal, action: string, resource: string, contextEntries: ContextEntries = []): void {
+  const [decision] = evaluate(terms, [{ action, resource, contextEntries }]);
   if (decision?.outcome === 'allow') return;
   throw new IamError(
     'AccessDenied',

@@ -1,6 +1,7 @@
 /** GetPermissions: the decisions that real requests would get, and the policies behind them. */
 import { evaluate } from '../engine/access.ts';
 import type { AccessTerms, Permission, ResourcePolicies } from '../engine/addon.ts';
+import { yieldToEventLoop } from '../engine/clock.ts';
 import { resourceTagContext } from '../iam/authorization.ts';
 import { IamError } from '../iam/errors.ts';
 import { policyOfArn } from '../iam/find.ts';
@@ -29,6 +30,9 @@ type Verdict = PermissionResult & { readonly permission?: Permission; readonly r
 
 /** The IAM actions that apply to `*`, whatever the request names, and those that need no permission. */
 const SUBJECTS = new Map(iamOperations.map(({ name, subject }) => [`iam:${name.toLowerCase()}`, subject]));
+/** The condition keys that no client can choose, and that the caller's own request may lack. */
+const SERVER_KEYS =
+  /^(aws:(principal|user(id|name)|multifactorauth|sourceip)|(aws|iam):resourcetag\/|openlake:|s3:(existingobjecttag\/|tlsversion))/;
 const OPEN: PermissionResult = { outcome: 'allow', reason: 'This action needs no permission.' };
 
 export async function getPermissions(input: Api['input'], asker: Principal, service: ClusterService): Promise<Api['output']> {
@@ -45,18 +49,21 @@ export async function getPermissions(input: Api['input'], asker: Principal, serv
   const principal = isOwn ? asker : simulatedPrincipal(asker, arn, { identities: await identities(), account: service.account });
   for (const query of input.Permissions) refuseOverrides(query, principal.terms);
   const check = { principal, service, identities, policies };
-  const results = input.Permissions.map(async (query): Promise<PermissionResult> => {
+  const results: PermissionResult[] = [];
+  for (const query of input.Permissions) {
+    // Any caller may ask, and each decision decodes all of their policies, so other requests run in between.
+    await yieldToEventLoop();
     const verdict = await decide(query, check);
     const { outcome, reason } = verdict;
-    return input.Explain === true ? { outcome, reason, policies: await explain(verdict, check) } : { outcome, reason };
-  });
-  return { results: await Promise.all(results) };
+    results.push(input.Explain === true ? { outcome, reason, policies: await explain(verdict, check) } : { outcome, reason });
+  }
+  return { results };
 }
 
 /** Otherwise a caller could probe a policy for the addresses and principals that it allows. */
 function refuseOverrides({ context = {} }: PermissionQuery, { contextEntries }: AccessTerms): void {
   const own = new Set(contextEntries.filter((_, index) => index % 2 === 0));
-  const isOwn = (key: string): boolean => own.has(key) || /^(aws:(principal|user(id|name))|openlake:|s3:existingobjecttag\/)/.test(key);
+  const isOwn = (key: string): boolean => own.has(key) || SERVER_KEYS.test(key);
   const key = Object.keys(context).find((name) => isOwn(name.toLowerCase()));
   if (key !== undefined) throw new IamError('ValidationError', `The context has the key ${key}, which only the server can set.`);
 }

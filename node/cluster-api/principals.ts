@@ -1,5 +1,6 @@
 /** The policies of a user or role by name, and the terms under which a request of theirs would be evaluated. */
 import type { AccessTerms } from '../engine/addon.ts';
+import { resourceTagContext } from '../iam/authorization.ts';
 import { IamError } from '../iam/errors.ts';
 import type { Caller } from '../iam/operation.ts';
 import { arnOf } from '../identity/arns.ts';
@@ -39,9 +40,10 @@ export function simulatedPrincipal(asker: Principal, arn: string, { identities, 
     throw new IamError('ValidationError', `PrincipalArn is "${arn}", expected the ARN of a user or role.`);
   }
   if (cannotCallIam(asker)) throw new IamError('AccessDenied', 'Credentials from GetSessionToken cannot simulate another principal.');
-  requirePermission(asker, SIMULATE, arn);
-  const entity = entityOf(identities, { kind, name });
-  if (entity === undefined || arnOf(account, `${kind}s`, entity) !== arn) throw new IamError('NoSuchEntity', `${arn} does not exist.`);
+  const named = entityOf(identities, { kind, name });
+  const entity = named !== undefined && arnOf(account, `${kind}s`, named) === arn ? named : undefined;
+  requirePermission(asker, SIMULATE, arn, resourceTagContext(entity?.tags ?? []));
+  if (entity === undefined) throw new IamError('NoSuchEntity', `${arn} does not exist.`);
   const caller = { kind, name: entity.name } as const;
   const { contextEntries } = asker.terms;
   const terms: AccessTerms = {

@@ -5,7 +5,7 @@
 import type { FastifyRequest } from 'fastify';
 import { Type } from 'typebox';
 import type { TypedServer } from '../admin/routes/health.ts';
-import type { ConsoleOidc } from '../config/console.ts';
+import type { ConsoleConfig, ConsoleOidc } from '../config/console.ts';
 import type { Provider } from '../identity/identities.ts';
 import { discoverEndpoint, readObject, requestPinned, type Trust } from '../identity/provider-keys.ts';
 import { messageOf } from '../text/message-of.ts';
@@ -24,7 +24,7 @@ const Authorization = Type.Object({ redirectUri: Text(512), state: Text(512), no
 const Token = Type.Object({ redirectUri: Text(512), code: Text(8192), codeVerifier: Text(128) });
 
 export type OidcSource = {
-  readonly oidc: () => ConsoleOidc | undefined;
+  readonly config: () => Pick<ConsoleConfig, 'oidc' | 'url'>;
   /** The IAM OpenID Connect provider with this issuer URL. */
   readonly provider: (issuer: string) => Promise<Pick<Provider, 'thumbprints'> | undefined>;
 };
@@ -32,9 +32,11 @@ export type OidcSource = {
 export function addOidcRoutes(server: TypedServer, source: OidcSource, originOf: (request: FastifyRequest) => URL): void {
   let pending = 0;
   const withProvider = async <T>(page: URL, redirectUri: string, ask: (oidc: ConsoleOidc, trust: Trust) => Promise<T>): Promise<T> => {
-    const oidc = source.oidc();
+    const { oidc, url } = source.config();
     if (oidc === undefined) throw new Refusal(404, 'Sign-in with OpenID Connect is not configured');
-    const expected = `${page.origin}${CALLBACK_PATH}`;
+    // The client chooses `Host`. Where the console's origin is known, the secret redeems no code that was issued for another site.
+    const pinned = oidc.clientSecret === undefined || isLoopback(page.hostname) ? undefined : url;
+    const expected = `${pinned ?? page.origin}${CALLBACK_PATH}`;
     // `kubectl openlake console` adds TLS on the way.
     const isForwarded = isLoopback(page.hostname) && redirectUri === `http://${page.host}${CALLBACK_PATH}`;
     if (redirectUri !== expected && !isForwarded) {

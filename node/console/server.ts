@@ -107,7 +107,7 @@ export async function createConsoleServer(source: ConsoleSource, bundleFile: str
       notReadyReason: ready ? '' : reason,
     };
   });
-  const oidc = { oidc: () => consoleOf(source.config()).oidc, provider: source.provider };
+  const oidc = { config: () => consoleOf(source.config()), provider: source.provider };
   addOidcRoutes(server.withTypeProvider<TypeBoxTypeProvider>(), oidc, originOf);
   await server.ready();
   // Node starts to enforce `requestTimeout` on this event.

@@ -179,6 +179,15 @@ test('Explain names only the policies that apply, and simulating others needs a 
   assert.match(await refusal(root, 'GetPermissions', { Permissions, PrincipalArn: iamArn('user/missing') }), /^404 NoSuchEntity/);
 });
 
+test('a Deny by tag applies to simulating a principal', async () => {
+  await succeeded(iam(root, 'CreateUser', { UserName: 'hidden', 'Tags.member.1.Key': 'tier', 'Tags.member.1.Value': 'admin' }));
+  const simulate = allow('iam:SimulatePrincipalPolicy', '*');
+  const Condition = { StringEquals: { 'iam:ResourceTag/tier': 'admin' } };
+  const auditor = await createUser('auditor', simulate, { ...simulate, Effect: 'Deny', Condition });
+  await call(auditor, 'GetPermissions', { Permissions: [], PrincipalArn: iamArn('user/alice') });
+  assert.match(await refusal(auditor, 'GetPermissions', { Permissions: [], PrincipalArn: iamArn('user/hidden') }), /^403 .*explicit deny/);
+});
+
 test('bad input is refused with the name of the parameter', async () => {
   const one = { action: 's3:GetObject', resource: '*' };
   for (const [words, expected] of [
@@ -186,6 +195,8 @@ test('bad input is refused with the name of the parameter', async () => {
     [{ Permissions: [{ ...one, action: 'GetObject' }] }, /Permissions\/0\/action/],
     [{ Permissions: Array.from({ length: 101 }, () => one) }, /up to 100/],
     [{ Permissions: [{ ...one, context: { 'aws:SourceIp': '10.0.0.1' } }] }, /aws:SourceIp/],
+    [{ Permissions: [{ ...one, context: { 'aws:MultiFactorAuthPresent': 'true' } }] }, /aws:MultiFactorAuthPresent/],
+    [{ Permissions: [{ ...one, context: { 'iam:ResourceTag/team': 'a' } }] }, /iam:ResourceTag/],
     [{ Permissions: [one], Explain: 'yes' }, /Explain is "yes"/],
     [{ Permissions: [one], Other: '1' }, /no parameter Other/],
   ] as const) {

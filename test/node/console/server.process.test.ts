@@ -79,6 +79,13 @@ test('codes are exchanged with the registered provider, for this origin only', a
   assert.equal((await port.post('/oidc/token', request)).body, '{"idToken":"id"}');
   port.config.console.oidc_client_secret = 'a:b';
   assert.match((await port.post('/oidc/token', { ...request, code: 'used' })).body, /rejected the sign-in: invalid_grant/);
+  port.config.console.url = 'https://console.example.com';
+  const ofOtherSite = await httpRequest(`${port.url}/oidc/token`, {
+    method: 'POST',
+    headers: { host: 'other.example.com', 'content-type': 'application/json' },
+    body: JSON.stringify({ ...request, redirectUri: 'http://other.example.com/oidc/callback' }),
+  });
+  assert.match(ofOtherSite.body, /expected https:\/\/console\.example\.com\/oidc\/callback/);
   assert.deepEqual(exchanges, [
     [undefined, 'console', 'v'],
     [`Basic ${btoa('console:a%3Ab')}`, null, 'v'],
