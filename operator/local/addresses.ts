@@ -26,28 +26,31 @@ const LAST = 254;
 const ROUNDS = 6;
 const PAUSE_MS = 300;
 
-/** The ports of the resource. */
-type Ports = Pick<OpenLakeCluster['spec']['network'], 's3Port' | 'peerPort' | 'adminPort'>;
+/** The parts of the resource that name ports. */
+type Ports = {
+  readonly network: Pick<OpenLakeCluster['spec']['network'], 's3Port' | 'peerPort' | 'adminPort'>;
+  readonly console: Pick<ConsoleSpec, 'enabled' | 'port'>;
+};
 
-/** The supervisor's port: the one above those of the nodes. */
-export function controlPort(network: Ports): number {
-  const highest = Math.max(network.s3Port, network.peerPort, network.adminPort);
-  return highest < 65535 ? highest + 1 : Math.min(network.s3Port, network.peerPort, network.adminPort) - 1;
+/** The supervisor's port: the first above those of `network` that the console does not use, or else the first such port below. */
+export function controlPort(spec: Ports): number {
+  const { s3Port, peerPort, adminPort } = spec.network;
+  const taken = [s3Port, peerPort, adminPort, consolePortOf(spec), consolePortOf(spec, 0)];
+  let port = Math.max(s3Port, peerPort, adminPort);
+  while (taken.includes(port)) port += 1;
+  if (port <= 65535) return port;
+  port = Math.min(s3Port, peerPort, adminPort);
+  while (taken.includes(port)) port -= 1;
+  return port;
 }
 
 /** Reserves a block for `count` nodes, `preferred` if it is free. Throws if there is none. */
-export async function reserveAddresses(
-  count: number,
-  from: { readonly network: Ports; readonly console: Pick<ConsoleSpec, 'enabled' | 'port'>; readonly preferred: readonly Placement[] },
-): Promise<Reservation> {
+export async function reserveAddresses(count: number, from: Ports & { readonly preferred: readonly Placement[] }): Promise<Reservation> {
   const { network, preferred } = from;
   const hasRange = (await firstTaken(`127.0.0.${LAST}`, [0])) === undefined;
   const consolePort = consolePortOf(from, hasRange ? undefined : 0);
   const others = [network.s3Port, network.peerPort, network.adminPort, ...(consolePort === undefined ? [] : [consolePort])];
-  const ports = { control: controlPort(network), others };
-  if (consolePort === ports.control) {
-    throw new Error(`Cannot serve the console on port ${consolePort}, which the supervisor uses: set spec.console.port to another port`);
-  }
+  const ports = { control: controlPort(from), others };
   // The smallest step with which no two nodes of the block share a port.
   const all = [...new Set([ports.control, ...others])];
   let step = 10;

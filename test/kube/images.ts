@@ -33,7 +33,7 @@ const KEY_LABEL = 'openlake-test.key';
 function buildKey(name: 'node' | 'operator', bases: Readonly<Record<string, string>>): string {
   const hash = createHash('sha256').update(JSON.stringify(bases));
   const context = {
-    node: /^(LICENSE|package.*\.json|\.dockerignore|(native|node)\/.*)$/,
+    node: /^(LICENSE|package.*\.json|tsconfig\.json|\.dockerignore|(native|node)\/.*)$/,
     operator: /^(LICENSE|package.*\.json|\.dockerignore|(crds|node|operator)\/.*)$/,
   }[name];
   for (const path of [`Dockerfile.${name}`, ...sourceFiles(context)]) hash.update(`${path}\n`).update(readFileSync(join(root, path)));

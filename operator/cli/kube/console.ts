@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { V1Secret } from '@kubernetes/client-node';
+import { httpRequest } from '../../../node/client/http-request.ts';
 import { describeProblem } from '../../../node/config/check.ts';
 import { messageOf } from '../../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
@@ -49,7 +50,7 @@ export async function forwardConsole(access: Access, { name, opensBrowser, print
   const target: Target = {
     access,
     pods: new PodChooser(access, cluster.metadata.name),
-    readTls: requiresTls ? () => readTls(access, cluster) : undefined,
+    readTls: requiresTls ? () => readPinnedTls(access, cluster) : undefined,
     report: (problem) => print(`warning: ${problem}`),
   };
   const page = await forwardPort(target, port);
@@ -85,7 +86,7 @@ async function findCluster(access: Access, name: string | undefined): Promise<{ 
 }
 
 /** The certificate that the operator gave the nodes. It is read for each connection, because it may be renewed meanwhile. */
-async function readTls({ client, namespace }: Access, cluster: OpenLakeCluster): Promise<AdminTls> {
+async function readPinnedTls({ client, namespace }: Access, cluster: OpenLakeCluster): Promise<AdminTls> {
   const name = configSecretName(cluster);
   const secret = (await getObject(client, resources.secrets, { namespace, name })) as V1Secret;
   const tls = adminTlsOf(readAppliedSecrets(decodeData(secret.data))?.s3Tls);
@@ -127,7 +128,7 @@ async function relay(client: net.Socket, target: Target, port: number): Promise<
     });
   } catch (error) {
     target.pods.reportFailure(pod);
-    throw new Error(`pod ${pod}: ${messageOf(error)}`);
+    throw new Error(`pod ${pod}: ${messageOf(error)}`, { cause: error });
   } finally {
     remote.destroy();
     tunnel.destroy();
@@ -148,18 +149,17 @@ async function connect({ access, pods, readTls }: Target, port: number): Promise
     } catch (error) {
       tunnel?.destroy();
       pods.reportFailure(pod);
-      if (attempt === ATTEMPTS) throw new Error(`pod ${pod}: ${messageOf(error)}`);
+      if (attempt === ATTEMPTS) throw new Error(`pod ${pod}: ${messageOf(error)}`, { cause: error });
     }
   }
 }
 
 async function responds(localPort: number): Promise<boolean> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-    const request = { signal: AbortSignal.timeout(TIMEOUT_MS), redirect: 'manual' } as const;
+    const request = { signal: AbortSignal.timeout(TIMEOUT_MS), maximumBytes: 2 ** 20 };
     // The relay has printed the reason.
-    const response = await fetch(`http://127.0.0.1:${localPort}/settings.json`, request).catch(() => undefined);
-    await response?.body?.cancel();
-    if (response?.ok === true) return true;
+    const response = await httpRequest(`http://127.0.0.1:${localPort}/settings.json`, request).catch(() => undefined);
+    if (response?.status === 200) return true;
   }
   return false;
 }

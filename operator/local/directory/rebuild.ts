@@ -73,7 +73,7 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
     cluster: cluster.cluster,
     phase: 'Stopped',
     supervisor: undefined,
-    control: joinEndpoint(members[0]?.address ?? '', controlPort(cluster.cluster.spec.network)),
+    control: joinEndpoint(members[0]?.address ?? '', controlPort(cluster.cluster.spec)),
     clusterId: newest.cluster.id,
     bootstrapped: true,
     members,

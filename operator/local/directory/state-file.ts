@@ -51,7 +51,9 @@ function readStored(paths: DataPaths): Stored<LocalState> {
   const result = validateCluster(document);
   if (result.kind === 'invalid') return { kind: 'damaged', reason: result.problems.slice(0, 1).map(describeProblem).join('') };
   const { status: _, ...cluster } = result.cluster;
-  return { kind: 'ok', value: { ...(file.value as unknown as LocalState), cluster } };
+  const state = { ...(file.value as unknown as LocalState), cluster };
+  const lastReady = state.lastReady === undefined ? undefined : validateCluster(state.lastReady);
+  return { kind: 'ok', value: lastReady?.kind === 'ok' ? { ...state, lastReady: lastReady.cluster } : state };
 }
 
 export function writeState(paths: DataPaths, state: LocalState): void {

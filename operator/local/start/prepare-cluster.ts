@@ -76,7 +76,7 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
     lastReady: lastReady(checked),
     phase: 'Starting',
     supervisor,
-    control: firstNode(controlPort(cluster.spec.network)),
+    control: firstNode(controlPort(cluster.spec)),
     clusterId: secrets.clusterId,
     bootstrapped,
     members: first.members,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, test } from 'node:test';
-import { reserveAddresses } from '../../../operator/local/addresses.ts';
+import { controlPort, reserveAddresses } from '../../../operator/local/addresses.ts';
 
 /** Ports that no cluster uses by default, so that one may run beside the tests. */
 const network = { s3Port: 19_400, peerPort: 19_401, adminPort: 19_402 };
@@ -60,11 +60,11 @@ test("the console's port must be free only if the console is enabled", async () 
   assert.deepEqual(placements, preferred);
 });
 
-test("the console cannot have the supervisor's port", async () => {
-  await assert.rejects(
-    reserveAddresses(1, { network, console: { enabled: true, port: 19_403 }, preferred: [] }),
-    /port 19403.*spec\.console\.port/,
-  );
+test('the supervisor leaves its usual port to the console', async () => {
+  const { servers } = await reserveAddresses(1, { network, console: { enabled: true, port: 19_403 }, preferred: [] });
+  held.push(...servers);
+  assert.equal((servers[0]?.address() as net.AddressInfo | undefined)?.port, 19_404);
+  assert.equal(controlPort({ network: { s3Port: 9000, peerPort: 9001, adminPort: 9079 }, console: { enabled: true } }), 9081);
 });
 
 test('a block that does not exist is refused with the ports and the last reason', async () => {
