@@ -46,12 +46,13 @@ function consoleService(cluster: OpenLakeCluster, port: number): V1Service {
   };
 }
 
+const route = (from: string, service: string, port: string): V1IngressRule => ({
+  host: from,
+  http: { paths: [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { name: port } } } }] },
+});
+
 function consoleIngress(cluster: OpenLakeCluster, ingress: NonNullable<ConsoleSpec['ingress']>): V1Ingress {
   const { className, host, s3Host, tlsSecretName, annotations } = ingress;
-  const route = (from: string, service: string, port: string): V1IngressRule => ({
-    host: from,
-    http: { paths: [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { name: port } } } }] },
-  });
   const s3Hosts = s3Host === undefined ? [] : [s3Host];
   return {
     apiVersion: 'networking.k8s.io/v1',

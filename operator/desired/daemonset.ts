@@ -111,7 +111,7 @@ function vaultToken({ encryption }: ClusterSpec): V1VolumeProjection[] {
 }
 
 function container(input: DesiredInput, pool: PoolSpec): V1Container {
-  const { pod, network, image } = input.cluster.spec;
+  const { network, image } = input.cluster.spec;
   return {
     name: 'node',
     image: imageOf(input.cluster.spec),

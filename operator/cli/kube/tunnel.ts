@@ -50,6 +50,7 @@ export async function openTunnel({ config, namespace }: Access, pod: string, por
     const { message } = event as { readonly message?: string };
     throw new Error(
       `${message}${message?.endsWith('403') === true ? ': expected the permissions get and create on pods/portforward' : ''}`,
+      { cause: event },
     );
   }
   if (tunnel.destroyed) channel.terminate();

@@ -35,7 +35,8 @@ function setConsole(kube: FakeKube, console: object): void {
 test('Service, Ingress, node keys and status follow the spec, and the pod template stays', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
-  await using _operator = startOperator(kube);
+  await using operators = new AsyncDisposableStack();
+  operators.use(startOperator(kube));
   await eventually(() => isDone(kube));
   const template = templateOf(kube);
   assert.deepEqual(
@@ -66,7 +67,8 @@ test('without the permission for Ingresses the cluster is reconciled, and an Eve
   await using kube = await startFakeKube();
   kube.fail('/ingresses', { status: 403, reason: 'Forbidden', times: Number.POSITIVE_INFINITY });
   createResource(kube);
-  await using _operator = startOperator(kube);
+  await using operators = new AsyncDisposableStack();
+  operators.use(startOperator(kube));
   await eventually(() => isDone(kube));
   setConsole(kube, { ingress });
   const events = () => kube.store.list('/api/v1/namespaces/ns/events') as { reason?: string; message?: string }[];
@@ -78,7 +80,8 @@ test('the OIDC client secret reaches the nodes once its Secret exists', async ()
   await using kube = await startFakeKube();
   const oidc = { issuer: 'https://login.example.com', clientId: 'lake', roles: ['admins'], clientSecretRef: { name: 'sso' } };
   createResource(kube, { console: { oidc } });
-  await using _operator = startOperator(kube);
+  await using operators = new AsyncDisposableStack();
+  operators.use(startOperator(kube));
   await eventually(() => condition(kube, 'CredentialsValid') === 'False SecretMissing: Secret ns/sso does not exist');
   const secret = {
     apiVersion: 'v1',
@@ -92,11 +95,12 @@ test('the OIDC client secret reaches the nodes once its Secret exists', async ()
   assert.deepEqual(check(Console, tableOf(kube)).problems, []);
 });
 
+const pathsOf = (change: object): string[] => {
+  const result = validateCluster(sampleDocument(({ spec }) => Object.assign(spec, change)));
+  return result.kind === 'ok' ? [] : result.problems.map(({ path }) => path);
+};
+
 test('validation names the field', () => {
-  const pathsOf = (change: object): string[] => {
-    const result = validateCluster(sampleDocument(({ spec }) => Object.assign(spec, change)));
-    return result.kind === 'ok' ? [] : result.problems.map(({ path }) => path);
-  };
   const cases: readonly (readonly [object, readonly string[]])[] = [
     [{ console: { port: 9002 } }, ['spec.console.port']],
     [{ console: { url: 'https://a.example.com/path' } }, ['spec.console.url']],
