@@ -24,7 +24,7 @@ pub(crate) fn console_origin<'h>(settings: &Settings, head: &'h Head<'_>) -> Opt
             let mut names = head.header(REQUESTED_HEADERS)?.split(',');
             names.any(|name| name.trim().eq_ignore_ascii_case(MARK))
         }
-        _ => head.header(MARK).is_some(),
+        _ => head.header(MARK).is_some() && (is_signed(head) || (head.method == "POST" && head.target == "/")),
     };
     if !is_marked || settings.website(head).is_some() {
         return None;
@@ -32,6 +32,13 @@ pub(crate) fn console_origin<'h>(settings: &Settings, head: &'h Head<'_>) -> Opt
     let host = name_of(origin.strip_prefix("https://").or(origin.strip_prefix("http://"))?);
     let is_known = hosts.contains(&host) || head.header("host").is_some_and(|own| name_of(own) == host);
     is_known.then_some(origin)
+}
+
+/// Other pages on the console's hosts can add the mark too. They must not read what a bucket grants anonymously to the browser's address.
+/// The console's only unsigned request is AssumeRoleWithWebIdentity.
+fn is_signed(head: &Head<'_>) -> bool {
+    head.header("authorization")
+        .is_some_and(|value| value.starts_with("AWS4-HMAC-SHA256 "))
 }
 
 /// Allows whatever the console's preflight request asks for. [`expose_to_console`] completes the reply.

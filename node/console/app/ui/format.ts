@@ -21,7 +21,7 @@ export function countOf(count: number, singular: string, plural = `${singular}s`
 
 /** Three significant digits, such as "1.46 GiB". */
 export function formatBytes(bytes: number): string {
-  const power = Math.min(BYTE_UNITS.length - 1, Math.max(0, Math.floor(Math.log2(Math.abs(bytes) || 1) / 10)));
+  const power = Math.min(BYTE_UNITS.length - 1, Math.max(0, Math.floor(Math.log2(Math.abs(bytes) * (1024 / 999.5) || 1) / 10)));
   const value = bytes / 1024 ** power;
   return `${power === 0 || Math.abs(value) >= 100 ? Math.round(value) : Number(value.toPrecision(3))} ${BYTE_UNITS[power]}`;
 }
