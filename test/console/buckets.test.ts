@@ -95,8 +95,13 @@ test('forms write settings, and keep the parts that they do not show', needsChro
   await setting(page, 'Versioning').getByRole('combobox').selectOption('Enabled');
   await save(setting(page, 'Versioning'));
   const lock = setting(page, 'Object Lock');
-  await lock.getByRole('combobox', { name: 'Status' }).selectOption('Enabled');
-  await lock.getByRole('combobox', { name: 'Default retention' }).selectOption('GOVERNANCE');
+  for (const status of ['Off', 'Enabled']) {
+    await lock.getByRole('combobox', { name: 'Status' }).selectOption('Enabled');
+    await lock.getByRole('combobox', { name: 'Default retention' }).selectOption('GOVERNANCE');
+    await lock.getByRole('combobox', { name: 'Status' }).selectOption(status);
+    // Saving enables Object Lock for good, so a form that says "Off" must not offer it.
+    assert.equal(await button(lock, 'Save').count(), status === 'Off' ? 0 : 1);
+  }
   await textbox(lock, 'Period').fill('3');
   await save(lock, { isConfirmed: true });
   const { ObjectLockConfiguration } = await s3.getObjectLockConfiguration({ Bucket });
@@ -111,6 +116,69 @@ test('forms write settings, and keep the parts that they do not show', needsChro
   await button(cors, 'Remove rule 1').click();
   await save(cors);
   await assert.rejects(s3.getBucketCors({ Bucket }), { name: 'NoSuchCORSConfiguration' });
+});
+
+test('forms save and remove encryption, public access blocks and a policy', needsChromium, async () => {
+  const [s3, Bucket] = [rootClient(), 'guarded'];
+  await s3.createBucket({ Bucket });
+  await using tab = await rig().signIn(`/buckets/${Bucket}/settings`);
+  const { page } = tab;
+
+  const encryption = setting(page, 'Default encryption');
+  await encryption.getByRole('combobox').selectOption('AES256');
+  await save(encryption);
+  const { ServerSideEncryptionConfiguration: stored } = await s3.getBucketEncryption({ Bucket });
+  assert.deepEqual(stored?.Rules?.[0]?.ApplyServerSideEncryptionByDefault, { SSEAlgorithm: 'AES256' });
+  await encryption.getByRole('combobox').selectOption('None');
+  await save(encryption, { isConfirmed: true });
+  await assert.rejects(s3.getBucketEncryption({ Bucket }), { name: 'ServerSideEncryptionConfigurationNotFoundError' });
+
+  const blocks = setting(page, 'Block Public Access');
+  for (const name of ['Refuse new public policies', 'Ignore existing public ACLs']) await blocks.getByRole('checkbox', { name }).check();
+  await save(blocks);
+  const enabled = { BlockPublicPolicy: true, RestrictPublicBuckets: false, BlockPublicAcls: false, IgnorePublicAcls: true };
+  assert.deepEqual((await s3.getPublicAccessBlock({ Bucket })).PublicAccessBlockConfiguration, enabled);
+
+  const policy = setting(page, 'Bucket policy');
+  const Statement = [{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${Bucket}/*` }];
+  const document = { Version: '2012-10-17', Statement };
+  await button(policy, 'Add policy').click();
+  await textbox(policy, 'Bucket policy').fill(` ${JSON.stringify(document)}`);
+  tab.expectErrors(/403.*policy/);
+  await button(policy, 'Save').click();
+  await policy.getByRole('alert').waitFor();
+  await blocks.getByRole('checkbox', { name: 'Refuse new public policies' }).uncheck();
+  await save(blocks, { isConfirmed: true });
+  await save(policy);
+  assert.deepEqual(JSON.parse((await s3.getBucketPolicy({ Bucket })).Policy ?? ''), document);
+  await button(policy, 'Remove policy').click();
+  await save(policy, { isConfirmed: true });
+  await assert.rejects(s3.getBucketPolicy({ Bucket }), { name: 'NoSuchBucketPolicy' });
+});
+
+test('creating a bucket that exists neither reports success nor changes it', needsChromium, async () => {
+  const s3 = rootClient();
+  const keys = await rig().createUser('creator', [
+    { Action: ['s3:CreateBucket', 's3:PutBucketVersioning'], Resource: '*' },
+    { Action: 's3:ListBucket', Resource: 'arn:aws:s3:::team-*' },
+  ]);
+  await using tab = await rig().signIn('/buckets', keys);
+  const { page } = tab;
+  await button(page, 'Create bucket').click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByRole('checkbox', { name: 'Versioning' }).check();
+  for (const [Bucket, message] of Object.entries({ 'team-old': 'A bucket with this name exists.', hidden: 'it may have existed before' })) {
+    await textbox(dialog, 'Name').fill(Bucket);
+    await s3.createBucket({ Bucket });
+    // A refresh of the list may disable the button, which a click would wait for.
+    await textbox(dialog, 'Name').press('Enter');
+    await dialog.getByText(message).waitFor();
+    assert.equal((await s3.getBucketVersioning({ Bucket })).Status, undefined);
+  }
+  await textbox(dialog, 'Name').fill('team-new');
+  await button(dialog, 'Create').click();
+  await page.getByRole('heading', { name: 'team-new' }).waitFor();
+  assert.equal((await s3.getBucketVersioning({ Bucket: 'team-new' })).Status, 'Enabled');
 });
 
 test("a form does not overwrite another client's change", needsChromium, async () => {
@@ -152,7 +220,8 @@ test('the list counts noncurrent versions, filters, and sorts by size', needsChr
   for (const bytes of [2048, 1024]) await s3.putObject({ Bucket: 'sized-b', Key: 'weights', Body: Buffer.alloc(bytes) });
   await using tab = await rig().signIn('/buckets');
   const { page } = tab;
-  await page.getByRole('row', { name: /sized-b 3 KiB 2 KiB in noncurrent versions/ }).waitFor();
+  // Sizes can be 30 seconds old, and the page asks for them every 10.
+  await page.getByRole('row', { name: /sized-b 3 KiB 2 KiB in noncurrent versions/ }).waitFor({ timeout: 120_000 });
   await page.getByLabel('Filter buckets').fill('sized');
   await button(page, 'Size').click();
   assert.deepEqual(await page.getByRole('table').getByRole('link').allTextContents(), ['sized-b', 'sized-a']);

@@ -76,7 +76,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
         </Tabs.List>
         <Tabs.Panel value={tab} pt="md">
           {!isFetched && <Loading />}
-          {isFetched && tab === 'objects' && <ObjectBrowser bucket={name} versioning={versioning} />}
+          {isFetched && tab === 'objects' && <ObjectBrowser bucket={name} versioning={bucket.versioning ?? 'Unknown'} />}
           {isFetched && tab === 'settings' && <SettingsTab bucket={bucket} />}
           {isFetched && tab === 'connect' && <ConnectTab bucket={bucket} />}
         </Tabs.Panel>

@@ -22,6 +22,8 @@ import { bucketListQuery, bucketPath } from './usage.ts';
 type Allowed = Permissions<'create' | 'version' | 'lock' | 'quota'>;
 
 const TAKEN = 'A bucket with this name exists.';
+const HIDDEN =
+  'A bucket with this name now exists, but you have no access to it, and it may have existed before. No quota or versioning was set.';
 const VERSIONING: Field = {
   name: 'versioning',
   kind: 'checkbox',
@@ -67,10 +69,12 @@ async function createCache(api: Api, Bucket: string, values: Values): Promise<vo
 }
 
 async function createDurable(api: Api, Bucket: string, values: Values): Promise<void> {
-  const isLocked = isChecked(values['lock']);
-  await api.s3.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: isLocked || undefined }));
-  // The bucket exists now, so a failure must not keep the dialog open.
-  if (isChecked(values['versioning']) && !isLocked)
+  await api.s3.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: isChecked(values['lock']) || undefined }));
+}
+
+/** The bucket exists by now, so a failure must not keep the dialog open. */
+async function configure(api: Api, Bucket: string, values: Values): Promise<void> {
+  if (isChecked(values['versioning']) && !isChecked(values['lock']))
     await writeVersioning(api, Bucket, 'Enabled').catch((error: unknown) => notifyError('Versioning was not enabled', error));
   if (QUOTA_FIELDS.some(({ name }) => values[name]?.trim()))
     await writeQuota(api, Bucket, values).catch((error: unknown) => notifyError('The quota was not set', error));
@@ -83,12 +87,15 @@ function CreateForm({ initialName, may }: { readonly initialName: string; readon
   const [kind, setKind] = useState('durable');
   const [values, setValues] = useState<Values>({});
   const list = useQuery(bucketListQuery(api));
-  const isIn = (listed: typeof list.data): boolean => listed?.buckets.some((bucket) => bucket.name === name) === true;
+  const isListed = async (): Promise<boolean> => (await api.call('ListBucketUsage', { BucketName: name })).buckets.length > 0;
   const creation = useMutation({
     mutationFn: async () => {
       // In us-east-1, CreateBucket succeeds for an existing bucket, and would change its settings.
-      if (isIn((await list.refetch({ throwOnError: true })).data)) throw new Error(TAKEN);
+      if (await isListed()) throw new Error(TAKEN);
       await (kind === 'cache' ? createCache : createDurable)(api, name, values);
+      // Only a bucket that has appeared is known to be new.
+      if (!(await isListed())) throw new Error(HIDDEN);
+      if (kind === 'durable') await configure(api, name, values);
     },
     onSuccess: () => {
       modals.closeAll();
@@ -100,7 +107,8 @@ function CreateForm({ initialName, may }: { readonly initialName: string; readon
   const durableFields = [...(may.quota ? QUOTA_FIELDS : []), ...(may.version ? [VERSIONING, ...(may.lock ? [LOCK] : [])] : [])];
   const fields = kind === 'cache' ? CACHE_FIELDS : durableFields;
   const rule = bucketNameProblem(name);
-  const problem = rule === undefined ? isIn(list.data) && !creation.isSuccess && TAKEN : `Invalid name: ${rule}.`;
+  const isTaken = !creation.isPending && !creation.isSuccess && list.data?.buckets.some((bucket) => bucket.name === name) === true;
+  const problem = rule === undefined ? isTaken && TAKEN : `Invalid name: ${rule}.`;
   const submit = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
     creation.mutate();
@@ -117,7 +125,10 @@ function CreateForm({ initialName, may }: { readonly initialName: string; readon
           spellCheck={false}
           value={name}
           error={!/^[a-z0-9]{0,2}$/.test(name) && problem}
-          onChange={(event) => setName(event.target.value)}
+          onChange={(event) => {
+            if (creation.isError) creation.reset();
+            setName(event.target.value);
+          }}
         />
         <Radio.Group label="Type" value={kind} onChange={setKind}>
           <Stack gap="xs" mt={6}>
@@ -126,7 +137,7 @@ function CreateForm({ initialName, may }: { readonly initialName: string; readon
           </Stack>
         </Radio.Group>
         <Fields fields={fields} value={values} onChange={setValues} isReadOnly={false} />
-        <ErrorAlert error={creation.error} />
+        <ErrorAlert error={problem === TAKEN ? null : creation.error} />
         <Group justify="flex-end" gap="xs">
           <Button variant="default" onClick={() => modals.closeAll()}>
             Cancel

@@ -29,6 +29,11 @@ export const linesOf = (text = ''): string[] => text.split('\n').flatMap((line) 
 const shown = (fields: readonly Field[], values: Values): readonly Field[] => fields.filter(({ isShown }) => isShown?.(values) ?? true);
 const problemOf = ({ problem }: Field, text = ''): string | undefined => (text.trim() === '' ? undefined : problem?.(text));
 
+/** Whether two forms look the same. A hidden field keeps its text, which is no change. */
+export function lookSame(fields: readonly Field[], one: Values, other: Values): boolean {
+  return shown(fields, one).every(({ name }) => (one[name] ?? '') === (other[name] ?? ''));
+}
+
 export function areValid(fields: readonly Field[], values: Values): boolean {
   return shown(fields, values).every((field) => {
     const text = values[field.name] ?? '';

@@ -35,6 +35,10 @@ export const publicAccess = defineSetting<Values>({
   putAction: 's3:PutBucketPublicAccessBlock',
   absent: { subresource: 'publicAccessBlock', draft: Object.fromEntries(BLOCKS.map(([name]) => [name, ''])) },
   editor: fieldsEditor(BLOCKS.map(([name, label]) => ({ name, label, kind: 'checkbox' }))),
+  warning: (values, stored) => {
+    const lifted = BLOCKS.filter(([name]) => isChecked(stored[name]) && !isChecked(values[name])).map(([, label]) => `"${label}"`);
+    return lifted.length === 0 ? undefined : `Without ${lifted.join(' and ')}, the bucket can become public.`;
+  },
   read: async ({ s3 }, Bucket) => {
     const { PublicAccessBlockConfiguration: blocks } = await s3.send(new GetPublicAccessBlockCommand({ Bucket }));
     return Object.fromEntries(BLOCKS.map(([name]) => [name, checked(blocks?.[name])]));
@@ -94,7 +98,9 @@ export const policy = defineSetting<string | null>({
   warning: (text) => (text === null ? 'The bucket policy is deleted. What it allows or denies no longer applies.' : undefined),
   read: async ({ s3 }, Bucket) => (await s3.send(new GetBucketPolicyCommand({ Bucket }))).Policy ?? null,
   write: ({ s3 }, Bucket, Policy) =>
-    Policy === null ? s3.send(new DeleteBucketPolicyCommand({ Bucket })) : s3.send(new PutBucketPolicyCommand({ Bucket, Policy })),
+    Policy === null
+      ? s3.send(new DeleteBucketPolicyCommand({ Bucket }))
+      : s3.send(new PutBucketPolicyCommand({ Bucket, Policy: Policy.trim() })),
 });
 
 const METHODS = /^(GET|HEAD|PUT|POST|DELETE)$/;

@@ -2,14 +2,20 @@
 import { ActionIcon, Button, Group, Stack, Text } from '@mantine/core';
 import { Plus, X } from 'lucide-react';
 import { UserText } from '../../ui/user-text.tsx';
-import { areValid, type Field, Fields, type Values } from '../fields.tsx';
+import { areValid, type Field, Fields, lookSame, type Values } from '../fields.tsx';
 import type { Editor, EditorContext } from './setting.tsx';
 
 /** `adapt` can restrict the choices by the bucket's state. */
 export function fieldsEditor(fields: readonly Field[], adapt?: (field: Field, context: EditorContext<Values>) => Field): Editor<Values> {
   return {
     isValid: (values) => areValid(fields, values),
-    render: (context) => <Fields {...context} fields={fields.map((field) => adapt?.(field, context) ?? field)} />,
+    render: (context) => (
+      <Fields
+        {...context}
+        fields={fields.map((field) => adapt?.(field, context) ?? field)}
+        onChange={(values) => context.onChange(lookSame(fields, values, context.stored) ? context.stored : values)}
+      />
+    ),
   };
 }
 

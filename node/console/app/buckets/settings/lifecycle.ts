@@ -89,19 +89,33 @@ function toRule(row: Row<LifecycleRule>): LifecycleRule {
   };
 }
 
-function warning({ rows }: Draft): string | undefined {
+function scopeOf({ values: { prefix }, original }: Row<LifecycleRule>): string {
+  const { Tags, ObjectSizeGreaterThan, ObjectSizeLessThan } = conditionsOf(original ?? {});
+  const parts = [
+    ...(prefix ? [`the prefix ${JSON.stringify(prefix)}`] : []),
+    ...Tags.map(({ Key, Value }) => `the tag ${Key}=${Value}`),
+    ...((ObjectSizeGreaterThan ?? ObjectSizeLessThan) === undefined ? [] : ["a size in the rule's range"]),
+  ];
+  return parts.length === 0 ? 'in the whole bucket' : `with ${parts.join(' and ')}`;
+}
+
+function warning({ rows }: Draft, stored: Draft): string | undefined {
   const deletions = rows
     .filter((row) => !isUnchanged(row) && row.values['status'] === 'Enabled')
     .flatMap((row) => {
       const { Expiration, NoncurrentVersionExpiration: noncurrent } = toRule(row);
-      const scope = row.values['prefix'] ? `with the prefix ${JSON.stringify(row.values['prefix'])}` : 'in the whole bucket';
+      const scope = scopeOf(row);
       return [
         ...(Expiration?.Days === undefined ? [] : [`Objects ${scope} expire after ${DAYS.write(Expiration.Days)}.`]),
         ...(Expiration?.Date === undefined ? [] : [`Objects ${scope} expire on ${Expiration.Date.toISOString().slice(0, 10)}.`]),
         ...(noncurrent === undefined ? [] : [`Noncurrent versions ${scope} are deleted after ${DAYS.write(noncurrent.NoncurrentDays)}.`]),
       ];
     });
-  return deletions.length === 0 ? undefined : `${deletions.join(' ')} This also applies to those that already exist.`;
+  const removals = stored.rows
+    .filter(({ original }) => !rows.some((row) => row.original?.ID === original?.ID))
+    .map(({ original }) => `The rule ${JSON.stringify(original?.ID)} is deleted.`);
+  const sentences = [...removals, ...deletions, ...(deletions.length === 0 ? [] : ['This also applies to those that already exist.'])];
+  return sentences.join(' ') || undefined;
 }
 
 const rules = rowsEditor({ noun: 'rule', fields: FIELDS, initial: { status: 'Enabled' }, note });

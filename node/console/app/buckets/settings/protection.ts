@@ -96,6 +96,8 @@ export const encryption = defineSetting<Values>({
     { name: 'key', label: 'KMS key', placeholder: 'The default key', isShown: usesKms },
     { name: 'bucketKey', kind: 'checkbox', label: 'Use a bucket key', isShown: usesKms },
   ]),
+  warning: ({ algorithm }) =>
+    algorithm === '' ? 'New objects are stored unencrypted, unless their request asks for encryption.' : undefined,
   read: async ({ s3 }, Bucket) => {
     const rule = (await s3.send(new GetBucketEncryptionCommand({ Bucket }))).ServerSideEncryptionConfiguration?.Rules?.[0];
     const { SSEAlgorithm = '', KMSMasterKeyID = '' } = rule?.ApplyServerSideEncryptionByDefault ?? {};
