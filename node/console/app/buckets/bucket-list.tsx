@@ -73,8 +73,9 @@ export function BucketList(): JSX.Element {
   );
 }
 
+const compare = <Rank,>(one: Rank, other: Rank): number => Number(one > other) - Number(one < other);
+
 function select(buckets: readonly BucketUsage[], text: string, { column, isDescending }: Order): readonly BucketUsage[] {
-  const compare = <Rank,>(one: Rank, other: Rank): number => Number(one > other) - Number(one < other);
   return buckets
     .filter(({ name, namespace }) => name.includes(text) || namespace?.includes(text) === true)
     .map((bucket) => ({ bucket, rank: column.rank(bucket) }))

@@ -31,6 +31,17 @@ function describe(usage: Usage): string {
   return [size, countOf(usage.objects, 'object'), ...(usage.cache === null ? [] : [hitRateText(usage.cache)])].join(' · ');
 }
 
+function Badges({ bucket }: { readonly bucket: BucketUsage }): JSX.Element {
+  const { versioning = 'Off' } = bucket;
+  return (
+    <>
+      {versioning !== 'Off' && <StatusBadge>{versioning === 'Enabled' ? 'Versioned' : 'Versioning suspended'}</StatusBadge>}
+      {bucket.settings?.includes('object-lock') && <StatusBadge>Object Lock</StatusBadge>}
+      <BucketBadges bucket={bucket} />
+    </>
+  );
+}
+
 export function BucketPage({ name, tab }: { readonly name: string; readonly tab: BucketTab }): JSX.Element {
   const { api, session } = useConsole();
   const navigate = useNavigate();
@@ -54,13 +65,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
       parent={PARENT}
       description={usage === null ? undefined : describe(usage)}
       actions={usage === null ? data?.buckets.length === 0 && <CreateBucketButton name={name} /> : <LimitBar name={name} usage={usage} />}
-      badges={
-        <>
-          {versioning !== 'Off' && <StatusBadge>{versioning === 'Enabled' ? 'Versioned' : 'Versioning suspended'}</StatusBadge>}
-          {bucket.settings?.includes('object-lock') && <StatusBadge>Object Lock</StatusBadge>}
-          <BucketBadges bucket={bucket} />
-        </>
-      }
+      badges={<Badges bucket={bucket} />}
     >
       <ErrorAlert error={error} title="The usage could not be read" />
       {data?.isComplete === false && <IncompleteNote />}
