@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import {
   CreateBucketCommand,
+  DeleteObjectCommand,
   GetObjectCommand,
   HeadObjectCommand,
   ListMultipartUploadsCommand,
@@ -153,7 +154,7 @@ test('a version is restored, and a deleted object is undeleted', needsChromium, 
   await page.getByText('Versioning keeps the data').waitFor();
   await button(dialog(page, 'Delete 1 object?'), 'Delete').click();
   await page.getByText('This bucket is empty').waitFor();
-  await page.getByText('Show deleted objects', { exact: true }).click();
+  await page.getByRole('switch', { name: 'Show deleted objects' }).click();
   await openObject(page, 'a+b.txt');
   await button(drawer, 'Undelete').click();
   await button(drawer, 'Download').waitFor();
@@ -256,4 +257,49 @@ test('awkward keys can be opened and deleted', needsChromium, async () => {
   await button(dialog(page, 'Delete 8 objects?'), 'Delete').click();
   await page.getByText('This bucket is empty').waitFor();
   assert.deepEqual(await keysOf('awkward'), []);
+});
+
+test('deleting a key spares the keys that it resembles', needsChromium, async () => {
+  const similar = ['a', 'a b', 'a\n', 'a&', 'x'];
+  await fill(
+    'similar',
+    Object.fromEntries([...similar, ' a ', 'a+b', 'a\r', 'a&amp;', 'up/../x', 'up/../x\u0007'].map((key) => [key, key])),
+  );
+  await using tab = await rig().signIn('/buckets/similar');
+  const { page } = tab;
+  const rows = page.getByRole('row');
+  for (const name of [' a ', 'a+b', 'a\\u000d', 'a&amp;', 'up/'])
+    await rows
+      .filter({ has: page.getByTitle(name, { exact: true }) })
+      .getByRole('checkbox')
+      .check();
+  await button(page, 'Delete selected').click();
+  await page.getByLabel('Type delete to confirm').fill('delete');
+  await button(dialog(page, 'Delete 6 objects?'), 'Delete').click();
+  await page.getByText('Deleted 6 objects.').waitFor();
+  assert.deepEqual(await keysOf('similar'), similar.toSorted());
+});
+
+test('neither a new folder nor an outdated Undelete destroys an object', needsChromium, async () => {
+  const Bucket = 'suspended';
+  await fill(Bucket, { 'data/': 'contents' });
+  await rig().s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }));
+  await rig().s3.send(new PutObjectCommand({ Bucket, Key: 'a', Body: 'old' }));
+  await rig().s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Suspended' } }));
+  await rig().s3.send(new DeleteObjectCommand({ Bucket, Key: 'a' }));
+  await using tab = await rig().signIn(`/buckets/${Bucket}?key=a`);
+  const { page } = tab;
+  await button(page, 'Undelete').waitFor();
+  await rig().s3.send(new PutObjectCommand({ Bucket, Key: 'a', Body: 'new' }));
+  await button(page, 'Undelete').click();
+  await page.getByText('The null version has changed').waitFor();
+  assert.equal(String(await contentsOf(Bucket, 'a')), 'new');
+  await close(dialog(page, 'a'));
+
+  tab.expectErrors(/status of 412/);
+  await button(page, 'New folder').click();
+  await page.getByLabel('Folder name').fill('data');
+  await button(page, 'Create folder').click();
+  await page.getByText('This folder already exists').waitFor();
+  assert.equal(String(await contentsOf(Bucket, 'data/')), 'contents');
 });

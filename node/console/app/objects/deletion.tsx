@@ -16,6 +16,7 @@ const CONSEQUENCES: Readonly<Record<Versioning, string>> = {
   Off: 'Versioning is off, so this cannot be undone.',
   Enabled: 'Versioning keeps the data, which still uses space. You can restore it under “Show deleted objects”.',
   Suspended: 'Versioning is suspended: only versions written while it was enabled are kept. The rest cannot be recovered.',
+  Unknown: 'Unless the bucket has versioning enabled, this cannot be undone.',
 };
 
 type Scope = { readonly bucket: string; readonly versioning: Versioning; readonly hasVersions: boolean };

@@ -106,7 +106,11 @@ function NewFolderForm({ bucket, place, close }: Props & { readonly close: () =>
   const problem = keyProblem(key);
   const creation = useMutation({
     mutationFn: async () => {
-      await s3.send(new PutObjectCommand({ Bucket: bucket, Key: key, Body: '', ContentType: 'application/x-directory' }));
+      // An object whose key ends with a slash can have contents.
+      const input = { Bucket: bucket, Key: key, Body: '', ContentType: 'application/x-directory', IfNoneMatch: '*' };
+      await s3.send(new PutObjectCommand(input)).catch((error: unknown) => {
+        throw error instanceof Error && error.name === 'PreconditionFailed' ? new Error('This folder already exists.') : error;
+      });
       await refreshListings(queries);
     },
     onSuccess: close,

@@ -3,7 +3,8 @@ import { ListObjectsV2Command, ListObjectVersionsCommand, type S3Client } from '
 import type { QueryClient } from '@tanstack/react-query';
 import { decodeKey } from './keys.ts';
 
-export type Versioning = 'Off' | 'Enabled' | 'Suspended';
+/** `Unknown`: the user may not read the bucket's versioning. */
+export type Versioning = 'Off' | 'Enabled' | 'Suspended' | 'Unknown';
 
 export type Entry = {
   readonly kind: 'folder' | 'object' | 'delete-marker';

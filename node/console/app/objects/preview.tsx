@@ -95,16 +95,11 @@ function ImagePreview({ image }: { readonly image: Blob }): JSX.Element {
   const [url, setUrl] = useState<string>();
   const [isBroken, setBroken] = useState(false);
   useEffect(() => {
-    if (image.type === SVG) {
-      // Opened in a tab, a blob: URL would run an SVG's scripts in the console's origin. A data: URL has no origin.
-      const reader = new FileReader();
-      reader.addEventListener('load', () => setUrl(reader.result as string));
-      reader.readAsDataURL(image);
-      return () => reader.abort();
-    }
-    const created = URL.createObjectURL(image);
-    setUrl(created);
-    return () => URL.revokeObjectURL(created);
+    // Opened in a tab, a blob: URL would run an SVG's scripts in the console's origin. A data: URL has no origin.
+    const reader = new FileReader();
+    reader.addEventListener('load', () => setUrl(reader.result as string));
+    reader.readAsDataURL(image);
+    return () => reader.abort();
   }, [image]);
   if (isBroken)
     return (

@@ -65,9 +65,9 @@ export function useUploader(destination: Destination): Uploader {
               {taken.length > MAX_NAMED && <List.Item>and {formatCount(taken.length - MAX_NAMED)} more</List.Item>}
             </List>
             <Text>
-              {versioning === 'Off'
-                ? 'Versioning is off, so replaced contents cannot be recovered.'
-                : 'Versioning is suspended, so only versions written while it was enabled are kept.'}
+              {versioning === 'Suspended'
+                ? 'Versioning is suspended, so only versions written while it was enabled are kept.'
+                : 'Without versioning, replaced contents cannot be recovered.'}
             </Text>
             <Group justify="flex-end" gap="xs">
               <Button variant="default" data-autofocus onClick={answer([])}>

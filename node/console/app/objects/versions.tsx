@@ -10,7 +10,16 @@ import { StatusBadge } from '../ui/badges.tsx';
 import { confirmDeletion, notifySuccess } from '../ui/dialogs.tsx';
 import { formatBytes, formatTime } from '../ui/format.ts';
 import { ErrorAlert } from '../ui/states.tsx';
-import { type Entry, FIRST_PAGE, type ListingPage, listVersionsOfKey, refreshListings, type Versioning } from './listing.ts';
+import {
+  collect,
+  type Entry,
+  FIRST_PAGE,
+  type ListingPage,
+  listAll,
+  listVersionsOfKey,
+  refreshListings,
+  type Versioning,
+} from './listing.ts';
 import { download, type ObjectName, restoreVersion } from './transfers.ts';
 
 const PAGE_SIZE = 50;
@@ -40,7 +49,15 @@ export function Versions({ name, versioning, versions, may }: Props): JSX.Elemen
   const { api } = useConsole();
   const queries = useQueryClient();
   const entries = versions.data?.pages.flatMap((page) => page.entries) ?? [];
-  const remove = async ({ versionId = 'null' }: Entry): Promise<void> => {
+  const remove = async ({ kind, modified, versionId = 'null' }: Entry): Promise<void> => {
+    // While versioning is suspended, every write takes the ID null, so it may no longer name what the list shows.
+    if (versionId === 'null') {
+      const stored = await collect(listAll(api.s3, { bucket: name.bucket, prefix: name.key }, listVersionsOfKey), Infinity);
+      if (!stored.some((one) => one.versionId === versionId && one.kind === kind && Number(one.modified) === Number(modified))) {
+        await refreshListings(queries);
+        throw new Error('The null version has changed since it was listed. Nothing was deleted.');
+      }
+    }
     await api.s3.send(new DeleteObjectCommand({ Bucket: name.bucket, Key: name.key, VersionId: versionId }));
     await refreshListings(queries);
   };
@@ -52,12 +69,11 @@ export function Versions({ name, versioning, versions, may }: Props): JSX.Elemen
   };
   const restoration = useMutation({ mutationFn: restore });
   const askToRestore = (entry: Entry): void => {
-    const isLossy =
-      versioning === 'Suspended' &&
-      entry.kind === 'object' &&
-      entries.some(({ kind, versionId }) => kind === 'object' && versionId === 'null');
+    // The null version can be on a page that is not loaded.
+    const mayHaveNull = versions.hasNextPage || entries.some(({ kind, versionId }) => kind === 'object' && versionId === 'null');
+    const isLossy = versioning !== 'Enabled' && entry.kind === 'object' && mayHaveNull;
     if (!isLossy) return restoration.mutate(entry);
-    const description = 'Versioning is suspended, so the restored copy replaces the version with the ID null. This cannot be undone.';
+    const description = 'While versioning is suspended, the restored copy replaces the version with the ID null. This cannot be undone.';
     confirmDeletion({
       title: 'Replace the null version?',
       names: [name.key],
