@@ -58,7 +58,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
     );
   }
   const bucket: BucketUsage = data?.buckets[0] ?? { name, createdMs: 0, usage: null, namespace: null };
-  const { usage, versioning = 'Off' } = bucket;
+  const { usage } = bucket;
   return (
     <Page
       title={name}
