@@ -1,5 +1,6 @@
 /** Confirmations and notifications. */
 import { Button, Group, List, Stack, Text, TextInput } from '@mantine/core';
+import { randomId } from '@mantine/hooks';
 import { modals } from '@mantine/modals';
 import { notifications } from '@mantine/notifications';
 import { useMutation } from '@tanstack/react-query';
@@ -26,7 +27,13 @@ type Deletion = {
 };
 
 export function confirmDeletion(deletion: Deletion): void {
-  const id: string = modals.open({ title: deletion.title, children: <DeletionForm {...deletion} close={() => modals.close(id)} /> });
+  // Without a key, a dialog that opens while the last one fades out inherits its typed confirmation.
+  const modalId = randomId();
+  modals.open({
+    modalId,
+    title: deletion.title,
+    children: <DeletionForm key={modalId} {...deletion} close={() => modals.close(modalId)} />,
+  });
 }
 
 function DeletionForm(props: Deletion & { readonly close: () => void }): JSX.Element {
