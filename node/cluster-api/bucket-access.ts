@@ -52,6 +52,8 @@ function accessToBatch(terms: AccessTerms, own: Examples, buckets: readonly Buck
   });
 }
 
+const some = (texts: readonly string[]): readonly string[] => [...new Set(texts)].slice(0, MAX_EXAMPLES);
+
 /** First the listing of the whole bucket, then requests that the policies suggest. */
 function permissionsOn(bucket: string, examples: readonly Examples[]): readonly Permission[] {
   const list = (prefix: string, delimiter: string): Permission => ({
@@ -61,7 +63,6 @@ function permissionsOn(bucket: string, examples: readonly Examples[]): readonly 
   });
   const keys = examples.flatMap(({ objects }) => objects.filter(({ buckets }) => fits(buckets, bucket)).map(({ key }) => key));
   if (keys.length === 0) return [list('', '')];
-  const some = (texts: readonly string[]): readonly string[] => [...new Set(texts)].slice(0, MAX_EXAMPLES);
   return [
     list('', ''),
     ...some(['', ...examples.flatMap(({ prefixes }) => prefixes)]).map((prefix) => list(prefix, '/')),
@@ -69,12 +70,13 @@ function permissionsOn(bucket: string, examples: readonly Examples[]): readonly 
   ];
 }
 
+const instance = (pattern: string): string => pattern.replace(/[*?]/g, 'x');
+
 /** Keys and prefixes that the patterns in these encoded statements match. */
 function examplesIn(statements: string | undefined, { contextEntries }: AccessTerms): Examples {
   const lookUp = (name: string): string | undefined =>
     contextEntries.find((_, index) => index % 2 === 1 && contextEntries[index - 1]?.toLowerCase() === name.trim().toLowerCase());
   const resolve = (text: string): string => text.replace(/\$\{([^},]*)[^}]*\}/g, (_, name: string) => lookUp(name) ?? name);
-  const instance = (pattern: string): string => pattern.replace(/[*?]/g, 'x');
   const resources = escapedLines.values(statements ?? '', 'resource').filter((arn) => arn === '*' || arn.startsWith(ARN_PREFIX));
   const objects = resources.map((arn) => {
     const [buckets = '', ...key] = resolve(arn === '*' ? arn : arn.slice(ARN_PREFIX.length)).split('/');

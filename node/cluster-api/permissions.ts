@@ -124,9 +124,10 @@ function tagsOf(arn: string, identities: Identities, account: string): readonly 
   return (kind === 'oidc-provider' ? findNamed(identities.providers, rest) : policyOfArn({ identities, account }, arn))?.tags ?? [];
 }
 
+const denied = (reason: string): Verdict => ({ outcome: 'implicit-deny', reason });
+
 async function decideSts(permission: Permission, contextEntries: readonly (readonly [string, string])[], check: Check): Promise<Verdict> {
   const { caller, terms, isSession } = check.principal;
-  const denied = (reason: string): Verdict => ({ outcome: 'implicit-deny', reason });
   const action = permission.action.toLowerCase();
   if (action === 'sts:getcalleridentity') return OPEN;
   if (action === 'sts:getsessiontoken') return isSession ? denied('Temporary credentials cannot call GetSessionToken.') : OPEN;

@@ -54,7 +54,11 @@ export function simulatedPrincipal(asker: Principal, arn: string, { identities, 
       .join(''),
     contextEntries: [
       ...contextEntries.filter((_, index) => !OF_SIGNER.test(contextEntries[index - (index % 2)] ?? '')),
-      ...['aws:principalarn', arn, 'aws:userid', entity.id, 'aws:principaltype', kind === 'user' ? 'User' : 'AssumedRole'],
+      ...Object.entries({
+        'aws:principalarn': arn,
+        'aws:userid': entity.id,
+        'aws:principaltype': kind === 'user' ? 'User' : 'AssumedRole',
+      }).flat(),
       ...(kind === 'user' ? ['aws:username', entity.name] : ['aws:multifactorauthpresent', 'false']),
       ...(entity.legacyName === undefined ? [] : ['openlake:legacyname', entity.legacyName.slice(entity.legacyName.lastIndexOf('/') + 1)]),
       ...entity.tags.flatMap(({ key, value }) => [`aws:principaltag/${key}`, value]),

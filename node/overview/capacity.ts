@@ -24,6 +24,8 @@ function spaceOf({ set, drives }: SetSafety) {
   };
 }
 
+const secondsFor = (freeBytes: number, rate = 0): number => (rate > 0 ? freeBytes / rate : Infinity);
+
 /** `isMoving`: objects move between the sets, so that only the sum of their growth says something about the future. */
 export function capacityOf(sets: readonly SetSafety[], { isMoving }: { readonly isMoving: boolean }): Capacity {
   const spaces = sets.map(spaceOf);
@@ -31,7 +33,6 @@ export function capacityOf(sets: readonly SetSafety[], { isMoving }: { readonly 
   const usedBytes = sum(spaces, (space) => space.data * space.usedBytes);
   const windows = spaces.flatMap(({ growth }) => growth?.windowSeconds ?? []);
   const growthBytesPerSecond = Math.round(sum(spaces, ({ data, growth }) => data * (growth?.bytesPerSecond ?? 0)));
-  const secondsFor = (freeBytes: number, rate = 0): number => (rate > 0 ? freeBytes / rate : Infinity);
   const fullInSeconds = isMoving
     ? secondsFor(usableBytes - usedBytes, growthBytesPerSecond)
     : Math.min(...spaces.map((space) => secondsFor(space.capacityBytes - space.usedBytes, space.growth?.bytesPerSecond)));

@@ -31,12 +31,13 @@ export function assessSets(sets: readonly ErasureSet[], members: readonly Member
   return sets.map((set) => assessSet(set, bySet.get(set.id) ?? []));
 }
 
+const hasRoom = ({ report }: Drive): boolean => report?.isFull !== true;
+
 function assessSet(set: ErasureSet, drives: readonly Drive[]): SetSafety {
   const { size, write, read } = quorums(set);
   const voting = drives.filter(({ isVoting }) => isVoting);
   const filled = voting.filter(({ report }) => report?.redundancy !== 'Backfilling');
   const complete = voting.filter(({ status }) => status.state !== 'Healing');
-  const hasRoom = ({ report }: Drive): boolean => report?.isFull !== true;
   const canRead = voting.length >= read && filled.length >= set.data;
   const canWrite = canRead && voting.filter(hasRoom).length >= write;
   // Unless every drive is known to be complete, an object may have only the shards of its write quorum.

@@ -13,8 +13,9 @@ export function storageProblems(facts: Facts): Problem[] {
   return [...setProblems(facts), ...faultProblems(facts), ...spaceProblems(facts), ...moveProblems(facts)];
 }
 
+const missing = ({ drives }: SetSafety): number[] => drives.flatMap(({ isVoting, node }) => (isVoting ? [] : [node]));
+
 function setProblems({ sets, site }: Facts): Problem[] {
-  const missing = ({ drives }: SetSafety): number[] => drives.flatMap(({ isVoting, node }) => (isVoting ? [] : [node]));
   const find = (
     matches: (set: SetSafety) => boolean,
     [one, many]: readonly [string, string],
@@ -66,9 +67,10 @@ function driveProblem({ members }: Facts, matches: (drive: Drive) => boolean, de
 
 const withPath = ({ status }: Drive, text: string): string => `The drive at ${status.path} reports: ${text}`;
 
+const lost = (drive: Drive): number => drive.report?.unrecoverableObjects ?? 0;
+
 function faultProblems(facts: Facts): Problem[] {
   const { site } = facts;
-  const lost = (drive: Drive): number => drive.report?.unrecoverableObjects ?? 0;
   // The drives of a local cluster are directories on one disk by design.
   const isAtRisk = ({ report }: Drive): boolean => site.platform !== 'local' && (report?.warnings.length ?? 0) > 0;
   return [
@@ -115,9 +117,10 @@ function faultProblems(facts: Facts): Problem[] {
   ];
 }
 
+const isNearlyFull = ({ report }: Drive): boolean =>
+  report !== undefined && !report.isFull && 100 * report.usedBytes > MOST_FULL_PERCENT * report.capacityBytes;
+
 function spaceProblems(facts: Facts): Problem[] {
-  const isNearlyFull = ({ report }: Drive): boolean =>
-    report !== undefined && !report.isFull && 100 * report.usedBytes > MOST_FULL_PERCENT * report.capacityBytes;
   const common = { severity: 'warning', nextStep: FREE_SPACE, command: statusCommand(facts.site) } as const;
   return [
     ...driveProblem(

@@ -104,9 +104,10 @@ test('GetClusterStatus needs its permission, which a managed policy grants', asy
   assert.equal((await call(watcher, 'ListBucketUsage', {})).buckets.filter(({ usage }) => usage !== null).length, 5);
 });
 
+const seenBy = async (keys: Keys, input = {}): Promise<string> =>
+  (await call(keys, 'ListBucketUsage', input)).buckets.map(({ name, usage }) => (usage === null ? name : `${name}+`)).join(' ');
+
 test('ListBucketUsage shows sizes, names or nothing, by what the caller may do', async () => {
-  const seenBy = async (keys: Keys, input = {}): Promise<string> =>
-    (await call(keys, 'ListBucketUsage', input)).buckets.map(({ name, usage }) => (usage === null ? name : `${name}+`)).join(' ');
   assert.equal(await seenBy(alice), 'homes models+ shared+');
   assert.equal(await seenBy(nobody), '');
   assert.equal(await seenBy(await createUser('lister', allow('s3:ListAllMyBuckets', '*'))), 'homes logs models secret shared');
@@ -119,6 +120,13 @@ test('ListBucketUsage shows sizes, names or nothing, by what the caller may do',
   assert.deepEqual([shared?.usage?.objects, shared?.usage?.bytes], [2, 6]);
 });
 
+type Case = readonly [PermissionQuery, (keys: Keys) => Promise<Reply>];
+
+const ofS3 = (action: string, name: string, line: string, context = {}): Case => [
+  { action, resource: s3Arn(name), context },
+  (keys) => send(keys, line),
+];
+
 test('GetPermissions agrees with real requests', async () => {
   const Policy = policyOf(allow(['s3:GetObject', 'iam:ListUsers'], '*'));
   const callers = {
@@ -130,11 +138,6 @@ test('GetPermissions agrees with real requests', async () => {
     role: keysOf(await succeeded(sts(alice, 'AssumeRole', assume))),
     'limited role': keysOf(await succeeded(sts(alice, 'AssumeRole', { ...assume, Policy }))),
   };
-  type Case = readonly [PermissionQuery, (keys: Keys) => Promise<Reply>];
-  const ofS3 = (action: string, name: string, line: string, context = {}): Case => [
-    { action, resource: s3Arn(name), context },
-    (keys) => send(keys, line),
-  ];
   const cases: readonly Case[] = [
     ...['models/a', 'models/locked', 'shared/a', 'shared/tagged', 'secret/a'].map((path) => ofS3('s3:GetObject', path, `GET /${path}`)),
     ...['shared', 'homes', '.openlake'].map((bucket) => ofS3('s3:ListBucket', bucket, `GET /${bucket}`)),
@@ -205,12 +208,13 @@ test('bad input is refused with the name of the parameter', async () => {
   assert.match(await refusal(alice, 'toString'), /^400 InvalidAction/);
 });
 
+const preflight = (from: string, names: string): Promise<Reply> =>
+  send(root, 'OPTIONS /missing/key', {
+    headers: { origin: from, 'access-control-request-method': 'PUT', 'access-control-request-headers': names },
+  });
+
 test('the console can read every response, and other pages remain subject to the CORS rules', async () => {
   const [origin, mark] = ['http://localhost:9080', 'x-openlake-console'];
-  const preflight = (from: string, names: string): Promise<Reply> =>
-    send(root, 'OPTIONS /missing/key', {
-      headers: { origin: from, 'access-control-request-method': 'PUT', 'access-control-request-headers': names },
-    });
   const headers = { origin, [mark]: '1' };
   const wrong = { ...alice, secret_key: 'wrong' };
   for (const [reply, status, allowed] of [
@@ -227,6 +231,8 @@ test('the console can read every response, and other pages remain subject to the
     assert.deepEqual([reply.status, reply.headers['access-control-allow-origin']], [status, allowed], reply.body.toString());
     assert.equal(reply.headers['access-control-allow-credentials'], undefined);
   }
+  const anonymous = await fetch(`${cluster.envOf(alice)['AWS_ENDPOINT_URL']}/models/a`, { headers });
+  assert.equal(anonymous.headers.get('access-control-allow-origin'), null);
 });
 
 test('the audit log has no cluster API calls', async () => {

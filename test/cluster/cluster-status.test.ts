@@ -9,6 +9,10 @@ import { rawClient } from './signed-request.ts';
 
 const OBJECT_BYTES = 2 ** 20;
 
+const isSafe = ({ headline, problems }: ClusterStatus): boolean => headline === 'Your data is safe' && problems.length === 0;
+
+const written = ({ traffic }: ClusterStatus): number => traffic.reduce((bytes, point) => bytes + 2 * point.writeBytesPerSecond, 0);
+
 test('the status follows traffic, failures and recovery, also without a quorum', async () => {
   using folder = temporaryFolder();
   const authority = new CertificateAuthority(folder.path, 'ca');
@@ -44,7 +48,6 @@ test('the status follows traffic, failures and recovery, also without a quorum',
     assert.ok(status);
     return status;
   };
-  const isSafe = ({ headline, problems }: ClusterStatus): boolean => headline === 'Your data is safe' && problems.length === 0;
 
   const idle = await awaitStatus('the cluster is healthy', (status) => isSafe(status) && status.traffic.length >= 2);
   assert.deepEqual([idle.tolerance.writes?.nodes, idle.tolerance.reads?.nodes, idle.activities], [1, 2, []]);
@@ -61,7 +64,6 @@ test('the status follows traffic, failures and recovery, also without a quorum',
   const writer = connect(1);
   assert.equal((await writer.send('PUT', '/models')).status, 200);
   assert.equal((await writer.send('PUT', '/models/weights', { body: 'x'.repeat(OBJECT_BYTES) })).status, 200);
-  const written = ({ traffic }: ClusterStatus): number => traffic.reduce((bytes, point) => bytes + 2 * point.writeBytesPerSecond, 0);
   await awaitStatus("another node's write is counted once", (status) => Math.abs(written(status) - OBJECT_BYTES) < 10);
 
   await nodes[3]?.end('SIGKILL');

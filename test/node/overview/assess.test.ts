@@ -96,10 +96,11 @@ test('a partition needs two running nodes that have lost each other', () => {
   assert.deepEqual(titles(withReport(oneSided, 2, { lostPeers: [1] })), ['2 nodes cannot reach all of their peers']);
 });
 
+const command = (cluster: Observed, platform: Observed['site']['platform']) =>
+  assess({ ...cluster, site: { ...cluster.site, platform } }).problems[0]?.command ?? '';
+
 test('commands fit the platform, and never contain a name that a shell would interpret', () => {
   const failed = withDrive(FOUR, [1, 0], { state: 'Failed' });
-  const command = (cluster: Observed, platform: Observed['site']['platform']) =>
-    assess({ ...cluster, site: { ...cluster.site, platform } }).problems[0]?.command ?? '';
   assert.match(command(failed, 'kubernetes'), /^kubectl -n openlake logs .*spec.nodeName=gpu-002/);
   assert.equal(command(failed, 'hosts'), 'ssh 10.40.0.12 journalctl -u openlake -n 100');
   assert.equal(command(withReport(failed, 1, { name: 'two words' }), 'local'), 'openlake status');
