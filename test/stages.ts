@@ -229,7 +229,7 @@ function systemTests(): readonly Job[] {
     ),
     ...files(withNodes('cluster', 'all', 'python', 'dex'), /^test\/cluster\/openid-provider\./),
     ...files(withNodes('console', 'standard', 'chromium'), /^test\/console\/(?!oidc\.)/),
-    ...files(withNodes('console', 'all', 'chromium', 'dex'), /^test\/console\/oidc\./),
+    ...files(withNodes('console', 'standard', 'chromium', 'dex'), /^test\/console\/oidc\./),
     ...files(withNodes('kube', 'standard', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
     ...files(withNodes('kube', 'all', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
     ...files(withNodes('faults', 'standard', 'root', 'firewall'), /^test\/faults\//),
