@@ -136,6 +136,7 @@ const table = {
   S3TlsChanged: { place: 'Event', impact: 'if nodes require TLS, clients that use http:// are rejected' },
   CertificateNotRequested: { place: 'Event', impact: 'no certificate is issued yet; the operator retries' },
   ConsoleNotExposed: { place: 'Event', impact: 'the console lacks its Service or Ingress, or they are outdated; S3 is not affected' },
+  ConsoleOidcDisabled: { place: 'Event', impact: 'OIDC sign-in to the console is disabled until the Secret is valid; S3 is not affected' },
   RolloutDone: { place: 'Event', impact: 'none' },
   SetsChanged: { place: 'Event', impact: 'depends on the state of the erasure sets' },
   SecretsGenerated: { place: 'Event', impact: 'none' },

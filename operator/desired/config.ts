@@ -41,7 +41,7 @@ export type ClusterSecrets = {
   readonly masterKeys?: readonly string[] | undefined;
   /** If absent, SSE-KMS is refused. */
   readonly kms?: KmsConfig | undefined;
-  /** The console's OIDC client secret. If absent, it is a public client. */
+  /** The console's OIDC client secret. If the resource references one and it is absent, OIDC sign-in is disabled. */
   readonly consoleSecret?: string | undefined;
   /** If absent, links between nodes are authenticated, but not encrypted. */
   readonly peerTls?: PeerTlsSettings | undefined;

@@ -12,7 +12,9 @@ export function consoleTable(
 ): ConsoleTable | undefined {
   if (!spec.enabled) return { enabled: false };
   const { url, s3Url } = publicUrlsOf(spec);
-  const { port, oidc } = spec;
+  const { port } = spec;
+  // Without its secret, a confidential client would act as a public one, which the provider rejects.
+  const oidc = spec.oidc?.clientSecretRef !== undefined && from.clientSecret === undefined ? undefined : spec.oidc;
   const table: ConsoleTable = {
     ...(port !== undefined && !from.sharesAddress && { port }),
     ...(url !== undefined && { url }),

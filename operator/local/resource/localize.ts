@@ -4,6 +4,7 @@
  * There are no node labels, drives are directories, and all nodes share CPUs and memory.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
+import type { ConsoleSpec } from '../../api/console.ts';
 import type { PoolSpec } from '../../api/pool.ts';
 import { parseBytes } from '../../api/quantity.ts';
 import type { Candidate } from '../../plan/snapshot.ts';
@@ -20,7 +21,7 @@ export function localize(
   const pools = cluster.spec.pools.map((pool) => localizePool(pool, notes));
   const { io, credentials, adopt, encryption, ...spec } = cluster.spec;
   const { kms, ...masterKey } = encryption;
-  const { ingress: _ingress, ...webConsole } = spec.console;
+  const { ingress: _ingress, oidc, ...webConsole } = spec.console;
   const cores = io.cores === 'Auto' ? Math.max(1, Math.floor(machine.cores / nodes)) : io.cores;
   // All nodes together get half of the memory, but each at least what it needs to start.
   const share = Math.max(64, Math.floor(machine.memoryBytes / 2 / nodes / 2 ** 20));
@@ -29,8 +30,7 @@ export function localize(
   if (adopt !== undefined) notes.push('adopt is ignored: the data directory determines which cluster its drives belong to');
   if (spec.replacement?.automatic !== undefined) notes.push('replacement.automatic is ignored: there are no spare nodes on this machine');
   if (spec.console.ingress !== undefined) notes.push('console.ingress is ignored: Ingresses exist only on Kubernetes');
-  if (spec.console.oidc?.clientSecretRef !== undefined)
-    notes.push('console.oidc.clientSecretRef is ignored: Secrets exist only on Kubernetes');
+  if (oidc?.clientSecretRef !== undefined) notes.push('console.oidc.clientSecretRef is ignored: Secrets exist only on Kubernetes');
   if (kms !== undefined) notes.push('encryption.kms is ignored: Secrets exist only on Kubernetes');
   if (credentials.root !== undefined) notes.push('root credentials are generated; Secrets exist only on Kubernetes');
   return {
@@ -40,13 +40,18 @@ export function localize(
         ...spec,
         pools,
         credentials: {},
-        console: webConsole,
+        console: { ...webConsole, ...(oidc !== undefined && { oidc: asPublicClient(oidc) }) },
         encryption: masterKey,
         io: { ...io, cores, memory: `${Math.min(asked, share)}Mi` },
       },
     },
     notes,
   };
+}
+
+function asPublicClient(client: NonNullable<ConsoleSpec['oidc']>): NonNullable<ConsoleSpec['oidc']> {
+  const { clientSecretRef: _, ...oidc } = client;
+  return oidc;
 }
 
 function localizePool(pool: PoolSpec, notes: string[]): PoolSpec {

@@ -7,7 +7,7 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
 import { no } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
-import { planConsoleSecret } from './console-secret.ts';
+import { findConsoleSecret } from './console-secret.ts';
 import { planCredentials } from './credentials.ts';
 import { type Identity, identitySecret, planIdentity } from './identity.ts';
 import { planKms } from './kms.ts';
@@ -43,10 +43,6 @@ export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecre
     findings.CredentialsValid = no(kms.reason, kms.message);
     return undefined;
   }
-  const client = planConsoleSecret(resource, snapshot);
-  if (client.kind === 'blocked') {
-    findings.CredentialsValid = no(client.reason, client.message);
-    return undefined;
-  }
-  return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms, consoleSecret: client.secret };
+  const consoleSecret = findConsoleSecret(draft, resource);
+  return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms, consoleSecret };
 }

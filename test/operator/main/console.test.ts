@@ -11,7 +11,7 @@ import { decodeData, encodeData } from '../../../operator/kube/secret-data.ts';
 import { eventually } from '../../support/wait.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 import { sampleDocument } from '../sample-cluster.ts';
-import { condition, createResource, isDone, place, startOperator, status } from './running-operator.ts';
+import { createResource, isDone, place, startOperator, status } from './running-operator.ts';
 
 const SECRETS = '/api/v1/namespaces/ns/secrets';
 const INGRESSES = '/apis/networking.k8s.io/v1/namespaces/ns/ingresses';
@@ -82,7 +82,8 @@ test('the OIDC client secret reaches the nodes once its Secret exists', async ()
   createResource(kube, { console: { oidc } });
   await using operators = new AsyncDisposableStack();
   operators.use(startOperator(kube));
-  await eventually(() => condition(kube, 'CredentialsValid') === 'False SecretMissing: Secret ns/sso does not exist');
+  await eventually(() => isDone(kube));
+  assert.equal(tableOf(kube), undefined);
   const secret = {
     apiVersion: 'v1',
     kind: 'Secret',
@@ -90,7 +91,7 @@ test('the OIDC client secret reaches the nodes once its Secret exists', async ()
     data: encodeData({ clientSecret: 'x1\n' }),
   };
   kube.store.put({ collection: SECRETS, name: 'sso' }, secret);
-  await eventually(() => status(kube)?.config !== undefined);
+  await eventually(() => tableOf(kube) !== undefined);
   assert.deepEqual(tableOf(kube), { oidc_issuer: oidc.issuer, oidc_client_id: 'lake', oidc_roles: ['admins'], oidc_client_secret: 'x1' });
   assert.deepEqual(check(Console, tableOf(kube)).problems, []);
 });
