@@ -5,11 +5,11 @@ import { type JSX, useState } from 'react';
 import { QUOTAS } from '../../../iam/quotas.ts';
 import { useConsole } from '../session/context.ts';
 import { StatusBadge } from '../ui/badges.tsx';
-import { confirmDeletion, notifyError } from '../ui/dialogs.tsx';
+import { confirmDeletion, notifyError, openDialog } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
 import { type Entity, fieldOf, readOne, useListing, useMay, useRefresh } from './iam.ts';
 import { expirationOf, NewKeyForm, useLifetime } from './new-key.tsx';
-import { DialogForm, Listed, openDialog, Row, Rows, rowButton, SMALL_BUTTON, timeOf } from './parts.tsx';
+import { DialogForm, Listed, Row, Rows, rowButton, SMALL_BUTTON, timeOf } from './parts.tsx';
 
 type Props = { readonly user: Pick<Entity, 'name' | 'arn'> };
 

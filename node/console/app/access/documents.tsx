@@ -5,11 +5,11 @@ import { RESOURCE_POLICY_PREFIX } from '../../../names/namespace-protocol.ts';
 import { PolicyEditor } from '../policy/policy-editor.tsx';
 import { useConsole } from '../session/context.ts';
 import { StatusBadge } from '../ui/badges.tsx';
-import { confirmDeletion, notifyError } from '../ui/dialogs.tsx';
+import { confirmDeletion, notifyError, openDialog } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
 import { UserText } from '../ui/user-text.tsx';
 import { decodeDocument, type Entity, KINDS, named, readOne, useListing, useMay, useRefresh } from './iam.ts';
-import { DialogForm, isName, Listed, NameInput, openDialog, Row, Rows, SMALL_BUTTON } from './parts.tsx';
+import { DialogForm, isName, Listed, NameInput, Row, Rows, SMALL_BUTTON } from './parts.tsx';
 
 type FormProps = {
   readonly kind: 'user' | 'trust';

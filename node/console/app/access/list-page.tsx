@@ -1,17 +1,19 @@
 /** The list of all users, groups, roles or policies, and the forms that create one. */
+
 import { Button, Text } from '@mantine/core';
 import { FileText, KeyRound, Shield, User, Users } from 'lucide-react';
 import { type JSX, type ReactNode, useState } from 'react';
 import { useNavigate } from 'react-router';
 import { useConsole } from '../session/context.ts';
 import { KubernetesBadge, StatusBadge } from '../ui/badges.tsx';
+import { openDialog } from '../ui/dialogs.tsx';
 import { countOf } from '../ui/format.ts';
 import { Page, Section } from '../ui/page.tsx';
 import { EmptyState } from '../ui/states.tsx';
 import { DocumentForm } from './documents.tsx';
 import { GiveKeyForm } from './give-key.tsx';
 import { type Entity, entityOf, fieldOf, isBuiltIn, KINDS, type Kind, listCall, pathOf, readOne, useListing, useMay } from './iam.ts';
-import { DialogForm, EntityTable, isName, Listed, NameInput, openDialog, timeOf } from './parts.tsx';
+import { DialogForm, EntityTable, isName, Listed, NameInput, timeOf } from './parts.tsx';
 
 const ICONS = { user: User, group: Users, role: Shield, policy: FileText } as const;
 const DESCRIPTIONS = {

@@ -1,9 +1,8 @@
 /** The dialogs and tables that the access pages share. */
 import { Anchor, Button, Group, Pagination, Stack, Table, Text, TextInput } from '@mantine/core';
-import { randomId } from '@mantine/hooks';
 import { modals, useModals } from '@mantine/modals';
 import { Search } from 'lucide-react';
-import { Fragment, type JSX, type ReactNode, useState } from 'react';
+import { type JSX, type ReactNode, useState } from 'react';
 import { Link } from 'react-router';
 import { formatCount, formatTime } from '../ui/format.ts';
 import { ErrorAlert, Loading } from '../ui/states.tsx';
@@ -15,13 +14,6 @@ const SEARCH_FROM_ROWS = 10;
 export const SMALL_BUTTON = { variant: 'default', size: 'compact-sm' } as const;
 
 export const timeOf = (text: string): string => (text === '' ? '' : formatTime(new Date(text)));
-
-export function openDialog(title: string, content: (close: () => void) => ReactNode, size = 'md'): void {
-  const modalId = randomId();
-  // Without a key, a dialog that opens while the last one fades out inherits its state, which can be a secret.
-  const children = <Fragment key={modalId}>{content(() => modals.close(modalId))}</Fragment>;
-  modals.open({ modalId, title, size, closeOnClickOutside: false, children });
-}
 
 type FormProps = {
   readonly label: string;

@@ -7,12 +7,12 @@ import type { Api } from '../api/api.ts';
 import { PolicyEditor } from '../policy/policy-editor.tsx';
 import { useConsole } from '../session/context.ts';
 import { StatusBadge } from '../ui/badges.tsx';
-import { confirmDeletion, notifyError } from '../ui/dialogs.tsx';
+import { confirmDeletion, notifyError, openDialog } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
 import { ErrorAlert, Loading } from '../ui/states.tsx';
 import { DocumentForm, showDocument } from './documents.tsx';
 import { decodeDocument, type Entity, entityOf, fieldOf, isBuiltIn, KINDS, named, readOne, useListing, useMay, useRefresh } from './iam.ts';
-import { EntityTable, Listed, openDialog, Row, Rows, rowButton, SMALL_BUTTON, timeOf } from './parts.tsx';
+import { EntityTable, Listed, Row, Rows, rowButton, SMALL_BUTTON, timeOf } from './parts.tsx';
 
 type Props = { readonly policy: Entity };
 

@@ -2,10 +2,10 @@
 import { Button, Select, TextInput } from '@mantine/core';
 import { type JSX, useState } from 'react';
 import { useConsole } from '../session/context.ts';
-import { confirmDeletion } from '../ui/dialogs.tsx';
+import { confirmDeletion, openDialog } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
 import { type Call, type Entity, entityOf, isBuiltIn, KINDS, type Kind, listCall, named, useListing, useMay, useRefresh } from './iam.ts';
-import { DialogForm, EntityTable, Listed, openDialog, SMALL_BUTTON } from './parts.tsx';
+import { DialogForm, EntityTable, Listed, SMALL_BUTTON } from './parts.tsx';
 
 export const MAX_OPTIONS = 50;
 

@@ -1,13 +1,14 @@
 /** All buckets that the user can see. Filter and order apply to all of them, and the table shows one page. */
+
 import { Anchor, Button, Group, Pagination, Stack, Table, Text, TextInput, UnstyledButton } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
-import { modals } from '@mantine/modals';
 import { useQuery } from '@tanstack/react-query';
 import { ArrowDown, ArrowUp, Database, Search } from 'lucide-react';
 import { type JSX, useMemo, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
 import { useConsole } from '../session/context.ts';
+import { openDialog } from '../ui/dialogs.tsx';
 import { countOf, formatBytes, formatCount, formatTime } from '../ui/format.ts';
 import { Page, Section } from '../ui/page.tsx';
 import { EmptyState, ErrorAlert, Loading } from '../ui/states.tsx';
@@ -184,13 +185,13 @@ function BucketRow({ bucket }: { readonly bucket: BucketUsage }): JSX.Element {
 function OpenByNameButton(): JSX.Element | null {
   if (useConsole().session.identity.kind === 'root') return null;
   return (
-    <Button variant="default" onClick={() => modals.open({ title: 'Open a bucket by name', children: <OpenByNameForm /> })}>
+    <Button variant="default" onClick={() => openDialog('Open a bucket by name', (close) => <OpenByNameForm close={close} />)}>
       Open a bucket by name
     </Button>
   );
 }
 
-function OpenByNameForm(): JSX.Element {
+function OpenByNameForm({ close }: { readonly close: () => void }): JSX.Element {
   const navigate = useNavigate();
   const [text, setText] = useState('');
   const [name = '', ...segments] = text
@@ -200,7 +201,7 @@ function OpenByNameForm(): JSX.Element {
   const prefix = segments.join('/');
   const open = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
-    modals.closeAll();
+    close();
     void navigate(prefix === '' ? bucketPath(name) : `${bucketPath(name)}?${new URLSearchParams({ prefix })}`);
   };
   return (

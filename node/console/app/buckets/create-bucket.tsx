@@ -1,7 +1,6 @@
 /** The dialog that creates a durable bucket or a cache bucket. */
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { Button, Group, Radio, Stack, TextInput } from '@mantine/core';
-import { modals } from '@mantine/modals';
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { Plus } from 'lucide-react';
 import { type JSX, useState } from 'react';
@@ -11,7 +10,7 @@ import { CACHE_AGE_TAG, CACHE_SIZE_TAG } from '../../../text/cache-limits.ts';
 import type { Api } from '../api/api.ts';
 import { useConsole } from '../session/context.ts';
 import { bucketArn, type Permissions, usePermissions } from '../session/permissions.ts';
-import { notifyError, notifySuccess } from '../ui/dialogs.tsx';
+import { notifyError, notifySuccess, openDialog } from '../ui/dialogs.tsx';
 import { ErrorAlert } from '../ui/states.tsx';
 import { areValid, type Field, Fields, isChecked, type Values } from './fields.tsx';
 import { CACHE_AGE, CACHE_SIZE } from './quantities.ts';
@@ -48,8 +47,7 @@ export function CreateBucketButton({ name }: { readonly name?: string }): JSX.El
     quota: { action: 's3:PutBucketQuota', resource },
   });
   if (!may.create || (name !== undefined && bucketNameProblem(name) !== undefined)) return null;
-  const open = (): void =>
-    void modals.open({ title: 'Create a bucket', size: 500, children: <CreateForm initialName={name ?? ''} may={may} /> });
+  const open = (): void => openDialog('Create a bucket', (close) => <CreateForm initialName={name ?? ''} may={may} close={close} />, 500);
   return (
     <Button leftSection={<Plus size={15} aria-hidden />} onClick={open}>
       Create {name ?? 'bucket'}
@@ -80,7 +78,15 @@ async function configure(api: Api, Bucket: string, values: Values): Promise<void
     await writeQuota(api, Bucket, values).catch((error: unknown) => notifyError('The quota was not set', error));
 }
 
-function CreateForm({ initialName, may }: { readonly initialName: string; readonly may: Allowed }): JSX.Element {
+function CreateForm({
+  initialName,
+  may,
+  close,
+}: {
+  readonly close: () => void;
+  readonly initialName: string;
+  readonly may: Allowed;
+}): JSX.Element {
   const { api } = useConsole();
   const [client, navigate] = [useQueryClient(), useNavigate()];
   const [name, setName] = useState(initialName);
@@ -98,7 +104,7 @@ function CreateForm({ initialName, may }: { readonly initialName: string; readon
       if (kind === 'durable') await configure(api, name, values);
     },
     onSuccess: () => {
-      modals.closeAll();
+      close();
       notifySuccess(`Created the bucket ${name}`);
       void client.invalidateQueries({ queryKey: ['buckets'] });
       void navigate(bucketPath(name));
@@ -139,7 +145,7 @@ function CreateForm({ initialName, may }: { readonly initialName: string; readon
         <Fields fields={fields} value={values} onChange={setValues} isReadOnly={false} />
         <ErrorAlert error={problem === TAKEN ? null : creation.error} />
         <Group justify="flex-end" gap="xs">
-          <Button variant="default" onClick={() => modals.closeAll()}>
+          <Button variant="default" onClick={close}>
             Cancel
           </Button>
           <Button type="submit" loading={creation.isPending} disabled={problem !== false || !areValid(fields, values)}>

@@ -1,14 +1,15 @@
 /** Moving between folders, searching in one, and creating one. */
+
 import { PutObjectCommand } from '@aws-sdk/client-s3';
 import { Button, Group, Stack, TextInput } from '@mantine/core';
 import { useDebouncedCallback } from '@mantine/hooks';
-import { modals } from '@mantine/modals';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { FolderPlus, Search } from 'lucide-react';
 import { type JSX, useEffect, useRef, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
 import { useConsole } from '../session/context.ts';
 import { CopyIcon } from '../ui/copy.tsx';
+import { openDialog } from '../ui/dialogs.tsx';
 import { ErrorAlert } from '../ui/states.tsx';
 import { UserText } from '../ui/user-text.tsx';
 import { foldersOf, keyProblem } from './keys.ts';
@@ -85,12 +86,7 @@ export function GoToFolder({ place }: { readonly place: Place }): JSX.Element {
 }
 
 export function NewFolderButton({ bucket, place }: Props): JSX.Element {
-  const open = (): void => {
-    const id: string = modals.open({
-      title: 'New folder',
-      children: <NewFolderForm bucket={bucket} place={place} close={() => modals.close(id)} />,
-    });
-  };
+  const open = (): void => openDialog('New folder', (close) => <NewFolderForm bucket={bucket} place={place} close={close} />);
   return (
     <Button variant="default" leftSection={<FolderPlus size={15} aria-hidden />} onClick={open}>
       New folder

@@ -1,10 +1,11 @@
 /** A presigned link to an object. */
+
 import { Alert, NativeSelect, Stack, Text } from '@mantine/core';
-import { modals } from '@mantine/modals';
 import { useQuery } from '@tanstack/react-query';
 import { type JSX, useState } from 'react';
 import { useConsole } from '../session/context.ts';
 import { CodeBlock } from '../ui/copy.tsx';
+import { openDialog } from '../ui/dialogs.tsx';
 import { formatDuration, formatTime } from '../ui/format.ts';
 import { ErrorAlert } from '../ui/states.tsx';
 import { downloadUrl, type ObjectName } from './transfers.ts';
@@ -13,7 +14,7 @@ import { downloadUrl, type ObjectName } from './transfers.ts';
 const LIFETIMES = [900, 3600, 43_200, 86_400, 604_800].map((seconds) => ({ value: String(seconds), label: formatDuration(seconds) }));
 
 export function openShareDialog(name: ObjectName): void {
-  modals.open({ title: 'Share by link', size: 'lg', children: <ShareForm name={name} /> });
+  openDialog('Share by link', () => <ShareForm name={name} />, 'lg');
 }
 
 function ShareForm({ name }: { readonly name: ObjectName }): JSX.Element {

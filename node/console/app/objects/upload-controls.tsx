@@ -1,12 +1,11 @@
 /** Starts uploads from file pickers and by drag and drop, and asks before one replaces an object for good. */
 import type { S3Client } from '@aws-sdk/client-s3';
 import { Button, Group, List, Stack, Text } from '@mantine/core';
-import { modals } from '@mantine/modals';
 import { useMutation } from '@tanstack/react-query';
 import { FolderUp, Upload } from 'lucide-react';
 import { type ChangeEvent, type DragEvent, type JSX, type ReactNode, useRef, useState } from 'react';
 import { useConsole } from '../session/context.ts';
-import { notifyError } from '../ui/dialogs.tsx';
+import { notifyError, openDialog } from '../ui/dialogs.tsx';
 import { countOf, formatCount } from '../ui/format.ts';
 import { UserText } from '../ui/user-text.tsx';
 import { foldersOf } from './keys.ts';
@@ -48,43 +47,40 @@ export function useUploader(destination: Destination): Uploader {
       const taken = all.map(({ key }) => key).filter((key) => existing.has(key));
       if (taken.length === 0) return uploadQueue.add(s3, all);
       const others = all.filter(({ key }) => !existing.has(key));
-      const answer = (uploads: typeof all) => (): void => {
-        modals.close(id);
+      const answer = (uploads: typeof all, close: () => void) => (): void => {
+        close();
         uploadQueue.add(s3, uploads);
       };
-      const id: string = modals.open({
-        title: `Replace ${countOf(taken.length, 'object')}?`,
-        children: (
-          <Stack gap="sm">
-            <List listStyleType="none" className="name-list">
-              {taken.slice(0, MAX_NAMED).map((key) => (
-                <List.Item key={key}>
-                  <UserText>{key}</UserText>
-                </List.Item>
-              ))}
-              {taken.length > MAX_NAMED && <List.Item>and {formatCount(taken.length - MAX_NAMED)} more</List.Item>}
-            </List>
-            <Text>
-              {versioning === 'Suspended'
-                ? 'Versioning is suspended, so only versions written while it was enabled are kept.'
-                : 'Without versioning, replaced contents cannot be recovered.'}
-            </Text>
-            <Group justify="flex-end" gap="xs">
-              <Button variant="default" data-autofocus onClick={answer([])}>
-                Cancel
+      openDialog(`Replace ${countOf(taken.length, 'object')}?`, (close) => (
+        <Stack gap="sm">
+          <List listStyleType="none" className="name-list">
+            {taken.slice(0, MAX_NAMED).map((key) => (
+              <List.Item key={key}>
+                <UserText>{key}</UserText>
+              </List.Item>
+            ))}
+            {taken.length > MAX_NAMED && <List.Item>and {formatCount(taken.length - MAX_NAMED)} more</List.Item>}
+          </List>
+          <Text>
+            {versioning === 'Suspended'
+              ? 'Versioning is suspended, so only versions written while it was enabled are kept.'
+              : 'Without versioning, replaced contents cannot be recovered.'}
+          </Text>
+          <Group justify="flex-end" gap="xs">
+            <Button variant="default" data-autofocus onClick={answer([], close)}>
+              Cancel
+            </Button>
+            {others.length > 0 && (
+              <Button variant="default" onClick={answer(others, close)}>
+                Skip existing
               </Button>
-              {others.length > 0 && (
-                <Button variant="default" onClick={answer(others)}>
-                  Skip existing
-                </Button>
-              )}
-              <Button color="red.9" onClick={answer(all)}>
-                Replace
-              </Button>
-            </Group>
-          </Stack>
-        ),
-      });
+            )}
+            <Button color="red.9" onClick={answer(all, close)}>
+              Replace
+            </Button>
+          </Group>
+        </Stack>
+      ));
     },
     onError: (error) => notifyError('Nothing was uploaded', error),
   });

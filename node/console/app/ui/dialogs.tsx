@@ -1,15 +1,23 @@
-/** Confirmations and notifications. */
+/** Dialogs, confirmations and notifications. */
 import { Button, Group, List, Stack, Text, TextInput } from '@mantine/core';
 import { randomId } from '@mantine/hooks';
 import { modals } from '@mantine/modals';
 import { notifications } from '@mantine/notifications';
 import { useMutation } from '@tanstack/react-query';
-import { type JSX, type ReactNode, useState } from 'react';
+import { Fragment, type JSX, type ReactNode, useState } from 'react';
 import { formatCount } from './format.ts';
 import { ErrorAlert, messageOf } from './states.tsx';
 import { UserText } from './user-text.tsx';
 
 const MAX_LISTED = 8;
+
+/** The one way to open a dialog. A click outside does not close it, because that would lose what was typed. */
+export function openDialog(title: string, content: (close: () => void) => ReactNode, size: string | number = 'md'): void {
+  const modalId = randomId();
+  // Without a key, a dialog that opens while the last one fades out inherits its state, which can be a secret.
+  const children = <Fragment key={modalId}>{content(() => modals.close(modalId))}</Fragment>;
+  modals.open({ modalId, title, size, closeOnClickOutside: false, children });
+}
 
 type Deletion = {
   /** A question, such as "Delete 3 objects?". */
@@ -27,13 +35,7 @@ type Deletion = {
 };
 
 export function confirmDeletion(deletion: Deletion): void {
-  // Without a key, a dialog that opens while the last one fades out inherits its typed confirmation.
-  const modalId = randomId();
-  modals.open({
-    modalId,
-    title: deletion.title,
-    children: <DeletionForm key={modalId} {...deletion} close={() => modals.close(modalId)} />,
-  });
+  openDialog(deletion.title, (close) => <DeletionForm {...deletion} close={close} />);
 }
 
 function DeletionForm(props: Deletion & { readonly close: () => void }): JSX.Element {
