@@ -29,6 +29,16 @@ export function assessMembers(observations: readonly Observation[], sets: readon
   return observations.map((observed) => assessMember(observed, byNode.get(observed.id) ?? []));
 }
 
+/** The nodes that run and have lost a running peer which has lost them too. One side alone may describe a restart that is over. */
+export function partitioned(members: readonly Member[]): Member[] {
+  const lost = new Map(
+    members.flatMap(({ report }) => (report?.waitsFor === '' ? [[report.node, new Set(report.lostPeers)] as const] : [])),
+  );
+  const cuts = (id: number): number => [...(lost.get(id) ?? [])].filter((peer) => lost.get(peer)?.has(id)).length;
+  const counted = members.map((member) => ({ member, cuts: cuts(member.status.id) })).filter((entry) => entry.cuts > 0);
+  return counted.toSorted((left, right) => right.cuts - left.cuts).map(({ member }) => member);
+}
+
 function assessMember(observed: Observation, places: readonly Place[]): Member {
   const { id, address, linkFailure, failure, isCurrent } = observed;
   const isGone = linkFailure !== undefined && failure !== undefined;

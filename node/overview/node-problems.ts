@@ -1,7 +1,7 @@
 /** The problems of nodes and of the network between them. They follow docs/operating/troubleshooting.md. Pure. */
 import type { Problem } from '../cluster-api/contract.ts';
 import { type Facts, type Finding, problemOf } from './findings.ts';
-import type { Member } from './members.ts';
+import { type Member, partitioned } from './members.ts';
 import {
   certificateCommand,
   clockCommand,
@@ -37,16 +37,6 @@ function nodeProblem(found: readonly Member[], describe: (first: Member) => Node
       return { ...finding, title: `${count(found.length, 'node')} ${verbs[1]}`, cause: `Affected: ${names}. ${sentence(cause)}` };
     },
   );
-}
-
-/** The nodes that run and have lost a running peer which has lost them too. One side alone may describe a restart that is over. */
-function partitioned(members: readonly Member[]): Member[] {
-  const lost = new Map(
-    members.flatMap(({ report }) => (report?.waitsFor === '' ? [[report.node, new Set(report.lostPeers)] as const] : [])),
-  );
-  const cuts = (id: number): number => [...(lost.get(id) ?? [])].filter((peer) => lost.get(peer)?.has(id)).length;
-  const counted = members.map((member) => ({ member, cuts: cuts(member.status.id) })).filter((entry) => entry.cuts > 0);
-  return counted.toSorted((left, right) => right.cuts - left.cuts).map(({ member }) => member);
 }
 
 function linkProblems({ members, site }: Facts): Problem[] {

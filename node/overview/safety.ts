@@ -1,12 +1,13 @@
 /**
  * The state of each erasure set, and the further failures that it tolerates. Pure.
  *
- * Tolerances are lower bounds: they assume the worst choice of nodes, and count no drive whose part is in doubt.
+ * Tolerances are lower bounds: they assume the worst choice of nodes, and count no drive that is healing, Suspect, partitioned or
+ * not reported.
  */
 import type { ClusterStatus, HealthState, Tolerance } from '../cluster-api/contract.ts';
 import type { ErasureSet } from '../layout/layout.ts';
 import { quorums } from '../layout/quorum.ts';
-import type { Drive, Member } from './members.ts';
+import { type Drive, type Member, partitioned } from './members.ts';
 
 export type SetSafety = ClusterStatus['tolerance'] & {
   readonly set: ErasureSet;
@@ -28,12 +29,14 @@ export function assessSets(sets: readonly ErasureSet[], members: readonly Member
     members.flatMap(({ drives }) => drives),
     ({ status }) => status.setId,
   );
-  return sets.map((set) => assessSet(set, bySet.get(set.id) ?? []));
+  const cut = new Set(partitioned(members).map(({ status }) => status.id));
+  const isCertain = ({ node, report }: Drive): boolean => report !== undefined && report.state !== 'Suspect' && !cut.has(node);
+  return sets.map((set) => assessSet(set, bySet.get(set.id) ?? [], isCertain));
 }
 
 const hasRoom = ({ report }: Drive): boolean => report?.isFull !== true;
 
-function assessSet(set: ErasureSet, drives: readonly Drive[]): SetSafety {
+function assessSet(set: ErasureSet, drives: readonly Drive[], isCertain: (drive: Drive) => boolean): SetSafety {
   const { size, write, read } = quorums(set);
   const voting = drives.filter(({ isVoting }) => isVoting);
   const filled = voting.filter(({ report }) => report?.redundancy !== 'Backfilling');
@@ -42,8 +45,9 @@ function assessSet(set: ErasureSet, drives: readonly Drive[]): SetSafety {
   const canWrite = canRead && voting.filter(hasRoom).length >= write;
   // Unless every drive is known to be complete, an object may have only the shards of its write quorum.
   const isRedundant = complete.filter(({ report }) => report !== undefined).length === size;
-  const shards = isRedundant ? size : Math.min(write, complete.length);
-  const writable = filled.filter(hasRoom);
+  const readable = complete.filter(isCertain);
+  const shards = isRedundant ? readable.length : Math.min(write, readable.length);
+  const writable = filled.filter(hasRoom).filter(isCertain);
   const state = (): HealthState => {
     if (!canWrite) return canRead ? 'ReadOnly' : 'Offline';
     if (complete.length === size) return 'Healthy';
@@ -55,7 +59,7 @@ function assessSet(set: ErasureSet, drives: readonly Drive[]): SetSafety {
     state: state(),
     isFull: canRead && !canWrite && voting.length >= write,
     writes: canWrite ? toleranceOf(writable, writable.length - write) : null,
-    reads: canRead ? toleranceOf(complete, shards - read) : null,
+    reads: canRead ? toleranceOf(readable, shards - read) : null,
   };
 }
 

@@ -112,3 +112,22 @@ test('capacity is without parity, and the fullest drive decides the forecast', (
   assert.deepEqual([capacity.usableBytes, capacity.growthBytesPerSecond, capacity.fullInSeconds], [2 * DRIVE_BYTES, 2e6, 1000]);
   assert.equal(assess(FOUR).capacity.growthBytesPerSecond, null);
 });
+
+test('drives in doubt add no tolerance, and the verdict does not call them safe', () => {
+  const unreported = withMember(FOUR, 1, { report: undefined, isCurrent: false, failure: 'unsupported' });
+  const cases: [Observed, string, writes: number, reads: number][] = [
+    [withDrive(FOUR, [1, 0], { state: 'Suspect' }), 'Your data is safe', 0, 1],
+    [unreported, 'Your data is available', 0, 1],
+    [withNodeDown(unreported, 2), 'Your data is available, with less redundancy', 0, 0],
+    [withReport(withReport(FOUR, 1, { lostPeers: [2] }), 2, { lostPeers: [1] }), 'The network is partitioned', 0, 0],
+    [healthyCluster(1, 1, { data: 1, parity: 0 }), 'Your data is available', 0, 0],
+  ];
+  for (const [cluster, ...expected] of cases) {
+    const { headline, tolerance: left } = assess(cluster);
+    assert.deepEqual([headline, left.writes?.nodes, left.reads?.nodes], expected);
+  }
+});
+
+test('a local cluster says that its drives share one disk', () => {
+  assert.match(assess({ ...FOUR, site: { ...FOUR.site, platform: 'local' } }).summary, /share one disk/);
+});
