@@ -17,7 +17,7 @@ import { BUNDLE_FILE, type Bundle, bundleReader } from './bundle.ts';
 import { addOidcRoutes, type OidcSource } from './oidc.ts';
 import type { PublicSettings } from './public-settings.ts';
 import { Refusal } from './refusal.ts';
-import { clusterSettings, contentSecurityPolicy, pageOrigin, s3Endpoints } from './settings.ts';
+import { clusterSettings, contentSecurityPolicy, isLoopback, pageOrigin, s3Endpoints } from './settings.ts';
 
 /** The largest body is an authorization code. */
 const BODY_LIMIT_BYTES = 16 * 1024;
@@ -31,7 +31,6 @@ const PAGES = ['/', '/overview', '/buckets', '/buckets/*', '/access', '/access/*
 const HEADERS = {
   'cache-control': 'no-store',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
-  'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
   'referrer-policy': 'no-referrer',
   'x-content-type-options': 'nosniff',
@@ -75,7 +74,9 @@ export async function createConsoleServer(source: ConsoleSource, bundleFile: str
 
   server.addHook('onRequest', async (request, reply) => {
     reply.headers(HEADERS);
-    const { protocol, host } = originOf(request);
+    const { protocol, host, hostname } = originOf(request);
+    // Elsewhere, browsers ignore it and log an error.
+    if (protocol === 'https:' || isLoopback(hostname)) reply.header('cross-origin-opener-policy', 'same-origin');
     // Behind a proxy that ends TLS, the browser has used https already.
     if (!isRefused(request.raw, source.s3Tls()) || protocol === 'https:') return;
     if (request.method !== 'GET' && request.method !== 'HEAD') throw new Refusal(403, 'Expected a request over TLS: use https://');

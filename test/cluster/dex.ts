@@ -33,7 +33,8 @@ export async function startDex(
 ): Promise<Provider> {
   const { port = await reservePort(), consoleOrigin = 'http://127.0.0.1' } = options;
   const url = `https://127.0.0.1:${port}/dex`;
-  const { certificate, key } = ca.issue({ names: 'IP:127.0.0.1' });
+  // Browsers do not accept Ed25519.
+  const { certificate, key } = ca.issue({ names: 'IP:127.0.0.1', key: ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'] });
   const files = { tlsCert: join(folder, 'dex.crt'), tlsKey: join(folder, 'dex.key') };
   writeFileSync(files.tlsCert, `${certificate}\n${ca.pem}`);
   writeFileSync(files.tlsKey, key);

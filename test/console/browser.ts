@@ -43,9 +43,14 @@ export type ConsoleRig = AsyncDisposable & {
   readonly signIn: (path?: string, keys?: Keys, options?: BrowserContextOptions) => Promise<Tab>;
 };
 
-export async function launchChromium(): Promise<Browser> {
-  // No name resolves, so the browser cannot reach anything but addresses that a test gives it.
-  const args = ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost', '--no-proxy-server', '--disable-gpu'];
+/** `address`: what the name `lake.test` resolves to. */
+async function launchChromium(address: string): Promise<Browser> {
+  // No other name resolves, so the browser cannot reach anything but addresses that a test gives it.
+  const args = [
+    `--host-resolver-rules=MAP lake.test ${address}, MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost`,
+    '--no-proxy-server',
+    '--disable-gpu',
+  ];
   return await chromium.launch({ executablePath: CHROMIUM, args });
 }
 
@@ -85,10 +90,10 @@ export async function submitKeys(page: Page, { accessKeyId, secretAccessKey }: K
 export async function startConsole(resource?: string): Promise<ConsoleRig> {
   await using stack = new AsyncDisposableStack();
   const cluster = stack.use(await startCluster(resource));
-  const browser = stack.adopt(await launchChromium(), (launched) => launched.close());
   await cluster.waitHealthy();
   const { OPENLAKE_CONSOLE_URL: url, AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID = '', AWS_SECRET_ACCESS_KEY = '' } = cluster.env;
   assert.ok(url !== undefined && endpoint !== undefined, 'the cluster exports no console');
+  const browser = stack.adopt(await launchChromium(new URL(url).hostname), (launched) => launched.close());
   const rootKeys = { accessKeyId: AWS_ACCESS_KEY_ID, secretAccessKey: AWS_SECRET_ACCESS_KEY };
   const s3As = (keys: Keys) => new S3Client({ endpoint, region: 'us-east-1', credentials: { ...keys }, forcePathStyle: true });
   const iam = new IAMClient({ endpoint, region: 'us-east-1', credentials: { ...rootKeys } });

@@ -81,3 +81,18 @@ test("the console's origin serves no object, and its policy blocks inline script
   await assert.rejects(tab.page.addScriptTag({ content: 'globalThis.hasRun = true' }));
   assert.equal(await tab.page.evaluate('globalThis.hasRun'), undefined);
 });
+
+test('it works over plain HTTP by a host name, where the browser offers no Web Crypto', needsChromium, async () => {
+  const { s3, url } = rig();
+  await s3.send(new CreateBucketCommand({ Bucket: 'plain' }));
+  await using tab = await rig().signIn(`http://lake.test:${new URL(url).port}/buckets/plain`);
+  const { page } = tab;
+  assert.equal(await page.evaluate('isSecureContext'), false);
+  const [chooser] = await Promise.all([
+    page.waitForEvent('filechooser'),
+    page.getByRole('button', { name: 'Upload files' }).first().click(),
+  ]);
+  await chooser.setFiles({ name: 'note.txt', mimeType: 'text/plain', buffer: Buffer.from('uploaded without TLS') });
+  await page.getByRole('table').getByText('note.txt').click();
+  await page.getByText('uploaded without TLS').waitFor();
+});
