@@ -48,11 +48,13 @@ function isCurrent() {
 /** The license of every package that has code in the bundle. */
 function licenseNotices(inputs) {
   const packages = new Set(inputs.flatMap((input) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(input)?.[0] ?? []));
-  const notices = [...packages].toSorted().map((place) => {
-    const { name, version, license } = JSON.parse(readFileSync(join(root, place, 'package.json'), 'utf8'));
-    const files = readdirSync(join(root, place)).filter((file) => /^(licen[sc]e|notice)/i.test(file));
-    return [`${name} ${version} (${license})`, ...files.map((file) => readFileSync(join(root, place, file), 'utf8').trim())].join('\n\n');
-  });
+  const notices = [...packages]
+    .toSorted((one, other) => one.localeCompare(other, 'en'))
+    .map((place) => {
+      const { name, version, license } = JSON.parse(readFileSync(join(root, place, 'package.json'), 'utf8'));
+      const files = readdirSync(join(root, place)).filter((file) => /^(licen[sc]e|notice)/i.test(file));
+      return [`${name} ${version} (${license})`, ...files.map((file) => readFileSync(join(root, place, file), 'utf8').trim())].join('\n\n');
+    });
   return ['The OpenLake console contains the following software.', ...notices].join(`\n\n${'-'.repeat(80)}\n\n`);
 }
 

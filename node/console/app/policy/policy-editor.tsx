@@ -93,7 +93,9 @@ export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOn
     );
   }, [value, shown]);
 
-  useLayoutEffect(() => void report(problem === undefined), [problem]);
+  useLayoutEffect(() => {
+    report(problem === undefined);
+  }, [problem]);
 
   const verdict = value === '' ? 'Write a policy, or start from a template.' : 'The policy is well-formed.';
   return (
