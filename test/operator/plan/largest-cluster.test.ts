@@ -78,12 +78,15 @@ test('256 nodes with 16 drives: every object fits, a steady pass changes nothing
   const { actions, status } = planPass(snapshot);
   assert.equal(status.members?.[255]?.nodeName, spare);
   assert.deepEqual(check(StatusSchema, status).problems, []);
-  for (const action of actions) {
-    assert.ok(action.kind === 'apply', action.kind);
-    const { stringData } = action.object as { stringData?: Record<string, string> };
-    const bytes = stringData === undefined ? JSON.stringify(action.object).length : bytesOf(stringData);
-    if (stringData !== undefined) context.diagnostic(`Secret ${action.object.metadata?.name}: ${bytes} bytes`);
-    assert.ok(bytes < SECRET_BYTES, `${action.object.metadata?.name} has ${bytes} bytes`);
+  const applied = actions.flatMap((action) => {
+    assert.ok(action.kind === 'apply' || action.kind === 'try-apply', action.kind);
+    return action.kind === 'apply' ? [action.object] : action.objects;
+  });
+  for (const object of applied) {
+    const { stringData } = object as { stringData?: Record<string, string> };
+    const bytes = stringData === undefined ? JSON.stringify(object).length : bytesOf(stringData);
+    if (stringData !== undefined) context.diagnostic(`Secret ${object.metadata?.name}: ${bytes} bytes`);
+    assert.ok(bytes < SECRET_BYTES, `${object.metadata?.name} has ${bytes} bytes`);
   }
   const talkative = status.members?.map((member) => ({ ...member, message: 'm'.repeat(512), rdma: 'r'.repeat(256) }));
   const statusBytes = JSON.stringify({ ...status, members: talkative }).length;
