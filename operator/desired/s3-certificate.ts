@@ -6,7 +6,7 @@ import type { KubernetesObject } from '@kubernetes/client-node';
 import { GROUP, type OpenLakeCluster } from '../api/cluster.ts';
 import type { MemberStatus } from '../api/status.ts';
 import { hashOf } from './hash.ts';
-import { childMetadata } from './names.ts';
+import { childMetadata, consoleName } from './names.ts';
 import { s3SecretName } from './s3-tls-mode.ts';
 
 export const CERT_MANAGER = 'cert-manager.io';
@@ -68,7 +68,8 @@ function subjects(
   { metadata, spec }: OpenLakeCluster,
   members: readonly MemberStatus[],
 ): { readonly dnsNames: readonly string[]; readonly ipAddresses?: readonly string[] } {
-  const services = [metadata.name, `${metadata.name}-nodes`].flatMap((name) => {
+  // The console's name is included while it is disabled too, so that enabling it needs no new certificate.
+  const services = [metadata.name, `${metadata.name}-nodes`, consoleName(metadata)].flatMap((name) => {
     const inside = `${name}.${metadata.namespace}`;
     return [name, inside, `${inside}.svc`, `${inside}.svc.cluster.local`];
   });
