@@ -844,7 +844,7 @@ spec:
                       pattern: ^[0-9a-f]{16}$
                       maxLength: 16
                       description: Printed by `openlake write-off`. Valid only for these sets and the current layout.
-                  description: Gives up erasure sets that are lost for good, with all their objects. Cannot be undone.
+                  description: Removes permanently lost erasure sets, with all their objects. Cannot be undone.
                   required:
                     - sets
                     - confirmation

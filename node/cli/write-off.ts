@@ -20,7 +20,7 @@ import { textTable } from './text-table.ts';
 
 const HELP = `Usage: openlake write-off SET [SET ...] [--config FILE]
 
-Names what is lost with erasure sets that will never regain their read quorum, and prints the spec.writeOff, or the [write_off]
+Lists the objects of erasure sets that will never regain their read quorum, and prints the spec.writeOff, or the [write_off]
 of hosts, that gives them up. It changes nothing. Run it on a node that is ready.
 
 Standard output has one line of JSON for each lost object, with its bucket, key and size. The summary is on standard error.

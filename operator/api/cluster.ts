@@ -197,7 +197,7 @@ export const SpecSchema = Type.Object(
             description: 'Printed by `openlake write-off`. Valid only for these sets and the current layout.',
           }),
         },
-        { ...closed, description: 'Gives up erasure sets that are lost for good, with all their objects. Cannot be undone.' },
+        { ...closed, description: 'Removes permanently lost erasure sets, with all their objects. Cannot be undone.' },
       ),
     ),
     transport: Transport,

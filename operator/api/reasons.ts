@@ -84,7 +84,7 @@ const table = {
   CertificateRequested: { place: 'CertificatesValid', impact: 'S3 has no TLS until it is issued; a new cluster that specifies TLS waits' },
   CertificateInvalid: { place: 'CertificatesValid', impact: 'nodes keep their last certificate, or run without TLS; a new cluster waits' },
   CertificateExpired: { place: 'CertificatesValid', impact: 'open connections continue; new ones from S3 clients or restarted nodes fail' },
-  TlsDisabled: { place: 'PeersEncrypted', impact: 'an eavesdropper between nodes can read objects, but cannot modify them or join' },
+  TlsDisabled: { place: 'PeersEncrypted', impact: 'an attacker between nodes can read and modify traffic, but cannot join' },
   LinksEncrypted: { place: 'PeersEncrypted', impact: 'none' },
   LinksNotEncrypted: { place: 'PeersEncrypted', impact: 'traffic on some links can be read on the network' },
   ConfigInForce: { place: 'ConfigApplied', impact: 'none' },

@@ -12,7 +12,7 @@ export const node: Command = passOn('node', { program: 'node/main.ts', summary: 
 export const bench: Command = passOn('bench', { program: 'node/cli/bench.ts', summary: 'benchmark and verify an S3 endpoint' });
 export const bucket: Command = passOn('bucket', {
   program: 'node/cli/bucket.ts',
-  summary: 'show bucket usage; set quotas and ETag algorithms',
+  summary: 'show bucket usage; set quotas and ETag algorithms; create cache buckets',
   needsDataPlane: false,
 });
 export const user: Command = passOn('user', {
@@ -42,7 +42,7 @@ export const recover: Command = passOn('recover', {
 
 export const writeOff: Command = passOn('write-off', {
   program: 'node/cli/write-off.ts',
-  summary: 'name what is lost with an erasure set, to give it up',
+  summary: 'list the objects of a lost erasure set, and print its write-off',
   needsDataPlane: false,
 });
 

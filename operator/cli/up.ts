@@ -26,7 +26,7 @@ Runs an OpenLakeCluster resource as local processes: the same pods that Kubernet
 later starts reuse it. Ctrl-C stops the cluster.
 
 To expand or shrink the cluster, append a pool to the file or set \`decommission: true\` on one, and run this command again. If the
-cluster is running, the command hands it the changes of spec.pools and spec.rebalance, and returns. Other changes need a restart.
+cluster is running, the command applies the changes to spec.pools and spec.rebalance, and returns. Other changes need a restart.
 
   -f, --file FILE  the resource as YAML (default: the one stored in DIR, or crds/examples/minimal.yaml); - reads standard input
   --data DIR       the data directory (default: .openlake)

@@ -19,7 +19,8 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Commit mark and drop record', 'mark_record'],
   ['Freed segment', 'freed_page'],
   ['Checkpoint manifest', 'manifest'],
-  ['Drive state', 'state_record'],
+  ['Drive state', 'state'],
+  ['Drive state record', 'state_record'],
   ['Index run', '../index/run_footer'],
   ['Run block', '../index/block'],
   ['Fence pointers', '../index/fences'],
@@ -82,7 +83,7 @@ Within format 1, the contents of records depend on the [cluster version](protoco
 |---|---|---|
 | 1 | commit cf78c5e | objects, multipart uploads, bucket records |
 | 2 | commit 54ac2d92 | noncurrent versions and delete markers; tags, retention and legal holds in object metadata; wrapped data keys of form 1; bucket settings such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record per access key and role; usage counters in the checkpoint manifest |
-| 3 | release 0.2.0 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0049-crc64-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\`; handoff records (feature 2) |
+| 3 | release 0.2.0 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0049-crc64-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\`; handoff records (feature 2); [cache buckets](cache.md) |
 `;
 
 /** The page as it should be. */

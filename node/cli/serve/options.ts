@@ -8,7 +8,7 @@ import { bucketNameProblem } from '../../names/bucket-name.ts';
 import { messageOf } from '../../text/message-of.ts';
 import { readWholeNumber } from '../../text/number.ts';
 
-export const SERVE_HELP = `Usage: openlake serve DIR [--port PORT] [--bucket NAME] [--read-only]
+export const SERVE_HELP = `Usage: openlake serve DIR [--port PORT] [--address ADDRESS] [--bucket NAME] [--read-only]
 
 Serves a local directory as an S3 bucket until Ctrl-C. Every file is an object, and every object is a plain file.
 It needs neither a cluster nor root.
