@@ -24,6 +24,8 @@ basicConstraints = CA:FALSE
 const USUAL = { from: '20200101000000Z', until: '20990101000000Z' } as const;
 /** Ended long ago. */
 export const EXPIRED = { from: '20200101000000Z', until: '20210101000000Z' } as const;
+/** A key that browsers accept, unlike Ed25519. */
+export const P256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'] as const;
 
 export type CertificateFiles = { readonly certificate_file: string; readonly key_file: string; readonly ca_file: string };
 

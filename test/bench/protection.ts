@@ -11,7 +11,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { CreateBucketCommand, PutBucketEncryptionCommand } from '@aws-sdk/client-s3';
-import { CertificateAuthority, placeCertificate } from '../certificates.ts';
+import { CertificateAuthority, P256, placeCertificate } from '../certificates.ts';
 import { openlake } from '../cluster/cluster.ts';
 import { clientOf, clusterConfigs, NodeProcess, temporaryFolder } from '../node/engine/node-process.ts';
 import { type Load, load as loadOf } from './loads.ts';
@@ -37,7 +37,6 @@ const LOADS = [
 ];
 const POLICIES = 10;
 const DRIVE_BYTES = 8 * 1024 ** 3;
-const P256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'];
 
 /** A way to the same node: another user, another protocol, another bucket. */
 type Way = { readonly name: string; readonly store: Store; readonly bucket: string };

@@ -6,7 +6,7 @@ import type { SetsView } from '../../node/admin/schemas.ts';
 import { httpRequest } from '../../node/client/http-request.ts';
 import { layoutHash } from '../../node/layout/hash.ts';
 import { layoutPool } from '../../node/layout/layout.ts';
-import { CertificateAuthority, placeCertificate } from '../certificates.ts';
+import { CertificateAuthority, P256, placeCertificate } from '../certificates.ts';
 import { clusterConfigs, NodeProcess } from '../node/engine/node-process.ts';
 import { minioPath } from '../provision/bench-peer.mjs';
 import { reservePorts } from '../support/ports.ts';
@@ -17,7 +17,6 @@ import { CLIENT_PROCESSOR, pin, SERVER_PROCESSOR } from './processor-time.ts';
 import type { Setup } from './workloads.ts';
 
 const DRIVE_BYTES = 8 * 1024 ** 3;
-const P256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'];
 
 /** Disposing of it kills its servers and removes its drives. */
 export type RunningStore = Store &

@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { CertificateAuthority } from '../certificates.ts';
+import { type CertificateAuthority, P256 } from '../certificates.ts';
 import { until } from '../node/engine/node-process.ts';
 import { dex } from '../provision/openid-provider.mjs';
 import { reservePort } from '../support/ports.ts';
@@ -33,8 +33,7 @@ export async function startDex(
 ): Promise<Provider> {
   const { port = await reservePort(), consoleOrigin = 'http://127.0.0.1' } = options;
   const url = `https://127.0.0.1:${port}/dex`;
-  // Browsers do not accept Ed25519.
-  const { certificate, key } = ca.issue({ names: 'IP:127.0.0.1', key: ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'] });
+  const { certificate, key } = ca.issue({ names: 'IP:127.0.0.1', key: P256 });
   const files = { tlsCert: join(folder, 'dex.crt'), tlsKey: join(folder, 'dex.key') };
   writeFileSync(files.tlsCert, `${certificate}\n${ca.pem}`);
   writeFileSync(files.tlsKey, key);

@@ -9,14 +9,13 @@ import { after, before, test } from 'node:test';
 import tls, { type SecureVersion } from 'node:tls';
 import { CreateBucketCommand, GetObjectCommand, PutBucketPolicyCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import type { NodeConfig } from '../../node/config/schema.ts';
-import { CertificateAuthority, type CertificateWish, placeCertificate } from '../certificates.ts';
+import { CertificateAuthority, type CertificateWish, P256, placeCertificate } from '../certificates.ts';
 import { clientOf, clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import { openlake, runProgram, startClusterIn } from './cluster.ts';
 
 const Bucket = 'private';
 const MIB = 1024 * 1024;
-const P256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'] as const;
 const HERE: CertificateWish = { names: 'IP:127.0.0.1', key: P256 };
 const folder = temporaryFolder();
 const ours = new CertificateAuthority(folder.path, 'ours');

@@ -1,12 +1,12 @@
 /** A local cluster and Chromium, for the tests of the console. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { after, before } from 'node:test';
 import { CreateAccessKeyCommand, CreateUserCommand, IAMClient, PutUserPolicyCommand } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
-import { startCluster, type TestCluster } from '../cluster/cluster.ts';
+import { startCluster, startClusterIn, type TestCluster } from '../cluster/cluster.ts';
 import { eventually } from '../support/wait.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
@@ -43,11 +43,11 @@ export type ConsoleRig = AsyncDisposable & {
   readonly signIn: (path?: string, keys?: Keys, options?: BrowserContextOptions) => Promise<Tab>;
 };
 
-/** `address`: what the name `lake.test` resolves to. */
+/** `address`: what `lake.test` and its subdomains resolve to. */
 async function launchChromium(address: string): Promise<Browser> {
   // No other name resolves, so the browser cannot reach anything but addresses that a test gives it.
   const args = [
-    `--host-resolver-rules=MAP lake.test ${address}, MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost`,
+    `--host-resolver-rules=MAP lake.test ${address}, MAP *.lake.test ${address}, MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost`,
     '--no-proxy-server',
     '--disable-gpu',
   ];
@@ -87,16 +87,23 @@ export async function submitKeys(page: Page, { accessKeyId, secretAccessKey }: K
   await page.getByRole('button', { name: 'Sign in', exact: true }).click();
 }
 
-export async function startConsole(resource?: string): Promise<ConsoleRig> {
+/** `dataFolder`: a prepared data directory, which is removed with the cluster. */
+export async function startConsole(resource?: string, dataFolder?: string): Promise<ConsoleRig> {
   await using stack = new AsyncDisposableStack();
-  const cluster = stack.use(await startCluster(resource));
+  const cluster = stack.use(await (dataFolder === undefined ? startCluster(resource) : startClusterIn(dataFolder, resource)));
   await cluster.waitHealthy();
   const { OPENLAKE_CONSOLE_URL: url, AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID = '', AWS_SECRET_ACCESS_KEY = '' } = cluster.env;
   assert.ok(url !== undefined && endpoint !== undefined, 'the cluster exports no console');
   const browser = stack.adopt(await launchChromium(new URL(url).hostname), (launched) => launched.close());
   const rootKeys = { accessKeyId: AWS_ACCESS_KEY_ID, secretAccessKey: AWS_SECRET_ACCESS_KEY };
-  const s3As = (keys: Keys) => new S3Client({ endpoint, region: 'us-east-1', credentials: { ...keys }, forcePathStyle: true });
-  const iam = new IAMClient({ endpoint, region: 'us-east-1', credentials: { ...rootKeys } });
+  const caFile = cluster.env['AWS_CA_BUNDLE'];
+  const client = {
+    endpoint,
+    region: 'us-east-1',
+    requestHandler: caFile === undefined ? {} : { httpsAgent: { ca: readFileSync(caFile) } },
+  };
+  const s3As = (keys: Keys) => new S3Client({ ...client, credentials: { ...keys }, forcePathStyle: true });
+  const iam = new IAMClient({ ...client, credentials: { ...rootKeys } });
   const open: ConsoleRig['open'] = (path = '/', options) => openTab(browser, new URL(path, url).href, options);
   const owned = stack.move();
   return {

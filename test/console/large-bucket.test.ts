@@ -6,6 +6,12 @@ import { needsChromium, startConsole } from './browser.ts';
 
 const KEYS = Number(process.env['OPENLAKE_CONSOLE_KEYS'] ?? 20_000);
 const keyOf = (number: number): string => `key-${String(number).padStart(10, '0')}`;
+/** From the next click until the first key is painted. It runs in the page, because Playwright polls only every 500 ms. */
+const STOPWATCH = `void (globalThis.elapsedMs = new Promise((resolve) => addEventListener('click', ({ timeStamp }) => {
+  const isShown = () => document.querySelector('tbody')?.textContent.includes('${keyOf(0)}');
+  const onFrame = () => (isShown() ? setTimeout(() => resolve(Math.round(performance.now() - timeStamp))) : requestAnimationFrame(onFrame));
+  onFrame();
+}, { once: true, capture: true })))`;
 
 test('opening and searching a large bucket each take one listing request', needsChromium, async (context) => {
   await using rig = await startConsole();
@@ -23,10 +29,10 @@ test('opening and searching a large bucket each take one listing request', needs
   const row = (number: number) => page.getByRole('link', { name: keyOf(number), exact: true });
   const bucket = page.getByRole('link', { name: 'large', exact: true });
   await bucket.waitFor();
-  const startMs = performance.now();
+  await page.evaluate(STOPWATCH);
   await bucket.click();
+  context.diagnostic(`first row of ${KEYS} keys painted after ${await page.evaluate<number>('elapsedMs')} ms`);
   await row(0).waitFor();
-  context.diagnostic(`first row of ${KEYS} keys after ${Math.round(performance.now() - startMs)} ms`);
   assert.deepEqual(prefixes, ['']);
 
   await page.getByRole('button', { name: 'Load more' }).click();

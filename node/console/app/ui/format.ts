@@ -9,6 +9,8 @@ const TIME_UNITS = [
   ['minute', 60],
   ['second', 1],
 ] as const;
+/** `toLocaleString` would create one for every row of a table. */
+const TIME_FORMAT = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
 
 export function formatCount(count: number): string {
   return Math.round(count).toLocaleString('en-US');
@@ -39,5 +41,5 @@ export function formatDuration(seconds: number): string {
 
 /** In the browser's time zone. */
 export function formatTime(time: Date | number): string {
-  return new Date(time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+  return Number.isNaN(new Date(time).getTime()) ? '' : TIME_FORMAT.format(time);
 }
