@@ -9,7 +9,12 @@ export const MAX_PERMISSIONS = 100;
 export type HealthState = 'Healthy' | 'Healing' | 'Degraded' | 'ReadOnly' | 'Offline';
 
 /** Further failures that are tolerated, in the worst case: whole nodes, or drives of one set. */
-export type Tolerance = { readonly nodes: number; readonly drives: number };
+export type Tolerance = {
+  readonly nodes: number;
+  readonly drives: number;
+  /** Some nodes do not report, as during an upgrade, and their drives may tolerate more. 0 then means "not known". */
+  readonly isLowerBound?: true;
+};
 
 export type Problem = {
   readonly severity: 'critical' | 'warning' | 'info';
@@ -28,13 +33,13 @@ export type Capacity = {
   /** Without parity. */
   readonly usableBytes: number;
   readonly usedBytes: number;
-  /** Free space that cache buckets borrow. */
+  /** The part of the free usable space that cache buckets borrow. They have no parity, so they store more bytes than this. */
   readonly cacheBytes: number;
   /** Of `usedBytes`. Null until the nodes have run long enough to measure it. */
   readonly growthBytesPerSecond: number | null;
   /** The period over which the growth was measured. */
   readonly growthWindowSeconds: number;
-  /** Until the first drive is full. Null if usage does not grow. */
+  /** Until the first drive is full; 0 if one is. Null if usage does not grow. */
   readonly fullInSeconds: number | null;
 };
 
@@ -111,6 +116,7 @@ export type Activity = {
 
 export type ClusterStatus = {
   readonly timeMs: number;
+  /** That of the worst set, and at least Degraded if the network is partitioned or objects are unrecoverable. */
   readonly state: HealthState;
   /** Whether the data is safe, in a few words and then in a sentence. */
   readonly headline: string;

@@ -76,6 +76,7 @@ function hostnameOf(address: string): string {
   return URL.canParse(url) ? new URL(url).hostname : address;
 }
 
-export function isLoopback(hostname: string): boolean {
-  return /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
+/** `host`: an IP address, or the host name of a URL. */
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d+){3}|::1|\[::1\])$/.test(host);
 }

@@ -1,4 +1,5 @@
 /** Describes the fault tolerance of a layout, for users who choose set size and parity themselves. */
+import { count } from '../text/count.ts';
 import { describeWorst, type ErasureSet } from './layout.ts';
 
 export type Losses = {
@@ -32,8 +33,4 @@ export function describeLosses(sets: readonly ErasureSet[]): Losses {
 function tolerated({ nodes, drives }: { readonly nodes: number; readonly drives: number }): string {
   if (drives === 0) return 'nothing';
   return `${nodes === 0 ? '' : `${count(nodes, 'node')}, or `}${count(drives, 'disk')} of each set`;
-}
-
-function count(number: number, word: string): string {
-  return `${number} ${word}${number === 1 ? '' : 's'}`;
 }

@@ -3,6 +3,7 @@ import { isIPv6 } from 'node:net';
 import type { ConsoleTable } from '../config/console.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { settingsOf } from '../config/settings.ts';
+import { isLoopback } from '../console/settings.ts';
 import { accountIdOf } from '../policy/account-id.ts';
 import { ERROR_TEMPLATE, s3ErrorTable } from '../s3/errors.ts';
 import { headerRules } from '../s3/request/header-rules.ts';
@@ -53,8 +54,4 @@ function consoleHosts({ console: table, nodes }: ServerConfig): readonly string[
   const hosts = [...addresses, ...(addresses.some(isLoopback) ? ['localhost', '127.0.0.1'] : [])];
   const urls = [...hosts.map((host) => `http://${isIPv6(host) ? `[${host}]` : host}`), table?.url ?? ''];
   return [...new Set(urls.filter((url) => URL.canParse(url)).map((url) => new URL(url).hostname))].toSorted();
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith('127.') || address === '::1';
 }

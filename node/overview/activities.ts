@@ -1,11 +1,12 @@
 /** The progress of healing, drive replacement and rebalancing. Pure. */
 import type { Activity } from '../cluster-api/contract.ts';
 import type { RebalanceSummary } from '../layout/progress.ts';
+import { count } from '../text/count.ts';
 import { formatSize } from '../text/size.ts';
 import type { Facts } from './findings.ts';
 import type { Drive } from './members.ts';
 import { sum } from './traffic.ts';
-import { count, driveName, sentence } from './wording.ts';
+import { driveName, sentence } from './wording.ts';
 
 /** With more nodes than this, one activity stands for all. */
 const MOST_NODES = 3;

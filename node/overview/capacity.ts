@@ -18,7 +18,8 @@ function spaceOf({ set, drives }: SetSafety) {
     capacityBytes,
     rawBytes: sum(drives, ({ status }) => status.capacityBytes || capacityBytes),
     usedBytes: Math.min(capacityBytes, Math.max(0, ...(current.length > 0 ? current : sized).map(({ usedBytes }) => usedBytes))),
-    cacheBytes: sum(drives, ({ report }) => report?.cacheBytes ?? 0),
+    // In the unit of the usable space, of which it is shown as a part.
+    cacheBytes: Math.round((sum(drives, ({ report }) => report?.cacheBytes ?? 0) * set.data) / (set.data + set.parity)),
     // The drive that has measured longest, so that one restart does not reset the forecast.
     growth: growths.toSorted((left, right) => right.windowSeconds - left.windowSeconds)[0],
   };
@@ -33,9 +34,12 @@ export function capacityOf(sets: readonly SetSafety[], { isMoving }: { readonly 
   const usedBytes = sum(spaces, (space) => space.data * space.usedBytes);
   const windows = spaces.flatMap(({ growth }) => growth?.windowSeconds ?? []);
   const growthBytesPerSecond = Math.round(sum(spaces, ({ data, growth }) => data * (growth?.bytesPerSecond ?? 0)));
-  const fullInSeconds = isMoving
+  // A drive refuses data before its last byte is used.
+  const isFull = sets.some(({ drives }) => drives.some(({ isVoting, report }) => isVoting && report?.isFull === true));
+  const forecastSeconds = isMoving
     ? secondsFor(usableBytes - usedBytes, growthBytesPerSecond)
     : Math.min(...spaces.map((space) => secondsFor(space.capacityBytes - space.usedBytes, space.growth?.bytesPerSecond)));
+  const fullInSeconds = isFull ? 0 : forecastSeconds;
   return {
     rawBytes: sum(spaces, ({ rawBytes }) => rawBytes),
     usableBytes,

@@ -22,10 +22,14 @@ export class History {
   #totals: Totals | undefined;
   #traffic: Interval[] = [];
   #downSinceMs = new Map<number, number>();
+  #wasMoving = false;
   readonly #drives = new Map<number, DriveHistory>();
 
-  /** `nowMs` is of a monotonic clock. */
-  add(status: Sampled, nowMs: number): void {
+  /** `nowMs` is of a monotonic clock. `isMoving`: objects move between pools. */
+  add(status: Sampled, nowMs: number, { isMoving = false }: { readonly isMoving?: boolean } = {}): void {
+    // A move fills its targets much faster than clients do, and would distort the forecast for a day.
+    if (this.#wasMoving && !isMoving) for (const known of this.#drives.values()) Object.assign(known, { usage: [], growth: undefined });
+    this.#wasMoving = isMoving;
     const totals = totalsOf(status, nowMs);
     if (this.#totals !== undefined) this.#traffic = [...this.trafficAfter(nowMs - HISTORY_MS), intervalBetween(this.#totals, totals)];
     this.#totals = totals;

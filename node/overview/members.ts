@@ -60,7 +60,8 @@ function assessMember(observed: Observation, places: readonly Place[]): Member {
 }
 
 function detailsOf(report: Report, { traffic }: Observation): NodeStatus['details'] {
-  const { version, uptimeSeconds, ioEngine, cores, rdma, s3Tls, peerTls, certificateExpiresMs } = report;
+  const { version, uptimeSeconds, ioEngine, cores, rdma, s3Tls, peerTls, certificates } = report;
+  const certificateExpiresMs = certificates.length === 0 ? null : Math.min(...certificates.map(({ untilMs }) => untilMs));
   return { version, uptimeSeconds, ioEngine, cores, rdma, s3Tls, peerTls, certificateExpiresMs, ...latestRates(traffic) };
 }
 

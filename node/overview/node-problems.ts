@@ -1,21 +1,13 @@
 /** The problems of nodes and of the network between them. They follow docs/operating/troubleshooting.md. Pure. */
 import type { Problem } from '../cluster-api/contract.ts';
+import { count } from '../text/count.ts';
 import { type Facts, type Finding, problemOf } from './findings.ts';
 import { type Member, partitioned } from './members.ts';
-import {
-  certificateCommand,
-  clockCommand,
-  count,
-  list,
-  logCommand,
-  nodeCommand,
-  restartCommand,
-  sentence,
-  statusCommand,
-} from './wording.ts';
+import type { Validity } from './report.ts';
+import { certificateCommand, clockCommand, list, logCommand, nodeCommand, restartCommand, sentence, statusCommand } from './wording.ts';
 
-const DAY_MS = 86_400_000;
-const CERTIFICATE_WARNING_MS = 7 * DAY_MS;
+/** Fraction of a certificate's lifetime, as for the operator's CertificateExpiresSoon. cert-manager renews when a third is left. */
+const EXPIRES_SOON = 1 / 6;
 /** Nodes reject requests from a peer that is 5 s ahead. */
 const CLOCK_WARNING_MS = 2_000;
 
@@ -94,10 +86,11 @@ function settingProblems({ members, site }: Facts): Problem[] {
 
 function timeProblems({ members, site, nowMs }: Facts): Problem[] {
   const reporting = members.filter(({ report }) => report !== undefined);
-  const leftMs = ({ report }: Member): number => (report?.certificateExpiresMs ?? Infinity) - nowMs;
-  const expiring = reporting
-    .filter((member) => leftMs(member) < CERTIFICATE_WARNING_MS)
-    .toSorted((left, right) => leftMs(left) - leftMs(right));
+  const isSoon = ({ fromMs, untilMs }: Validity): boolean => untilMs <= nowMs || untilMs - nowMs < (untilMs - fromMs) * EXPIRES_SOON;
+  // Infinite unless one of its certificates expires soon.
+  const leftMs = ({ report }: Member): number =>
+    Math.min(...(report?.certificates ?? []).filter(isSoon).map(({ untilMs }) => untilMs - nowMs));
+  const expiring = reporting.filter((member) => leftMs(member) < Infinity).toSorted((left, right) => leftMs(left) - leftMs(right));
   // The median, because the clock of the collecting node may be the wrong one.
   const offsets = reporting.map(({ observed }) => observed.clockOffsetMs).toSorted((left, right) => left - right);
   const skewMs = ({ observed }: Member): number => observed.clockOffsetMs - (offsets[Math.floor(offsets.length / 2)] ?? 0);

@@ -11,6 +11,7 @@ import { layoutOf } from '../config/layout-record.ts';
 import type { EngineStatus } from '../engine/addon.ts';
 import { monotonicMs, wallMs } from '../engine/clock.ts';
 import { assess } from './assess.ts';
+import { Certificates } from './certificates.ts';
 import { Collector, REPORT_ROUTE } from './collector.ts';
 import { History } from './history.ts';
 import { ownReport, type Sources } from './own-report.ts';
@@ -32,7 +33,12 @@ export class Overview {
   #shared: { readonly status: Promise<ClusterStatus>; untilMs: number } | undefined;
 
   constructor(state: NodeState) {
-    this.#sources = { state, history: new History(), names: new BucketNames(() => state.primitives?.()) };
+    this.#sources = {
+      state,
+      history: new History(),
+      certificates: new Certificates(state),
+      names: new BucketNames(() => state.primitives?.()),
+    };
     this.#collector = new Collector(() => state.config());
   }
 
@@ -40,7 +46,7 @@ export class Overview {
   sample(status: EngineStatus): void {
     const { state, history } = this.#sources;
     this.#sampled = amongMembers(status, state.config());
-    history.add(this.#sampled, monotonicMs());
+    history.add(this.#sampled, monotonicMs(), { isMoving: state.config().moves !== undefined });
     if (state.readiness().ready)
       this.#collector.introduce(new Set(status.peers.flatMap(({ node, connected }) => (connected ? [node] : []))));
   }

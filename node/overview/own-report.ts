@@ -7,6 +7,7 @@ import { viewSet } from '../admin/rebalance.ts';
 import { isNic } from '../admin/routes/views.ts';
 import type { DriveStatus, EngineStatus, RdmaStatus } from '../engine/addon.ts';
 import { monotonicMs, wallMs } from '../engine/clock.ts';
+import type { Certificates } from './certificates.ts';
 import type { History } from './history.ts';
 import type { DriveReport, Report } from './report.ts';
 
@@ -15,14 +16,18 @@ const RUN = randomUUID();
 /** The end of the last interval that the caller has, in the run of the process that sent it. */
 export type Cursor = { readonly run: string; readonly afterMs: number };
 
-export type Sources = { readonly state: NodeState; readonly history: History; readonly names: BucketNames };
+export type Sources = {
+  readonly state: NodeState;
+  readonly history: History;
+  readonly certificates: Certificates;
+  readonly names: BucketNames;
+};
 
 /** `status` is undefined until the data plane runs. Without a cursor, the report has no traffic. */
-export function ownReport({ state, history, names }: Sources, status: EngineStatus | undefined, cursor?: Cursor): Report {
+export function ownReport({ state, history, certificates, names }: Sources, status: EngineStatus | undefined, cursor?: Cursor): Report {
   const config = state.config();
   const { ready, reason } = state.readiness();
   const { refusal, restartKeys } = state.configState();
-  const expiries = state.samples().filter(({ metric }) => metric === 'peerCertificateEnd' || metric === 's3CertificateEnd');
   const nowMs = monotonicMs();
   const viewDrive = ({ path, device, spare }: (typeof config.drives)[number], index: number): DriveReport[] => {
     const drive = status?.drives.find((candidate) => candidate.index === index);
@@ -43,7 +48,7 @@ export function ownReport({ state, history, names }: Sources, status: EngineStat
     rdma: status === undefined ? { state: 'off', devices: [], reason } : rdmaReport(status.rdma),
     s3Tls: tlsMode(config.s3_tls),
     peerTls: tlsMode(config.peer_tls),
-    certificateExpiresMs: expiries.length === 0 ? null : 1000 * Math.min(...expiries.map(({ value }) => value)),
+    certificates: certificates.validities(wallMs()),
     configRefusal: refusal,
     restartKeys: [...restartKeys],
     lostPeers: history.lostPeers(nowMs),

@@ -17,6 +17,8 @@ const Interval = Type.Object({
   latencies: Type.Array(Type.Tuple([Type.Number(), Type.Number()])),
 });
 
+const Validity = Type.Object({ fromMs: Type.Number(), untilMs: Type.Number() });
+
 const DriveReport = Type.Object({
   index: Type.Integer(),
   path: Type.String(),
@@ -53,7 +55,8 @@ export const Report = Type.Object({
   rdma: Type.Object({ state: Type.Enum(['hardware', 'software', 'off']), devices: Type.Array(Type.String()), reason: Type.String() }),
   s3Tls: TlsMode,
   peerTls: TlsMode,
-  certificateExpiresMs: NumberOrNull,
+  /** Of its S3 and peer certificates. */
+  certificates: Type.Array(Validity),
   configRefusal: Type.String(),
   restartKeys: Type.Array(Type.String()),
   /** Members to which its link has been down for longer than a reconnect takes. */
@@ -66,6 +69,7 @@ export const Report = Type.Object({
 });
 
 export type Interval = Type.Static<typeof Interval>;
+export type Validity = Type.Static<typeof Validity>;
 export type DriveReport = Type.Static<typeof DriveReport>;
 export type Report = Type.Static<typeof Report>;
 

@@ -15,6 +15,8 @@ export type SetSafety = ClusterStatus['tolerance'] & {
   readonly state: HealthState;
   /** It has a write quorum, but too few drives with free space. */
   readonly isFull: boolean;
+  /** The tolerance if the drives that are not reported are all healthy. */
+  readonly atBest: ClusterStatus['tolerance'];
 };
 
 /** The best first. */
@@ -30,24 +32,30 @@ export function assessSets(sets: readonly ErasureSet[], members: readonly Member
     ({ status }) => status.setId,
   );
   const cut = new Set(partitioned(members).map(({ status }) => status.id));
-  const isCertain = ({ node, report }: Drive): boolean => report !== undefined && report.state !== 'Suspect' && !cut.has(node);
-  return sets.map((set) => assessSet(set, bySet.get(set.id) ?? [], isCertain));
+  const isSound = ({ node, report }: Drive): boolean => report?.state !== 'Suspect' && !cut.has(node);
+  return sets.map((set) => assessSet(set, bySet.get(set.id) ?? [], isSound));
 }
 
 const hasRoom = ({ report }: Drive): boolean => report?.isFull !== true;
 
-function assessSet(set: ErasureSet, drives: readonly Drive[], isCertain: (drive: Drive) => boolean): SetSafety {
+function assessSet(set: ErasureSet, drives: readonly Drive[], isSound: (drive: Drive) => boolean): SetSafety {
   const { size, write, read } = quorums(set);
   const voting = drives.filter(({ isVoting }) => isVoting);
   const filled = voting.filter(({ report }) => report?.redundancy !== 'Backfilling');
   const complete = voting.filter(({ status }) => status.state !== 'Healing');
   const canRead = voting.length >= read && filled.length >= set.data;
   const canWrite = canRead && voting.filter(hasRoom).length >= write;
-  // Unless every drive is known to be complete, an object may have only the shards of its write quorum.
-  const isRedundant = complete.filter(({ report }) => report !== undefined).length === size;
-  const readable = complete.filter(isCertain);
-  const shards = isRedundant ? readable.length : Math.min(write, readable.length);
-  const writable = filled.filter(hasRoom).filter(isCertain);
+  const toleranceWith = (isCounted: (drive: Drive) => boolean): ClusterStatus['tolerance'] => {
+    // Unless every drive is known to be complete, an object may have only the shards of its write quorum.
+    const isRedundant = complete.filter(isCounted).length === size;
+    const readable = complete.filter(isCounted).filter(isSound);
+    const shards = isRedundant ? readable.length : Math.min(write, readable.length);
+    const writable = filled.filter(hasRoom).filter(isCounted).filter(isSound);
+    return {
+      writes: canWrite ? toleranceOf(writable, writable.length - write) : null,
+      reads: canRead ? toleranceOf(readable, shards - read) : null,
+    };
+  };
   const state = (): HealthState => {
     if (!canWrite) return canRead ? 'ReadOnly' : 'Offline';
     if (complete.length === size) return 'Healthy';
@@ -58,8 +66,8 @@ function assessSet(set: ErasureSet, drives: readonly Drive[], isCertain: (drive:
     drives,
     state: state(),
     isFull: canRead && !canWrite && voting.length >= write,
-    writes: canWrite ? toleranceOf(writable, writable.length - write) : null,
-    reads: canRead ? toleranceOf(readable, shards - read) : null,
+    ...toleranceWith(({ report }) => report !== undefined),
+    atBest: toleranceWith(() => true),
   };
 }
 
@@ -75,7 +83,14 @@ function toleranceOf(drives: readonly Drive[], spare: number): Tolerance {
 }
 
 /** The cluster tolerates what its weakest set does. */
-export function leastTolerance(tolerances: readonly (Tolerance | null)[]): Tolerance | null {
+export function clusterTolerance(sets: readonly SetSafety[], kind: keyof ClusterStatus['tolerance']): Tolerance | null {
+  const certain = leastTolerance(sets.map((set) => set[kind]));
+  const best = leastTolerance(sets.map(({ atBest }) => atBest[kind]));
+  if (certain === null || best === null) return null;
+  return best.nodes > certain.nodes || best.drives > certain.drives ? { ...certain, isLowerBound: true } : certain;
+}
+
+function leastTolerance(tolerances: readonly (Tolerance | null)[]): Tolerance | null {
   const known = tolerances.filter((tolerance) => tolerance !== null);
   if (known.length === 0 || known.length < tolerances.length) return null;
   return { nodes: Math.min(...known.map(({ nodes }) => nodes)), drives: Math.min(...known.map(({ drives }) => drives)) };

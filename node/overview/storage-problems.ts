@@ -2,10 +2,11 @@
 import type { NodeStatus, Problem } from '../cluster-api/contract.ts';
 import { MOST_FULL_PERCENT } from '../layout/capacity.ts';
 import type { WaitingReason } from '../layout/progress.ts';
+import { count } from '../text/count.ts';
 import { type Facts, type Finding, problemOf } from './findings.ts';
 import type { Drive } from './members.ts';
 import type { SetSafety } from './safety.ts';
-import { count, driveName, list, logCommand, sentence, statusCommand } from './wording.ts';
+import { driveName, list, logCommand, sentence, statusCommand } from './wording.ts';
 
 const FREE_SPACE = 'Delete objects and noncurrent versions, abort incomplete uploads, or add a pool.';
 
@@ -69,10 +70,16 @@ const withPath = ({ status }: Drive, text: string): string => `The drive at ${st
 
 const lost = (drive: Drive): number => drive.report?.unrecoverableObjects ?? 0;
 
+const hasFailed = ({ status }: Drive): boolean => status.state === 'Failed';
+const isSuspect = ({ report }: Drive): boolean => report?.state === 'Suspect';
+
 function faultProblems(facts: Facts): Problem[] {
   const { site } = facts;
   // The drives of a local cluster are directories on one disk by design.
   const isAtRisk = ({ report }: Drive): boolean => site.platform !== 'local' && (report?.warnings.length ?? 0) > 0;
+  // The other drives of such a set cannot rebuild a replacement.
+  const isIrreplaceable = (matches: (drive: Drive) => boolean): boolean =>
+    facts.sets.some(({ set, state, drives }) => (state === 'Offline' || set.parity === 0) && drives.some(matches));
   return [
     ...driveProblem(
       facts,
@@ -85,28 +92,24 @@ function faultProblems(facts: Facts): Problem[] {
         command: statusCommand(site),
       }),
     ),
-    ...driveProblem(
-      facts,
-      ({ status }) => status.state === 'Failed',
-      (first) => ({
-        severity: 'warning',
-        verbs: ['has failed', 'have failed'],
-        cause: withPath(first, first.status.reason),
-        nextStep: 'Check the mount, dmesg and SMART data. If the drive is broken, install a blank one; the node keeps running.',
-        command: logCommand(site, first.host),
-      }),
-    ),
-    ...driveProblem(
-      facts,
-      ({ report }) => report?.state === 'Suspect',
-      (first) => ({
-        severity: 'warning',
-        verbs: ['reports errors', 'report errors'],
-        cause: withPath(first, first.report?.reason ?? ''),
-        nextStep: 'The drive is still in service. Check dmesg and SMART data, and replace it if the errors continue.',
-        command: logCommand(site, first.host),
-      }),
-    ),
+    ...driveProblem(facts, hasFailed, (first) => ({
+      severity: 'warning',
+      verbs: ['has failed', 'have failed'],
+      cause: withPath(first, first.status.reason),
+      nextStep: isIrreplaceable(hasFailed)
+        ? 'Check the mount, dmesg and SMART data. Do not wipe or discard a drive of an offline erasure set: its data cannot be rebuilt.'
+        : 'Check the mount, dmesg and SMART data. If the drive is broken, install a blank one; the node keeps running.',
+      command: logCommand(site, first.host),
+    })),
+    ...driveProblem(facts, isSuspect, (first) => ({
+      severity: 'warning',
+      verbs: ['reports errors', 'report errors'],
+      cause: withPath(first, first.report?.reason ?? ''),
+      nextStep: isIrreplaceable(isSuspect)
+        ? 'The drive is still in service, but its data cannot be rebuilt. Back up the objects, and check dmesg and SMART data.'
+        : 'The drive is still in service. Check dmesg and SMART data, and replace it if the errors continue.',
+      command: logCommand(site, first.host),
+    })),
     ...driveProblem(facts, isAtRisk, (first) => ({
       severity: 'warning',
       verbs: ['weakens fault tolerance', 'weaken fault tolerance'],

@@ -5,10 +5,6 @@ export type Site = { readonly platform: 'kubernetes' | 'hosts' | 'local'; readon
 
 const MOST_LISTED = 3;
 
-export function count(number: number, noun: string): string {
-  return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`;
-}
-
 /** As in "a, b, c and 4 more". */
 export function list(items: readonly (string | number)[]): string {
   const more = items.length - MOST_LISTED;

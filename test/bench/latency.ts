@@ -17,12 +17,13 @@ import { median } from './median.ts';
 import { enterNetworkNamespace } from './network.ts';
 import { type Child, cancellation, exitCodeOf, pause, startPinned } from './processes.ts';
 import { CLIENT_PROCESSOR } from './processor-time.ts';
+import { OPENLAKE } from './side.ts';
 
 const HELP = `Usage: npm run bench:latency -- [OPTIONS]
 
 Measures the latency of cached 4 KiB GETs (8 connections, 2 + 2): on a quiet store, beside 16 MiB GETs, beside 16 MiB PUTs
-(4 connections each), beside 2 MiB PUTs that evict from a cache bucket, while the cleaner compacts the log, while a blank drive heals, and while half of the objects move to an added
-pool, which doubles the nodes on the CPU. Figures are medians of rounds of 1.5 s.
+(4 connections each), beside 2 MiB PUTs that evict from a cache bucket, while the cleaner compacts the log, while a blank drive
+heals, and while half of the objects move to an added pool, which doubles the nodes on the CPU. Figures are medians of rounds of 1.5 s.
 A round counts only if the nodes' metrics show that the background work advanced during it and after it. A row beside 16 MiB
 requests fails if their generator ends, or if a node responds with a 5xx status.
 
@@ -38,7 +39,6 @@ and so flatter the ratios.
 
 Drives are directories in $TMPDIR, which needs 8 GiB. Exit codes: 0 success, 1 a row failed, 2 usage error.`;
 
-const OPENLAKE = join(import.meta.dirname, '../../node/cli/openlake.ts');
 const ROUND_MS = 1500;
 /** Fewer requests leave too few above the 99.9th percentile. */
 const LEAST_SAMPLES = 2000;

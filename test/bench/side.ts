@@ -9,7 +9,7 @@ import { measureS5cmd } from './s5cmd.ts';
 import type { RunningStore } from './stores.ts';
 import { bucketOf, CACHE_BYTES, isCache, type Workload } from './workloads.ts';
 
-const OPENLAKE = join(import.meta.dirname, '../../operator/cli/main.ts');
+export const OPENLAKE: string = join(import.meta.dirname, '../../operator/cli/main.ts');
 const VERSIONING =
   '<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Status>Enabled</Status></VersioningConfiguration>';
 /** Random reads of a fifth of the objects repeat one in ten, which is the hit rate of a cache a tenth their size. */

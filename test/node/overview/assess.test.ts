@@ -65,7 +65,7 @@ test('a drive that is being backfilled does not count as redundancy, and shows i
 test('a node of an older release is up, but is not claimed to be redundant', () => {
   const status = assess(withMember(FOUR, 1, { report: undefined, isCurrent: false, failure: 'unsupported' }));
   assert.deepEqual([status.state, status.nodes[1]?.details, status.tolerance.reads?.nodes], ['Healthy', null, 1]);
-  assert.match(status.summary, /1 drive is unknown/);
+  assert.match(status.summary, /1 drive, and so the failure tolerance, is not known until the upgrade/);
   assert.deepEqual(
     status.problems.map(({ title }) => title),
     ['Nodes run different versions'],
@@ -82,7 +82,7 @@ test('each fault is one problem', () => {
     [withDrive(FOUR, [1, 0], { unrecoverableObjects: 2 }), 'Drive 0 of gpu-002 has unrecoverable objects'],
     [withReport(FOUR, 1, { configRefusal: 'no such key' }), 'gpu-002 rejected its configuration'],
     [withReport(FOUR, 1, { restartKeys: ['io.cores'] }), 'gpu-002 needs a restart'],
-    [withReport(FOUR, 1, { certificateExpiresMs: NOW_MS - 1 }), 'gpu-002 has an expired certificate'],
+    [withReport(FOUR, 1, { certificates: [{ fromMs: 0, untilMs: NOW_MS - 1 }] }), 'gpu-002 has an expired certificate'],
     [withReport(FOUR, 1, { waitsFor: 'joining: waiting for set 0' }), 'gpu-002 is starting'],
     [withMember(FOUR, 1, { isCurrent: false, failure: 'silent' }), 'gpu-002 reports no details'],
     [[1, 2, 3].reduce((cluster, id) => withMember(cluster, id, { clockOffsetMs: -9000 }), FOUR), 'gpu-001 has a wrong clock'],

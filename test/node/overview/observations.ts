@@ -23,7 +23,7 @@ export function healthyReport(node: number, drives: number): Report {
     rdma: { state: 'hardware', devices: ['mlx5_0', 'mlx5_1'], reason: 'libfabric 2.1' },
     s3Tls: 'required',
     peerTls: 'required',
-    certificateExpiresMs: NOW_MS + 71 * 86_400_000,
+    certificates: [{ fromMs: NOW_MS - 19 * 86_400_000, untilMs: NOW_MS + 71 * 86_400_000 }],
     configRefusal: '',
     restartKeys: [],
     lostPeers: [],

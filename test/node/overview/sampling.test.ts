@@ -72,3 +72,11 @@ test('a proof holds for one token, one node and a limited time', () => {
     assert.ok(!isProven(header, { ...subject, ...change }));
   for (const other of [undefined, `Bearer ${subject.token}`, header.replace(' ', ' 0')]) assert.ok(!isProven(other, subject));
 });
+
+test('the growth that a move between pools caused is forgotten when the move ends', () => {
+  const history = new History();
+  for (let minute = 0; minute < 10; minute += 1) history.add(sampled({}, 6e9 * minute), 60_000 * minute, { isMoving: true });
+  assert.equal(history.growth(0)?.bytesPerSecond, 1e8);
+  for (let minute = 10; minute < 20; minute += 1) history.add(sampled({}, 6e10), 60_000 * minute);
+  assert.equal(history.growth(0)?.bytesPerSecond, 0);
+});
