@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { type ClusterStatus, STATUS_ACTION } from '../../node/cluster-api/contract.ts';
+import { assess } from '../../node/overview/assess.ts';
+import { healthyCluster, withMember } from '../node/overview/observations.ts';
 import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
 import { recordedStatus } from './recorded-states.ts';
 import { isCall, replay } from './replay.ts';
@@ -102,6 +104,18 @@ for (const failure of ['fail', 'hang'] as const) {
     await waitHealthy(page);
   });
 }
+
+test('during an upgrade, the tolerance is shown as not known', needsChromium, async () => {
+  const older = { report: undefined, isCurrent: false, failure: 'unsupported' } as const;
+  await using tab = await rig().signIn('/overview');
+  await replay(tab.page, 'GetClusterStatus', assess(withMember(healthyCluster(4, 1, { data: 2, parity: 2 }), 1, older)));
+  for (const text of [
+    /Writes survive the loss of\s*Not known yet/,
+    /Reads survive the loss of\s*At least 1 node/,
+    /3 of 4 drives healthy, 1 not known/,
+  ])
+    await verdict(tab.page).getByText(text).waitFor();
+});
 
 test('one permission is enough to see the overview', needsChromium, async () => {
   const keys = await rig().createUser('on-call', [{ Action: STATUS_ACTION, Resource: '*' }]);

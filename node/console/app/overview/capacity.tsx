@@ -9,6 +9,7 @@ const SOON_SECONDS = 7 * DAY_SECONDS;
 const FORECAST_LIMIT_SECONDS = 5 * 365 * DAY_SECONDS;
 
 function forecast({ growthBytesPerSecond: growth, growthWindowSeconds, fullInSeconds }: Capacity): readonly [string, string] {
+  if (fullInSeconds === 0) return ['A drive is full', 'Delete objects, or add a pool.'];
   if (growth === null) return ['No forecast yet', 'The nodes are still measuring growth.'];
   const period = `over ${formatDuration(growthWindowSeconds)}`;
   if (fullInSeconds === null) return ['Usage is not growing', `Measured ${period}`];

@@ -21,7 +21,9 @@ export function Verdict({ status, live }: { readonly status: ClusterStatus; read
   const Icon = isStale ? CircleHelp : ICONS[status.state];
   const serving = status.nodes.filter(({ state }) => state !== 'Unreachable' && state !== 'Starting').length;
   const drives = status.nodes.flatMap((node) => node.drives).filter(({ state }) => state !== 'Unused');
-  const healthy = drives.filter(({ state }) => state === 'Healthy').length;
+  const reported = status.nodes.flatMap((node) => (node.details === null ? [] : node.drives));
+  const healthy = reported.filter(({ state }) => state === 'Healthy').length;
+  const unknown = drives.filter(({ state }) => state === 'Healthy').length - healthy;
   return (
     <div className="section verdict" role="status" aria-label="Cluster health" data-tone={isStale ? 'warning' : TONES[status.state]}>
       <div className="verdict-statement">
@@ -52,7 +54,7 @@ export function Verdict({ status, live }: { readonly status: ClusterStatus; read
               {formatCount(serving)} of {formatCount(status.nodes.length)}
             </dd>
             <dd className="caption">
-              {formatCount(healthy)} of {countOf(drives.length, 'drive')} healthy
+              {formatCount(healthy)} of {countOf(drives.length, 'drive')} healthy{unknown > 0 && `, ${formatCount(unknown)} not known`}
             </dd>
           </div>
         </dl>
@@ -73,7 +75,16 @@ function ToleranceFact({ label, tolerance }: { readonly label: string; readonly 
       </div>
     );
   }
-  const { nodes, drives } = tolerance;
+  const { nodes, drives, isLowerBound } = tolerance;
+  if (isLowerBound === true) {
+    return (
+      <div>
+        <dt>{label} survive the loss of</dt>
+        <dd className="figure">{nodes === 0 ? 'Not known yet' : `At least ${countOf(nodes, 'node')}`}</dd>
+        <dd className="caption">some nodes report no details</dd>
+      </div>
+    );
+  }
   const driveFailures = `${countOf(drives, 'drive')} in each set`;
   return (
     <div>
