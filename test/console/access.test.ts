@@ -1,21 +1,51 @@
 /** The console's access pages, in Chromium against a real cluster. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
 import {
   CreateGroupCommand,
   CreatePolicyCommand,
   CreatePolicyVersionCommand,
+  CreateRoleCommand,
+  CreateUserCommand,
+  GetRoleCommand,
   GetUserCommand,
+  GetUserPolicyCommand,
   ListAccessKeysCommand,
   ListAttachedRolePoliciesCommand,
   ListGroupsForUserCommand,
   ListPolicyVersionsCommand,
+  PutUserPolicyCommand,
+  UpdateAssumeRolePolicyCommand,
 } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
-import { assertAccessible, type Keys, needsChromium, sharedConsole } from './browser.ts';
+import { BUCKETS_POLICY, NAMESPACE_TAG } from '../../node/names/namespace-protocol.ts';
+import { root } from '../architecture/sources.ts';
+import { temporaryFolder } from '../node/engine/node-process.ts';
+import { waitUntil } from '../support/wait.ts';
+import { assertAccessible, type ConsoleRig, type Keys, needsChromium, startConsole } from './browser.ts';
 
-const rig = sharedConsole();
+/** Continues the cluster's `spec`. */
+const AUDIT_LOG_AND_BUCKET = `  service: { accessLog: Changes }
+---
+apiVersion: openlake.dev/v1alpha2
+kind: OpenLakeBucket
+metadata: { name: managed }
+spec: { clusterRef: { name: minimal } }
+`;
+
+let started: ConsoleRig | undefined;
+const rig = (): ConsoleRig => started ?? assert.fail('the cluster did not start');
+before(async () => {
+  if (needsChromium.skip !== false) return;
+  using folder = temporaryFolder();
+  const resource = join(folder.path, 'cluster.yaml');
+  writeFileSync(resource, readFileSync(join(root, 'crds/examples/minimal.yaml'), 'utf8') + AUDIT_LOG_AND_BUCKET);
+  started = await startConsole(resource);
+});
+after(() => started?.[Symbol.asyncDispose]());
 
 const button = (parent: Page | Locator, name: string): Locator => parent.getByRole('button', { name, exact: true });
 const policy = (Action: string): string =>
@@ -32,6 +62,25 @@ async function link(page: Page, action: string, field: string, name: string): Pr
   await page.getByRole('option', { name }).click();
   await submit(page, action);
   await page.getByRole('link', { name, exact: true }).waitFor();
+}
+
+async function typePolicy(page: Page, text: string): Promise<void> {
+  await page.getByRole('dialog').locator('.cm-content').press('ControlOrMeta+a');
+  await page.keyboard.insertText(text);
+}
+
+async function assertRefused(page: Page, message: string): Promise<void> {
+  await button(page.getByRole('dialog'), 'Save').click();
+  await page.getByRole('dialog').getByRole('alert').getByText(message).waitFor();
+  await submit(page, 'Cancel');
+}
+
+async function auditRecord(operation: string, text: string): Promise<Readonly<Record<string, unknown>>> {
+  const { cluster } = rig();
+  const { nodes } = await cluster.status();
+  const isWanted = (line: string): boolean => line.includes(`"operation":"${operation}"`) && line.includes(text);
+  const line = await waitUntil(operation, () => nodes.flatMap(({ name }) => cluster.log(name).split('\n')).find(isWanted));
+  return JSON.parse(line) as Record<string, unknown>;
 }
 
 async function shownKey(page: Page): Promise<Keys> {
@@ -130,19 +179,15 @@ test('the editor blocks saving on an error, and a sixth version needs consent', 
   await using tab = await signIn('/access/policies/edited');
   const { page } = tab;
   const dialog = page.getByRole('dialog');
-  const type = async (text: string): Promise<void> => {
-    await dialog.getByRole('textbox', { name: 'Policy document' }).press('ControlOrMeta+a');
-    await page.keyboard.insertText(text);
-  };
   await button(page, 'Edit policy').click();
   await dialog.getByLabel('Delete version v1 to make room').check();
-  await type(policy('GetObject'));
+  await typePolicy(page, policy('GetObject'));
   await dialog.getByRole('status').getByText('Statement 1: Action is "GetObject"').waitFor();
   assert.equal(await dialog.locator('.cm-lintRange-error').innerText(), '"GetObject"');
   assert.ok(await button(dialog, 'Save').isDisabled());
   await assertAccessible(page);
 
-  await type(policy('s3:ListBucket'));
+  await typePolicy(page, policy('s3:ListBucket'));
   await dialog.getByText('The policy is well-formed.').waitFor();
   await dialog.getByLabel('Delete version v1 to make room').uncheck();
   assert.ok(await button(dialog, 'Save').isDisabled());
@@ -150,6 +195,91 @@ test('the editor blocks saving on an error, and a sixth version needs consent', 
   await submit(page, 'Save');
   const { Versions } = await iam.send(new ListPolicyVersionsCommand({ PolicyArn }));
   assert.deepEqual(Versions?.map(({ VersionId }) => VersionId).toSorted(), ['v2', 'v3', 'v4', 'v5', 'v6']);
+});
+
+test("no editor overwrites another administrator's change", needsChromium, async () => {
+  const { iam, url, createUser, signIn } = rig();
+  const [UserName, RoleName, CHANGED] = ['contended', 'contended', 'Someone else has changed this policy'];
+  const theirs = policy('s3:PutObject');
+  await createUser(UserName, [{ Action: 's3:GetObject', Resource: '*' }]);
+  const inline = async (PolicyName: string): Promise<string> =>
+    decodeURIComponent((await iam.send(new GetUserPolicyCommand({ UserName, PolicyName }))).PolicyDocument ?? '');
+  await using tab = await signIn(`/access/users/${UserName}`);
+  const { page } = tab;
+  await button(page, 'Edit access').click();
+  await typePolicy(page, policy('s3:ListBucket'));
+  await iam.send(new PutUserPolicyCommand({ UserName, PolicyName: 'access', PolicyDocument: theirs }));
+  await assertRefused(page, CHANGED);
+  assert.equal(await inline('access'), theirs);
+  await button(page, 'Edit access').click();
+  await typePolicy(page, policy('s3:ListBucket'));
+  await submit(page, 'Save');
+  assert.equal(await inline('access'), policy('s3:ListBucket'));
+
+  await button(page, 'Add inline policy').click();
+  await page.getByRole('dialog').getByLabel('Name').fill('added');
+  await typePolicy(page, policy('s3:ListBucket'));
+  await iam.send(new PutUserPolicyCommand({ UserName, PolicyName: 'added', PolicyDocument: theirs }));
+  await assertRefused(page, 'This name is in use.');
+  assert.equal(await inline('added'), theirs);
+
+  const { Policy } = await iam.send(new CreatePolicyCommand({ PolicyName: 'contended', PolicyDocument: policy('s3:GetObject') }));
+  await page.goto(`${url}/access/policies/contended`);
+  await button(page, 'Edit policy').click();
+  await iam.send(new CreatePolicyVersionCommand({ PolicyArn: Policy?.Arn, PolicyDocument: theirs, SetAsDefault: true }));
+  await assertRefused(page, CHANGED);
+  assert.equal((await iam.send(new ListPolicyVersionsCommand({ PolicyArn: Policy?.Arn }))).Versions?.length, 2);
+
+  const { User } = await iam.send(new GetUserCommand({ UserName }));
+  const trust = (Sid: string): string =>
+    JSON.stringify({
+      Version: '2012-10-17',
+      Statement: [{ Sid, Effect: 'Allow', Principal: { AWS: User?.Arn }, Action: 'sts:AssumeRole' }],
+    });
+  await iam.send(new CreateRoleCommand({ RoleName, AssumeRolePolicyDocument: trust('First') }));
+  await page.goto(`${url}/access/roles/${RoleName}`);
+  await button(page, 'Edit trust policy').click();
+  await iam.send(new UpdateAssumeRolePolicyCommand({ RoleName, PolicyDocument: trust('Theirs') }));
+  await assertRefused(page, CHANGED);
+  await page.getByText('"Theirs"').waitFor();
+  await button(page, 'Edit trust policy').click();
+  await typePolicy(page, trust('Mine'));
+  await submit(page, 'Save');
+  assert.match((await iam.send(new GetRoleCommand({ RoleName }))).Role?.AssumeRolePolicyDocument ?? '', /Mine/);
+});
+
+test("what Kubernetes manages is marked, and an administrator checks another user's access", needsChromium, async () => {
+  const { iam, createUser, signIn } = rig();
+  // A local cluster has no OpenLakeUsers, so these are the operator's requests for one.
+  await iam.send(new CreateUserCommand({ UserName: 'job', Tags: [{ Key: NAMESPACE_TAG, Value: 'team' }] }));
+  await iam.send(new PutUserPolicyCommand({ UserName: 'job', PolicyName: BUCKETS_POLICY, PolicyDocument: policy('s3:GetObject') }));
+  const keys = await createUser('operator', [{ Action: ['iam:*', 's3:ListBucket'], Resource: '*' }]);
+  await using tab = await signIn('/buckets', keys);
+  const { page } = tab;
+  const marked = page.getByRole('row').filter({ hasText: 'Kubernetes: ' });
+  await marked.filter({ hasText: 'Kubernetes: default' }).getByRole('link', { name: 'managed' }).click();
+  await page.getByRole('tab', { name: 'Settings' }).click();
+  await page.getByText('its OpenLakeBucket in the namespace default').waitFor();
+
+  await page.getByRole('link', { name: 'Users' }).click();
+  await marked.getByText('Kubernetes: team').waitFor();
+  assert.deepEqual(await marked.getByRole('link').allTextContents(), ['job']);
+  await marked.getByRole('link').click();
+  await button(page, `View ${BUCKETS_POLICY}`).waitFor();
+  await button(page, 'Add inline policy').waitFor();
+  assert.equal(await page.getByRole('button', { name: BUCKETS_POLICY }).count(), 1);
+  await page.getByText('Kubernetes: team').hover();
+  await page.getByText('An OpenLakeUser in the namespace team').waitFor();
+
+  await page.getByRole('main').getByRole('link', { name: 'Check access' }).click();
+  // Each decision is the opposite of the administrator's own.
+  for (const [action, decision] of Object.entries({ 's3:ListBucket': 'Not allowed', 's3:GetObject': 'Allowed' })) {
+    await page.getByLabel('Action', { exact: true }).and(page.locator('input')).fill(action);
+    await page.getByLabel('Resource', { exact: true }).and(page.locator('input')).fill('managed/a');
+    await page.keyboard.press('Enter');
+    await page.getByRole('region', { name: 'Decision' }).getByText(decision, { exact: true }).waitFor();
+  }
+  await page.getByRole('row').filter({ hasText: 'Inline policy of user job' }).getByText('Allows').waitFor();
 });
 
 test('a user without IAM permissions learns why requests are denied', needsChromium, async () => {
@@ -170,7 +300,7 @@ test('a user without IAM permissions learns why requests are denied', needsChrom
   await page.getByRole('region', { name: 'You may not manage your own keys' }).getByText('iam:CreateAccessKey').waitFor();
 });
 
-test('a user rotates their own key', needsChromium, async () => {
+test('a user rotates their own key, and the audit log names them', needsChromium, async () => {
   const { iam, s3As, createUser, signIn } = rig();
   const old = await createUser('rotor', [
     { Action: 'iam:*AccessKey*', Resource: 'arn:aws:iam::*:user/rotor' },
@@ -183,6 +313,8 @@ test('a user rotates their own key', needsChromium, async () => {
   const fresh = await shownKey(page);
   await submit(page, 'Done');
   await page.getByRole('row').filter({ hasText: fresh.accessKeyId }).getByText('No use recorded').waitFor();
+  const { who, accessKey } = await auditRecord('CreateAccessKey', fresh.accessKeyId);
+  assert.deepEqual({ who, accessKey }, { who: 'user rotor', accessKey: old.accessKeyId });
   await button(page, `Delete ${old.accessKeyId}`).click();
   await page.getByRole('dialog').getByText('your session ends').waitFor();
   await submit(page, 'Delete');

@@ -159,7 +159,7 @@ test('forms save and remove encryption, public access blocks and a policy', need
 test('creating a bucket that exists neither reports success nor changes it', needsChromium, async () => {
   const s3 = rootClient();
   const keys = await rig().createUser('creator', [
-    { Action: ['s3:CreateBucket', 's3:PutBucketVersioning'], Resource: '*' },
+    { Action: ['s3:CreateBucket', 's3:PutBucketVersioning', 's3:PutBucketObjectLockConfiguration'], Resource: '*' },
     { Action: 's3:ListBucket', Resource: 'arn:aws:s3:::team-*' },
   ]);
   await using tab = await rig().signIn('/buckets', keys);
@@ -175,6 +175,12 @@ test('creating a bucket that exists neither reports success nor changes it', nee
     await dialog.getByText(message).waitFor();
     assert.equal((await s3.getBucketVersioning({ Bucket })).Status, undefined);
   }
+  tab.expectErrors(/status of 409/);
+  await dialog.getByRole('checkbox', { name: 'Object Lock' }).check();
+  await button(dialog, 'Create').click();
+  await dialog.getByText('A bucket with this name exists.').waitFor();
+  assert.equal((await s3.getBucketVersioning({ Bucket: 'hidden' })).Status, undefined);
+  await dialog.getByRole('checkbox', { name: 'Object Lock' }).uncheck();
   await textbox(dialog, 'Name').fill('team-new');
   await button(dialog, 'Create').click();
   await page.getByRole('heading', { name: 'team-new' }).waitFor();

@@ -57,7 +57,7 @@ test('a user uploads a folder, downloads and shares a file, and deletes the fold
   await using directory = await mkdtempDisposable(join(tmpdir(), 'console-'));
   await mkdir(join(directory.path, 'run', 'logs'), { recursive: true });
   await writeFile(join(directory.path, 'run', 'config.json'), '{"seed":12345678901234567891}');
-  for (let index = 0; index < 20; index += 1) await writeFile(join(directory.path, 'run', 'logs', `${index}.txt`), 'x'.repeat(index));
+  for (let index = 0; index < 299; index += 1) await writeFile(join(directory.path, 'run', 'logs', `${index}.txt`), 'x'.repeat(index));
   await using tab = await rig().signIn('/buckets/tasks');
   const { page } = tab;
   await button(page, 'New folder').click();
@@ -66,8 +66,9 @@ test('a user uploads a folder, downloads and shares a file, and deletes the fold
   await link(page, 'work/').click();
   await page.getByText('This folder is empty').waitFor();
   await page.getByLabel('Folder to upload').setInputFiles(join(directory.path, 'run'));
-  await page.getByText('Uploaded 21 files').waitFor();
-  assert.equal((await keysOf('tasks')).length, 23);
+  await page.getByText('Uploaded 300 files').waitFor();
+  assert.equal((await keysOf('tasks')).length, 302);
+  assert.equal(String(await contentsOf('tasks', 'work/run/logs/298.txt')), 'x'.repeat(298));
   await link(page, 'run/').click();
   await link(page, 'config.json').waitFor();
   await assertAccessible(page);
@@ -91,7 +92,7 @@ test('a user uploads a folder, downloads and shares a file, and deletes the fold
   await page.getByRole('navigation', { name: 'Folders' }).getByRole('link', { name: 'tasks/' }).click();
   await page.getByLabel('Select work/').check();
   await button(page, 'Delete selected').click();
-  const question = dialog(page, 'Delete 22 objects?');
+  const question = dialog(page, 'Delete 301 objects?');
   await question.getByLabel('Type delete to confirm').fill('delete');
   await button(question, 'Delete').click();
   await link(page, 'work/').waitFor({ state: 'detached' });
@@ -173,8 +174,23 @@ test('a user who may only read one prefix goes to it, and is offered no changes'
   ]);
   await using tab = await rig().signIn('/buckets/teams', keys);
   const { page } = tab;
+  await page.getByRole('link', { name: 'Why is this denied?' }).click();
+  await page.getByText('Not allowed', { exact: true }).waitFor();
+  await page.getByLabel('Resource', { exact: true }).and(page.locator('input')).fill('teams/blue/');
+  await page.keyboard.press('Enter');
+  await page.getByText('"s3:prefix": "blue/*"').waitFor();
+  await page.getByLabel('Resource', { exact: true }).and(page.locator('input')).fill('teams/red/');
+  await page.keyboard.press('Enter');
+  await page.getByText('Allowed', { exact: true }).waitFor();
+
+  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Buckets' }).click();
+  await page.getByRole('link', { name: 'teams', exact: true }).click();
   await page.getByLabel('Folder to open').fill('red');
   await button(page, 'Open').click();
+  await page.getByRole('tab', { name: 'Connect' }).click();
+  await page.getByText('aws s3 ls s3://teams/red/').waitFor();
+  assert.doesNotMatch(await page.getByRole('tabpanel').innerText(), /hello/);
+  await page.getByRole('tab', { name: 'Objects' }).click();
   const drawer = await openObject(page, 'plan.txt');
   await drawer.getByText('the plan').waitFor();
   assert.equal(await page.getByRole('button', { name: /Upload|New folder|Delete/, includeHidden: true }).count(), 0);
@@ -259,6 +275,57 @@ test('awkward keys can be opened and deleted', needsChromium, async () => {
   assert.deepEqual(await keysOf('awkward'), []);
 });
 
+test('a user who is limited to a prefix uploads, restores, shares and deletes awkward keys', needsChromium, async () => {
+  const Bucket = 'awkward-versions';
+  await fill(Bucket);
+  await rig().s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }));
+  const keys = await rig().createUser('writer', [
+    { Action: 's3:ListBucket*', Resource: `arn:aws:s3:::${Bucket}`, Condition: { StringLike: { 's3:prefix': 'red/*' } } },
+    { Action: ['s3:GetObject*', 's3:PutObject', 's3:DeleteObject*'], Resource: `arn:aws:s3:::${Bucket}/red/*` },
+  ]);
+  await using tab = await rig().signIn('/buckets', keys);
+  const { page } = tab;
+  const row = page.getByRole('table', { name: 'Objects' }).getByRole('link');
+  const contents = Buffer.alloc(8 * MIB + 1, 'first version\n');
+  // XML can represent the first key, but not the second.
+  for (const [prefix, name] of [
+    ['red/a\r\n//+%2F#?/', '😀\r\n+%41#?versionId=1 '],
+    ['red/a\u0001/../', '\u0001\uffff😀 +%'],
+  ] as const) {
+    const Key = prefix + name;
+    await page.goto(`${rig().url}/buckets/${Bucket}?${new URLSearchParams({ prefix })}`);
+    await page.getByLabel('Files to upload').setInputFiles(fileOf(name, contents));
+    await page.getByText('Uploaded 1 file').waitFor();
+    await rig().s3.send(new PutObjectCommand({ Bucket, Key, Body: 'second version' }));
+    await row.click();
+    await page.getByText('second version').waitFor();
+    await page.getByRole('tab', { name: 'Versions' }).click();
+    await button(page, 'Restore').click();
+    await page.getByRole('list', { name: 'Versions' }).getByRole('listitem').nth(2).waitFor();
+    await button(page, 'Share').click();
+    const shared = await fetch(await page.getByText('X-Amz-Expires=').innerText());
+    assert.ok(contents.equals(Buffer.from(await shared.arrayBuffer())));
+    await button(dialog(page, 'Share by link'), 'Close').click();
+    await button(page, 'Delete').click();
+    await button(dialog(page, 'Delete 1 object?'), 'Delete').click();
+    await page.getByText('This folder is empty').waitFor();
+    assert.deepEqual(await keysOf(Bucket), []);
+  }
+  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Buckets' }).click();
+  await button(page, 'Open a bucket by name').click();
+  await page.getByLabel('Bucket', { exact: true }).fill(`${Bucket}/red`);
+  await button(page, 'Open').click();
+  await page.getByRole('switch', { name: 'Show deleted objects' }).click();
+  await row.nth(1).waitFor();
+  await page.getByLabel('Select all').check();
+  await button(page, 'Delete all versions').click();
+  await page.getByLabel('Type delete to confirm').fill('delete');
+  await button(dialog(page, 'Delete 8 versions?'), 'Delete').click();
+  await page.getByText('Deleted 8 versions.').waitFor();
+  const { Versions, DeleteMarkers } = await rig().s3.send(new ListObjectVersionsCommand({ Bucket, EncodingType: 'url' }));
+  assert.deepEqual([Versions, DeleteMarkers], [undefined, undefined]);
+});
+
 test('deleting a key spares the keys that it resembles', needsChromium, async () => {
   const similar = ['a', 'a b', 'a\n', 'a&', 'x'];
   await fill(
@@ -294,6 +361,14 @@ test('neither a new folder nor an outdated Undelete destroys an object', needsCh
   await button(page, 'Undelete').click();
   await page.getByText('The null version has changed').waitFor();
   assert.equal(String(await contentsOf(Bucket, 'a')), 'new');
+  // The restored copy has the same version ID as the version that the preview has shown.
+  await page.getByRole('tab', { name: 'Preview' }).click();
+  await page.getByText('new', { exact: true }).waitFor();
+  await page.getByRole('tab', { name: 'Versions' }).click();
+  await button(page, 'Restore').click();
+  await button(dialog(page, 'Replace the null version?'), 'Restore').click();
+  await page.getByRole('tab', { name: 'Preview' }).click();
+  await page.getByText('old', { exact: true }).waitFor();
   await close(dialog(page, 'a'));
 
   tab.expectErrors(/status of 412/);

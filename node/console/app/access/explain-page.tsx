@@ -3,9 +3,9 @@ import { Autocomplete, Button, Group, SimpleGrid, Stack, Text } from '@mantine/c
 import { useQuery } from '@tanstack/react-query';
 import { type JSX, useState } from 'react';
 import { useLocation, useSearchParams } from 'react-router';
-import { type PermissionResult, STATUS_ACTION } from '../../../cluster-api/contract.ts';
+import { type PermissionQuery, type PermissionResult, STATUS_ACTION } from '../../../cluster-api/contract.ts';
 import { S3_ACTION_NAMES } from '../../../policy/actions.ts';
-import { OWN_KEY_ACTIONS, policyOf } from '../policy/templates.ts';
+import { OWN_KEY_ACTIONS, policyOf, prefixCondition } from '../policy/templates.ts';
 import { useConsole } from '../session/context.ts';
 import { bucketArn } from '../session/permissions.ts';
 import { StatusBadge } from '../ui/badges.tsx';
@@ -39,6 +39,17 @@ type Question = { readonly action: string; readonly resource: string; readonly p
 function arnOf(resource: string): string {
   if (resource === '' || resource === '*') return '*';
   return resource.startsWith('arn:') ? resource : bucketArn(resource.replace(/^s3:\/\//, ''));
+}
+
+/** A listing is authorized on the bucket, with the folder as a condition key. The delimiter is that of the console and `aws s3 ls`. */
+function permissionOf({ action, resource }: Question): PermissionQuery {
+  const [, bucket, prefix] = /^(arn:aws:s3:::[^/]+)\/(.*)$/s.exec(resource) ?? [];
+  if (bucket === undefined || prefix === undefined || !/^s3:ListBucket(Versions)?$/i.test(action)) return { action, resource };
+  return { action, resource: bucket, context: { 's3:prefix': prefix, 's3:delimiter': '/' } };
+}
+
+function statementFor({ action, resource, context }: PermissionQuery): object {
+  return { Effect: 'Allow', Action: action, Resource: resource, ...prefixCondition(context?.['s3:prefix'] ?? '') };
 }
 
 export function ExplainPage(): JSX.Element {
@@ -81,7 +92,7 @@ function QuestionForm({ initial, onAsk }: { readonly initial: Question; readonly
           />
           <Autocomplete
             label="Resource"
-            description="A bucket, bucket/key, or an ARN"
+            description="A bucket, bucket/key, bucket/folder/, or an ARN"
             placeholder="*"
             limit={MAX_OPTIONS}
             data={buckets}
@@ -126,7 +137,8 @@ function PrincipalInput({
 function Answer({ question, attempt }: { readonly question: Question; readonly attempt: string }): JSX.Element {
   const { api, session } = useConsole();
   const { action, resource, principal } = question;
-  const input = { Permissions: [{ action, resource }], Explain: true, ...(principal === '' ? {} : { PrincipalArn: principal }) };
+  const permission = permissionOf(question);
+  const input = { Permissions: [permission], Explain: true, ...(principal === '' ? {} : { PrincipalArn: principal }) };
   const { data, error } = useQuery({
     queryKey: ['explanation', input, attempt],
     gcTime: 0,
@@ -169,9 +181,9 @@ function Answer({ question, attempt }: { readonly question: Question; readonly a
       {outcome === 'implicit-deny' && (
         <Section
           title="A policy that would allow it"
-          description={`An administrator can add it to the user or role as an inline policy.${/[*?]/.test(action + resource) ? ' In a policy, * and ? are wildcards, so it allows every request that matches.' : ''}`}
+          description={`An administrator can add it to the user or role as an inline policy.${/[*?]/.test(action + permission.resource) ? ' In a policy, * and ? are wildcards, so it allows every request that matches.' : ''}`}
         >
-          <CodeBlock code={policyOf([{ Effect: 'Allow', Action: action, Resource: resource }])} label="policy" />
+          <CodeBlock code={policyOf([statementFor(permission)])} label="policy" />
         </Section>
       )}
     </>

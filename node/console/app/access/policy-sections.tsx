@@ -25,6 +25,10 @@ async function readVersion(api: Api, policy: Entity, VersionId: string): Promise
   return decodeDocument((await readOne(api, ['GetPolicyVersion', { ...named(policy), VersionId }], 'Document')).textContent ?? '');
 }
 
+async function readDefaultVersion(api: Api, policy: Entity): Promise<string> {
+  return await readVersion(api, policy, fieldOf(await readOne(api, ['GetPolicy', named(policy)], 'Policy'), 'DefaultVersionId'));
+}
+
 export function PolicySections({ policy }: Props): JSX.Element {
   const holders = useListing(['ListEntitiesForPolicy', named(policy)], policy.arn);
   const mayRead = useMay('GetPolicyVersion', policy.arn);
@@ -89,7 +93,14 @@ function VersionForm({ policy, initial, close }: Props & { readonly initial: str
     await api.iamQuery('CreatePolicyVersion', { ...named(policy), PolicyDocument, SetAsDefault: 'true' });
   };
   return (
-    <DocumentForm kind="user" initial={initial} isReady={oldest === undefined || agreed === oldest} save={save} close={close}>
+    <DocumentForm
+      kind="user"
+      initial={initial}
+      read={() => readDefaultVersion(api, policy)}
+      isReady={oldest === undefined || agreed === oldest}
+      save={save}
+      close={close}
+    >
       {oldest !== undefined && (
         <Checkbox
           label={`Delete version ${oldest} to make room`}

@@ -7,6 +7,7 @@ import { ArrowDown, ArrowUp, Database, Search } from 'lucide-react';
 import { type JSX, useMemo, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
+import { asFolder } from '../objects/keys.ts';
 import { useConsole } from '../session/context.ts';
 import { openDialog } from '../ui/dialogs.tsx';
 import { countOf, formatBytes, formatCount, formatTime } from '../ui/format.ts';
@@ -181,7 +182,7 @@ function BucketRow({ bucket }: { readonly bucket: BucketUsage }): JSX.Element {
   );
 }
 
-/** A user whose permissions cover only a prefix does not find the bucket in the list. */
+/** Opens a folder directly, or a bucket that the list does not show to this user. */
 function OpenByNameButton(): JSX.Element | null {
   if (useConsole().session.identity.kind === 'root') return null;
   return (
@@ -198,7 +199,7 @@ function OpenByNameForm({ close }: { readonly close: () => void }): JSX.Element 
     .trim()
     .replace(/^s3:\/\//, '')
     .split('/');
-  const prefix = segments.join('/');
+  const prefix = asFolder(segments.join('/'));
   const open = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
     close();
@@ -210,7 +211,7 @@ function OpenByNameForm({ close }: { readonly close: () => void }): JSX.Element 
         <TextInput
           data-autofocus
           label="Bucket"
-          description="Add a prefix if your permissions are limited to one."
+          description="Add a folder if your permissions are limited to one."
           placeholder="datasets/team-a/"
           value={text}
           onChange={(event) => setText(event.target.value)}

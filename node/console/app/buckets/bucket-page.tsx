@@ -6,6 +6,7 @@ import type { JSX } from 'react';
 import { Link, useNavigate } from 'react-router';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
 import { ObjectBrowser } from '../objects/object-browser.tsx';
+import { linkToFolder, usePlace } from '../objects/place.ts';
 import { useConsole } from '../session/context.ts';
 import { StatusBadge } from '../ui/badges.tsx';
 import { countOf, formatBytes } from '../ui/format.ts';
@@ -45,6 +46,10 @@ function Badges({ bucket }: { readonly bucket: BucketUsage }): JSX.Element {
 export function BucketPage({ name, tab }: { readonly name: string; readonly tab: BucketTab }): JSX.Element {
   const { api, session } = useConsole();
   const navigate = useNavigate();
+  const place = usePlace();
+  // Every tab keeps the folder, which may be the only one that the user can list.
+  const openTab = (next: string | null): void =>
+    void navigate({ pathname: bucketPath(name) + (next === 'objects' ? '' : `/${next}`), ...linkToFolder(place, place.prefix) });
   const { data, error, isFetched } = useQuery({ ...bucketQuery(api, name), refetchInterval: REFRESH_MS });
   // Other users may have access to a bucket that is hidden from them.
   const isMissing = error?.name === 'NoSuchBucket' || (data?.buckets.length === 0 && session.identity.kind === 'root');
@@ -69,11 +74,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
     >
       <ErrorAlert error={error} title="The usage could not be read" />
       {data?.isComplete === false && <IncompleteNote />}
-      <Tabs
-        value={tab}
-        activateTabWithKeyboard={false}
-        onChange={(next) => void navigate(bucketPath(name) + (next === 'objects' ? '' : `/${next}`))}
-      >
+      <Tabs value={tab} activateTabWithKeyboard={false} onChange={openTab}>
         <Tabs.List aria-label="Bucket">
           <Tabs.Tab value="objects">Objects</Tabs.Tab>
           <Tabs.Tab value="settings">Settings</Tabs.Tab>
@@ -83,7 +84,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
           {!isFetched && <Loading />}
           {isFetched && tab === 'objects' && <ObjectBrowser bucket={name} versioning={bucket.versioning ?? 'Unknown'} />}
           {isFetched && tab === 'settings' && <SettingsTab bucket={bucket} />}
-          {isFetched && tab === 'connect' && <ConnectTab bucket={bucket} />}
+          {isFetched && tab === 'connect' && <ConnectTab bucket={bucket} folder={place.prefix} />}
         </Tabs.Panel>
       </Tabs>
     </Page>

@@ -5,33 +5,51 @@ import type { JSX } from 'react';
 import { Link } from 'react-router';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
 import { useConsole } from '../session/context.ts';
+import { objectArn, usePermissions } from '../session/permissions.ts';
 import { CodeBlock } from '../ui/copy.tsx';
 import { Section } from '../ui/page.tsx';
+import { Loading } from '../ui/states.tsx';
 
-type Target = { readonly bucket: string; readonly endpoint: string; readonly region: string };
+type Target = {
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly key: string;
+  readonly mayWrite: boolean;
+  readonly endpoint: string;
+  readonly region: string;
+};
 
 const SECRET = 'openlake-client';
+/** A link can name any folder, and a terminal would act on control characters despite the quotes. */
+const UNSAFE_TO_PASTE = /[\p{C}\p{Zl}\p{Zp}]/u;
 const LOOPBACK = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\])(:|$)/;
 
 const shell = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`);
 /** A JSON string is also valid in Python and YAML. */
 const quoted = (text: string): string => JSON.stringify(text);
 
-const awsCli = ({ bucket, endpoint, region }: Target): string => `export AWS_ENDPOINT_URL=${shell(endpoint)} AWS_REGION=${shell(region)}
-echo hello | aws s3 cp - ${shell(`s3://${bucket}/hello.txt`)}
-aws s3 ls ${shell(`s3://${bucket}/`)}`;
+function awsCli({ bucket, prefix, key, mayWrite, endpoint, region }: Target): string {
+  const object = shell(`s3://${bucket}/${key}`);
+  return `export AWS_ENDPOINT_URL=${shell(endpoint)} AWS_REGION=${shell(region)}
+${mayWrite ? `echo hello | aws s3 cp - ${object}` : `aws s3 cp ${object} .`}
+aws s3 ls ${shell(`s3://${bucket}/${prefix}`)}`;
+}
 
-const boto3 = ({ bucket, endpoint, region }: Target): string => `import boto3
+function boto3({ bucket, key, mayWrite, endpoint, region }: Target): string {
+  const object = `Bucket=${quoted(bucket)}, Key=${quoted(key)}`;
+  return `import boto3
 
 s3 = boto3.client("s3", endpoint_url=${quoted(endpoint)}, region_name=${quoted(region)})
-s3.put_object(Bucket=${quoted(bucket)}, Key="hello.txt", Body=b"hello")
-print(s3.get_object(Bucket=${quoted(bucket)}, Key="hello.txt")["Body"].read())`;
+${mayWrite ? `s3.put_object(${object}, Body=b"hello")\n` : ''}print(s3.get_object(${object})["Body"].read())`;
+}
 
-const openlake = ({ bucket, endpoint, region }: Target): string => `import openlake
+function openlake({ bucket, key, mayWrite, endpoint, region }: Target): string {
+  const object = quoted(`s3://${bucket}/${key}`);
+  return `import openlake
 
 client = openlake.Client(endpoint_url=${quoted(endpoint)}, region=${quoted(region)})
-client.put_from(${quoted(`s3://${bucket}/hello.txt`)}, b"hello")
-print(client.get(${quoted(`s3://${bucket}/hello.txt`)}))`;
+${mayWrite ? `client.put_from(${object}, b"hello")\n` : ''}print(client.get(${object}))`;
+}
 
 const secretCommand = ({ endpoint, region }: Target): string => `kubectl create secret generic ${SECRET} \\
   --from-literal=AWS_ACCESS_KEY_ID="$AWS_ACCESS_KEY_ID" \\
@@ -39,7 +57,10 @@ const secretCommand = ({ endpoint, region }: Target): string => `kubectl create 
   --from-literal=${shell(`AWS_ENDPOINT_URL=${endpoint}`)} \\
   --from-literal=${shell(`AWS_REGION=${region}`)}`;
 
-const pod = (bucket: string, secret: string, metadata: string): string => `apiVersion: v1
+/** Kubernetes expands `$(NAME)` in a container's arguments, and reduces `$$` to `$`. */
+const argument = (text: string): string => quoted(text.replaceAll('$', () => '$$'));
+
+const pod = ({ bucket, prefix }: Target, secret: string, metadata: string): string => `apiVersion: v1
 kind: Pod
 metadata: ${metadata}
 spec:
@@ -47,11 +68,12 @@ spec:
   containers:
     - name: aws
       image: amazon/aws-cli
-      args: [s3, ls, ${quoted(`s3://${bucket}/`)}]
+      args: [s3, ls, ${argument(`s3://${bucket}/${prefix}`)}]
       envFrom:
         - secretRef: { name: ${quoted(secret)} }`;
 
-function userAndPod(bucket: string, namespace: string, cluster: { readonly name: string; readonly namespace: string }): string {
+function userAndPod(target: Target, namespace: string, cluster: { readonly name: string; readonly namespace: string }): string {
+  const { bucket, mayWrite } = target;
   const user = `${bucket.replaceAll('.', '-').slice(0, 40)}-client`;
   const metadata = `{ name: ${quoted(user)}, namespace: ${quoted(namespace)} }`;
   return `apiVersion: openlake.dev/v1alpha2
@@ -60,18 +82,31 @@ metadata: ${metadata}
 spec:
   clusterRef: { name: ${quoted(cluster.name)}, namespace: ${quoted(cluster.namespace)} }
   buckets:
-    - { name: ${quoted(bucket)}, access: ReadWrite }
+    - { name: ${quoted(bucket)}, access: ${mayWrite ? 'ReadWrite' : 'ReadOnly'} }
 ---
-${pod(bucket, user, metadata)}
+${pod(target, user, metadata)}
       # If the cluster requires TLS and the Secret has ca.crt, add:
       # env: [{ name: AWS_CA_BUNDLE, value: /etc/openlake/ca.crt }]
       # volumeMounts: [{ name: ca, mountPath: /etc/openlake }]
   # volumes: [{ name: ca, secret: { secretName: ${quoted(user)}, items: [{ key: ca.crt, path: ca.crt }] } }]`;
 }
 
-export function ConnectTab({ bucket: { name, namespace } }: { readonly bucket: BucketUsage }): JSX.Element {
+/** `folder`: the one that is open in the object browser. */
+type Props = { readonly bucket: BucketUsage; readonly folder: string };
+
+export function ConnectTab({ bucket: { name, namespace }, folder }: Props): JSX.Element {
   const { s3Url, settings } = useConsole();
-  const target = { bucket: name, endpoint: s3Url, region: settings.region };
+  const prefix = UNSAFE_TO_PASTE.test(folder) ? '' : folder;
+  const may = usePermissions({ put: { action: 's3:PutObject', resource: objectArn(name, `${prefix}hello.txt`) } });
+  if (may.isPending) return <Loading />;
+  const target = {
+    bucket: name,
+    prefix,
+    key: prefix + (may.put ? 'hello.txt' : 'KEY'),
+    mayWrite: may.put,
+    endpoint: s3Url,
+    region: settings.region,
+  };
   const reach = LOOPBACK.test(s3Url) ? ' This endpoint is a loopback address: replace it with one that the pod can reach.' : '';
   return (
     <Stack gap="md">
@@ -81,6 +116,7 @@ export function ConnectTab({ bucket: { name, namespace } }: { readonly bucket: B
           access key
         </Anchor>{' '}
         from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+        {!may.put && ' Replace KEY with the name of an object.'}
         {s3Url.startsWith('https:') && ' If the certificate is from a private CA, set AWS_CA_BUNDLE to the file of that CA.'}
       </Alert>
       <Section title="AWS CLI">
@@ -97,13 +133,16 @@ export function ConnectTab({ bucket: { name, namespace } }: { readonly bucket: B
           title="Pod"
           description="The operator writes the user's key, the endpoint and the region to a Secret with the user's name."
         >
-          <CodeBlock label="manifests" code={userAndPod(name, namespace, { name: settings.clusterName, namespace: settings.namespace })} />
+          <CodeBlock
+            label="manifests"
+            code={userAndPod(target, namespace, { name: settings.clusterName, namespace: settings.namespace })}
+          />
         </Section>
       ) : (
         <Section title="Pod" description={`Store the key and the endpoint in a Secret, and apply the manifest.${reach}`}>
           <Stack gap="xs">
             <CodeBlock label="kubectl command" code={secretCommand(target)} />
-            <CodeBlock label="pod manifest" code={pod(name, SECRET, `{ name: ${SECRET} }`)} />
+            <CodeBlock label="pod manifest" code={pod(target, SECRET, `{ name: ${SECRET} }`)} />
           </Stack>
         </Section>
       )}

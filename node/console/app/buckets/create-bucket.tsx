@@ -70,6 +70,11 @@ async function createDurable(api: Api, Bucket: string, values: Values): Promise<
   await api.s3.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: isChecked(values['lock']) || undefined }));
 }
 
+/** S3's message says that the request succeeded and that the user owns the bucket, also if it is another team's. */
+function rethrowAsTaken(error: unknown): never {
+  throw error instanceof Error && error.name === 'BucketAlreadyOwnedByYou' ? new Error(TAKEN, { cause: error }) : error;
+}
+
 /** The bucket exists by now, so a failure must not keep the dialog open. */
 async function configure(api: Api, Bucket: string, values: Values): Promise<void> {
   if (isChecked(values['versioning']) && !isChecked(values['lock']))
@@ -98,7 +103,7 @@ function CreateForm({
     mutationFn: async () => {
       // In us-east-1, CreateBucket succeeds for an existing bucket, and would change its settings.
       if (await isListed()) throw new Error(TAKEN);
-      await (kind === 'cache' ? createCache : createDurable)(api, name, values);
+      await (kind === 'cache' ? createCache : createDurable)(api, name, values).catch(rethrowAsTaken);
       // Only a bucket that has appeared is known to be new.
       if (!(await isListed())) throw new Error(HIDDEN);
       if (kind === 'durable') await configure(api, name, values);

@@ -12,7 +12,7 @@ import { CopyIcon } from '../ui/copy.tsx';
 import { openDialog } from '../ui/dialogs.tsx';
 import { ErrorAlert } from '../ui/states.tsx';
 import { UserText } from '../ui/user-text.tsx';
-import { foldersOf, keyProblem } from './keys.ts';
+import { asFolder, foldersOf, keyProblem } from './keys.ts';
 import { refreshListings } from './listing.ts';
 import { linkTo, linkToFolder, type Place } from './place.ts';
 
@@ -72,7 +72,7 @@ export function GoToFolder({ place }: { readonly place: Place }): JSX.Element {
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        void navigate(linkToFolder(place, text === '' || text.endsWith('/') ? text : `${text}/`));
+        void navigate(linkToFolder(place, asFolder(text)));
       }}
     >
       <Group gap="xs" wrap="nowrap">

@@ -1,14 +1,14 @@
 /** The objects of a bucket, by folder. It lists one page at a time, so the size of the bucket does not matter. */
-import { ActionIcon, Button, Group, Stack, Switch, Text, Tooltip } from '@mantine/core';
+import { ActionIcon, Anchor, Button, Group, Stack, Switch, Text, Tooltip } from '@mantine/core';
 import { useInfiniteQuery, useQueryClient } from '@tanstack/react-query';
 import { FolderOpen, Lock, RefreshCw, SearchX, Trash2 } from 'lucide-react';
 import { type JSX, useState } from 'react';
-import { useNavigate } from 'react-router';
+import { Link, useNavigate } from 'react-router';
 import { useConsole } from '../session/context.ts';
 import { bucketArn, objectArn, usePermissions } from '../session/permissions.ts';
 import { countOf, formatCount } from '../ui/format.ts';
 import { Section } from '../ui/page.tsx';
-import { EmptyState, ErrorAlert, Loading } from '../ui/states.tsx';
+import { EmptyState, ErrorAlert, explainPath, Loading } from '../ui/states.tsx';
 import { useDeletion } from './deletion.tsx';
 import { FolderPath, GoToFolder, NewFolderButton, SearchField } from './folder-controls.tsx';
 import { FIRST_PAGE, listPage, refreshListings, type Versioning } from './listing.ts';
@@ -87,9 +87,8 @@ function Folder({ bucket, versioning, place, mayPut, mayDelete }: FolderProps): 
   const { hasVersions } = place;
   const listing = { bucket, prefix: place.prefix + place.search, hasFolders: true, hasVersions, pageSize: PAGE_SIZE };
   const context = { 's3:prefix': listing.prefix, 's3:delimiter': '/', 's3:max-keys': String(PAGE_SIZE) };
-  const may = usePermissions({
-    list: { action: hasVersions ? 's3:ListBucketVersions' : 's3:ListBucket', resource: bucketArn(bucket), context },
-  });
+  const action = hasVersions ? 's3:ListBucketVersions' : 's3:ListBucket';
+  const may = usePermissions({ list: { action, resource: bucketArn(bucket), context } });
   const pages = useInfiniteQuery({
     queryKey: ['objects', listing],
     enabled: may.list,
@@ -103,7 +102,10 @@ function Folder({ bucket, versioning, place, mayPut, mayDelete }: FolderProps): 
   if (!may.isPending && !may.list) {
     return (
       <EmptyState icon={Lock} title="You may not list this folder" action={<GoToFolder place={place} />}>
-        If you have access to a folder in this bucket, enter its path.
+        If you have access to a folder in this bucket, enter its path.{' '}
+        <Anchor component={Link} to={explainPath(action, objectArn(bucket, listing.prefix))} inherit underline="always">
+          Why is this denied?
+        </Anchor>
       </EmptyState>
     );
   }

@@ -72,7 +72,8 @@ function ObjectPanel({ name, versioning, close }: PanelProps): JSX.Element {
   // The versions tell that an object is deleted, without a request that fails.
   const isDeleted = versions.isSuccess && latest?.kind !== 'object';
   const head = useQuery({
-    queryKey: ['object', name, latest?.versionId],
+    // While versioning is suspended, a new version has the same ID as the one that it replaces.
+    queryKey: ['object', name, latest],
     enabled: may.get && !isPending && !isDeleted,
     gcTime: 0,
     queryFn: () => api.s3.send(new HeadObjectCommand({ Bucket: bucket, Key: key, ChecksumMode: 'ENABLED' })),

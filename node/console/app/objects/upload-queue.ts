@@ -3,6 +3,8 @@ import type { S3Client } from '@aws-sdk/client-s3';
 import { messageOf } from '../ui/states.tsx';
 import { CONCURRENT_REQUESTS, type FileUpload, uploadFile } from './transfers.ts';
 
+const BUSY_RENDER_MS = 250;
+
 /** `exists`: the key is taken, and the user has not agreed to replace its object. */
 export type UploadState = 'waiting' | 'running' | 'done' | 'failed' | 'exists' | 'cancelled';
 
@@ -127,15 +129,18 @@ class UploadQueue {
     }
   }
 
-  /** At most once per frame, however many files finish. */
+  /** With many small files, rendering on every frame would take the CPU from the uploads. */
   #render(): void {
     if (this.#isRenderDue) return;
     this.#isRenderDue = true;
-    requestAnimationFrame(() => {
-      this.#isRenderDue = false;
-      this.#snapshot = [...this.#uploads];
-      for (const listener of this.#listeners) listener();
-    });
+    setTimeout(
+      () => {
+        this.#isRenderDue = false;
+        this.#snapshot = [...this.#uploads];
+        for (const listener of this.#listeners) listener();
+      },
+      this.isBusy ? BUSY_RENDER_MS : 0,
+    );
   }
 }
 

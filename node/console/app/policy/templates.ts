@@ -13,16 +13,21 @@ export function policyOf(statements: readonly object[]): string {
   return JSON.stringify({ Version: '2012-10-17', Statement: statements }, null, 2);
 }
 
+/** In a prefix, the characters of patterns and variables stand for themselves. */
+const patternOf = (prefix: string): string => `${prefix.replace(/[*?$]/g, variable)}*`;
+
+/** The part of a statement that limits listings to a prefix. */
+export function prefixCondition(prefix: string): object {
+  return prefix === '' ? {} : { Condition: { StringLike: { 's3:prefix': patternOf(prefix) } } };
+}
+
 /** `principal` is for a bucket policy. */
 export function bucketStatements({ bucket, prefix = '', isWritable }: BucketAccess, principal?: string): readonly object[] {
   const allow = { Effect: 'Allow', ...(principal === undefined ? {} : { Principal: { AWS: principal } }) };
-  // In a prefix, the characters of patterns and variables stand for themselves.
-  const pattern = `${prefix.replace(/[*?$]/g, variable)}*`;
-  const condition = prefix === '' ? {} : { Condition: { StringLike: { 's3:prefix': pattern } } };
   return [
     { ...allow, Action: 's3:GetBucketLocation', Resource: bucketArn(bucket) },
-    { ...allow, Action: 's3:ListBucket', Resource: bucketArn(bucket), ...condition },
-    { ...allow, Action: ['s3:GetObject', ...(isWritable ? WRITE_ACTIONS : [])], Resource: objectArn(bucket, pattern) },
+    { ...allow, Action: 's3:ListBucket', Resource: bucketArn(bucket), ...prefixCondition(prefix) },
+    { ...allow, Action: ['s3:GetObject', ...(isWritable ? WRITE_ACTIONS : [])], Resource: objectArn(bucket, patternOf(prefix)) },
   ];
 }
 
