@@ -52,6 +52,11 @@ const PAGES = {
 
 const firstNode = (page: Page) => page.getByRole('region', { name: 'Nodes and drives' }).getByRole('button').first();
 
+async function explainForAlice(page: Page): Promise<void> {
+  await page.getByLabel('User or role').first().fill('alice');
+  await page.keyboard.press('Enter');
+}
+
 function overviewShots(nodes: 4 | 256): Shot[] {
   const shot = (state: 'empty' | 'healthy' | 'degraded', detail = ''): Shot => ({
     name: `overview-${nodes}-${state}${detail}`,
@@ -94,6 +99,9 @@ const shots: readonly Shot[] = [
   ...overviewShots(4),
   ...overviewShots(256),
   { name: 'object-versions', path: objectPath('config.json'), act: (page) => page.getByRole('tab', { name: 'Versions' }).click() },
+  { name: 'give-key', path: '/access/users', act: (page) => page.getByRole('button', { name: 'Give someone a key' }).click() },
+  { name: 'create-bucket', path: '/buckets', act: (page) => page.getByRole('button', { name: 'Create bucket' }).click() },
+  { name: 'explain-denied', path: PAGES.explain, act: explainForAlice },
   ...Object.entries(PAGES).map(([name, path]) => ({ name, path })),
 ];
 mkdirSync(folder, { recursive: true });
@@ -107,8 +115,11 @@ for (const { suffix, options } of LOOKS) {
   const save = async (name: string): Promise<void> => {
     await loaded();
     const path = join(folder, `${name}-${suffix}.png`);
-    // A drawer covers only the viewport.
-    await page.screenshot({ path, fullPage: (await page.getByRole('dialog').count()) === 0, animations: 'disabled' });
+    // The navigation is as tall as the viewport, so the viewport grows to the page's height. Dialogs are shown in the usual one.
+    const height = await page.evaluate<number>('document.documentElement.scrollHeight');
+    if ((await page.getByRole('dialog').count()) === 0) await page.setViewportSize({ ...options.viewport, height });
+    await page.screenshot({ path, animations: 'disabled' });
+    await page.setViewportSize(options.viewport);
     console.log(path);
   };
   if (wanted.test(`sign-in-${suffix}`)) await save('sign-in');

@@ -8,6 +8,7 @@ import { MantineProvider } from '@mantine/core';
 import { Notifications } from '@mantine/notifications';
 import { type JSX, useCallback, useState } from 'react';
 import { createRoot } from 'react-dom/client';
+import { messageOf } from '../../text/message-of.ts';
 import type { PublicSettings } from '../public-settings.ts';
 import { Connection } from './api/connection.ts';
 import { CALLBACK_PATH, finishOidcSignIn } from './session/oidc.ts';
@@ -16,7 +17,6 @@ import { SignIn } from './shell/sign-in.tsx';
 import { SignedIn } from './shell/signed-in.tsx';
 import { cssVariables, theme } from './shell/theme.ts';
 import { cspNonce } from './ui/nonce.ts';
-import { messageOf } from './ui/states.tsx';
 
 type State = { readonly session: Session | undefined; readonly notice: string };
 

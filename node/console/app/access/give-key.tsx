@@ -1,11 +1,12 @@
 /** "Give someone a key": creates a user, grants access, and creates the key. */
+
 import { Autocomplete, Group, MultiSelect, NativeSelect, Text, TextInput } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { type JSX, useState } from 'react';
+import { messageOf } from '../../../text/message-of.ts';
 import type { Api } from '../api/api.ts';
 import { bucketStatements, policyOf } from '../policy/templates.ts';
 import { useConsole } from '../session/context.ts';
-import { messageOf } from '../ui/states.tsx';
 import { UserText } from '../ui/user-text.tsx';
 import { type Call, entityOf, KINDS, listCall, useListing, useMay } from './iam.ts';
 import { CreatedKey, createKey, type Key, useLifetime } from './new-key.tsx';

@@ -21,7 +21,7 @@ import { BucketBadges, hiddenBytesText, hitRateText, IncompleteNote, LimitBar } 
 export type BucketTab = 'objects' | 'settings' | 'connect';
 
 const PARENT = (
-  <Anchor component={Link} to="/buckets" size="sm" c="dimmed">
+  <Anchor component={Link} to="/buckets" size="sm">
     Buckets
   </Anchor>
 );

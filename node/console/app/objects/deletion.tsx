@@ -1,10 +1,11 @@
 /** Deletes objects, folders and versions, after counting and naming them. */
+
 import { DeleteObjectCommand, DeleteObjectsCommand, type S3Client } from '@aws-sdk/client-s3';
 import { type UseMutationResult, useMutation, useQueryClient } from '@tanstack/react-query';
+import { messageOf } from '../../../text/message-of.ts';
 import { useConsole } from '../session/context.ts';
 import { confirmDeletion, notifyError, notifySuccess } from '../ui/dialogs.tsx';
 import { countOf, formatBytes, formatCount } from '../ui/format.ts';
-import { messageOf } from '../ui/states.tsx';
 import { fitsInXml } from './keys.ts';
 import { collect, type Entry, listAll, listVersionsOfKey, refreshListings, type Versioning } from './listing.ts';
 

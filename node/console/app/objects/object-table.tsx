@@ -1,7 +1,7 @@
 /** The rows of a folder. */
 import { Checkbox, Table } from '@mantine/core';
 import { File, FileX, Folder } from 'lucide-react';
-import { type Dispatch, type JSX, memo, type SetStateAction } from 'react';
+import { type Dispatch, type JSX, memo, type SetStateAction, useDeferredValue } from 'react';
 import { Link } from 'react-router';
 import { StatusBadge } from '../ui/badges.tsx';
 import { formatBytes, formatTime } from '../ui/format.ts';
@@ -10,6 +10,8 @@ import type { Entry } from './listing.ts';
 import { linkTo, linkToFolder, type Place } from './place.ts';
 
 const ICONS = { folder: Folder, object: File, 'delete-marker': FileX } as const;
+/** Rows that fill a screen. They are painted before the others are rendered. */
+const FIRST_ROWS = 25;
 
 type Select = Dispatch<SetStateAction<ReadonlySet<string>>>;
 /** Without `select`, rows have no checkboxes. */
@@ -29,6 +31,7 @@ type RowProps = {
 
 export function ObjectTable({ entries, place, selected, select }: Props): JSX.Element {
   const count = entries.filter(({ key }) => selected.has(key)).length;
+  const isComplete = useDeferredValue(true, false);
   return (
     <Table highlightOnHover layout="fixed" aria-label="Objects" className="object-table">
       <Table.Thead>
@@ -54,7 +57,7 @@ export function ObjectTable({ entries, place, selected, select }: Props): JSX.El
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
-        {entries.map((entry) => (
+        {(isComplete ? entries : entries.slice(0, FIRST_ROWS)).map((entry) => (
           <Row
             key={entry.key}
             entry={entry}

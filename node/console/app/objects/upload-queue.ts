@@ -1,6 +1,7 @@
 /** The uploads of this tab. They are kept outside React, so that they continue while the user moves between pages. */
+
 import type { S3Client } from '@aws-sdk/client-s3';
-import { messageOf } from '../ui/states.tsx';
+import { messageOf } from '../../../text/message-of.ts';
 import { CONCURRENT_REQUESTS, type FileUpload, uploadFile } from './transfers.ts';
 
 const BUSY_RENDER_MS = 250;

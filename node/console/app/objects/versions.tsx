@@ -8,7 +8,7 @@ import { useConsole } from '../session/context.ts';
 import type { Permissions } from '../session/permissions.ts';
 import { StatusBadge } from '../ui/badges.tsx';
 import { confirmDeletion, notifySuccess } from '../ui/dialogs.tsx';
-import { formatBytes, formatTime } from '../ui/format.ts';
+import { formatBytes, formatExactTime } from '../ui/format.ts';
 import { ErrorAlert } from '../ui/states.tsx';
 import {
   collect,
@@ -100,7 +100,7 @@ export function Versions({ name, versioning, versions, may }: Props): JSX.Elemen
           <li key={entry.versionId}>
             <Stack gap={0} flex="1 1 200px" miw={0}>
               <Group gap="xs">
-                <Text fw={500}>{entry.modified && formatTime(entry.modified)}</Text>
+                <Text fw={500}>{entry.modified && formatExactTime(entry.modified)}</Text>
                 {entry.kind === 'delete-marker' && <StatusBadge>Delete marker</StatusBadge>}
                 {entry.isLatest && <StatusBadge tone="busy">Current</StatusBadge>}
               </Group>

@@ -64,7 +64,7 @@ export function NodeDetails({ node, sets, onSelectSet }: NodeProps): JSX.Element
           This node has not reported its version, RDMA and TLS. {node.state !== 'Unreachable' && 'Nodes of older releases never do.'}
         </Text>
       )}
-      <DriveTable heading="Erasure set" rows={rows} />
+      <DriveTable heading="Erasure set" rows={rows} nodeReason={node.reason} />
     </Stack>
   );
 }
@@ -103,14 +103,17 @@ function Related(props: { readonly name: string; readonly onSelect: () => void; 
 
 type Row = { readonly key: number; readonly drive: DriveStatus | undefined; readonly link: ReactNode };
 
-function DriveTable({ heading, rows }: { readonly heading: string; readonly rows: readonly Row[] }): JSX.Element {
+/** `nodeReason` is shown above the table, so drives do not repeat it. */
+type TableProps = { readonly heading: string; readonly rows: readonly Row[]; readonly nodeReason?: string };
+
+function DriveTable({ heading, rows, nodeReason }: TableProps): JSX.Element {
   return (
     <Table aria-label="Drives" horizontalSpacing={6} fz="sm">
       <Table.Thead>
         <Table.Tr>
           <Table.Th>Drive</Table.Th>
           <Table.Th>{heading}</Table.Th>
-          <Table.Th>Used</Table.Th>
+          <Table.Th visibleFrom="xs">Used</Table.Th>
           <Table.Th>State</Table.Th>
         </Table.Tr>
       </Table.Thead>
@@ -121,12 +124,10 @@ function DriveTable({ heading, rows }: { readonly heading: string; readonly rows
               <Table.Tr key={key}>
                 <Table.Td>
                   <UserText>{driveName(drive)}</UserText>
-                  <div className="caption">
-                    <UserText>{drive.reason}</UserText>
-                  </div>
+                  <div className="caption">{drive.reason !== nodeReason && <UserText>{drive.reason}</UserText>}</div>
                 </Table.Td>
-                <Table.Td w="22%">{link ?? 'None'}</Table.Td>
-                <Table.Td w="26%">
+                <Table.Td w={140}>{link ?? 'None'}</Table.Td>
+                <Table.Td w="26%" visibleFrom="xs">
                   <DriveBar drive={drive} />
                   <span className="caption">
                     {drive.capacityBytes === 0 ? 'Unknown' : `${formatBytes(drive.usedBytes)} of ${formatBytes(drive.capacityBytes)}`}

@@ -1,9 +1,10 @@
 /** Whether the data is safe, and how many more failures the cluster tolerates. */
+
 import { CircleCheck, CircleHelp, HeartPulse, type LucideIcon, OctagonAlert, TriangleAlert } from 'lucide-react';
 import type { JSX } from 'react';
 import type { ClusterStatus, HealthState, Tolerance } from '../../../cluster-api/contract.ts';
+import { messageOf } from '../../../text/message-of.ts';
 import { countOf, formatCount } from '../ui/format.ts';
-import { messageOf } from '../ui/states.tsx';
 import { UserText } from '../ui/user-text.tsx';
 import type { LiveStatus } from './live-status.ts';
 import { TONES } from './states.tsx';

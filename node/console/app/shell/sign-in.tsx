@@ -1,11 +1,12 @@
 /** The page that asks for credentials. */
+
 import { Alert, Anchor, Button, Divider, Paper, PasswordInput, Stack, Text, TextInput, Title } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
 import { type JSX, useState } from 'react';
+import { messageOf } from '../../../text/message-of.ts';
 import type { Connection } from '../api/connection.ts';
 import { startOidcSignIn } from '../session/oidc.ts';
 import { openSession, type Session } from '../session/session.ts';
-import { messageOf } from '../ui/states.tsx';
 import { UserText } from '../ui/user-text.tsx';
 import { Logo } from './logo.tsx';
 

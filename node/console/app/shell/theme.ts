@@ -1,7 +1,9 @@
 /** Mantine's theme. The colors of surfaces and states are variables in console.css. */
 import { type CSSVariablesResolver, createTheme } from '@mantine/core';
 
-const dialog = { closeButtonProps: { 'aria-label': 'Close' }, overlayProps: { backgroundOpacity: 0.4 } };
+// The default line height cuts off the descenders of a truncated title.
+const dialogStyles = { title: { lineHeight: 1.4 } };
+const dialog = { styles: dialogStyles, closeButtonProps: { 'aria-label': 'Close' }, overlayProps: { backgroundOpacity: 0.4 } };
 
 export const theme = createTheme({
   fontFamily: '"Inter Variable", system-ui, sans-serif',

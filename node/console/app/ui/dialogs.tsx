@@ -1,12 +1,14 @@
 /** Dialogs, confirmations and notifications. */
+
 import { Button, Group, List, Stack, Text, TextInput } from '@mantine/core';
 import { randomId } from '@mantine/hooks';
 import { modals } from '@mantine/modals';
 import { notifications } from '@mantine/notifications';
 import { useMutation } from '@tanstack/react-query';
 import { Fragment, type JSX, type ReactNode, useState } from 'react';
+import { messageOf } from '../../../text/message-of.ts';
 import { formatCount } from './format.ts';
-import { ErrorAlert, messageOf } from './states.tsx';
+import { ErrorAlert } from './states.tsx';
 import { UserText } from './user-text.tsx';
 
 const MAX_LISTED = 8;

@@ -11,6 +11,7 @@ const TIME_UNITS = [
 ] as const;
 /** `toLocaleString` would create one for every row of a table. */
 const TIME_FORMAT = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+const EXACT_TIME_FORMAT = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 
 export function formatCount(count: number): string {
   return Math.round(count).toLocaleString('en-US');
@@ -42,4 +43,9 @@ export function formatDuration(seconds: number): string {
 /** In the browser's time zone. */
 export function formatTime(time: Date | number): string {
   return Number.isNaN(new Date(time).getTime()) ? '' : TIME_FORMAT.format(time);
+}
+
+/** With seconds. */
+export function formatExactTime(time: Date): string {
+  return EXACT_TIME_FORMAT.format(time);
 }

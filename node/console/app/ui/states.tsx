@@ -1,13 +1,11 @@
 /** What a page shows instead of content: while it loads, if it is empty, and after an error. */
+
 import { Alert, Anchor, Skeleton, Stack, Text } from '@mantine/core';
 import { CircleAlert, type LucideIcon } from 'lucide-react';
 import type { JSX, ReactNode } from 'react';
 import { Link } from 'react-router';
+import { messageOf } from '../../../text/message-of.ts';
 import { UserText } from './user-text.tsx';
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
 
 export function Loading(): JSX.Element {
   return (
