@@ -12,8 +12,8 @@ export type HealthState = 'Healthy' | 'Healing' | 'Degraded' | 'ReadOnly' | 'Off
 export type Tolerance = {
   readonly nodes: number;
   readonly drives: number;
-  /** Some nodes do not report, as during an upgrade, and their drives may tolerate more. 0 then means "not known". */
-  readonly isLowerBound?: true;
+  /** The fields that may be higher, because some nodes have not reported. Absent if both are exact. */
+  readonly lowerBounds?: readonly ('nodes' | 'drives')[];
 };
 
 export type Problem = {

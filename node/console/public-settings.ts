@@ -1,5 +1,8 @@
 /** What the console's port tells the browser. It imports nothing, because the browser code uses it too. */
 
+/** How often the overview asks for the cluster's status. */
+export const STATUS_POLL_MS = 1500;
+
 /** GET /settings.json. Anyone can read it. */
 export type PublicSettings = {
   readonly clusterName: string;

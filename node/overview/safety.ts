@@ -87,7 +87,8 @@ export function clusterTolerance(sets: readonly SetSafety[], kind: keyof Cluster
   const certain = leastTolerance(sets.map((set) => set[kind]));
   const best = leastTolerance(sets.map(({ atBest }) => atBest[kind]));
   if (certain === null || best === null) return null;
-  return best.nodes > certain.nodes || best.drives > certain.drives ? { ...certain, isLowerBound: true } : certain;
+  const lowerBounds = (['nodes', 'drives'] as const).filter((field) => best[field] > certain[field]);
+  return lowerBounds.length > 0 ? { ...certain, lowerBounds } : certain;
 }
 
 function leastTolerance(tolerances: readonly (Tolerance | null)[]): Tolerance | null {

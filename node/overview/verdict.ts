@@ -1,5 +1,5 @@
 /** Whether the data is safe, as a state, a headline and a summary. Pure. */
-import type { ClusterStatus, HealthState } from '../cluster-api/contract.ts';
+import type { ClusterStatus, HealthState, Tolerance } from '../cluster-api/contract.ts';
 import { count } from '../text/count.ts';
 import type { Facts } from './findings.ts';
 import { partitioned } from './members.ts';
@@ -18,6 +18,10 @@ export function verdictOf(facts: Facts, tolerance: Tolerances): Verdict {
 }
 
 const joined = (...sentences: readonly string[]): string => sentences.filter((text) => text !== '').join(' ');
+
+/** Whether the next failure of this kind is known to be one too many. */
+const isExhausted = (tolerance: Tolerance | null, field: 'nodes' | 'drives'): boolean =>
+  tolerance?.[field] === 0 && tolerance.lowerBounds?.includes(field) !== true;
 
 /** Empty if all sets are in this state. */
 function scopeOf(state: HealthState, { sets }: Facts): string {
@@ -51,7 +55,7 @@ function available(state: HealthState, facts: Facts, tolerance: Tolerances): Ver
     return { state: 'Degraded', headline: 'The network is partitioned', summary };
   }
   const hasCache = drives.some(({ report }) => (report?.cacheBytes ?? 0) > 0);
-  const isAtRisk = tolerance.reads?.drives === 0 && tolerance.reads.isLowerBound !== true;
+  const isAtRisk = isExhausted(tolerance.reads, 'drives');
   const isSafe = !isAtRisk && unknown === '';
   const verdict = (headline: string, ...sentences: readonly string[]): Verdict => ({
     state,
@@ -71,7 +75,7 @@ function available(state: HealthState, facts: Facts, tolerance: Tolerances): Ver
   }
   const missing = `Reads and writes work without ${count(drives.filter(({ isVoting }) => !isVoting).length, 'drive')}.`;
   if (isAtRisk) return verdict('Your data is at risk', missing, risk);
-  const stopsWrites = tolerance.writes?.nodes === 0 && tolerance.writes.isLowerBound !== true;
+  const stopsWrites = isExhausted(tolerance.writes, 'nodes');
   const next = risk || (stopsWrites ? 'One more node failure could stop writes.' : '');
   return verdict(`Your data is ${isSafe ? 'safe' : 'available'}, with less redundancy`, missing, next);
 }
@@ -79,8 +83,8 @@ function available(state: HealthState, facts: Facts, tolerance: Tolerances): Ver
 /** Empty if reads survive the next failure, or if that is not known. */
 function readRisk({ sets }: Facts, { reads }: Tolerances): string {
   if (sets.some(({ set }) => set.parity === 0)) return 'Without parity, a drive failure loses objects.';
-  if (reads === null || reads.nodes > 0 || reads.isLowerBound === true) return '';
-  return reads.drives === 0 ? 'One more failure could make objects unreadable.' : 'A node failure could make objects unreadable.';
+  if (!isExhausted(reads, 'nodes')) return '';
+  return isExhausted(reads, 'drives') ? 'One more failure could make objects unreadable.' : 'A node failure could make objects unreadable.';
 }
 
 /** Empty if all serving drives are reported. */
@@ -90,6 +94,6 @@ function unknownDrives({ sets, members }: Facts, { writes, reads }: Tolerances):
   const nodes = new Set(unknown.map(({ node }) => node));
   const isUpgrade = members.every(({ observed }) => !nodes.has(observed.id) || observed.failure === 'unsupported');
   const state = `The state of ${count(unknown.length, 'drive')}`;
-  const subject = writes?.isLowerBound || reads?.isLowerBound ? `${state}, and so the failure tolerance,` : state;
+  const subject = writes?.lowerBounds || reads?.lowerBounds ? `${state}, and so the failure tolerance,` : state;
   return `${subject} is not known ${isUpgrade ? 'until the upgrade reaches all nodes' : 'until all nodes report'}.`;
 }

@@ -65,7 +65,10 @@ async function link(page: Page, action: string, field: string, name: string): Pr
 }
 
 async function typePolicy(page: Page, text: string): Promise<void> {
-  await page.getByRole('dialog').locator('.cm-content').press('ControlOrMeta+a');
+  const editor = page.getByRole('dialog').locator('.cm-content');
+  // A click waits for the dialog, which takes the focus when it has opened.
+  await editor.click();
+  await editor.press('ControlOrMeta+a');
   await page.keyboard.insertText(text);
 }
 

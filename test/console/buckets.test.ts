@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { S3 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
+import { parse } from 'yaml';
 import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
 
 const HTML = '<img src=x onerror=alert(1)>';
@@ -74,8 +75,16 @@ test('a cache bucket is resized without losing its age, and offers only what it 
 
   await page.getByRole('tab', { name: 'Connect' }).click();
   await page.getByText('aws s3 ls s3://kv-cache/').waitFor();
+  assert.equal(parse(await page.getByText('kind: Pod').innerText()).spec.containers[0].args.at(-1), 's3://kv-cache/');
   assert.ok(!(await page.content()).includes(rig().rootKeys.secretAccessKey));
   await assertAccessible(page);
+
+  const [s3, object] = [rootClient(), { Bucket: 'kv-cache', Key: 'block' }];
+  await assert.rejects(s3.getObject(object), { name: 'NoSuchKey' });
+  await s3.putObject({ ...object, Body: 'x' });
+  for (let hit = 0; hit < 3; hit += 1) await (await s3.getObject(object)).Body?.transformToString();
+  await page.getByText('1 object · 75% of GETs hit').waitFor();
+  await page.getByText('<1% of 128 MiB').waitFor();
 });
 
 test('forms write settings, and keep the parts that they do not show', needsChromium, async () => {

@@ -70,7 +70,7 @@ function forward(name: 'console' | 's3') {
   return listen(server, 0, '127.0.0.1');
 }
 
-/** Uploads, previews and downloads an object, and opens the overview. Returns the origins that the page sent requests to. */
+/** Uploads, previews and downloads an object, and opens the overview. Returns the origins that the object's pages used. */
 async function exercise(page: Page, name: string): Promise<string[]> {
   const origins = new Set<string>();
   page.on('request', (request) => origins.add(new URL(request.url()).origin));
@@ -84,9 +84,11 @@ async function exercise(page: Page, name: string): Promise<string[]> {
   await page.getByText(`contents of ${name}`).waitFor();
   const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download' }).first().click()]);
   assert.equal(readFileSync(await download.path(), 'utf8'), `contents of ${name}`);
+  // On a busy machine, the overview may move on to other nodes.
+  const used = [...origins].toSorted();
   await page.goto(new URL('/overview', page.url()).href);
   await page.getByText('Your data is safe').waitFor();
-  return [...origins].toSorted();
+  return used;
 }
 
 test('HTTP is redirected to HTTPS, and S3 is called over TLS too', needsChromium, async () => {

@@ -31,8 +31,8 @@ test('opening and searching a large bucket each take one listing request', needs
   await bucket.waitFor();
   await page.evaluate(STOPWATCH);
   await bucket.click();
+  await page.getByText(keyOf(0)).waitFor();
   context.diagnostic(`first row of ${KEYS} keys painted after ${await page.evaluate<number>('elapsedMs')} ms`);
-  await row(0).waitFor();
   assert.deepEqual(prefixes, ['']);
 
   await page.getByRole('button', { name: 'Load more' }).click();

@@ -18,6 +18,7 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
+import { png } from './sample-data.ts';
 
 const rig = sharedConsole();
 const MIB = 1024 ** 2;
@@ -124,6 +125,8 @@ test('a cancelled multipart upload is aborted, and its retry arrives byte for by
   await page.route(/partNumber=3/, () => undefined, { times: 1 });
   await Promise.all([page.waitForRequest(/partNumber=3/), page.getByLabel('Files to upload').setInputFiles(fileOf('large.bin', contents))]);
   await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Buckets' }).click();
+  // Two of three parts are 16 of 17 MiB.
+  await page.getByRole('progressbar', { name: 'Upload progress' }).and(page.locator('[aria-valuenow^="94"]')).waitFor();
   await button(page, 'Cancel large.bin').click();
   await button(page, 'Retry large.bin').waitFor();
   assert.deepEqual((await rig().s3.send(new ListMultipartUploadsCommand({ Bucket: 'parts' }))).Uploads ?? [], []);
@@ -187,6 +190,7 @@ test('a user who may only read one prefix goes to it, and is offered no changes'
   await page.getByRole('link', { name: 'teams', exact: true }).click();
   await page.getByLabel('Folder to open').fill('red');
   await button(page, 'Open').click();
+  await link(page, 'plan.txt').waitFor();
   await page.getByRole('tab', { name: 'Connect' }).click();
   await page.getByText('aws s3 ls s3://teams/red/').waitFor();
   assert.doesNotMatch(await page.getByRole('tabpanel').innerText(), /hello/);
@@ -203,6 +207,7 @@ test('markup in names, contents, metadata and tags stays text', needsChromium, a
   await fill('markup', {
     'image.svg': '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="alert(3)"/>',
     'fake.png': html,
+    'real.png': png(48, 30),
   });
   const object = {
     Bucket: 'markup',
@@ -224,6 +229,9 @@ test('markup in names, contents, metadata and tags stays text', needsChromium, a
   const image = await openObject(page, 'image.svg');
   assert.match((await image.getByAltText('Preview of the object').getAttribute('src')) ?? '', /^data:image\/svg\+xml;/);
   await close(image);
+  const picture = await openObject(page, 'real.png');
+  await page.waitForFunction("document.querySelector('img')?.naturalWidth === 48");
+  await close(picture);
   await (await openObject(page, 'fake.png')).getByText('cannot decode this image').waitFor();
 });
 

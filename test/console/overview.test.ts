@@ -3,14 +3,15 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { type ClusterStatus, STATUS_ACTION } from '../../node/cluster-api/contract.ts';
+import { STATUS_POLL_MS } from '../../node/console/public-settings.ts';
 import { assess } from '../../node/overview/assess.ts';
 import { healthyCluster, withMember } from '../node/overview/observations.ts';
 import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
 import { recordedStatus } from './recorded-states.ts';
 import { isCall, replay } from './replay.ts';
 
-/** The page polls every 1.5 s, so the third poll after a failure is within 5 s of it. */
-const MAX_POLLS = 3;
+/** The polls within 5 s of a failure. */
+const MAX_POLLS = Math.floor(5000 / STATUS_POLL_MS);
 
 const rig = sharedConsole();
 const verdict = (page: Page): Locator => page.getByRole('status', { name: 'Cluster health' });
@@ -130,17 +131,21 @@ test('without the permission, the page names it and causes no failing request', 
   await assertAccessible(tab.page);
 });
 
-test('256 nodes are one tab stop, and the filters find those with problems', needsChromium, async () => {
+test('on a dark, narrow screen, 256 nodes are one tab stop, and the filters find those with problems', needsChromium, async () => {
   const status = recordedStatus(256, 'degraded');
   const troubled = status.nodes.find(({ state }) => state !== 'Healthy');
   assert.ok(troubled !== undefined);
-  await using tab = await rig().signIn('/overview');
+  await using tab = await rig().signIn('/overview', rig().rootKeys, { colorScheme: 'dark', viewport: { width: 390, height: 844 } });
   const { page } = tab;
   await replay(page, 'GetClusterStatus', status);
   const map = page.getByRole('toolbar', { name: 'Nodes' });
   await map.waitFor();
   assert.equal(await map.getByRole('button').count(), 256);
   assert.equal(await map.locator('[tabindex="0"]').count(), 1);
+  const text = await page.getByRole('main').innerText();
+  for (const shown of [/Backfilling drive 2 of gpu-142\s+62%/, /Rebalancing between pools\s+36%/, /full in about 4 months/, /1\.08 TiB\/s/])
+    assert.match(text, shown);
+  assert.match(text, /RDMA on 255 · TLS for S3 on 255/);
   await assertAccessible(page);
 
   await map.locator('[tabindex="0"]').focus();

@@ -24,7 +24,7 @@ const chunk = (type: string, data: Buffer): Buffer => {
 };
 
 /** A color gradient, in 8-bit RGB. */
-function png(width: number, height: number): Buffer {
+export function png(width: number, height: number): Buffer {
   const header = Buffer.from([0, 0, 0, 0, 0, 0, 0, 0, 8, 2, 0, 0, 0]);
   header.writeUInt32BE(width);
   header.writeUInt32BE(height, 4);

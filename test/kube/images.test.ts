@@ -8,11 +8,13 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { CONSOLE_PORT_OFFSET } from '../../node/config/defaults.ts';
 import { joinParts, SHARED_FILE } from '../../node/config/file.ts';
 import type { FabricTools } from '../../node/engine/addon.ts';
 import { validateCluster } from '../../operator/api/validate.ts';
 import { planCluster } from '../../operator/plan/members/plan-cluster.ts';
 import { runProgram } from '../cluster/cluster.ts';
+import { assertConsoleServed } from '../console/served.ts';
 import { reservePort } from '../support/ports.ts';
 import { type BuiltImage, buildImage, runBeside, startInImage } from './images.ts';
 import { type Service } from './service.ts';
@@ -172,6 +174,7 @@ describe('images', () => {
       await waitReady(first, `http://127.0.0.1:${ports.admin}/readyz`);
       const healthy = await health(first);
       assert.equal(healthy.code, 0, `${healthy.stdout}${healthy.stderr}`);
+      await assertConsoleServed(`http://127.0.0.1:${ports.s3 + CONSOLE_PORT_OFFSET}`);
       const { tools } = JSON.parse(
         (await runBeside(first, { image: node, command: ['openlake', 'fabric', 'check', '--json'] })).stdout,
       ) as {

@@ -1,9 +1,11 @@
 /** A user's empty folder outside of the checkout: programs run there as from a terminal, whatever started the tests. */
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { rawClient } from '../cluster/signed-request.ts';
+import { assertConsoleServed } from '../console/served.ts';
 
 export const root: string = join(import.meta.dirname, '..', '..');
 
@@ -45,12 +47,13 @@ export function outside(folder: string, nodeFolder: string, added: Readonly<Reco
   return { folder, run };
 }
 
-/** Starts the cluster that `openlake up` makes of nothing, stores an object, reads it, and stops the cluster. */
+/** Starts the cluster that `openlake up` makes of nothing, stores an object, reads it, loads the console, and stops the cluster. */
 export async function storeObject({ folder, run }: Outside): Promise<string> {
   try {
     const said = await run('npx', 'openlake', 'up', '--detach');
     const exported = readFileSync(join(folder, '.openlake', 'env'), 'utf8').matchAll(/^export (\w+)='?(.*?)'?$/gm);
-    using client = rawClient(Object.fromEntries([...exported].map(([, name, value]) => [name, value])));
+    const env = Object.fromEntries([...exported].map(([, name = '', value = '']) => [name, value]));
+    using client = rawClient(env);
     const replies = [
       await client.send('PUT', '/first'),
       await client.send('PUT', '/first/object', { body: 'from outside' }),
@@ -60,6 +63,8 @@ export async function storeObject({ folder, run }: Outside): Promise<string> {
     if (replies.some(({ status }) => status !== 200) || read?.body.toString() !== 'from outside') {
       throw new Error(`answers: ${replies.map(({ status, body }) => `${status} ${body.toString()}`).join(', ')}`);
     }
+    assert.equal(/^ +console +(\S+)$/m.exec(said)?.[1], env['OPENLAKE_CONSOLE_URL']);
+    await assertConsoleServed(env['OPENLAKE_CONSOLE_URL'] ?? '');
     return said;
   } finally {
     await run('npx', 'openlake', 'down');

@@ -17,7 +17,7 @@ test('during an upgrade, the tolerance is marked as not known, and the verdict n
   for (const older of [[3], [2, 3], [1, 2, 3]]) {
     const { state, headline, summary, tolerance } = assess(older.reduce(withOlderRelease, FOUR));
     assert.deepEqual([state, headline], ['Healthy', 'Your data is available']);
-    assert.deepEqual([tolerance.writes?.isLowerBound, tolerance.reads?.isLowerBound], [true, true]);
+    assert.deepEqual([tolerance.writes?.lowerBounds?.includes('nodes'), tolerance.reads?.lowerBounds?.includes('nodes')], [true, true]);
     assert.match(summary, /failure tolerance, is not known until the upgrade reaches all nodes\.$/);
     assert.doesNotMatch(summary, /could/);
   }
@@ -26,10 +26,13 @@ test('during an upgrade, the tolerance is marked as not known, and the verdict n
 
 test('during an upgrade, a risk that no report could remove is still shown', () => {
   const { summary, tolerance } = assess(withNodeDown(withOlderRelease(FOUR, 1), 2));
-  assert.deepEqual([tolerance.writes, tolerance.reads?.isLowerBound], [{ nodes: 0, drives: 0 }, true]);
+  assert.deepEqual([tolerance.writes, tolerance.reads?.lowerBounds], [{ nodes: 0, drives: 0 }, ['nodes', 'drives']]);
   assert.match(summary, /One more node failure could stop writes/);
   const lastSpare = withNodeDown(withOlderRelease(healthyCluster(4, 1, { data: 3, parity: 1 }), 1), 2);
   assert.equal(assess(lastSpare).headline, 'Your data is at risk');
+  const spareDrives = assess(withNodeDown(withOlderRelease(healthyCluster(4, 4, { data: 9, parity: 7 }), 1), 2));
+  assert.deepEqual(spareDrives.tolerance.reads?.lowerBounds, ['drives']);
+  assert.match(spareDrives.summary, /A node failure could make objects unreadable/);
 });
 
 test('the summary warns if the next node failure would stop reads, although drives can still fail', () => {

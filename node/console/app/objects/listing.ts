@@ -13,6 +13,7 @@ export type Entry = {
   readonly sizeBytes?: number | undefined;
   readonly modified?: Date | undefined;
   readonly versionId?: string | undefined;
+  readonly etag?: string | undefined;
 };
 
 /** `token`: a continuation token, or in a listing of versions the key marker. */
@@ -31,6 +32,7 @@ type Listed = {
   readonly Size?: number | undefined;
   readonly LastModified?: Date | undefined;
   readonly VersionId?: string | undefined;
+  readonly ETag?: string | undefined;
   readonly IsLatest?: boolean | undefined;
 };
 
@@ -44,6 +46,7 @@ const entriesOf = (kind: Entry['kind'], listed: readonly Listed[] = []): Entry[]
     sizeBytes: one.Size,
     modified: one.LastModified,
     versionId: one.VersionId,
+    etag: one.ETag,
   }));
 
 const folderEntries = (prefixes: readonly { readonly Prefix?: string | undefined }[] = []): Entry[] =>

@@ -71,7 +71,7 @@ class UploadQueue {
 
   /** Retrying an upload in the state `exists` replaces the object. */
   retry(uploads: readonly Upload[]): void {
-    for (const upload of uploads.filter((one) => !isActive(one))) {
+    for (const upload of uploads.filter((one) => !isActive(one) && one.state !== 'done')) {
       if (upload.state === 'exists') upload.request = { ...upload.request, mayReplace: true };
       Object.assign(upload, { state: 'waiting', sentBytes: 0, problem: '', controller: new AbortController() });
       this.#waiting.add(upload);

@@ -49,11 +49,12 @@ export function Versions({ name, versioning, versions, may }: Props): JSX.Elemen
   const { api } = useConsole();
   const queries = useQueryClient();
   const entries = versions.data?.pages.flatMap((page) => page.entries) ?? [];
-  const remove = async ({ kind, modified, versionId = 'null' }: Entry): Promise<void> => {
+  const remove = async ({ kind, modified, etag, versionId = 'null' }: Entry): Promise<void> => {
     // While versioning is suspended, every write takes the ID null, so it may no longer name what the list shows.
     if (versionId === 'null') {
       const stored = await collect(listAll(api.s3, { bucket: name.bucket, prefix: name.key }, listVersionsOfKey), Infinity);
-      if (!stored.some((one) => one.versionId === versionId && one.kind === kind && Number(one.modified) === Number(modified))) {
+      const found = stored.find((one) => one.versionId === versionId);
+      if (found?.kind !== kind || found.etag !== etag || Number(found.modified) !== Number(modified)) {
         await refreshListings(queries);
         throw new Error('The null version has changed since it was listed. Nothing was deleted.');
       }

@@ -2,9 +2,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useState } from 'react';
 import type { ClusterStatus } from '../../../cluster-api/contract.ts';
+import { STATUS_POLL_MS } from '../../public-settings.ts';
 import { useConsole } from '../session/context.ts';
 
-const POLL_MS = 1500;
 /** Requests to frozen nodes, with their retries, take longer than this to fail. */
 const STALE_AFTER_MS = 5000;
 
@@ -21,7 +21,7 @@ export function useLiveStatus(): LiveStatus {
   const query = useQuery({
     queryKey: ['cluster-status'],
     queryFn: () => api.call('GetClusterStatus', {}),
-    refetchInterval: POLL_MS,
+    refetchInterval: STATUS_POLL_MS,
     refetchOnWindowFocus: 'always',
     gcTime: 0,
   });

@@ -76,8 +76,8 @@ function ToleranceFact({ label, tolerance }: { readonly label: string; readonly 
       </div>
     );
   }
-  const { nodes, drives, isLowerBound } = tolerance;
-  if (isLowerBound === true) {
+  const { nodes, drives, lowerBounds = [] } = tolerance;
+  if (lowerBounds.includes('nodes')) {
     return (
       <div>
         <dt>{label} survive the loss of</dt>
@@ -87,13 +87,14 @@ function ToleranceFact({ label, tolerance }: { readonly label: string; readonly 
     );
   }
   const driveFailures = `${countOf(drives, 'drive')} in each set`;
+  const caption = drives === 0 ? 'and no more drives' : `${nodes === 0 ? 'but' : 'or'} ${driveFailures}`;
   return (
     <div>
       <dt>{label} survive the loss of</dt>
       <dd className="figure" data-tone={nodes === 0 ? 'warning' : undefined}>
         {nodes === 0 ? 'No more nodes' : countOf(nodes, 'more node')}
       </dd>
-      <dd className="caption">{drives === 0 ? 'and no more drives' : `${nodes === 0 ? 'but' : 'or'} ${driveFailures}`}</dd>
+      <dd className="caption">{lowerBounds.includes('drives') ? 'some nodes report no details' : caption}</dd>
     </div>
   );
 }

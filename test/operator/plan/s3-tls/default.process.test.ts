@@ -52,7 +52,8 @@ test('a new cluster starts without waiting, and has TLS once cert-manager answer
   const certificate = requested(pass).at(-1);
   assert.deepEqual(certificate?.['ipAddresses'], ['127.0.0.1', '10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4']);
   const names = certificate?.['dnsNames'] as string[];
-  for (const name of ['sample.ns.svc', 'sample-nodes.ns.svc.cluster.local', 'sample-console.ns.svc', 'localhost', 'node-3']) assert.ok(names.includes(name), name);
+  for (const name of ['sample.ns.svc', 'sample-nodes.ns.svc.cluster.local', 'sample-console.ns.svc', 'localhost', 'node-3'])
+    assert.ok(names.includes(name), name);
 
   const answered = { ...chosen, secrets: [...chosen.secrets, issue(pass)] };
   const secured = planPass(answered);
