@@ -57,9 +57,11 @@ function startProxy() {
     const { method, url: path, headers } = request;
     const target = backend(headers.host?.startsWith('s3.') === true ? 's3' : 'console');
     const forwarded = https.request({ ...target, method, path, headers, agent: false }, (reply) => {
-      pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => undefined);
+      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers));
     });
-    pipeline(request, forwarded, (error) => error && response.destroy());
+    request.pipe(forwarded).on('error', () => response.destroy());
+    // The browser abandons its requests when it leaves a page.
+    response.on('close', () => forwarded.destroy());
   });
   return listen(server, proxyPort, backend('console').host);
 }
