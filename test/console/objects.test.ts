@@ -17,6 +17,7 @@ import {
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
+import { eventually } from '../support/wait.ts';
 import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
 import { png } from './sample-data.ts';
 
@@ -230,7 +231,7 @@ test('markup in names, contents, metadata and tags stays text', needsChromium, a
   assert.match((await image.getByAltText('Preview of the object').getAttribute('src')) ?? '', /^data:image\/svg\+xml;/);
   await close(image);
   const picture = await openObject(page, 'real.png');
-  await page.waitForFunction("document.querySelector('img')?.naturalWidth === 48");
+  await eventually(() => page.evaluate<boolean>("document.querySelector('img')?.naturalWidth === 48"));
   await close(picture);
   await (await openObject(page, 'fake.png')).getByText('cannot decode this image').waitFor();
 });
