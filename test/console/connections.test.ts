@@ -100,8 +100,8 @@ test('HTTP is redirected to HTTPS, and S3 is called over TLS too', needsChromium
 });
 
 test('behind a reverse proxy, the page uses only the published URLs', needsChromium, async () => {
-  using _proxy = await startProxy();
-  await using tab = await rig.signIn(`${published.url}/buckets/files`, rig.rootKeys, OWN_CA);
+  using proxy = await startProxy();
+  await using tab = await rig.signIn(`https://console.lake.test:${proxy.port}/buckets/files`, rig.rootKeys, OWN_CA);
   assert.deepEqual(await exercise(tab.page, 'through a proxy+é.txt'), [published.url, published.s3Url]);
 });
 

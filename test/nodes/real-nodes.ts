@@ -2,7 +2,7 @@
  * Starts a real control plane with real nodes on this machine, once for all tests of a process. test/nodes/run.ts makes their
  * folder and cgroup, and removes them.
  */
-import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -24,13 +24,18 @@ export const root: string = join(import.meta.dirname, '..', '..');
 export type RealNodes = AsyncDisposable & {
   readonly plane: ControlPlane;
   readonly nodes: readonly RealNode[];
-  /** Runs shell commands in the root of the repository as a user would, with `docker`, `kubectl`, `helm` and `aws` on the path. */
+  /** Runs shell commands in the root of the repository as a user would, with the tools that the manual uses on the path. */
   readonly shell: (lines: readonly string[]) => Promise<Finished>;
 };
 
 /** `docker` for the commands of the documents. The images were built before the tests, so it needs no registry. */
 const DOCKER = `#!/bin/sh
 HOME="${homedir()}" exec "${process.execPath}" "${join(import.meta.dirname, 'docker.ts')}" "$@"
+`;
+
+/** Stands in for the browser: writes the page to the file `browser` in the home directory. */
+const XDG_OPEN = `#!/bin/sh
+exec "${process.execPath}" -e 'fetch(process.argv[1]).then((page) => page.text()).then(console.log)' "$1" > "$HOME/browser"
 `;
 
 const addressOf = (number: number): string => `198.18.0.${10 + number}`;
@@ -84,6 +89,8 @@ async function start(count: number): Promise<RealNodes> {
   const commands = join(folder, 'commands');
   mkdirSync(commands);
   writeFileSync(join(commands, 'docker'), DOCKER, { mode: 0o755 });
+  writeFileSync(join(commands, 'xdg-open'), XDG_OPEN, { mode: 0o755 });
+  symlinkSync(join(root, 'operator/cli/kubectl-openlake.mjs'), join(commands, 'kubectl-openlake'));
   const path = [commands, dirname(toolPath('kubectl')), dirname(toolPath('helm')), join(pythonFolder, 'bin'), process.env['PATH']];
   return {
     plane,

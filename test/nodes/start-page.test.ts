@@ -8,9 +8,15 @@ import { sharedNodes } from './real-nodes.ts';
 /** The programs that were called, each with the second when it started, to see what takes long. */
 const timesOf = ({ stderr }: Finished): string => (stderr.match(/^\+ \d+ s: (docker|helm|kubectl|aws) .*$/gm) ?? []).join('\n');
 
+/** The console's command runs until Ctrl-C, so it is ended after the browser has loaded the page. */
+const endingConsole = (command: string): string[] =>
+  command.startsWith('kubectl openlake console')
+    ? ['mkfifo "$HOME/browser"', `${command} &`, 'timeout 120 cat "$HOME/browser"', 'kill $!']
+    : [command];
+
 test('the commands of the page lead from nothing to an object, and back', async (context) => {
   const { shell, plane, nodes } = await sharedNodes();
-  const there = commandsOf('start.md', 'On a Kubernetes cluster');
+  const there = commandsOf('start.md', 'On a Kubernetes cluster').flatMap(endingConsole);
   const watch = there.at(-1) ?? '';
   assert.match(watch, / --watch$/);
   // A command that watches is ended after it printed something, as a reader would do.
@@ -18,6 +24,7 @@ test('the commands of the page lead from nothing to an object, and back', async 
   context.diagnostic(timesOf(went));
   assert.equal(went.code, 0, `${went.stdout}\n${went.stderr}`);
   assert.equal(went.stdout.match(/^same$/gm)?.length, 2, `${went.stdout}\n${went.stderr}`);
+  assert.match(went.stdout, /<title>OpenLake/);
 
   const back = commandsOf('start.md', 'Clean up');
   const removal = back.findIndex((line) => line.includes('delete secret'));
