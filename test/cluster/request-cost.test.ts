@@ -21,13 +21,14 @@ const NAMES = Object.keys(SERIES) as (keyof Counts)[];
 const countsOf = (count: (name: keyof Counts) => number) => Object.fromEntries(NAMES.map((name) => [name, count(name)])) as Counts;
 
 const KIB = 1024;
-const WRITES = { method: 'PUT', rounds: 5, repeats: 15 };
+const SCRAPES = 16;
+const WRITES = { method: 'PUT', rounds: 5, repeats: 30 };
 const READS = { method: 'GET', rounds: 5, repeats: 40 };
 /** The number of receives of a large body depends on how its bytes arrive, so those limits have more room. */
 const LARGE = { bytes: 16_384 * KIB, rounds: 4, repeats: 1 };
 /** The limits are for one request, summed over all nodes. Those of system calls need Linux 6.1, which has write-behind. */
 const CELLS = [
-  { ...WRITES, bytes: 4 * KIB, limits: { allocations: 145, systemCalls: 18, submissions: 32, driveOperations: 5 } },
+  { ...WRITES, bytes: 4 * KIB, limits: { allocations: 135, systemCalls: 18, submissions: 32, driveOperations: 5 } },
   { ...READS, bytes: 4 * KIB, limits: { allocations: 46, systemCalls: 5, submissions: 7, driveOperations: 0 } },
   { ...WRITES, bytes: 128 * KIB, limits: { allocations: 135, systemCalls: 26, submissions: 38, driveOperations: 6 } },
   { ...READS, bytes: 128 * KIB, limits: { allocations: 52, systemCalls: 10, submissions: 10, driveOperations: 0 } },
@@ -54,6 +55,13 @@ test('requests stay within their budgets of allocations, system calls and submis
     }
     return least;
   };
+  // Some allocations of a scrape appear only in the next one, depending on the order of the cores. The minimum would be far too low.
+  const meanScrape = async (): Promise<Counts> => {
+    const before = await scrape();
+    for (let count = 1; count < SCRAPES; count++) await scrape();
+    const after = await scrape();
+    return countsOf((name) => (after[name] - before[name]) / SCRAPES);
+  };
 
   for (const { method, bytes, rounds, repeats, limits } of CELLS) {
     await context.test(`${method} of ${bytes / KIB} KiB`, async (cell) => {
@@ -67,7 +75,7 @@ test('requests stay within their budgets of allocations, system calls and submis
           assert.ok(method === 'PUT' || reply.body.equals(body));
         }
       });
-      const ofScraping = await cheapest(8, async () => {});
+      const ofScraping = await meanScrape();
       const counts = countsOf((name) => Math.round((ofRound[name] - ofScraping[name]) / senders.length));
       cell.diagnostic(JSON.stringify(counts));
       assert.ok(counts.allocations > 0 && counts.submissions > 0, 'the metrics count');
