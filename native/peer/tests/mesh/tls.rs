@@ -299,7 +299,8 @@ fn what_passes_between_nodes_cannot_be_read() {
             assert!(seen.len() > 34_000, "{} bytes went by", seen.len());
             assert_eq!(readable(b"nobody else"), !encrypted);
             assert_eq!(readable(&[0xc1; 16]), !encrypted, "the cluster's id in the handshake");
-            assert_eq!(readable(b"\x4f\x4c\x01"), !encrypted, "headers of frames");
+            // Magic, version, kind and flags: a shorter pattern would occur in the ciphertext by chance.
+            assert_eq!(readable(b"\x4f\x4c\x01\x10\0\0\0\0"), !encrypted, "the header of the hello frame");
             stop(&nodes);
         }
     });
