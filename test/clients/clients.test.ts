@@ -28,7 +28,7 @@ let folder: string;
 before(async () => {
   folder = mkdtempSync(join(tmpdir(), 'openlake-clients-'));
   cluster = await startCluster();
-  await cluster.waitHealthy();
+  await cluster.waitRedundant();
 });
 after(async () => {
   await cluster?.[Symbol.asyncDispose]();

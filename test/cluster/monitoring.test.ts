@@ -74,7 +74,7 @@ async function operatorMetrics(): Promise<string> {
 
 test('every metric and label that alerts and dashboard name is exported', async () => {
   await using cluster = await startCluster();
-  const { nodes } = await cluster.waitHealthy();
+  const { nodes } = await cluster.waitRedundant();
   // Nodes export the metrics of caches only for a cache bucket that is in use.
   assert.equal((await openlake(['bucket', 'blocks', '--cache', '64MiB'], cluster.env)).code, 0);
   using client = rawClient(cluster.env);
