@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { scratchFolder } from '../../drive/torture.ts';
 import { clientOf } from '../../node/engine/node-process.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { bootRdmaMachine } from './machine.ts';
 import { patternByte } from './pair-client.ts';
 import { twoNodes } from './two-nodes.ts';
@@ -13,7 +14,7 @@ const BYTES = 2_000_000;
 test('blocks go from node to node over RoCE, and over the link when there is no other node', async (context) => {
   const scratch = scratchFolder();
   context.after(scratch.remove);
-  const nodes = await twoNodes(scratch.folder, ['10.0.0.1', '10.0.0.2']);
+  const nodes = await twoNodes(scratch.folder, ['10.0.0.1', '10.0.0.2'], { readsFromSecond: true });
   const first = nodes.config;
   const start = `${nodes.start}\n(read line < /dev/ttyS1; kill -9 $second; echo killed > /dev/ttyS1) &`;
   await using machine = await bootRdmaMachine(scratch.folder, [], { ...nodes, start });
@@ -35,15 +36,16 @@ test('blocks go from node to node over RoCE, and over the link when there is no 
       return Number(line.exec(metrics)?.[1]);
     });
   };
-  // The first bytes find libfabric being loaded, and go over the link.
-  for (let round = 1; (await moved()).some((bytes) => bytes === 0); round++) {
-    assert.ok(
-      round < 30,
-      `${await ask('/v1/info')}\n${(await ask('/metrics')).match(/^openlake_(peer_)?rdma.*$/gm)?.join('\n')}\n${machine.said()}`,
-    );
-    await client.send(new PutObjectCommand({ ...stored, Body }));
-    assert.ok(await read());
-  }
+  // Blocks use TCP while libfabric is loaded, and during the backoff after a failed transfer. Both end with time, not with requests.
+  await waitUntil(
+    'RDMA transfers in both directions',
+    async () => {
+      await client.send(new PutObjectCommand({ ...stored, Body }));
+      assert.ok(await read());
+      return (await moved()).every((bytes) => bytes > 0);
+    },
+    async () => `${await ask('/v1/info')}\n${(await ask('/metrics')).match(/^openlake_(peer_)?rdma.*$/gm)?.join('\n')}\n${machine.said()}`,
+  );
   assert.match(await ask('/v1/info'), /rxa/);
 
   machine.send('kill');

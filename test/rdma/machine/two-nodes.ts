@@ -4,14 +4,25 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
+import { layoutHash } from '../../../node/layout/hash.ts';
 import { clusterConfigs } from '../../node/engine/node-process.ts';
 import type { Setup } from './machine.ts';
 
+/** With a data shard and a parity shard of its own, the first node would serve reads without the second. */
+function withDataOnSecond(config: NodeConfig): NodeConfig {
+  const sets = config.sets.map((set) => ({ ...set, slots: set.slots.toSorted((one, other) => other.node - one.node) }));
+  return { ...config, sets, layout: { ...config.layout, hash: layoutHash({ epoch: config.layout.epoch, sets }) } };
+}
+
 /** `config` is the first node's. `start` starts the second one, and leaves its process ID in `$second`. */
-export async function twoNodes(folder: string, addresses: readonly [string, string]): Promise<Required<Omit<Setup, 'linked'>>> {
+export async function twoNodes(
+  folder: string,
+  addresses: readonly [string, string],
+  { readsFromSecond = false } = {},
+): Promise<Required<Omit<Setup, 'linked'>>> {
   const at = (endpoint: string, id: number): string => endpoint.replace(/^.*:/, `${addresses[id]}:`);
   const configs = await clusterConfigs(folder, { nodes: 2, drivesPerNode: 2, engine: 'auto', cores: 1 });
-  const [first, second] = configs.map((config, id): NodeConfig => {
+  const [first, second] = (readsFromSecond ? configs.map(withDataOnSecond) : configs).map((config, id): NodeConfig => {
     const nodes = config.nodes.map((node) => ({ ...node, address: addresses[node.id] ?? '' }));
     const listen = { ...config.listen, peer: at(config.listen.peer, id) };
     // TCP must not hide that the NIC is not used.
