@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { scratchFolder } from '../../drive/torture.ts';
 import { clientOf } from '../../node/engine/node-process.ts';
-import { waitUntil } from '../../support/wait.ts';
 import { bootRdmaMachine } from './machine.ts';
 import { patternByte } from './pair-client.ts';
 import { twoNodes } from './two-nodes.ts';
@@ -36,16 +35,15 @@ test('blocks go from node to node over RoCE, and over the link when there is no 
       return Number(line.exec(metrics)?.[1]);
     });
   };
-  // Blocks use TCP while libfabric is loaded, and during the backoff after a failed transfer. Both end with time, not with requests.
-  await waitUntil(
-    'RDMA transfers in both directions',
-    async () => {
-      await client.send(new PutObjectCommand({ ...stored, Body }));
-      assert.ok(await read());
-      return (await moved()).every((bytes) => bytes > 0);
-    },
-    async () => `${await ask('/v1/info')}\n${(await ask('/metrics')).match(/^openlake_(peer_)?rdma.*$/gm)?.join('\n')}\n${machine.said()}`,
-  );
+  // The first bytes find libfabric being loaded, and go over the link.
+  for (let round = 1; (await moved()).some((bytes) => bytes === 0); round++) {
+    assert.ok(
+      round < 30,
+      `${await ask('/v1/info')}\n${(await ask('/metrics')).match(/^openlake_(peer_)?rdma.*$/gm)?.join('\n')}\n${machine.said()}`,
+    );
+    await client.send(new PutObjectCommand({ ...stored, Body }));
+    assert.ok(await read());
+  }
   assert.match(await ask('/v1/info'), /rxa/);
 
   machine.send('kill');
