@@ -28,7 +28,8 @@ mod targets;
 
 use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
-use mover::{Mover, slot_of};
+use crate::set::slots::slot_of;
+use mover::Mover;
 use openlake_peer::SlotId;
 use status::{RebalanceOptions, RebalanceStatus};
 use std::cell::{Cell, RefCell};

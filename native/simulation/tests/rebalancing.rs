@@ -298,6 +298,8 @@ fn a_paused_move_copies_nothing_and_a_limited_one_keeps_its_rate() {
     let (allowed, copied) = ((scene.cluster.now_ms() - began_ms) * RATE / 1000, scene.status(0).copied_bytes);
     scene.check(copied <= allowed + OBJECT_BYTES, &format!("at most {allowed} bytes and one object"));
     scene.check(copied >= allowed * 2 / 3, &format!("about {allowed} bytes"));
+    let planned = status.planned_bytes;
+    scene.check(planned.abs_diff(copied) <= copied / 10, &format!("{planned} bytes were planned"));
     scene.finish(&[]);
 }
 

@@ -9,6 +9,7 @@ use crate::read::span_workers::healing_operation;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::set::quorum::Quorum;
+use crate::set::slots::slot_of;
 use crate::write::duplicates::Duplicates;
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
@@ -65,10 +66,7 @@ impl Healer {
     pub fn new(healing: &Rc<Healing>, drive: Drive, options: HealOptions) -> Healer {
         let coordinator = &healing.coordinator;
         let identity = drive.identity();
-        let slot = SlotId {
-            set: identity.set,
-            slot: identity.slot as u8,
-        };
+        let slot = slot_of(&drive);
         Healer {
             coordinator: coordinator.clone(),
             healing: healing.clone(),

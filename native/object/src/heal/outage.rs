@@ -7,6 +7,7 @@ use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
 use crate::set::coordinator::Coordinator;
 use crate::set::quorum::Quorum;
+use crate::set::slots::slot_of;
 use openlake_io::Instant;
 use openlake_peer::SlotId;
 use std::collections::BTreeMap;
@@ -20,11 +21,7 @@ pub(crate) async fn watch_outages(healing: &Healing, options: &HealOptions) {
         coordinator.runtime.sleep(options.pause).await;
         let (now, before) = (coordinator.runtime.now(), std::mem::take(&mut cut_off_since));
         for drive in healing.drives.borrow().iter().filter(|drive| !drive.is_closed()) {
-            let identity = drive.identity();
-            let slot = SlotId {
-                set: identity.set,
-                slot: identity.slot as u8,
-            };
+            let slot = slot_of(drive);
             let since = before.get(&slot).copied().unwrap_or(now);
             if is_cut_off(coordinator, slot) {
                 cut_off_since.insert(slot, since);

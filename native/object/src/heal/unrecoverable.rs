@@ -1,6 +1,6 @@
 //! Unrecoverable keys: all slots of the set answer, and too few have intact bytes of the newest version. The drive records such keys, and
 //! healing continues without them. Records that are marked as lost need no healing, and are only listed with them. An entry is dropped when
-//! its version is deleted or overwritten.
+//! its version is deleted or overwritten. Before replacements make a key unresolvable, its record is replaced by a marked one.
 
 use crate::body::stripe::Geometry;
 use crate::heal::error::HealError;
@@ -9,9 +9,11 @@ use crate::metadata::hex;
 use crate::metadata::lost::loss_mark;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::part::upload_of;
-use crate::read::loss::{Newest, SECOND_LOOK, is_recent, lacks_blocks};
+use crate::read::loss::{Newest, SECOND_LOOK, find_unresolvable, is_recent, lacks_blocks};
 use crate::set::noncurrent_key::{noncurrent_key, noncurrent_version_of};
 use crate::set::operation::Operation;
+use crate::write::duplicates::Candidates;
+use crate::write::transfer::transfer;
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Ballot, Head, Key, KeyState, Request, Space, Want};
 use openlake_peer::CallError;
@@ -80,6 +82,9 @@ impl Healer {
         // A backfill may take hours.
         let names = self.unrecoverable_names();
         self.report(|status| status.unrecoverable = names);
+        for (key, _) in &found {
+            self.keep_resolvable(key).await;
+        }
         let why_not = match noted {
             Ok(true) => return waiting,
             Ok(false) => HealError::Waiting("the list of unrecoverable objects is full: delete some of the listed objects".to_owned()),
@@ -107,11 +112,15 @@ impl Healer {
         }
         let (mut repaired, mut replaced) = (Vec::new(), Vec::new());
         for (key, unknown) in self.drive.unrecoverable() {
-            if self.own_state(&key).await.is_ok_and(|own| own.committed > Some(unknown)) {
+            let own = self.own_state(&key).await.unwrap_or_default();
+            if own.committed > Some(unknown) {
+                own.records.iter().for_each(|head| self.note_if_marked(head, || key.clone()));
                 replaced.push((key.clone(), unknown));
                 repaired.push(key);
             } else if self.has_left(&key) || tries && self.is_repaired(&key, unknown).await {
                 repaired.push(key);
+            } else if tries {
+                self.keep_resolvable(&key).await;
             }
             if tries {
                 // Do not let keys wait that can be healed.
@@ -123,6 +132,16 @@ impl Healer {
             self.scrub_successors(&key, unknown).await;
         }
         Ok(())
+    }
+
+    /// Re-proposes a version without its payload, which every drive can store. If that fails, the next comparison tries again.
+    async fn keep_resolvable(&self, key: &Key) {
+        let (Ok(source), Ok(target)) = (self.operation(key.clone()), self.operation(key.clone())) else {
+            return;
+        };
+        if let Some(marked) = Box::pin(find_unresolvable(&source)).await {
+            let _ = Box::pin(transfer(&source, marked, &target, &Candidates::default(), None)).await;
+        }
     }
 
     /// Scrubs the records that may share the damaged shards of a replaced one: that with new tags or a new lock, and that of the version

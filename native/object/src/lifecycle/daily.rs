@@ -17,10 +17,10 @@ use crate::lifecycle::status::{Expired, LifecycleStatuses};
 use crate::set::bucket_view::BucketView;
 use crate::set::clocks::earliest_clock;
 use crate::set::operation::Operation;
+use crate::set::slots::slot_of;
 use futures_util::future::join_all;
 use openlake_drive::{Drive, Key, Space};
 use openlake_io::Instant;
-use openlake_peer::SlotId;
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
@@ -237,14 +237,6 @@ impl Lifecycle {
             slot.set
         ));
         is_settled
-    }
-}
-
-fn slot_of(drive: &Drive) -> SlotId {
-    let identity = drive.identity();
-    SlotId {
-        set: identity.set,
-        slot: identity.slot as u8,
     }
 }
 

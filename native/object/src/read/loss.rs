@@ -3,11 +3,13 @@
 
 use crate::body::stripe::{Geometry, shards_needed};
 use crate::error::StoreError;
-use crate::metadata::lost::{LOST_RECORDS_SINCE, LostRanges};
+use crate::metadata::lost::{LOST_RECORDS_SINCE, LostRanges, loss_mark};
+use crate::metadata::version_id::VersionPlace;
 use crate::protocol::evaluate::{Finding, Found, evaluate};
 use crate::read::locate::{Need, locate};
 use crate::read::version::Located;
 use crate::set::bucket_view::RESERVED_BUCKET;
+use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, count};
 use futures_util::future::join_all;
@@ -25,6 +27,10 @@ pub(crate) struct Newest {
     pub lacks_shards: bool,
     holders: SlotMask,
     is_committed: bool,
+    /// So many drives have lost the key that `head` may have been replaced by a version that none of them shows.
+    may_be_stale: bool,
+    /// The slots that cannot report what they lack of the key.
+    unknown: usize,
 }
 
 impl Newest {
@@ -32,6 +38,7 @@ impl Newest {
     pub fn of(operation: &Operation, answers: &[(u8, KeyState)]) -> Option<Newest> {
         let finding = evaluate(operation.quorum, answers);
         let is_committed = matches!(finding, Finding::Committed(_));
+        let may_be_stale = finding == Finding::TooFew;
         let (head, holders, lacks_shards) = match finding {
             Finding::Absent => return None,
             // Too many drives lost the key to know whether there was something newer.
@@ -49,6 +56,8 @@ impl Newest {
             lacks_shards,
             holders,
             is_committed,
+            may_be_stale,
+            unknown: answers.iter().filter(|(_, state)| state.backfilling.is_some()).count(),
         })
     }
 }
@@ -96,8 +105,8 @@ pub(crate) async fn locate_for_copy(operation: &Rc<Operation>, need: Need) -> Re
     }
 }
 
-/// Reads all blocks of the version `head`, which an earlier read has found, and returns it with the mark that its copy gets. `None`: it is no longer the newest, or nothing
-/// proves that more is lost than its own mark says.
+/// Reads all blocks of the version `head`, which an earlier read has found, and returns it with the mark that its copy gets. `None`: it is
+/// no longer the newest, or nothing proves that more is lost than its own mark says.
 pub(crate) async fn find_loss(operation: &Rc<Operation>, head: &Head) -> Option<Located> {
     let (found, newest) = markable(operation).await?;
     if (found.origin, found.write_id) != (head.origin, head.write_id) {
@@ -114,6 +123,17 @@ pub(crate) async fn find_loss(operation: &Rc<Operation>, head: &Head) -> Option<
     let stripes = unreadable_among(operation, &found, suspect.into_iter()).await?;
     lost.extend(stripes.into_iter().map(|index| geometry.stripe_range(index)));
     Some(Located::new(lost.mark(found), newest.holders))
+}
+
+/// The newest version with its mark, if it has too few shards and the key cannot be resolved, now or after one more replacement. Until
+/// then, its shards are kept.
+pub(crate) async fn find_unresolvable(operation: &Rc<Operation>) -> Option<Located> {
+    let (head, newest) = markable(operation).await?;
+    let is_resolvable = newest.is_committed && newest.unknown + 1 < operation.quorum.write();
+    if !newest.lacks_shards || is_resolvable || is_recent(operation, &head) {
+        return None;
+    }
+    find_loss(operation, &head).await.filter(|marked| marked.head.payload_size == 0)
 }
 
 /// Whether all slots answer, and too few have a shard of the newest version, which is `head`.
@@ -144,7 +164,20 @@ async fn markable(operation: &Rc<Operation>) -> Option<(Head, Newest)> {
     }
     let newest = newest_on_all(operation).await?;
     let head = newest.head.clone().filter(|head| head.kind == Kind::Data && head.size > 0)?;
+    if newest.may_be_stale && Box::pin(is_intact_as_noncurrent(operation, &head)).await {
+        return None;
+    }
     (newest.is_committed || !is_recent(operation, &head)).then_some((head, newest))
+}
+
+/// A marked record under the object's key would hide such a version, and replace it with the next write.
+async fn is_intact_as_noncurrent(operation: &Rc<Operation>, head: &Head) -> bool {
+    let place = VersionPlace::of(head).filter(|_| operation.key.space == Space::Object);
+    let Some(Ok(noncurrent)) = place.map(|place| operation.sibling(noncurrent_key(&operation.key, place.id))) else {
+        return false;
+    };
+    let found = locate(&noncurrent, Need::Data { first: 0, count: 0 }).await;
+    matches!(found, Ok(Some(Located { head, .. })) if head.kind == Kind::Data && loss_mark(&head.metadata).is_none())
 }
 
 /// `None`: the key does not exist, or some slot does not answer.

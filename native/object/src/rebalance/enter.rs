@@ -170,7 +170,11 @@ impl Mover {
     /// An estimate of the payload bytes in the set.
     pub fn held_bytes(&self, layout: &ClusterLayout) -> u64 {
         let data = layout.sets.iter().find(|set| set.id == self.slot.set).map_or(1, |set| set.data);
-        self.drive.status().used_bytes.saturating_mul(u64::from(data))
+        let status = self.drive.status();
+        status
+            .live_bytes
+            .saturating_sub(status.record_bytes)
+            .saturating_mul(u64::from(data))
     }
 
     /// The state with which the set enters `placements`.

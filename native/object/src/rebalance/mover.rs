@@ -10,6 +10,7 @@ use crate::rebalance::sealed_copies::SealedCopies;
 use crate::rebalance::status::{Halt, PAUSED, RebalanceOptions, RebalanceStatus, STUCK};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
+use crate::set::slots::slot_of;
 use crate::write::duplicates::Duplicates;
 use openlake_drive::{Answer, Drive, HandoffState, Key, Position, Request, handoff_key};
 use openlake_peer::{ClusterLayout, SlotId};
@@ -65,14 +66,6 @@ pub(super) fn has_finished(state: &HandoffState, set: u32, index: usize) -> bool
 /// The same for all moves.
 pub(super) fn is_complete(state: &HandoffState, set: u32) -> bool {
     (0..state.placements.moves.len()).all(|index| has_finished(state, set, index))
-}
-
-pub(super) fn slot_of(drive: &Drive) -> SlotId {
-    let identity = drive.identity();
-    SlotId {
-        set: identity.set,
-        slot: identity.slot as u8,
-    }
 }
 
 impl Mover {

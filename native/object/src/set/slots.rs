@@ -2,7 +2,7 @@
 
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, ready};
-use openlake_drive::{Answer, Ballot, Request, Route};
+use openlake_drive::{Answer, Ballot, Drive, Request, Route};
 use openlake_io::Instant;
 use openlake_peer::{
     CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency,
@@ -10,6 +10,15 @@ use openlake_peer::{
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// The slot of one of the node's own drives.
+pub(crate) fn slot_of(drive: &Drive) -> SlotId {
+    let identity = drive.identity();
+    SlotId {
+        set: identity.set,
+        slot: identity.slot as u8,
+    }
+}
 
 /// Called for every bucket whose record changed: name, id, revision.
 pub type TouchedListener = Box<dyn Fn(&str, u64, Ballot)>;

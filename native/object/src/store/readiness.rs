@@ -1,6 +1,7 @@
 //! The last step of a start, after `join`: the node's own drives enter service (docs/concepts/availability.md, "Health probes").
 
 use crate::cache::record::reopen;
+use crate::set::slots::slot_of;
 use crate::store::Store;
 use futures_util::future::{LocalBoxFuture, join_all};
 use openlake_drive::Drive;
@@ -31,11 +32,7 @@ impl Store {
         })
     }
     pub(super) fn own_drives(&self) -> Vec<(Drive, SlotId)> {
-        let with_slot = |drive: &Drive| {
-            let identity = drive.identity();
-            let (set, slot) = (identity.set, identity.slot as u8);
-            (drive.clone(), SlotId { set, slot })
-        };
+        let with_slot = |drive: &Drive| (drive.clone(), slot_of(drive));
         self.healing.drives.borrow().iter().map(with_slot).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! Copies one key to another erasure set (rebalancing.md, "Copying a key").
+//! Copies one key to another erasure set (rebalancing.md, "Copying a key"), or a version without its lost payload to its own.
 //!
 //! ```text
 //! stage the stored bytes in the target --> prepare there --> read the source again --> re-propose on top

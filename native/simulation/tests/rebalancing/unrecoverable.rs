@@ -103,6 +103,14 @@ impl Scene {
         self.cluster.wipe(3);
         self.cluster.start(3);
     }
+    fn replace_drives(&mut self, nodes: &[usize]) {
+        nodes.iter().for_each(|node| self.cluster.wipe(*node));
+        nodes.iter().for_each(|node| self.cluster.start(*node));
+        self.run_until("the drives are filled", |scene| {
+            nodes.iter().all(|node| scene.cluster.is_filled(*node))
+        });
+        assert!(self.cluster.wait_until_serving(LIMIT));
+    }
     fn listed(&self, nodes: std::ops::Range<usize>) -> BTreeSet<String> {
         let statuses = nodes
             .filter_map(|node| self.cluster.serving(node))
@@ -279,6 +287,61 @@ fn a_version_with_too_few_shards_blocks_no_request_for_its_key() {
         scene.remove(bucket, NAME, lost.0);
     }
     scene.wait_until_listed(0..4, &[]);
+}
+
+#[test]
+fn a_lost_version_keeps_its_record_while_all_drives_are_replaced() {
+    for loss in ["blocks", "shards"] {
+        let mut scene = Scene::new(None, 1, |_| SMALL_BYTES);
+        let bucket = scene.versioned_bucket();
+        let oldest = (scene.put_version(target(bucket, NAME), INTACT, SMALL_BYTES), INTACT);
+        let mut lost = (scene.put_version(target(bucket, NAME), DAMAGED, SMALL_BYTES), DAMAGED);
+        scene.restart(0..4);
+        let order = if loss == "blocks" {
+            scene.corrupt(DAMAGED, &[0, SMALL_BYTES / 2]);
+            [3, 2, 1, 0]
+        } else {
+            lost.0 = scene.commit_on_one_drive(bucket);
+            // Its only holder goes third, and the fourth drive has never seen it.
+            [3, 2, 0, 1]
+        };
+        order.into_iter().for_each(|node| scene.replace_drives(&[node]));
+        scene.wait_until_listed(0..4, &["b/lost"]);
+        let everything = Bytes::new();
+        let page = scene.client(async move |serving| serving.store.list(bucket, &everything, b"", &everything, 10).await);
+        assert_eq!(page.map(|page| page.rows.len()), Ok(1), "{loss}");
+        assert!(is_refused(&scene.read(bucket, lost, None)));
+        assert_eq!(scene.read(bucket, oldest, None), Ok(SMALL_BYTES));
+        scene.take(&[Step::Join(FIRST), Step::Grow { pool: 1, weight: ALL }]);
+        scene.finish(&[]);
+        scene.remove(bucket, NAME, lost.0);
+        scene.wait_until_listed(0..8, &[]);
+    }
+}
+
+#[test]
+fn an_intact_version_is_not_marked_in_place_of_the_lost_one_that_followed_it() {
+    let mut scene = Scene::new(None, 1, |_| SMALL_BYTES);
+    let bucket = scene.versioned_bucket();
+    scene.put_version(target(bucket, NAME), INTACT, SMALL_BYTES);
+    scene.cluster.kill(2);
+    scene.put_version(target(bucket, NAME), DAMAGED, SMALL_BYTES);
+    scene.restart(0..2);
+    scene.corrupt(DAMAGED, &[0, SMALL_BYTES / 2]);
+    scene.cluster.start(2);
+    scene.wait_until_listed(2..3, &["b/lost"]);
+    scene.replace_drives(&[3]);
+    // Slot 2 is left, with the version before under the object's key.
+    scene.replace_drives(&[0, 1]);
+    let answer = scene.client(async move |Serving { mesh, .. }| {
+        let (key, want) = (Key::new(bucket.id, Space::Object, NAME), Want::Heads);
+        mesh.call(SlotId { set: 0, slot: 2 }, None, Request::Read { key, want }, LIMIT)
+            .await
+    });
+    let Ok(Answer::State { state, .. }) = answer else {
+        panic!("{answer:?}")
+    };
+    assert!(state.records.iter().map(|head| head.payload_size).eq([SMALL_BYTES]), "{state:?}");
 }
 
 #[test]
