@@ -79,7 +79,11 @@ export const NEEDS = {
   },
   'cert-manager': { whyNot: whyNoGo, commands: [script('cert-manager.mjs')] },
   images: { whyNot: whyNoRoot, packages: { buildah: 'buildah', debootstrap: 'debootstrap' }, commands: ['node test/kube/images.ts'] },
-  kubelet: { whyNot: () => whyNoNodes() ?? whyNoTools(NODE_GROUPS), packages: { nft: 'nftables' }, commands: [script('node-tools.mjs')] },
+  kubelet: {
+    whyNot: () => whyNoNodes() ?? whyNoTools(NODE_GROUPS),
+    packages: { nft: 'nftables', buildah: 'buildah' },
+    commands: [script('node-tools.mjs')],
+  },
   'previous release': { whyNot: whyNoRust, commands: [script('previous-release.mjs')] },
   'language model': { whyNot: whyNoPython, commands: ['python-clients.mjs', 'language-model.mjs'].map(script) },
   loaders: { whyNot: whyNoPython, commands: [script('loader-bench.mjs')] },
