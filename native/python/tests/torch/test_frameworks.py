@@ -13,16 +13,17 @@ from openlake import Client
 # Five batches for each rank, which two workers cannot divide evenly.
 COUNT = 40
 SAME_ORDER = [
-    f"lightning {name}"
-    for name in ("workers", "persistent", "spawned", "reloaded", "resumed", "resumed after a step", "resumed with a scheduler")
+    *(f"lightning {name}" for name in ("workers", "persistent", "spawned", "reloaded")),
+    *(f"lightning {name}" for name in ("resumed", "resumed after a step", "resumed with a scheduler")),
+    *(f"lightning within an epoch {name}" for name in ("plain", "persistent", "spawned", "with a scheduler")),
 ]
 CASES = [
     *(f"lightning {name}" for name in ("plain", "wrapped", "map")),
     *SAME_ORDER,
     "fabric",
-    *(f"accelerate {mode} {name}" for mode in ("dispatched", "sharded") for name in ("plain", "workers", "split", "wrapped")),
+    *(f"accelerate {mode} {name}" for mode in ("dispatched", "sharded") for name in ("plain", "workers", "split", "wrapped", "skipped")),
     *(f"accelerate {name}" for name in ("spawned", "explicit ranks", "unprepared", "stopped")),
-    *(f"trainer {name}" for name in ("plain", "sharded workers", "map")),
+    *(f"trainer {name}" for name in ("plain", "sharded workers", "map", "resumed after 2 steps", "resumed after 7 steps")),
 ]
 
 
@@ -53,6 +54,21 @@ def test_lightning_has_the_same_order_with_workers_and_after_a_resume(ranks):
         assert ranks[0][case] == ranks[0]["lightning plain"], case
 
 
+def test_lightning_finishes_the_epoch_that_max_steps_has_stopped(ranks):
+    assert ranks[0]["lightning within an epoch stopped"] == ranks[0]["lightning plain"][:1]
+
+
+def test_the_position_is_left_to_a_loader_that_has_a_state(ranks):
+    assert ranks[0]["lightning stateful"] == [ranks[0]["lightning plain"][1][:12]]
+
+
+def test_a_resume_at_an_unknown_position_is_a_warning(ranks):
+    [wrapped], [resized], [late] = ranks[0]["lightning warnings"]
+    assert "a wrapper" in wrapped
+    assert "another number of batches" in resized
+    assert "before the checkpoint was read" in late
+
+
 @pytest.mark.parametrize("case", ["lightning tensor parallel", "lightning one device"])
 def test_a_single_replica_gets_all_samples(ranks, case):
     assert ranks[0][case] == ranks[1][case]
@@ -60,9 +76,10 @@ def test_a_single_replica_gets_all_samples(ranks, case):
 
 
 def test_what_accelerate_gets_wrong_is_a_warning(ranks):
-    first, second = ranks[0]["accelerate warnings"]
+    [first], [second], [third] = ranks[0]["accelerate warnings"]
     assert "divides the samples again" in first
     assert "repeats the order" in second
+    assert "call set_epoch after a resume" in third
 
 
 def test_the_trainer_predicts_each_sample_once(ranks):

@@ -36,6 +36,19 @@ class Wrapper(torch.utils.data.IterableDataset):
         yield from self.dataset
 
 
+def warnings_of(run):
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        run()
+    return [str(each.message) for each in caught if each.category is RuntimeWarning]
+
+
+def joined(before, steps, after):
+    """The epochs of a run that was saved after `steps`, and of the run that resumed it."""
+    numbers, size = sum(before, [])[: steps * BATCH] + sum(after, []), STEPS * BATCH
+    return [numbers[start : start + size] for start in range(0, len(numbers), size)]
+
+
 def with_lightning(prefix, folder):
     import lightning
     from lightning.pytorch.callbacks import ModelCheckpoint
@@ -45,6 +58,20 @@ def with_lightning(prefix, folder):
         """What ModelParallelStrategy, which needs GPUs, tells a sampler if both ranks hold one replica."""
 
         distributed_sampler_kwargs = property(lambda self: {"num_replicas": 1, "rank": 0})
+
+    class RestoresLate(DDPStrategy):
+        """As FSDP and DeepSpeed do, which need GPUs."""
+
+        restore_checkpoint_after_setup = True
+
+    class Stateful(DataLoader):
+        """Has skipped nothing, so it shows whether the dataset has."""
+
+        def state_dict(self):
+            return {}
+
+        def load_state_dict(self, state):
+            pass
 
     class Module(lightning.LightningModule):
         def __init__(self, has_scheduler):
@@ -82,6 +109,25 @@ def with_lightning(prefix, folder):
     yield "lightning resumed", first + fit(loader(**PERSISTENT), folder / "epoch.ckpt")
     yield "lightning resumed after a step", first + fit(loader(), folder / "step.ckpt")
     yield "lightning resumed with a scheduler", first + fit(loader(), folder / "epoch.ckpt", has_scheduler=True)
+    whole = fit(loader(), callbacks=[ModelCheckpoint(folder, "{step}", save_top_k=-1, every_n_train_steps=1)])
+    for name, steps, each, options in (
+        ("plain", 7, loader(), {}),
+        ("persistent", 2, loader(**PERSISTENT), {}),
+        ("spawned", 3, loader(**SPAWNED), {}),
+        ("with a scheduler", 7, loader(**WORKERS), {"has_scheduler": True}),
+    ):
+        yield f"lightning within an epoch {name}", joined(whole, steps, fit(each, folder / f"step={steps}.ckpt", **options))
+    # Lightning saves the end of an epoch when `max_steps` stops it.
+    stopped = fit(loader(), max_steps=3, callbacks=[ModelCheckpoint(folder, "stopped")])
+    yield "lightning within an epoch stopped", joined(stopped, 3, fit(loader(), folder / "stopped.ckpt", max_steps=STEPS))
+    seventh = folder / "step=7.ckpt"
+    yield "lightning stateful", fit(Stateful(loader().dataset, BATCH), seventh)
+    unknown = [
+        lambda: fit(DataLoader(Wrapper(loader().dataset), BATCH), seventh),
+        lambda: fit(DataLoader(loader().dataset, BATCH // 2), seventh),
+        lambda: fit(loader(), seventh, has_scheduler=True, strategy=RestoresLate()),
+    ]
+    yield "lightning warnings", [warnings_of(run) for run in unknown]
     yield "lightning tensor parallel", fit(loader(), strategy=TensorParallel())
     yield "lightning one device", fit(loader(), strategy="auto", devices=1)
     fabric = lightning.Fabric(accelerator="cpu", devices=2, strategy="ddp")
@@ -96,7 +142,7 @@ def epochs_of(loader, has_length=True):
 
 
 def with_accelerate(prefix):
-    from accelerate import Accelerator, DataLoaderConfiguration
+    from accelerate import Accelerator, DataLoaderConfiguration, skip_first_batches
 
     def prepared(dataset, options, batch=BATCH, **configuration):
         accelerator = Accelerator(cpu=True, dataloader_config=DataLoaderConfiguration(**configuration))
@@ -127,13 +173,26 @@ def with_accelerate(prefix):
         inner.set_epoch(epoch)
         epochs.append([number for batch in itertools.islice(stopped, STEPS) for number in batch["number"].tolist()])
     yield "accelerate stopped", epochs
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        len(prepared(dataset(rank=0, world_size=4), {}))
-        stopped = prepared(dataset(), {})
-        for _ in range(EPOCHS):
-            next(iter(stopped))
-    yield "accelerate warnings", [str(each.message) for each in caught if each.category is RuntimeWarning]
+
+    def rest(loader):
+        return [[number for batch in skip_first_batches(loader, 2) for number in batch["number"].tolist()]]
+
+    for mode, dispatch in (("dispatched", None), ("sharded", False)):
+        whole, resumed = (prepared(dataset(), WORKERS, dispatch_batches=dispatch) for _ in range(2))
+        resumed.set_epoch(1)
+        yield f"accelerate {mode} skipped", joined(epochs_of(whole), STEPS + 2, rest(resumed))
+    # Neither warns: the first is told its epoch, and the second has begun the epoch itself.
+    told, begun = prepared(dataset(), {}), prepared(dataset(), {})
+    told.set_epoch(0)
+    next(iter(begun))
+    assert rest(told) == rest(begun)
+    stopped = prepared(dataset(), {})
+    wrong = [
+        lambda: len(prepared(dataset(rank=0, world_size=4), {})),
+        lambda: [next(iter(stopped)) for _ in range(EPOCHS)],
+        lambda: rest(prepared(dataset(), {})),
+    ]
+    yield "accelerate warnings", [warnings_of(run) for run in wrong]
 
 
 def with_trainer(prefix, folder):
@@ -166,6 +225,11 @@ def with_trainer(prefix, folder):
     sharded = {"accelerator_config": {"dispatch_batches": False}, "dataloader_num_workers": 2}
     yield "trainer sharded workers", train(IterableDataset(prefix, decode, shuffle=True), **sharded)
     yield "trainer map", train(MapDataset(prefix, decode))
+    whole = train(IterableDataset(prefix, decode, shuffle=True), save_strategy="steps", save_steps=1)
+    for steps in (2, 7):
+        resumed = trainer_of(IterableDataset(prefix, decode, shuffle=True))
+        resumed.train(str(folder / f"checkpoint-{steps}"))
+        yield f"trainer resumed after {steps} steps", joined(whole, steps, [resumed.model.numbers])
     odd = IterableDataset(prefix, decode, select=lambda url: url < prefix + "37")
     yield "trainer predictions", trainer_of(None).predict(odd).predictions[1].tolist()
 

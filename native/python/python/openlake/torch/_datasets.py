@@ -16,7 +16,7 @@ import torch.utils.data
 
 from .. import Client, ObjectInfo
 from .._engine import cancellation
-from ._loop import Loop, find_loop, is_counted_by_trainer, is_epoch_set_by_accelerate
+from ._loop import Loop, find_loop, is_counted_by_trainer, is_epoch_set_by_accelerate, is_iterated_by_accelerate
 from ._process import client_or_default, warn
 from ._tensors import batches
 from ._worker_state import WorkerState
@@ -186,7 +186,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         self._spawning_loop, self._worker_iterations = Loop(), 0
 
     def __getstate__(self) -> dict[str, Any]:
-        return {**self.__dict__, "_spawning_loop": Loop() if get_spawning_popen() is None else find_loop()}
+        return {**self.__dict__, "_spawning_loop": Loop() if get_spawning_popen() is None else self._find_loop()}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         self.__dict__.update(state)
@@ -201,10 +201,10 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
 
     def set_epoch(self, epoch: int) -> None:
         """Selects the permutation of the next iteration. Call it on every rank before each epoch, unless a framework counts them."""
-        self._worker_state.set_epoch(epoch, is_explicit=not is_epoch_set_by_accelerate())
+        self._worker_state.set_epoch(epoch, is_explicit=not is_epoch_set_by_accelerate(), is_counted=is_iterated_by_accelerate())
 
     def _find_loop(self) -> Loop:
-        loop = find_loop()
+        loop = find_loop(self if type(self).__iter__ is IterableDataset.__iter__ else None)
         return loop if loop.has_loader or not self._spawning_loop.has_loader else self._spawning_loop
 
     def _rank_and_world_size(self, loop: Loop) -> tuple[int, int]:
@@ -229,26 +229,34 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         total = {"pad": count + -count % world_size, "drop": count - count % world_size, "uneven": count}[self._remainder]
         return range(rank, total, world_size)
 
-    def _epoch_of(self, loop: Loop) -> int:
-        epoch, worker = self._worker_state.epoch(), torch.utils.data.get_worker_info()
-        if epoch is None and loop.epoch is not None:
-            # A persistent worker sees the loop as it was when the worker started.
-            epoch = loop.epoch + self._worker_iterations
-            self._worker_iterations += worker is not None
-        is_first = worker is None or worker.id == 0
-        if is_first and not loop.may_repeat and self._worker_state.use_epoch(epoch or 0, loop.epoch is not None):
-            warn("the dataset repeats the order of its previous iteration: call set_epoch before each epoch")
-        return epoch or 0
+    def _advance(self, loop: Loop) -> Loop:
+        """A persistent worker sees the loop as it was when the worker started, so it counts the epochs itself."""
+        if loop.epoch is None or torch.utils.data.get_worker_info() is None:
+            return loop
+        earlier, self._worker_iterations = self._worker_iterations, self._worker_iterations + 1
+        return loop.later(earlier) if earlier else loop
+
+    def _epoch_of(self, loop: Loop, is_first_worker: bool) -> int:
+        state = self._worker_state
+        epoch = next((each for each in (state.epoch(), loop.resumed_epoch, loop.epoch) if each is not None), 0)
+        if is_first_worker and not loop.may_repeat:
+            if loop.skips_batches and epoch == 0 and not (loop.has_trainer or state.knows_epoch()):
+                warn("skip_first_batches continues the order of epoch 0, because Accelerate saves no epoch: call set_epoch after a resume")
+            if state.use_epoch(epoch, loop.epoch is not None) and not loop.skips_batches:
+                warn("the dataset repeats the order of its previous iteration: call set_epoch before each epoch")
+        return epoch
 
     def __len__(self) -> int:
         """The samples of this rank. For a framework that divides them itself, those of all ranks."""
         return len(self._positions_of_rank(Loop(expects_all=True) if is_counted_by_trainer() else self._find_loop()))
 
     def __iter__(self) -> Iterator[Any]:
-        loop, worker, count = self._find_loop(), torch.utils.data.get_worker_info(), len(self._objects)
-        positions = self._positions_of_rank(loop)
+        loop, worker, count = self._advance(self._find_loop()), torch.utils.data.get_worker_info(), len(self._objects)
+        positions = self._positions_of_rank(loop)[loop.used_samples :]
         # Workers take turns by whole batches, so that the loader has the same batches, and as many, as without workers.
         first, workers, run = (0, 1, 1) if worker is None else (worker.id, worker.num_workers, loop.batch_samples)
+        if first == 0 and loop.resume_problem is not None:
+            warn(f"the epoch that Lightning resumes may repeat some samples and omit others: {loop.resume_problem}")
         # A wrapper without a length may turn each object into many samples, so it needs all workers. Accelerate needs full batches.
         if not loop.has_length and not (loop.expects_all and len(positions) >= workers * run):
             run = 1
@@ -256,7 +264,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
             starts = range(first * run, len(positions), workers * run)
             return self._read(position % count for start in starts for position in positions[start : start + run])
         # The multiplier keeps seed 1 in epoch 0 apart from seed 0 in epoch 1. The generator uses 32 bits of its seed.
-        generator = torch.Generator(device="cpu").manual_seed((self._seed * 0x9E3779B1 + self._epoch_of(loop)) % (1 << 32))
+        generator = torch.Generator(device="cpu").manual_seed((self._seed * 0x9E3779B1 + self._epoch_of(loop, first == 0)) % (1 << 32))
         order = torch.randperm(count, generator=generator, device="cpu")
         starts_of_runs = torch.arange(0, len(positions), run, device="cpu")[first::workers]
         numbers = (starts_of_runs[:, None] + torch.arange(min(run, len(positions)), device="cpu")).flatten()

@@ -6,10 +6,13 @@ divides the samples among the ranks itself. All three are on the call stack when
 
 import inspect
 from collections.abc import Iterator, Sized
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from types import FrameType
 from typing import Any
 
 from torch.utils.data import DataLoader
+
+from ._lightning import is_restored, lightning_epoch, lightning_loaders, lightning_ranks, lightning_resume
 
 _PACKAGES = {"accelerate", "lightning", "lightning_fabric", "pytorch_lightning", "torch", "torchdata", "transformers"}
 _ACCELERATE_LOADERS = {"DataLoaderDispatcher", "DataLoaderShard"}
@@ -28,14 +31,26 @@ class Loop:
     epoch: int | None = None
     # Whether a repeated order is harmless: in an evaluation, and in an iteration that Lightning may discard.
     may_repeat: bool = False
+    # Of an epoch that Lightning resumes: its number, and the samples of this rank that were used before the checkpoint.
+    resumed_epoch: int | None = None
+    used_samples: int = 0
+    # Why the position of a resume is unknown.
+    resume_problem: str | None = None
+    # Whether Accelerate discards the first batches of this iteration, and whether the Trainer of transformers has told it the epoch.
+    skips_batches: bool = False
+    has_trainer: bool = False
+
+    def later(self, epochs: int) -> "Loop":
+        """A resume concerns only the first iteration."""
+        return replace(self, epoch=(self.epoch or 0) + epochs, resumed_epoch=None, used_samples=0, resume_problem=None, skips_batches=False)
 
 
-def _callers() -> Iterator[tuple[Any, set[str], str]]:
-    """The running methods of the frameworks, innermost first: the object, the names of its classes, and the name of the method."""
+def _callers() -> Iterator[tuple[Any, set[str], FrameType]]:
+    """The running methods of the frameworks, innermost first: the object, the names of its classes, and the frame."""
     frame = inspect.currentframe()
     while frame is not None:
         if str(frame.f_globals.get("__name__")).partition(".")[0] in _PACKAGES and (caller := frame.f_locals.get("self")) is not None:
-            yield caller, _class_names(caller), frame.f_code.co_name
+            yield caller, _class_names(caller), frame
         frame = frame.f_back
 
 
@@ -51,33 +66,32 @@ def _describe_loader(loop: Loop, loader: Any) -> None:
     loop.has_loader, loop.batch_samples, loop.has_length = True, samples, isinstance(dataset, Sized)
 
 
-def _lightning_ranks(trainer: Any) -> tuple[int, int]:
-    """They differ from those of the process group with tensor parallelism, and for a Trainer with one device in a larger job."""
-    sampler = getattr(trainer, "distributed_sampler_kwargs", None) or {}
-    return sampler.get("rank", trainer.global_rank), sampler.get("num_replicas", trainer.world_size)
+def _describe_resume(loop: Loop, trainer: Any, loader: Any, source: object) -> None:
+    loaders, resume = lightning_loaders(trainer), lightning_resume(trainer)
+    is_read_directly = any(each is loader for each in loaders) and source is not None and loader.dataset is source
+    # Lightning restores the position of a loader that has a state.
+    if resume is None or any(hasattr(each, "load_state_dict") for each in ([loader] if is_read_directly else loaders)):
+        return
+    problem: str | None
+    if not is_read_directly or not getattr(loader, "in_order", True):
+        problem = "a wrapper or the loader decides which samples a batch has"
+    else:
+        loop.resumed_epoch, loop.used_samples = resume.epoch, resume.batches * loop.batch_samples
+        problem = None if resume.is_regular else "earlier epochs had another number of batches"
+        if trainer.reload_dataloaders_every_n_epochs and loader.persistent_workers:
+            problem = "persistent workers lose count of the epochs if loaders are reloaded"
+    loop.resume_problem = None if resume.is_finished else problem
 
 
-def _lightning_epoch(trainer: Any) -> int:
-    """When it resumes, Lightning starts the loader before `current_epoch` is right, and for a scheduler even before it is restored."""
-    try:
-        fit = trainer.fit_loop
-        if saved := trainer._checkpoint_connector._loaded_checkpoint.get("loops", {}).get("fit_loop"):
-            epochs, batches = saved["epoch_progress"]["current"], saved["epoch_loop.batch_progress"]
-        elif fit.restarting:
-            epochs, batches = fit.epoch_progress.current.state_dict(), fit.epoch_loop.batch_progress.state_dict()
-        else:
-            return int(fit.epoch_progress.current.processed)
-        is_saved_by_last_batch = batches["is_last_batch"] and batches["total"]["completed"] < batches["total"]["processed"]
-        return int(epochs["started" if is_saved_by_last_batch else "processed"])
-    except (AttributeError, KeyError):
-        return int(trainer.current_epoch)
-
-
-def find_loop() -> Loop:
-    loop = Loop()
-    for caller, names, method in _callers():
+def find_loop(source: object = None) -> Loop:
+    """`source` is the dataset, if it yields exactly one sample for each of its objects."""
+    loop, loader, is_training = Loop(), None, False
+    for caller, names, frame in _callers():
+        method = frame.f_code.co_name
         if not loop.has_loader and (names & _ACCELERATE_LOADERS or isinstance(caller, DataLoader)):
-            _describe_loader(loop, caller)
+            _describe_loader(loop, loader := caller)
+        if names & _ACCELERATE_LOADERS:
+            loop.skips_batches = bool(getattr(caller, "skip_batches", 0))
         if "IterableDatasetShard" in names:
             loop.expects_all = True
         elif "DataLoaderDispatcher" in names:
@@ -91,10 +105,15 @@ def find_loop() -> Loop:
         elif "_FabricDataLoader" in names and hasattr(caller, "_num_iter_calls"):
             loop.epoch = max(caller._num_iter_calls - 1, 0)
         elif "_Loop" in names and loop.ranks is None:
-            loop.ranks, loop.epoch = _lightning_ranks(caller.trainer), _lightning_epoch(caller.trainer)
+            loop.ranks, loop.epoch = lightning_ranks(caller.trainer), lightning_epoch(caller.trainer)
             loop.may_repeat = "_TrainingEpochLoop" not in names
-        elif "Trainer" in names and method == "evaluation_loop":
-            loop.may_repeat = True
+            if is_training := "_FitLoop" in names:
+                _describe_resume(loop, caller.trainer, loader, source)
+        elif is_training and method == "_run" and frame.f_locals.get("ckpt_path") and not is_restored(caller):
+            loop.resume_problem = "estimated_stepping_batches has started the loader before the checkpoint was read"
+        elif "Trainer" in names and hasattr(caller, "num_examples"):
+            loop.has_trainer = True
+            loop.may_repeat |= method == "evaluation_loop"
     return loop
 
 
@@ -106,4 +125,9 @@ def is_counted_by_trainer() -> bool:
 
 def is_epoch_set_by_accelerate() -> bool:
     """Before each iteration, its loaders pass on how many they have completed, which omits those that a `break` ended."""
-    return any(names & _ACCELERATE_LOADERS and method == "set_epoch" for _, names, method in _callers())
+    return any(names & _ACCELERATE_LOADERS and frame.f_code.co_name == "set_epoch" for _, names, frame in _callers())
+
+
+def is_iterated_by_accelerate() -> bool:
+    """Otherwise a call of its loader's `set_epoch` is from someone who knows the epoch."""
+    return any(names & _ACCELERATE_LOADERS and frame.f_code.co_name == "__iter__" for _, names, frame in _callers())

@@ -9,6 +9,9 @@ import torch.utils.data
 from ._process import known_ranks
 
 _EPOCH, _HAS_EPOCH, _IS_PENDING, _USED_EPOCH, _USED_BY, _RANK, _WORLD_SIZE = range(7)
+# The values of _HAS_EPOCH and of _USED_BY, besides 0.
+_COUNTED, _CHOSEN = 1, 2
+_USER, _FRAMEWORK = 1, 2
 
 
 def _shared_copy(values: torch.Tensor) -> torch.Tensor:
@@ -55,11 +58,16 @@ class WorkerState:
         rank, world_size = self._values[_RANK:].tolist()
         return (rank, world_size) if world_size else known_ranks()
 
-    def set_epoch(self, epoch: int, is_explicit: bool) -> None:
+    def set_epoch(self, epoch: int, is_explicit: bool, is_counted: bool) -> None:
         """Until an iteration has used it, the epoch of the user takes precedence over that of a framework."""
         self.publish_ranks()
         if is_explicit or not self._values[_IS_PENDING]:
-            self._values[_EPOCH], self._values[_HAS_EPOCH], self._values[_IS_PENDING] = epoch, 1, is_explicit
+            origin = max(_COUNTED if is_counted else _CHOSEN, int(self._values[_HAS_EPOCH]))
+            self._values[_EPOCH], self._values[_HAS_EPOCH], self._values[_IS_PENDING] = epoch, origin, is_explicit
+
+    def knows_epoch(self) -> bool:
+        """A loader counts from 0 in each process. That is the epoch only if someone has set it, or if the training began here."""
+        return bool(self._values[_HAS_EPOCH] == _CHOSEN or self._values[_USED_BY] == _FRAMEWORK)
 
     def epoch(self) -> int | None:
         return int(self._values[_EPOCH]) if self._values[_HAS_EPOCH] else None
@@ -67,7 +75,7 @@ class WorkerState:
     def use_epoch(self, epoch: int, in_framework: bool) -> bool:
         """Returns whether the previous iteration had the same epoch unasked. A look at the samples before a framework starts is none."""
         self.publish_ranks()
-        user = 2 if in_framework else 1
+        user = _FRAMEWORK if in_framework else _USER
         is_repeated = self._values[_IS_PENDING:_RANK].tolist() == [0, epoch, user]
         self._values[_IS_PENDING], self._values[_USED_EPOCH], self._values[_USED_BY] = 0, epoch, user
         return is_repeated
