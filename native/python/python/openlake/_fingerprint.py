@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 _MODEL_SUFFIXES = (".safetensors", ".bin", ".pt", ".pth", ".gguf", ".json", ".py")
+_ADAPTER_CONFIG = "adapter_config.json"
 # Larger files are sampled, because reading all weights again would add minutes to the start of each rank.
 _MAX_WHOLE_FILE_BYTES = 32 << 20
 _SAMPLE_BYTES = 4096
@@ -40,19 +41,35 @@ def describe_model(name: str, hf_config: Any = None, revision: str | None = None
 
 def describe_files(path: str | None) -> dict[str, str]:
     """A digest of each file of a model or an adapter. Empty if `path` is no local file or folder."""
-    if not (path and os.path.exists(path)):
-        return {}
-    root = Path(path)
-    files = [root] if root.is_file() else [each for each in root.iterdir() if each.suffix in _MODEL_SUFFIXES and each.is_file()]
+    files = _model_files(path)
     with ThreadPoolExecutor(_READ_THREADS, "openlake-fingerprint") as pool:
         return dict(zip((file.name for file in files), pool.map(_file_digest, files), strict=True))
 
 
-def _downloaded_commit(name: str, revision: str | None) -> str | None:
+def describe_adapter(path: str) -> dict[str, object]:
+    """A LoRA adapter in a folder or on the hub."""
+    return {"revision": _downloaded_commit(path, None, _ADAPTER_CONFIG), "files": describe_files(os.path.expanduser(path))}
+
+
+def adapter_version(path: str) -> object:
+    """Changes whenever `describe_adapter` does, and reads no weights. It means nothing on another machine."""
+    stats = {file.name: file.stat() for file in _model_files(os.path.expanduser(path))}
+    versions = {name: (stat.st_ino, stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns) for name, stat in stats.items()}
+    return versions or _downloaded_commit(path, None, _ADAPTER_CONFIG)
+
+
+def _model_files(path: str | None) -> list[Path]:
+    if not (path and os.path.exists(path)):
+        return []
+    root = Path(path)
+    return [root] if root.is_file() else [each for each in root.iterdir() if each.suffix in _MODEL_SUFFIXES and each.is_file()]
+
+
+def _downloaded_commit(name: str, revision: str | None, config_name: str = "config.json") -> str | None:
     try:
         from huggingface_hub import try_to_load_from_cache
 
-        config = try_to_load_from_cache(name, "config.json", revision=revision)
+        config = try_to_load_from_cache(name, config_name, revision=revision)
     except (ImportError, ValueError):
         # The name is not that of a repository.
         return None

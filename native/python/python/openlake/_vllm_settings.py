@@ -2,6 +2,7 @@
 
 import inspect
 import sys
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ._fingerprint import describe_model, fields_of
@@ -15,6 +16,7 @@ _MODEL_FIELDS = (
     "quantization_config",
     "max_model_len",
     "disable_sliding_window",
+    "model_class_overrides",
 )
 _FIELDS = {
     "cache_config": (
@@ -23,10 +25,11 @@ _FIELDS = {
         "kv_cache_dtype_skip_layers",
         "kv_sharing_fast_prefill",
         "sliding_window",
+        "sliding_window_cache_dtype",
         "mamba_cache_dtype",
         "mamba_ssm_cache_dtype",
     ),
-    "attention_config": ("backend",),
+    "attention_config": ("backend", "backend_per_kind", "indexer_kv_dtype", "use_non_causal"),
     "device_config": ("device_type",),
     "parallel_config": ("cp_kv_cache_interleave_size",),
     "speculative_config": ("method",),
@@ -35,19 +38,32 @@ _MULTIMODAL_FIELDS = ("mm_processor_kwargs", "media_io_kwargs", "video_pruning_r
 _PARALLEL_FIELDS = ("tensor_parallel_size", "pipeline_parallel_size", "prefill_context_parallel_size", "decode_context_parallel_size")
 
 
+def _variables_of_callers() -> Iterator[Mapping[str, Any]]:
+    frame = inspect.currentframe()
+    while frame is not None:
+        yield frame.f_locals
+        yield getattr(frame.f_locals.get("self"), "__dict__", {})
+        frame = frame.f_back
+
+
 def calling_config() -> Any:
     """The VllmConfig of the engine that is creating an adapter, or None.
 
     Neither vLLM nor LMCache passes it to a storage plug-in, and vLLM sets no current configuration in its scheduler. Their connectors,
     which are on the call stack, have it.
     """
-    frame = inspect.currentframe()
-    while frame is not None:
-        for variables in (frame.f_locals, getattr(frame.f_locals.get("self"), "__dict__", {})):
-            for name in ("vllm_config", "_vllm_config"):
-                if hasattr(variables.get(name), "model_config"):
-                    return variables[name]
-        frame = frame.f_back
+    for variables in _variables_of_callers():
+        for name in ("vllm_config", "_vllm_config"):
+            if hasattr(variables.get(name), "model_config"):
+                return variables[name]
+    return None
+
+
+def calling_lora_request(request_id: str) -> Any:
+    """The adapter of the request that vLLM's connector is announcing, or None. A tier is told only the ID of the request."""
+    for variables in _variables_of_callers():
+        if getattr(variables.get("request"), "request_id", None) == request_id:
+            return getattr(variables["request"], "lora_request", None)
     return None
 
 

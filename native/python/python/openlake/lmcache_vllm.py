@@ -6,6 +6,7 @@ from typing import Any
 from lmcache.integration.vllm.lmcache_mp_connector import LMCacheMPConnector
 
 from ._fingerprint import fingerprint
+from ._lora import LoraAdapters
 from ._vllm_settings import describe_worker
 
 __all__ = ["OpenLakeMPConnector"]
@@ -18,6 +19,7 @@ class OpenLakeMPConnector(LMCacheMPConnector):
         super().__init__(vllm_config, role, kv_cache_config)
         # Workers get the salt from the scheduler.
         self._engine_fingerprint = fingerprint(describe_worker(vllm_config)) if role.name == "SCHEDULER" else None
+        self._lora_adapters = LoraAdapters(vllm_config)
 
     def _get_or_create_request_tracker(self, request: Any) -> Any:
         known = self.request_trackers.get(request.request_id)
@@ -26,6 +28,6 @@ class OpenLakeMPConnector(LMCacheMPConnector):
             lora = request.lora_request
             # The token IDs of a prompt that is given as embeddings are placeholders, so it shares nothing.
             unshared = None if request.prompt_embeds is None else uuid.uuid4().hex
-            adapter = lora and (lora.lora_name, lora.lora_path)
+            adapter = None if lora is None else self._lora_adapters.digest(lora)
             tracker.cache_salt = fingerprint([self._engine_fingerprint, adapter, request.cache_salt, unshared])
         return tracker

@@ -16,13 +16,13 @@ from sglang.srt.mem_cache.hicache_storage import (
     PoolTransferResult,
     l3_page_span,
 )
-from sglang.srt.runtime_context import get_context, get_server_args
+from sglang.srt.runtime_context import get_context, get_lora, get_server_args
 from sglang.version import __version__ as sglang_version
 
 from ._blocks import BlockStore, leading_hits
 from ._buffers import Buffer
 from ._errors import failed
-from ._fingerprint import describe_files, describe_model, fields_of, fingerprint
+from ._fingerprint import describe_adapter, describe_files, describe_model, fields_of, fingerprint
 from ._process_bound import ProcessBound
 
 __all__ = ["OpenLakeStorage"]
@@ -43,8 +43,6 @@ _SERVER_FIELDS = (
     "attention_backend",
     "mm_process_config",
     "speculative_algorithm",
-    "speculative_draft_model_path",
-    "speculative_draft_model_revision",
     "speculative_draft_model_quantization",
 )
 _POOL_FIELDS = ("layout", "page_size", "dtype", "size_per_token", "start_layer", "end_layer", "layer_num", "head_num", "head_dim")
@@ -55,13 +53,16 @@ def _describe_server() -> dict[str, object]:
     if not get_context().is_config_namespace_published("model"):
         _log.warning("SGLang's arguments were not found, so the keys omit the model's weights, revision, quantization and overrides")
         return {}
-    arguments = get_server_args()
+    arguments, lora = get_server_args(), get_lora()
+    draft = arguments.speculative_draft_model_path
     return {
         **describe_model(arguments.model_path, revision=arguments.revision),
         **fields_of(arguments, _SERVER_FIELDS),
         "version": sglang_version,
         "has_random_weights": arguments.load_format == "dummy",
-        "draft_files": describe_files(arguments.speculative_draft_model_path),
+        "draft": draft and describe_model(draft, revision=arguments.speculative_draft_model_revision),
+        # SGLang's keys have the name and the path of these. An adapter that is loaded later gets a random ID.
+        "adapters": {each.lora_name: describe_adapter(each.lora_path) for each in lora.lora_paths or ()} if lora.enable_lora else {},
         "scale_files": describe_files(arguments.quantization_param_path),
     }
 

@@ -13,8 +13,9 @@ from vllm.v1.kv_offload.tiering.base import JobResult, ParentContext, SecondaryT
 
 from ._blocks import BlockStore
 from ._fingerprint import describe_model, fields_of, fingerprint
+from ._lora import LoraAdapters
 from ._process_bound import ProcessBound
-from ._vllm_settings import calling_config, describe_engine
+from ._vllm_settings import calling_config, calling_lora_request, describe_engine
 
 __all__ = ["OpenLakeTier"]
 
@@ -24,21 +25,21 @@ _log = logging.getLogger("openlake")
 _PARALLEL_JOBS = 8
 
 
-def _scope(offloading: Any, chunk_bytes: int) -> str:
+def _scope(config: Any, offloading: Any, chunk_bytes: int) -> str:
     """What vLLM's own names omit. They have the model's name or path, the dtype of the cache, the block sizes and the parallelism."""
-    if (config := calling_config()) is None:
+    if config is None:
         _log.warning("vLLM's configuration was not found, so the keys omit the model's revision, quantization and overrides")
     engine = describe_model(offloading.model.name) if config is None else describe_engine(config)
     return fingerprint([engine, chunk_bytes, fields_of(offloading, ("model", "groups", "kv_cache_layout"))])
 
 
 class _Lookups(AsyncLookupManager):
-    def __init__(self, tier_type: str, exists: Callable[[list[OffloadKey]], list[bool]]) -> None:
+    def __init__(self, tier_type: str, exists: Callable[[list[OffloadKey], str], list[bool]]) -> None:
         self._exists = exists
         super().__init__(tier_type)
 
     def batch_lookup(self, keys: list[OffloadKey], req_context: ReqContext) -> list[bool]:
-        return self._exists(keys)
+        return self._exists(keys, req_context.req_id)
 
 
 class _Job(NamedTuple):
@@ -63,16 +64,25 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
     ) -> None:
         super().__init__(offloading_spec, parent_ctx, tier_type, backpressure_detector, access_mode=access_mode)
         self._bind_to_process()
-        scope = _scope(offloading_spec.config, self.block_size_bytes)
+        config = calling_config()
+        scope = _scope(config, offloading_spec.config, self.block_size_bytes)
         self._mapper = FileMapper.from_offloading_spec(
             scope, offloading_spec, blocks_per_file=offloading_spec.blocks_per_chunk, parallel_agnostic=True
         )
         self._blocks = BlockStore(**options)
         self._memory = parent_ctx.kv_view.cast("B")
-        self._lookups = _Lookups(tier_type, lambda keys: self._blocks.exists(self._names(keys)))
+        self._lora_adapters = LoraAdapters(config)
+        # By the ID of each request that has an adapter.
+        self._suffixes: dict[str, str] = {}
+        self._lookups = _Lookups(tier_type, lambda keys, request_id: self._blocks.exists(self._names(keys, request_id)))
         self._loads = ThreadPoolExecutor(_PARALLEL_JOBS, "openlake-load")
         self._stores = ThreadPoolExecutor(_PARALLEL_JOBS, "openlake-store")
         self._jobs: list[_Job] = []
+
+    def on_new_request(self, req_context: ReqContext) -> Any:
+        if (lora := calling_lora_request(req_context.req_id)) is not None:
+            self._suffixes[req_context.req_id] = "." + self._lora_adapters.digest(lora)
+        return super().on_new_request(req_context)
 
     def lookup(self, key: OffloadKey, req_context: ReqContext) -> LookupResult:
         self._check_process()
@@ -82,14 +92,14 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
         return LookupResult.HIT if is_hit else LookupResult.MISS
 
     def submit_store(self, job_metadata: TransferJob) -> None:
-        self._submit(job_metadata.job_id, False, job_metadata.keys, job_metadata.chunk_ids)
+        self._submit(job_metadata, False, job_metadata.keys, job_metadata.chunk_ids)
 
     def submit_load(self, job_metadata: TransferJob) -> None:
         # Here and not in a worker, which would need vLLM's lock while `drain_jobs` holds it.
         if job_metadata.materialize():
-            self._submit(job_metadata.job_id, True, job_metadata.keys, job_metadata.chunk_ids)
+            self._submit(job_metadata, True, job_metadata.keys, job_metadata.chunk_ids)
         else:
-            self._submit(job_metadata.job_id, True, (), ())
+            self._submit(job_metadata, True, (), ())
 
     def get_finished_jobs(self) -> list[JobResult]:
         results, running = [], []
@@ -116,6 +126,7 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
 
     def on_request_finished(self, req_context: ReqContext) -> None:
         self._lookups.cleanup(req_context.req_id)
+        self._suffixes.pop(req_context.req_id, None)
 
     def shutdown(self) -> None:
         self._blocks.close()
@@ -125,19 +136,22 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
         # vLLM cannot unmap its memory while a view of it exists.
         self._memory.release()
 
-    def _names(self, keys: Iterable[OffloadKey]) -> list[str]:
-        return [self._mapper.get_file_name(key) for key in keys]
+    def _names(self, keys: Iterable[OffloadKey], request_id: str = "") -> list[str]:
+        suffix = self._suffixes.get(request_id, "")
+        return [self._mapper.get_file_name(key) + suffix for key in keys]
 
-    def _submit(self, job_id: int, is_load: bool, keys: Iterable[OffloadKey], chunk_ids: Iterable[int]) -> None:
+    def _submit(self, job: TransferJob, is_load: bool, keys: Iterable[OffloadKey], chunk_ids: Iterable[int]) -> None:
         self._check_process()
-        listed = list(keys)
+        listed, ids = list(keys), [int(each) for each in chunk_ids]
+        # Here, because a store can outlast its request.
+        names = self._names(listed, job.req_context.req_id)
         pool = self._loads if is_load else self._stores
-        self._jobs.append(_Job(is_load, listed, pool.submit(self._transfer, job_id, is_load, listed, [int(each) for each in chunk_ids])))
+        self._jobs.append(_Job(is_load, listed, pool.submit(self._transfer, job.job_id, is_load, listed, names, ids)))
 
-    def _transfer(self, job_id: int, is_load: bool, keys: list[OffloadKey], chunk_ids: list[int]) -> JobResult:
+    def _transfer(self, job_id: int, is_load: bool, keys: list[OffloadKey], names: list[str], chunk_ids: list[int]) -> JobResult:
         started, size = time.monotonic(), self.block_size_bytes
         blocks = [[self._memory[chunk_id * size : (chunk_id + 1) * size]] for chunk_id in chunk_ids]
-        flags = (self._blocks.load if is_load else self._blocks.store)(self._names(keys), blocks)
+        flags = (self._blocks.load if is_load else self._blocks.store)(names, blocks)
         finished = time.monotonic()
         moved = [key for key, is_moved in zip(keys, flags, strict=True) if is_moved]
         return JobResult(

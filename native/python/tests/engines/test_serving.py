@@ -192,3 +192,28 @@ def test_the_settings_for_the_remote_connector_yield_the_same_keys_in_each_proce
     outputs = [subprocess.check_output(command, env=variables, text=True) for _ in range(2)]
     first, second = ([word for word in output.split() if word.startswith("org/model@")] for output in outputs)
     assert len(first) == 2 and first == second
+
+
+SALTS_OF_AN_ADAPTER = """
+import sys, types
+from pathlib import Path
+from unittest import mock
+from vllm import SamplingParams
+from vllm.lora.request import LoRARequest
+from vllm.v1.request import Request
+from openlake.lmcache_vllm import LMCacheMPConnector, OpenLakeMPConnector
+for weights in (b"old", b"old", b"new"):
+    Path(sys.argv[1], "adapter_model.safetensors").write_bytes(weights)
+    # LMCache's constructor needs a server.
+    with mock.patch.object(LMCacheMPConnector, "__init__", return_value=None):
+        connector = OpenLakeMPConnector(None, types.SimpleNamespace(name="WORKER"))
+    connector.request_trackers, connector.lazy_offload = {}, False
+    request = Request("request", [1, 2], SamplingParams(), None, lora_request=LoRARequest("tuned", 1, sys.argv[1]))
+    print("salt=" + connector._get_or_create_request_tracker(request).cache_salt)
+"""
+
+
+def test_other_weights_of_an_adapter_at_the_same_path_get_another_salt(variables, tmp_path):
+    output = subprocess.check_output(["env", "python", "-c", SALTS_OF_AN_ADAPTER, tmp_path], env=variables, text=True)
+    first, same, other = (word for word in output.split() if word.startswith("salt="))
+    assert first == same != other

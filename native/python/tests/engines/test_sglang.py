@@ -7,6 +7,7 @@ import pytest
 import torch
 from manual import commands
 from model_configs import model_folder
+from sglang.srt.arg_groups.lora_hook import check_lora_server_args
 from sglang.srt.mem_cache.device_pool_info import KVBufferLayout, KVBuffers, MHABufferInfo
 from sglang.srt.mem_cache.hicache_storage import HiCacheStorageConfig, PoolHitPolicy, PoolName, PoolTransfer
 from sglang.srt.mem_cache.pool_host.mha import MHATokenToKVPoolHost
@@ -122,6 +123,31 @@ def test_other_weights_and_arguments_miss(attach, tmp_path, request):
     assert [variant for variant in variants if server(**variant).batch_exists(KEYS)] == []
     model_folder(tmp_path, weights=b"tuned")
     assert server().batch_exists(KEYS) == 0
+
+
+def test_another_adapter_or_draft_under_the_same_name_misses(attach, tmp_path, request, monkeypatch):
+    def server(**options):
+        arguments = ServerArgs(model_path="org/model", device="cpu", **options)
+        check_lora_server_args(arguments)
+        get_context().set_server_args(arguments)
+        return attach()
+
+    def download_draft(commit):
+        (repository / "snapshots" / commit).mkdir(parents=True)
+        model_folder(repository / "snapshots" / commit)
+        (repository / "refs" / "main").write_text(commit)
+
+    request.addfinalizer(reset_context)
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
+    repository = tmp_path / "models--org--draft"
+    (repository / "refs").mkdir(parents=True)
+    download_draft("a" * 40)
+    variants = [{"lora_paths": [f"tuned={model_folder(tmp_path)}"]}, {"speculative_draft_model_path": "org/draft"}]
+    assert [server(**variant).batch_set_v1(KEYS, slots(0, 4)) for variant in variants] == [[True] * 4] * 2
+    assert [server(**variant).batch_exists(KEYS) for variant in variants] == [4, 4]
+    model_folder(tmp_path, weights=b"tuned")
+    download_draft("b" * 40)
+    assert [server(**variant).batch_exists(KEYS) for variant in variants] == [0, 0]
 
 
 def test_pages_with_scales_beside_their_values(attach):

@@ -17,13 +17,14 @@ from manual import commands, examples
 from model_configs import VARIANTS, model_folder, vllm_config
 from vllm.distributed.kv_transfer.kv_connector.factory import KVConnectorFactory
 from vllm.distributed.kv_transfer.kv_connector.v1 import KVConnectorRole
+from vllm.lora.request import LoRARequest
 from vllm.v1 import kv_cache_interface as kv
 from vllm.v1.core.single_type_kv_cache_manager import FullAttentionManager
 from vllm.v1.kv_offload import base, config
 from vllm.v1.kv_offload.base import LookupResult
 from vllm.v1.kv_offload.tiering.spec import TieringOffloadingSpec
 
-from openlake import BlockStore
+from openlake import BlockStore, _lora
 from openlake import _vllm_settings as settings
 
 TIER = {"type": "OpenLakeTier", "module_path": "openlake.vllm"}
@@ -35,8 +36,8 @@ CHUNKS = np.random.default_rng(1).integers(-128, 128, (len(KEYS), CHUNK_BYTES), 
 class Scheduler(contextlib.AbstractContextManager):
     """Calls the manager as vLLM's scheduler does, for one request."""
 
-    def __init__(self, tier, model="org/model", vllm_config=None, **changes):
-        """Like vLLM's connector, this has `vllm_config` and does not pass it on."""
+    def __init__(self, tier, model="org/model", vllm_config=None, request=None, **changes):
+        """Like vLLM's connector, this has `vllm_config` and `request`, and does not pass them on."""
         offloading = config.OffloadingConfig(
             groups=(config.OffloadingGroupConfig(16, ("layer0",), 0),),
             worker_kv_bytes_per_block=CHUNK_BYTES,
@@ -162,6 +163,26 @@ def test_other_weights_at_the_same_path_miss(options, tmp_path):
     assert hit_count(options, model=model_folder(tmp_path, weights=b"tuned")) == 0
 
 
+def test_other_weights_of_an_adapter_at_the_same_path_miss(options, tmp_path):
+    request = SimpleNamespace(request_id="request", lora_request=LoRARequest("tuned", 1, model_folder(tmp_path)))
+    with Scheduler(TIER | options, request=request) as first:
+        first.store(4)
+    with Scheduler(TIER | options, request=request) as second:
+        assert sum(second.hits()) == 4
+        second.promote(4)
+        assert np.array_equal(second.read(4), CHUNKS[:4])
+    model_folder(tmp_path, weights=b"tuned")
+    assert hit_count(options, request=request) == 0
+
+
+def test_bidirectional_attention_misses(options, tmp_path):
+    causal, other = (vllm_config(model_folder(tmp_path)) for _ in range(2))
+    causal.attention_config, other.attention_config = vllm.config.AttentionConfig(), vllm.config.AttentionConfig(use_non_causal=True)
+    with Scheduler(TIER | options, vllm_config=causal) as first:
+        first.store(4)
+    assert [hit_count(options, vllm_config=each) for each in (causal, other)] == [4, 0]
+
+
 def test_other_settings_of_the_engine_miss(options, tmp_path):
     model = model_folder(tmp_path)
     with Scheduler(TIER | options, vllm_config=vllm_config(model)) as first:
@@ -177,6 +198,7 @@ def test_vllm_has_the_settings_that_the_keys_cover():
         vllm.config.ParallelConfig: settings._PARALLEL_FIELDS + settings._FIELDS["parallel_config"],
         vllm.config.CacheConfig: settings._FIELDS["cache_config"],
         vllm.config.AttentionConfig: settings._FIELDS["attention_config"],
+        vllm.config.LoRAConfig: _lora._FIELDS,
         vllm.config.DeviceConfig: settings._FIELDS["device_config"],
         vllm.config.SpeculativeConfig: settings._FIELDS["speculative_config"],
     }
@@ -188,7 +210,7 @@ def test_a_declined_store_fails_its_job(options, declining_url, monkeypatch):
     with Scheduler(TIER | options | {"url": declining_url}) as scheduler:
         [tier] = scheduler.manager.secondary_tiers
         with scheduler.manager.lock:
-            tier.submit_store(SimpleNamespace(job_id=1, keys=KEYS[:1], chunk_ids=[0]))
+            tier.submit_store(SimpleNamespace(job_id=1, req_context=scheduler.request, keys=KEYS[:1], chunk_ids=[0]))
             tier.drain_jobs()
             assert [(job.success, job.transfer_bytes) for job in tier.get_finished_jobs()] == [(False, 0)]
         with pytest.raises(TypeError, match="cannot pickle OpenLakeTier"):
