@@ -38,6 +38,15 @@ export function untoleratedTaint(taints: readonly Taint[], tolerations: readonly
   );
 }
 
+/**
+ * The first taint that the scheduler lets pass although the pod would not start: the kubelet rejects it under disk or PID pressure, and
+ * without the host's network it needs the pod network.
+ */
+export function stallingTaint(taints: readonly Taint[], { network }: ClusterSpec): Taint | undefined {
+  const names = ['disk-pressure', 'pid-pressure', ...(network.host ? [] : ['network-unavailable'])];
+  return taints.find(({ key }) => names.some((name) => key === `node.kubernetes.io/${name}`));
+}
+
 function tolerates(toleration: Toleration, taint: Taint): boolean {
   if (toleration.effect !== undefined && toleration.effect !== taint.effect) return false;
   if (toleration.operator === 'Exists') return toleration.key === undefined || toleration.key === taint.key;

@@ -3,7 +3,7 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import type { ResourcesByPool } from '../../desired/config.ts';
-import { tolerationsOf } from '../../desired/tolerations.ts';
+import { stallingTaint, taintText, tolerationsOf } from '../../desired/tolerations.ts';
 import { describeMismatch } from '../match-labels.ts';
 import { inOrderOfPreference, whyNotEligible, zoneOf } from '../members/choose-members.ts';
 import { isReserved, whyNotBlank } from '../members/former-nodes.ts';
@@ -42,6 +42,9 @@ export function whyNotSuccessor(
   const named = pool.nodes.names === undefined ? pool : { ...pool, nodes: { ...pool.nodes, names: [node.name] } };
   const ineligible = whyNotEligible(node, named, { tolerations: tolerationsOf(fleet.resource.spec) });
   if (ineligible !== undefined) return ineligible;
+  // A new cluster can wait for such a condition to end, but a replacement fences the old node for good.
+  const taint = stallingTaint(node.taints ?? [], fleet.resource.spec);
+  if (taint !== undefined) return `has the taint ${taintText(taint)}, and starts no storage pod while that lasts`;
   const lacking = fleet.devices[pool.name]?.find((name) => !node.resources.includes(name));
   if (lacking !== undefined) return `has no allocatable ${lacking}, which the storage pods request`;
   const zone = zoneOf(node, pool);

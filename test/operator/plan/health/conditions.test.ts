@@ -8,8 +8,8 @@ import type { SlotReport } from '../../../../node/layout/slot-reports.ts';
 import { describeCluster } from '../../../../operator/cli/kube/describe-cluster.ts';
 import { fetchSetHealth } from '../../../../operator/observe/admin-client.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
-import { NOW_MS, runningSnapshot, withOwnSlots } from '../../sample-snapshot.ts';
-import { condition } from '../pass-views.ts';
+import { NOW_MS, revisionsOf, runningSnapshot, withOwnSlots } from '../../sample-snapshot.ts';
+import { condition, withSpec } from '../pass-views.ts';
 
 const running = runningSnapshot();
 
@@ -26,6 +26,19 @@ test('blank drives, a backfill, a full set and unrecoverable objects reach the c
     assert.deepEqual([condition(status, 'Ready'), condition(status, 'Degraded')], [ready, degraded]);
     assert.match(describeCluster({ metadata: { name: 'sample', namespace: 'ns' }, status }, []), shown);
   }
+});
+
+test('a rollout that a failed drive holds up is no RollingRestart, which would suppress the alert for its set', () => {
+  const edited = withSpec(running, (spec) => Object.assign(spec, { io: { cores: 3 } }));
+  assert.equal(condition(planPass(edited).status, 'Reconciling'), 'True RollingRestart');
+  const failed = withOwnSlots(edited, (_set, { slot }) => (slot === 0 ? { state: 'Failed' } : {}));
+  // The member with that drive has been restarted already, which was safe.
+  const revision = revisionsOf(planPass(edited))['p0'] ?? '';
+  const { status } = planPass({ ...failed, pods: failed.pods.map((pod) => (pod.nodeName === 'node-0' ? { ...pod, revision } : pod)) });
+  assert.deepEqual(
+    [status.rollout?.blockedReason, status.setCounts?.degraded, condition(status, 'Reconciling')],
+    ['SetsWouldLoseWrites', 1, 'True Progressing'],
+  );
 });
 
 test('nodes that report full drives and unrecoverable objects only on other routes are assessed alike', async () => {

@@ -99,6 +99,7 @@ const refusals: readonly (readonly [object, Partial<ObservedNode>, RegExp])[] = 
   [{}, { unfit: 'is cordoned' }, /node node-4 is cordoned/],
   [{}, { taints: [{ key: 'team', effect: 'NoSchedule' }] }, /has the taint team/],
   [{}, { taints: [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }] }, /has the taint node.kubernetes.io\/out-of-service/],
+  [{}, { taints: [{ key: 'node.kubernetes.io/disk-pressure', effect: 'NoSchedule' }] }, /disk-pressure:NoSchedule, and starts no/],
   [{}, zoneB, /is in another zone: its label topology.kubernetes.io\/zone is b, not absent/],
 ];
 
