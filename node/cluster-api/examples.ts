@@ -7,16 +7,18 @@ import type { PermissionQuery } from './contract.ts';
 const MAX_EXAMPLES = 32;
 /** What a wildcard is replaced with. */
 const SOME_NAME = 'x';
+/** The region and the account in the ARN of a bucket are empty, which `*` matches too. */
+const ANY_REGION = /^arn:aws:(s3|\*):\**:\**:/;
 const TOKEN = /\$\{([^},]*)(?:,\s*'([^']*)')?[^}]*\}|[*?]|./gs;
 
-type Variables = Pick<AccessTerms, 'contextEntries'>;
+type Caller = Pick<AccessTerms, 'principal' | 'contextEntries'>;
 
 /** `pattern`: with its variables replaced. `text`: one that it matches. `stem`: what all that it matches begin with. */
 export type Example = { readonly pattern: string; readonly text: string; readonly stem: string };
 
 export const some = (texts: readonly string[]): readonly string[] => [...new Set(texts)].slice(0, MAX_EXAMPLES);
 
-function exampleOf(written: string, { contextEntries }: Variables): Example {
+function exampleOf(written: string, { contextEntries }: Caller): Example {
   const lookUp = (name: string): string | undefined =>
     contextEntries.find((_, index) => index % 2 === 1 && contextEntries[index - 1]?.toLowerCase() === name.trim().toLowerCase());
   let [pattern, text] = ['', ''];
@@ -32,28 +34,50 @@ function exampleOf(written: string, { contextEntries }: Variables): Example {
   return { pattern, text, stem: stem ?? text };
 }
 
-/** One for each resource of these encoded statements. NotResource counts as `*`. */
-export function resourceExamples(statements: string, variables: Variables): readonly Example[] {
-  const others = escapedLines.value(statements, 'resource-not') === undefined ? [] : ['*'];
-  return [...escapedLines.values(statements, 'resource'), ...others].map((resource) => exampleOf(resource, variables));
+/**
+ * Without the statements about other users and roles, and first those whose conditions name the caller. A bucket policy can have a
+ * statement for each of more users than there are examples.
+ */
+function concerning(statements: string, { principal }: Caller): string {
+  const own = principal.toLowerCase();
+  const name = own.split(' ').at(-1);
+  const isForOthers = (statement: string): boolean => {
+    const named = escapedLines.values(statement, 'who').map((who) => who.toLowerCase());
+    return named.length > 0 && named.every((who) => who !== own && /^(user|role) /.test(who));
+  };
+  const namesCaller = (statement: string): boolean =>
+    escapedLines.values(statement, 'is').some((value) => value.toLowerCase().split('/').at(-1) === name);
+  const all = statements.split(/^(?=(?:allow|deny)\n)/m).filter((statement) => !isForOthers(statement));
+  const { first = [], later = [] } = Object.groupBy(all, (statement) => (namesCaller(statement) ? 'first' : 'later'));
+  return [...first, ...later].join('');
+}
+
+/** One for each resource of these encoded statements. NotResource counts as `*`, and as its patterns, which a Deny leaves open. */
+export function resourceExamples(statements: string, caller: Caller): readonly Example[] {
+  const own = concerning(statements, caller);
+  const excepted = escapedLines.values(own, 'resource-not');
+  const others = excepted.length === 0 ? [] : ['*', ...excepted];
+  return [...escapedLines.values(own, 'resource'), ...others].map((resource) =>
+    exampleOf(resource.replace(ANY_REGION, 'arn:aws:s3:::'), caller),
+  );
 }
 
 /** One for each value that these encoded statements compare a condition key with. */
-export function conditionExamples(statements: string, key: string, variables: Variables): readonly Example[] {
-  return [...statements.matchAll(/^if \S+ (.+)\n((?:is .*\n)+)/gm)]
+export function conditionExamples(statements: string, key: string, caller: Caller): readonly Example[] {
+  return [...concerning(statements, caller).matchAll(/^if \S+ (.+)\n((?:is .*\n)+)/gm)]
     .flatMap(([, name = '', lines = '']) => (name.toLowerCase() === key.toLowerCase() ? escapedLines.values(lines, 'is') : []))
-    .map((value) => exampleOf(value, variables));
+    .map((value) => exampleOf(value, caller));
 }
 
 /** The requests to try for a question with `hasWildcards`. */
-export function instancesOf(query: PermissionQuery, statements: string, variables: Variables): readonly PermissionQuery[] {
+export function instancesOf(query: PermissionQuery, statements: string, caller: Caller): readonly PermissionQuery[] {
   const { action, resource, context = {} } = query;
-  const names = resource.endsWith('*') ? resourceExamples(statements, variables).map(({ text }) => text.split(/[:/]/).at(-1) ?? '') : [];
+  const names = resource.endsWith('*') ? resourceExamples(statements, caller).map(({ text }) => text.split(/[:/]/).at(-1) ?? '') : [];
   const ofResource = some(names.filter((name) => name !== '')).map((name) => ({ action, resource: resource.slice(0, -1) + name, context }));
   const ofContext = Object.keys(context)
     .filter((key) => context[key] === '*')
     .flatMap((key) =>
-      some(conditionExamples(statements, key, variables).map(({ text }) => text)).map((value) => ({
+      some(conditionExamples(statements, key, caller).map(({ text }) => text)).map((value) => ({
         action,
         resource,
         context: { ...context, [key]: value },

@@ -280,6 +280,29 @@ test('a user who may write only by an ACL learns that the bucket is a cache', as
   await succeeded(send(nobody, 'PUT /dropbox/a', { body: 'x' }));
 });
 
+const onlyFor = (name: string) => ({ Principal: '*', Condition: { StringEquals: { 'aws:username': name } } });
+const bodyOf = (...Statement: readonly object[]): Parts => ({ body: JSON.stringify({ Version: '2012-10-17', Statement }) });
+
+test('a user finds their folder in a bucket policy for many, behind NotResource, and in an ARN with any region', async () => {
+  await succeeded(send(root, 'PUT /crowded'));
+  const [last, byCondition] = [await createUser('last'), await createUser('picked')];
+  const writing = (folder: string, more: object) => allow('s3:PutObject', s3Arn(`crowded/${folder}/*`), more);
+  const crowd = Array.from({ length: 35 }, (_, index) => `other-${index}`);
+  const toLast = { Principal: { AWS: iamArn('user/last') } };
+  await succeeded(send(root, 'PUT /crowded?policy', bodyOf(...crowd.map((name) => writing(name, toAlice)), writing('own', toLast))));
+  assert.deepEqual((await named(last, 'crowded'))?.folders, ['own/']);
+  await succeeded(send(root, 'PUT /crowded?policy', bodyOf(...[...crowd, 'picked'].map((name) => writing(name, onlyFor(name))))));
+  assert.deepEqual((await named(byCondition, 'crowded'))?.folders, ['picked/']);
+
+  const fence = { Effect: 'Deny', Action: 's3:PutObject', NotResource: s3Arn('scratch/team/*') };
+  const fenced = await createUser('fenced', allow('s3:PutObject', '*'), fence);
+  const regional = await createUser('regional', allow('s3:PutObject', 'arn:aws:s3:*:*:scratch/team/*'));
+  for (const keys of [fenced, regional]) {
+    const seen = await named(keys, 'scratch');
+    assert.deepEqual([seen?.isCache, seen?.folders], [true, ['team/']]);
+  }
+});
+
 test('a question with wildcards is allowed if a request for some name is', async () => {
   const keys = await createUser(
     'delegate',
