@@ -1,6 +1,7 @@
-/** What the object browser promises and reports, with versioning, Object Lock, caches and limited users. */
+/** What the console offers, promises and reports, with versioning, Object Lock, caches and limited users. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { CreateGroupCommand, CreatePolicyCommand, ListAccessKeysCommand, UpdateAccessKeyCommand } from '@aws-sdk/client-iam';
 import {
   CreateBucketCommand,
   DeleteObjectsCommand,
@@ -14,6 +15,7 @@ import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
 
 const rig = sharedConsole();
 const MIB = 1024 ** 2;
+const READING = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:GetObject', Resource: '*' }] });
 
 const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
 const dialog = (page: Page, name: string): Locator => page.getByRole('dialog', { name, exact: true });
@@ -133,4 +135,84 @@ test('an upload that is cancelled after it was stored does not claim otherwise',
   await eventually(async () => (await keysOf('late')).length === 1);
   await button(page, 'Cancel small.txt').click();
   await page.getByText('It may have been stored.').waitFor();
+});
+
+test('an upload does not hide that it may be stored, or that its parts remain', needsChromium, async () => {
+  await rig().s3.send(new CreateBucketCommand({ Bucket: 'unsure' }));
+  await using tab = await rig().signIn('/buckets/unsure');
+  const { page } = tab;
+  tab.expectErrors(/ERR_FAILED|status of 412/);
+  // The node stores the object, and its response is lost. The SDK's next attempt finds the key taken.
+  await page.route(/unsure\/small/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await page.route(/unsure\/large.*uploadId=/, (route) => route.abort());
+  await button(page, 'Upload files').waitFor();
+  await page.getByLabel('Files to upload').setInputFiles(fileOf('small', 10));
+  await page.getByText('An object with this key exists. An earlier attempt may have stored this one.').waitFor();
+  await page.getByLabel('Files to upload').setInputFiles(fileOf('large', 8 * MIB + 1));
+  await page.getByText('Its parts could not be removed').waitFor();
+});
+
+test('an Undelete that leaves the object deleted says so', needsChromium, async () => {
+  await fillVersioned('twice', ['a']);
+  await remove('twice', ['a']);
+  await using tab = await rig().signIn('/buckets/twice?key=a');
+  const { page } = tab;
+  await button(page, 'Undelete').waitFor();
+  await remove('twice', ['a']);
+  await button(page, 'Undelete').click();
+  await page.getByText('The object is still deleted').waitFor();
+});
+
+test('an object that the console cannot read is not offered for download', needsChromium, async () => {
+  await fillVersioned('opaque', []);
+  await rig().s3.send(
+    new PutObjectCommand({ Bucket: 'opaque', Key: 'a', Body: 'x', SSECustomerAlgorithm: 'AES256', SSECustomerKey: 'k'.repeat(32) }),
+  );
+  await using tab = await rig().signIn('/buckets/opaque');
+  const { page } = tab;
+  tab.expectErrors(/status of 400/);
+  await row(page, 'a').getByRole('link').click();
+  await page.getByText('The object cannot be read').waitFor();
+  assert.equal(
+    await dialog(page, 'a')
+      .getByRole('button', { name: /^(Download|Share)$/ })
+      .count(),
+    0,
+  );
+});
+
+test('a delegate is offered only the groups and policies that they may grant', needsChromium, async () => {
+  const { iam, createUser, signIn } = rig();
+  for (const name of ['lab-open', 'other-closed']) {
+    await iam.send(new CreateGroupCommand({ GroupName: name }));
+    await iam.send(new CreatePolicyCommand({ PolicyName: name, PolicyDocument: READING }));
+  }
+  const [Resource, Condition] = ['arn:aws:iam::*:user/lab-*', { ArnLike: { 'iam:PolicyARN': 'arn:aws:iam::*:policy/lab-*' } }];
+  const keys = await createUser('head', [
+    { Action: ['iam:Get*', 'iam:List*'], Resource: '*' },
+    { Action: ['iam:CreateUser', 'iam:CreateAccessKey'], Resource },
+    { Action: 'iam:AttachUserPolicy', Resource, Condition },
+    { Action: 'iam:AddUserToGroup', Resource: 'arn:aws:iam::*:group/lab-*' },
+  ]);
+  await using tab = await signIn('/access/users', keys);
+  const { page } = tab;
+  await button(page, 'Give someone a key').click();
+  for (const label of ['Groups', 'Policies']) {
+    await page.getByRole('dialog').getByLabel(label, { exact: true }).and(page.locator('input')).click();
+    const options = page.getByRole('listbox', { name: label }).getByRole('option');
+    await options.first().waitFor();
+    assert.deepEqual(await options.allTextContents(), ['lab-open']);
+    await page.getByRole('dialog').getByLabel('Name').click();
+  }
+});
+
+test('setting an expiry does not reactivate a key that was revoked meanwhile', needsChromium, async () => {
+  const [{ iam, createUser, signIn }, UserName] = [rig(), 'leaked'];
+  const { accessKeyId: AccessKeyId } = await createUser(UserName, []);
+  await using tab = await signIn(`/access/users/${UserName}`);
+  await button(tab.page, `Set expiry ${AccessKeyId}`).click();
+  await iam.send(new UpdateAccessKeyCommand({ UserName, AccessKeyId, Status: 'Inactive' }));
+  await button(tab.page, 'Save').click();
+  await tab.page.getByRole('dialog').waitFor({ state: 'detached' });
+  assert.equal((await iam.send(new ListAccessKeysCommand({ UserName }))).AccessKeyMetadata?.[0]?.Status, 'Inactive');
 });

@@ -6,8 +6,10 @@ import { apis } from '../../../node/iam/operations.ts';
 import { IDENTITY_ACTION_NAMES } from '../../../node/policy/identity-actions.ts';
 
 const S3 = 'arn:aws:s3:::';
+const ACCOUNT = '111122223333';
+const IAM = `arn:aws:iam::${ACCOUNT}:`;
 const warn = (statement: object, Version = '2012-10-17'): string =>
-  warningsOf(JSON.stringify({ Version, Statement: { Effect: 'Deny', Resource: '*', ...statement } })).join('\n');
+  warningsOf(JSON.stringify({ Version, Statement: { Effect: 'Deny', Resource: '*', ...statement } }), ACCOUNT).join('\n');
 const reading = (Resource: string) => ({ Action: 's3:GetObject', Resource });
 const listing = (Condition: object) => ({ Action: 's3:ListBucket', Condition });
 
@@ -35,6 +37,13 @@ test('a slip gets a warning that quotes it', () => {
     [reading(`${S3}data/* `), /ends with a space/],
     [reading('arn:aws:s3:us-east-1::data/*'), /region or an account/],
     [listing({ StringEquals: { 's3:prefix': 'team/*' } }), /"team\/\*" is compared literally/],
+    [listing({ StringNotEquals: { 's3:prefix': 'secret/*' } }), /compared literally .* use StringNotLike/],
+    [{ Action: '*', Resource: 'arn:aws:S3:::data/*' }, /names no service/],
+    [{ Action: 'iam:*', Resource: 'arn:aws:iam::123456789012:user/*' }, /not in this account/],
+    [{ Action: 'iam:*', Resource: 'arn:aws:iam:::user/*' }, /not in this account/],
+    [{ Action: 'iam:*', Resource: `${IAM}users/*` }, /names nothing in IAM/],
+    [{ Action: ['s3:ListBucket', 's3:ListAllMyBuckets'], Resource: `${S3}data` }, /"s3:ListAllMyBuckets" applies to the whole cluster/],
+    [{ Action: 'openlake:GetClusterStatus', Resource: `${S3}*` }, /applies to the whole cluster/],
     [listing({ StringLike: { 's3:prefix': '/team/*' } }), /first slash/],
     [{ Action: 's3:GetObject', Condition: { StringLike: { 's3:prefix': 'team/*' } } }, /has no condition key s3:prefix/],
   ] as const) {
@@ -49,6 +58,8 @@ test('a sound statement gets none', () => {
     { Action: ['s3:GetObject', 's3:ListBucket'], Resource: [`${S3}data`, `${S3}data/*`] },
     { Action: ['s3:GetObject', 's3:ListBucket', 's3:ListAllMyBuckets'], Resource: `${S3}*` },
     { Action: 's3:*', Resource: `${S3}data` },
+    { Action: 'iam:*', Resource: [`${IAM}*`, `${IAM}user/\${aws:username}`, 'arn:aws:iam::*:role/a/b', 'arn:aws:iam::aws:policy/*'] },
+    { Action: '*', Resource: ['arn:aws:*:*:*:*', 'arn:aws:kms:*:*:key/a', `arn:aws:iam::\${aws:PrincipalAccount}:user/*`] },
     { Action: 's3:GetObject', Resource: undefined, NotResource: `${S3}data` },
     { Action: 'sts:AssumeRole', Resource: undefined, Principal: { AWS: '*' } },
     ...['team-*/*', '*-logs/*', `\${aws:PrincipalTag/team}/*`, `data/t\${*}/*`, 'BUCKET/*'].map((name) => reading(S3 + name)),

@@ -33,6 +33,10 @@ test('a folder that would not mean what it says is refused', () => {
     ['a\u0015b', /control character/],
     ['a\u200b', /invisible/],
     ['a\\b', /Separate folders/],
+    ['https://s3.example.com/data/a', /not an address/],
+    ['gs://data/a', /not an address/],
+    ['/s3://data/a', /not an address/],
+    ['s3:/data/a', /not an address/],
     ['s3://other/a', /not in the bucket data/],
     ['é'.repeat(512), /1025 bytes/],
   ] as const) {
@@ -59,7 +63,7 @@ test('a location has a valid bucket name', () => {
 });
 
 test('the prefix of a lifecycle rule is refused if no usual key has it', () => {
-  for (const prefix of ['/tmp/', 'a//b', 'tmp/*', '*.log', 'tmp/ ', 's3://data/tmp/', '../a', './'])
+  for (const prefix of ['/tmp/', 'a//b', 'tmp/*', '*.log', 'tmp/ ', 's3://data/tmp/', 's3:/data/', '../a', './'])
     assert.ok(prefixProblem(prefix), prefix);
   for (const prefix of ['tmp/', 'tmp', 'a b/c', '.', 'a/.']) assert.equal(prefixProblem(prefix), undefined, prefix);
 });

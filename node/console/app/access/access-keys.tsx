@@ -7,7 +7,7 @@ import { useConsole } from '../session/context.ts';
 import { StatusBadge } from '../ui/badges.tsx';
 import { confirmDeletion, notifyError, openDialog } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
-import { type Entity, fieldOf, readOne, useListing, useMay, useRefresh } from './iam.ts';
+import { type Entity, fieldOf, readAll, readOne, useListing, useMay, useRefresh } from './iam.ts';
 import { expirationOf, NewKeyForm, useLifetime } from './new-key.tsx';
 import { DialogForm, Listed, Row, Rows, rowButton, SMALL_BUTTON, timeOf } from './parts.tsx';
 
@@ -83,7 +83,12 @@ function KeyRow({ user, item }: Props & { readonly item: Element }): JSX.Element
       () => refresh(),
       (error: unknown) => notifyError('The key was not activated', error),
     );
-  const save = (Expiration: string): Promise<unknown> => update({ Status: isActive || hasExpired ? 'Active' : 'Inactive', Expiration });
+  const save = async (Expiration: string): Promise<unknown> => {
+    // IAM requires a status, and the one on this page would reactivate a key that someone has revoked since.
+    const keys = await readAll(api, ['ListAccessKeys', { UserName: user.name }]);
+    const isStillActive = keys.some((one) => fieldOf(one, 'AccessKeyId') === id && fieldOf(one, 'Status') === 'Active');
+    return await update({ Status: isStillActive || hasExpired ? 'Active' : 'Inactive', Expiration });
+  };
   const setExpiry = (): void => {
     openDialog(`Expiry of ${id}`, (close) => <ExpiryForm label={hasExpired ? 'Save and activate' : 'Save'} save={save} close={close} />);
   };

@@ -150,7 +150,7 @@ function Answer({ question, attempt }: { readonly question: Question; readonly a
   const { outcome, reason, policies = [] } = result;
   const allowing = policyOf([statementFor(permission)]);
   // The evaluator also decides about requests that cannot exist.
-  const warnings = warningsOf(allowing).map((warning) => warning.replace(/^Statement 1: /, ''));
+  const warnings = warningsOf(allowing, session.identity.account).map((warning) => warning.replace(/^Statement 1: /, ''));
   return (
     <>
       {warnings.map((warning) => (

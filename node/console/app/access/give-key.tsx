@@ -11,10 +11,10 @@ import { bucketStatements, policyOf } from '../policy/templates.ts';
 import { useConsole } from '../session/context.ts';
 import { readFolder, readLocation, splitLocation } from '../ui/typed-paths.ts';
 import { UserText } from '../ui/user-text.tsx';
-import { ANY_POLICY, type Call, entityOf, KINDS, listCall, useListing, useMay } from './iam.ts';
+import { type Call, KINDS, useMay } from './iam.ts';
 import { CreatedKey, createKey, type Key, useLifetime } from './new-key.tsx';
 import { DialogForm, isName, NameInput } from './parts.tsx';
-import { MAX_OPTIONS, optionOf } from './relations.tsx';
+import { MAX_OPTIONS, useOptions } from './relations.tsx';
 
 type Step = { readonly call: Call; readonly undo: Call };
 
@@ -55,7 +55,8 @@ function Choices({
   readonly kind: 'group' | 'policy';
   readonly onChange: (values: string[]) => void;
 }): JSX.Element | null {
-  const options = useListing(listCall(kind)).items.map((item) => optionOf(entityOf(kind, item)));
+  const anyUser = `arn:aws:iam::${useConsole().session.identity.account}:user/*`;
+  const { options } = useOptions({ target: kind, add: kind === 'group' ? 'AddUserToGroup' : 'AttachUserPolicy' }, anyUser);
   return options.length === 0 ? null : (
     <MultiSelect label={KINDS[kind].title} searchable limit={MAX_OPTIONS} data={options} onChange={onChange} />
   );
@@ -74,8 +75,6 @@ export function GiveKeyForm({ close }: { readonly close: () => void }): JSX.Elem
   const [key, setKey] = useState<Key>();
   const buckets = useBuckets();
   const mayPut = useMay('PutUserPolicy', `${iam}:user/*`);
-  const mayAttach = useMay('AttachUserPolicy', `${iam}:user/*`, ANY_POLICY);
-  const mayJoin = useMay('AddUserToGroup', `${iam}:group/*`);
   if (key !== undefined) return <CreatedKey accessKey={key} close={close} />;
 
   const { bucket, path } = splitLocation(bucketText);
@@ -137,8 +136,8 @@ export function GiveKeyForm({ close }: { readonly close: () => void }): JSX.Elem
           This is a cache bucket: any object can disappear at any time.
         </Alert>
       )}
-      {mayJoin && <Choices kind="group" onChange={setGroups} />}
-      {mayAttach && <Choices kind="policy" onChange={setPolicies} />}
+      <Choices kind="group" onChange={setGroups} />
+      <Choices kind="policy" onChange={setPolicies} />
       {expirySelect}
       {steps.length === 1 && (
         <Text size="sm" c="dimmed">

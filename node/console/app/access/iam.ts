@@ -11,8 +11,6 @@ export const KINDS = {
   policy: { word: 'Policy', plural: 'policies', title: 'Policies' },
 } as const;
 
-export const ANY_POLICY = { 'iam:PolicyARN': '*' };
-
 export type Kind = keyof typeof KINDS;
 /** `arn` is empty in lists that omit it. */
 export type Entity = { readonly kind: Kind; readonly name: string; readonly arn: string; readonly field: (name: string) => string };

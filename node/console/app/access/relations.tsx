@@ -1,17 +1,19 @@
 /** The links between entities: a holder's attached policies, a user's groups, and a group's members. */
 import { Button, Select, TextInput } from '@mantine/core';
 import { type JSX, useState } from 'react';
+import type { PermissionQuery } from '../../../cluster-api/contract.ts';
 import { useConsole } from '../session/context.ts';
+import { usePermissions } from '../session/permissions.ts';
 import { confirmDeletion, openDialog } from '../ui/dialogs.tsx';
 import { Section } from '../ui/page.tsx';
 import {
-  ANY_POLICY,
   type Call,
   type Entity,
   entityOf,
   isBuiltIn,
   KINDS,
   type Kind,
+  type Listing,
   listCall,
   named,
   useListing,
@@ -21,6 +23,7 @@ import {
 import { DialogForm, EntityTable, Listed, SMALL_BUTTON } from './parts.tsx';
 
 export const MAX_OPTIONS = 50;
+const ANY_POLICY = { 'iam:PolicyARN': '*' };
 
 export type Relation = {
   readonly title: string;
@@ -112,9 +115,28 @@ function RemoveButton({ owner, relation, other }: Props & { readonly other: Enti
 }
 
 /** The value is what requests name the entity by. The label tells a built-in policy from another one of the same name. */
-export function optionOf(entity: Entity): { readonly value: string; readonly label: string } {
+function optionOf(entity: Entity): { readonly value: string; readonly label: string } {
   const { kind, name, arn } = entity;
   return { value: kind === 'policy' ? arn : name, label: isBuiltIn(entity) ? `${name} (built in)` : name };
+}
+
+type Options = { readonly listing: Listing; readonly options: readonly ReturnType<typeof optionOf>[] };
+
+/** The entities of the kind `target` that the user may link by the action `add`. `ownerArn` may end with `*`, for any name. */
+export function useOptions({ target, add }: Pick<Relation, 'target' | 'add'>, ownerArn: string): Options {
+  const listing = useListing(listCall(target));
+  const entities = listing.items.map((item) => entityOf(target, item));
+  const questionOf = ({ arn }: Entity): PermissionQuery =>
+    target === 'group'
+      ? { action: `iam:${add}`, resource: arn }
+      : { action: `iam:${add}`, resource: ownerArn, context: { 'iam:PolicyARN': arn }, hasWildcards: ownerArn.endsWith('*') };
+  // The permission to add members is the same for all users.
+  const asked = target === 'user' ? [] : entities;
+  const may = usePermissions<string>(Object.fromEntries(asked.map((entity) => [entity.arn, questionOf(entity)])));
+  return {
+    listing: { ...listing, isPending: listing.isPending || may.isPending },
+    options: entities.filter(({ arn }) => may[arn] !== false).map(optionOf),
+  };
 }
 
 function AddForm({
@@ -126,10 +148,10 @@ function AddForm({
   const { api } = useConsole();
   const { target, add, addLabel } = relation;
   const { word } = KINDS[target];
-  const listing = useListing(listCall(target));
+  const { listing, options: allowed } = useOptions(relation, owner.arn);
   const [value, setValue] = useState('');
   const taken = new Set(present.map((entity) => optionOf(entity).value));
-  const options = listing.items.map((item) => optionOf(entityOf(target, item))).filter((option) => !taken.has(option.value));
+  const options = allowed.filter((option) => !taken.has(option.value));
   const call: Call = [add, { ...named(owner), ...named({ kind: target, name: value, arn: value }) }];
   return (
     <DialogForm label={addLabel} isReady={value !== ''} run={() => api.iamQuery(...call)} close={close}>

@@ -81,6 +81,8 @@ function ObjectPanel({ name, traits, close }: PanelProps): JSX.Element {
   });
   const deletion = useDeletion({ bucket, traits, hasVersions: false, mayRestore: may.listVersions && may.deleteVersion }, close);
   const isMissing = statusOf(head.error) === 404;
+  // A link would fail in the same way.
+  const mayDownload = may.get && ![400, 403].includes(statusOf(head.error) ?? 0);
   if (isPending) return <Loading />;
   const whenRead = (content: (object: HeadObjectCommandOutput) => JSX.Element): JSX.Element => {
     if (isDeleted)
@@ -100,12 +102,12 @@ function ObjectPanel({ name, traits, close }: PanelProps): JSX.Element {
       </div>
       {!isDeleted && !isMissing && (
         <Group gap="xs">
-          {may.get && (
+          {mayDownload && (
             <Button leftSection={<Download size={15} aria-hidden />} onClick={() => download(api, name)}>
               Download
             </Button>
           )}
-          {may.get && (
+          {mayDownload && (
             <Button variant="default" leftSection={<Link2 size={15} aria-hidden />} onClick={() => openShareDialog(name, isCache)}>
               Share
             </Button>

@@ -13,6 +13,7 @@ import {
   UploadPartCommand,
   UploadPartCopyCommand,
 } from '@aws-sdk/client-s3';
+import { messageOf } from '../../../text/message-of.ts';
 import { type Api, objectPath } from '../api/api.ts';
 import { uriEncode } from '../api/signature.ts';
 import { notifyError } from '../ui/dialogs.tsx';
@@ -48,8 +49,17 @@ type Multipart = {
 };
 
 class WriteDeclined extends Error {}
-/** The request that stores the object was cancelled after it had begun, so the node may have completed it. */
-export class CancelledTooLate extends Error {}
+/** A write that failed or was cancelled, and may still have left an object or parts. */
+export class UncertainOutcome extends Error {}
+
+const hasCode = (error: unknown, code: string): boolean => error instanceof Error && error.name === code;
+
+/** For the request that stores an object. The SDK repeats one whose response was lost, although the node may have completed it. */
+function rethrowIfRepeated(cause: Error & { readonly $metadata?: { readonly attempts?: number } }): never {
+  if ((cause.$metadata?.attempts ?? 1) === 1) throw cause;
+  const problem = hasCode(cause, 'PreconditionFailed') ? 'An object with this key exists.' : cause.message;
+  throw new UncertainOutcome(`${problem} An earlier attempt may have stored this one.`, { cause });
+}
 
 type Write = PutObjectCommand | CompleteMultipartUploadCommand;
 
@@ -81,10 +91,16 @@ async function writeInParts(s3: S3Client, { input, parts, sendPart, ifNoneMatch,
       return { PartNumber: part.number, ETag: sent?.ETag, ChecksumCRC32: sent?.ChecksumCRC32 };
     });
     signal?.throwIfAborted();
-    await s3.send(requireStored(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts }, IfNoneMatch: ifNoneMatch })));
+    const completion = new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts }, IfNoneMatch: ifNoneMatch });
+    await s3.send(requireStored(completion)).catch(rethrowIfRepeated);
   } catch (error) {
-    // The first error is the one that the user needs. A declined upload is over.
-    if (!(error instanceof WriteDeclined)) await s3.send(new AbortMultipartUploadCommand(upload)).catch(() => undefined);
+    // A declined upload is over.
+    if (error instanceof WriteDeclined) throw error;
+    await s3.send(new AbortMultipartUploadCommand(upload)).catch((cause: unknown) => {
+      if (hasCode(cause, 'NoSuchUpload') || hasCode(cause, 'NoSuchBucket')) return;
+      const problem = signal?.aborted === true ? 'Cancelled.' : messageOf(error);
+      throw new UncertainOutcome(`${problem} Its parts could not be removed, and use space until the upload is aborted.`, { cause });
+    });
     throw error;
   }
 }
@@ -114,8 +130,9 @@ export async function uploadFile(
     await send(file, async (Body) => {
       signal.throwIfAborted();
       const command = new PutObjectCommand({ ...input, Body, ChecksumAlgorithm: 'CRC32', IfNoneMatch: ifNoneMatch });
-      await s3.send(requireStored(command), options).catch((cause: unknown) => {
-        throw signal.aborted ? new CancelledTooLate('Cancelled while it was being sent. It may have been stored.', { cause }) : cause;
+      await s3.send(requireStored(command), options).catch((cause: Error) => {
+        if (!signal.aborted) rethrowIfRepeated(cause);
+        throw new UncertainOutcome('Cancelled while it was being sent. It may have been stored.', { cause });
       });
     });
     return;

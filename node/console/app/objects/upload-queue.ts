@@ -2,7 +2,7 @@
 
 import type { S3Client } from '@aws-sdk/client-s3';
 import { messageOf } from '../../../text/message-of.ts';
-import { CancelledTooLate, CONCURRENT_REQUESTS, type FileUpload, uploadFile } from './transfers.ts';
+import { CONCURRENT_REQUESTS, type FileUpload, UncertainOutcome, uploadFile } from './transfers.ts';
 
 const BUSY_RENDER_MS = 250;
 
@@ -110,7 +110,7 @@ class UploadQueue {
       Object.assign(upload, {
         state: signal.aborted ? 'cancelled' : isTaken ? 'exists' : 'failed',
         sentBytes: 0,
-        problem: signal.aborted && !(error instanceof CancelledTooLate) ? '' : messageOf(error),
+        problem: signal.aborted && !(error instanceof UncertainOutcome) ? '' : messageOf(error),
       });
     }
     this.#runningFiles -= 1;

@@ -70,9 +70,14 @@ export function Versions({ name, versioning, versions, may }: Props): JSX.Elemen
     await refreshListings(queries);
   };
   /** Removing a delete marker restores the version below it without a copy. */
-  const restore = async (entry: Entry): Promise<void> => {
+  const undelete = async (): Promise<void> => {
     // An object that was deleted twice has two markers.
-    if (entry.kind === 'delete-marker') for (const marker of await collect(hidingMarkers([entries]), Infinity)) await remove(marker);
+    for (const marker of await collect(hidingMarkers([entries]), Infinity)) await remove(marker);
+    const now = await listVersionsOfKey(api.s3, { bucket: name.bucket, prefix: name.key, pageSize: 1 }, FIRST_PAGE);
+    if (now.entries[0]?.kind !== 'object') throw new Error('The object is still deleted, because its versions have changed meanwhile.');
+  };
+  const restore = async (entry: Entry): Promise<void> => {
+    if (entry.kind === 'delete-marker') await undelete();
     else await restoreVersion(api.s3, name, entry.versionId ?? 'null').then(() => refreshListings(queries));
     notifySuccess(`Restored ${name.key}.`);
   };

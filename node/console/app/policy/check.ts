@@ -29,8 +29,8 @@ export function problemOf(text: string, { kind, bucket, account }: Subject): Pro
 }
 
 /** For a policy without a problem: what it accepts but cannot mean. */
-export function locatedWarnings(text: string): readonly Problem[] {
-  return warningsOf(text).map((warning) => locate(text, warning, warning));
+export function locatedWarnings(text: string, account: string): readonly Problem[] {
+  return warningsOf(text, account).map((warning) => locate(text, warning, warning));
 }
 
 function locate(text: string, detail: string, message: string): Problem {

@@ -60,7 +60,7 @@ export function PolicyEditor({ kind, bucket, value, onChange, onValidity, readOn
   const statusId = useId();
   const problem = useMemo(() => problemOf(value, { kind, bucket: bucket ?? '', account }), [value, kind, bucket, account]);
   const shown = readOnly || value === '' ? undefined : problem;
-  const warnings = useMemo(() => (problem === undefined ? locatedWarnings(value) : []), [problem, value]);
+  const warnings = useMemo(() => (problem === undefined ? locatedWarnings(value, account) : []), [problem, value, account]);
   const edited = useEffectEvent((text: string) => text !== value && onChange?.(text));
   const report = useEffectEvent((isValid: boolean) => onValidity?.(isValid));
   const currentValue = useEffectEvent(() => value);

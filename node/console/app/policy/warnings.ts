@@ -29,10 +29,27 @@ export function actionWarning(action: string): string | undefined {
 
 const valuesOf = (field: Field | undefined): readonly string[] => (field === undefined ? [] : (textsOf(field.value) ?? []));
 
-function resourceWarning(resource: string): string | undefined {
+const SERVICES = ['s3', 'iam', 'sts', 'kms'];
+const IAM_TYPES = ['user', 'group', 'role', 'policy', 'oidc-provider'];
+
+/** Policies that are copied from AWS name another account. */
+function iamArnProblem(resource: string, account: string): string | undefined {
+  const [, , , region = '', owner = '', path = ''] = resource.replace(/\$\{[^}]*\}/g, '*').split(':');
+  if (!fits(region, '') || ![account, 'aws'].some((known) => fits(owner, known)))
+    return `is not in this account, expected arn:aws:iam::${account}:TYPE/NAME.`;
+  const [type = '', ...names] = path.split('/');
+  const isKnown = type === 'root' || (IAM_TYPES.some((known) => fits(type, known)) && (names.length > 0 || type.endsWith('*')));
+  return isKnown ? undefined : `names nothing in IAM, expected TYPE/NAME with one of the types ${IAM_TYPES.join(', ')}.`;
+}
+
+function resourceWarning(resource: string, account: string): string | undefined {
   const never = (reason: string): string => `${JSON.stringify(resource)} ${reason}`;
   if (resource !== resource.trim()) return never('begins or ends with a space.');
-  if (!resource.startsWith('arn:aws:s3:')) return undefined;
+  const [, , service = '*'] = resource.split(':');
+  if (!SERVICES.some((known) => fits(service, known)))
+    return never(`names no service of OpenLake, expected one of ${SERVICES.join(', ')}.`);
+  const ofIam = service === 'iam' ? iamArnProblem(resource, account) : undefined;
+  if (service !== 's3') return ofIam && never(ofIam);
   if (!/^arn:aws:s3:\**:\**:/.test(resource)) return never(`has a region or an account, expected ${S3_ARN}BUCKET.`);
   const [bucket = '', ...path] = resource
     .replace(/\$\{[^}]*\}/g, '?')
@@ -48,6 +65,12 @@ function resourceWarning(resource: string): string | undefined {
   return path.at(-1) === '' ? never('matches nothing inside the folder. Add * to it.') : undefined;
 }
 
+/** The one resource of the actions that apply to no bucket, in lower case. */
+const FIXED_RESOURCES = new Map([
+  ['s3:listallmybuckets', `${S3_ARN}*`],
+  [STATUS_ACTION.toLowerCase(), '*'],
+]);
+
 /** An action on objects needs a resource with a key, and one on a bucket a resource without. */
 function targetWarnings({ action, resource }: RawStatement): readonly string[] {
   if (action?.isNot !== false || resource?.isNot !== false) return [];
@@ -57,6 +80,9 @@ function targetWarnings({ action, resource }: RawStatement): readonly string[] {
     object: resources.some((arn) => /[/*]/.test(arn)),
   };
   return valuesOf(action).flatMap((pattern) => {
+    const fixed = FIXED_RESOURCES.get(pattern.toLowerCase());
+    if (fixed !== undefined && !valuesOf(resource).some((arn) => fits(arn, fixed)))
+      return [`${JSON.stringify(pattern)} applies to the whole cluster, but no resource is *.`];
     const [first, ...others] = pattern === '*' ? [] : actionsOf(pattern);
     if (first === undefined || [first, ...others].some(({ target }) => has[target])) return [];
     const [noun, expected] = first.target === 'object' ? ['objects', 'BUCKET/*'] : ['buckets', 'BUCKET'];
@@ -69,14 +95,15 @@ function conditionWarnings({ action, condition }: RawStatement): readonly string
     Object.entries(isObject(keys) ? keys : {}).map(([key, values]) => ({ operator, key, values: textsOf(values ?? []) ?? [] })),
   );
   return tests.flatMap(({ operator, key, values }) => {
-    const pattern = /StringEquals/.test(operator) ? values.find((value) => /(?<!\$\{)\*/.test(value)) : undefined;
+    const pattern = /String(Not)?Equals/.test(operator) ? values.find((value) => /(?<!\$\{)\*/.test(value)) : undefined;
+    const like = operator.includes('Not') ? 'StringNotLike' : 'StringLike';
     const rooted = key.toLowerCase() === 's3:prefix' ? values.find((value) => /^(\/.|s3:\/\/)/.test(value)) : undefined;
     // Other operators hold for an absent key.
     const needsKey = action?.isNot === false && !/Not|IfExists|Null|ForAllValues/.test(operator) && /^s3:/i.test(key);
     const isOf = needsKey ? findKey(key)?.isOf : undefined;
     const without = valuesOf(action).find((name) => isOf !== undefined && actionsOf(name).length > 0 && !actionsOf(name).some(isOf));
     return [
-      ...(pattern === undefined ? [] : [`${JSON.stringify(pattern)} is compared literally by ${operator}. For wildcards, use StringLike.`]),
+      ...(pattern === undefined ? [] : [`${JSON.stringify(pattern)} is compared literally by ${operator}. For wildcards, use ${like}.`]),
       ...(rooted === undefined
         ? []
         : [`${JSON.stringify(rooted)} is not the beginning of a usual key. Omit the bucket and the first slash.`]),
@@ -86,14 +113,14 @@ function conditionWarnings({ action, condition }: RawStatement): readonly string
 }
 
 /** Sentences that begin with the statement and quote the value. `text` must be a valid policy. */
-export function warningsOf(text: string): readonly string[] {
+export function warningsOf(text: string, account: string): readonly string[] {
   const { statements, hasVariables } = readDocument(text);
   return statements.flatMap((statement) => {
     const resources = valuesOf(statement.resource);
     const [variable] = hasVariables ? [] : (/"[^"]*\$\{[^"]*"/.exec(JSON.stringify([resources, statement.condition])) ?? []);
     return [
       ...valuesOf(statement.action).flatMap((action) => actionWarning(action) ?? []),
-      ...resources.flatMap((resource) => resourceWarning(resource) ?? []),
+      ...resources.flatMap((resource) => resourceWarning(resource, account) ?? []),
       ...targetWarnings(statement),
       ...conditionWarnings(statement),
       ...(variable === undefined ? [] : [`${variable} is literal text, because variables need the Version 2012-10-17.`]),

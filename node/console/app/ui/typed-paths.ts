@@ -3,6 +3,8 @@ import { bucketNameProblem } from '../../../names/bucket-name.ts';
 import { keyProblem } from '../objects/keys.ts';
 
 const SCHEME = /^(s3a?:\/\/|arn:aws:s3:::)/i;
+/** A URL, an ARN, or a URI that has lost a slash. */
+const ADDRESS = /:\/\/|^(s3a?:\/|arn:aws:)/i;
 
 /** `problem` is a sentence. */
 export type Typed<Value> =
@@ -37,8 +39,10 @@ export function readFolder(text: string, bucket?: string): Typed<{ readonly fold
   if (location !== undefined && location.bucket !== bucket) {
     return { problem: bucket === undefined ? 'Expected a name, not a URI.' : `This is not in the bucket ${bucket}.` };
   }
-  const segments = (location?.path ?? text).split('/').flatMap((segment) => segment.trim() || []);
+  const path = location?.path ?? text;
+  const segments = path.split('/').flatMap((segment) => segment.trim() || []);
   const folder = segments.map((segment) => `${segment}/`).join('');
+  if (ADDRESS.test(path) || ADDRESS.test(folder)) return { problem: 'Expected the path of a folder, not an address.' };
   const problem = segments.map(segmentProblem).find((found) => found !== undefined) ?? keyProblem(folder);
   return problem === undefined ? { folder } : { problem };
 }
@@ -59,7 +63,7 @@ export function spaceProblem(text: string): string | undefined {
 
 /** For a prefix that selects what is deleted. It is refused rather than corrected, because a correction would select more. */
 export function prefixProblem(prefix: string): string | undefined {
-  if (SCHEME.test(prefix)) return 'Expected the beginning of a key, without the scheme and the bucket.';
+  if (ADDRESS.test(prefix)) return 'Expected the beginning of a key, without the scheme and the bucket.';
   if (/^\/|\/\//.test(prefix)) return 'Expected no slash at the beginning, and no doubled one.';
   if (prefix.includes('*')) return 'Wildcards are not supported. A prefix matches every key that begins with it.';
   const segments = prefix.split('/');
