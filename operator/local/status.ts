@@ -6,7 +6,7 @@ import { drivesPerNode } from '../api/rules.ts';
 import type { MemberStatus } from '../api/status.ts';
 import { portsOf } from '../desired/config.ts';
 import { type AdminAccess, fetchInfo, fetchReports, fetchSetHealth } from '../observe/admin-client.ts';
-import { isWritable, type SetHealth, withObjects } from '../plan/health/sets.ts';
+import { isWritable, type SetHealth, withObjects, withStoppedNodes } from '../plan/health/sets.ts';
 import { describePools, describeRebalance } from '../plan/pools/states.ts';
 import { consoleUrl } from './console-url.ts';
 import { readAdminTls } from './directory/admin-tls.ts';
@@ -88,11 +88,13 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
   const access = adminAccess(paths, { state, token: secrets.adminToken });
   const scheme = access.tls?.isRequired === true ? 'https' : 'http';
   const running = supervisor !== undefined || state.pods.some((pod) => isAlive(pod.process));
-  const [nodes, sets, reports] = await Promise.all([
+  const [nodes, reported, reports] = await Promise.all([
     Promise.all(members.map((member) => nodeReport(member, { state, paths, access, isWatched: supervisor !== undefined }))),
     layout === undefined ? [] : fetchSetHealth({ members, layout }, access),
     running ? fetchReports(members, access) : [],
   ]);
+  const stopped = nodes.filter(({ pid }) => running && state.bootstrapped && pid === null);
+  const sets = withStoppedNodes(reported, new Set(stopped.map(({ id }) => id)));
   const pools = layout === undefined ? [] : describePools(state.cluster.spec.pools, { members, layout }, reports);
   const rebalance = layout === undefined || !running ? undefined : describeRebalance(layout, reports);
   return {

@@ -11,7 +11,8 @@ import { type Findings, yes } from './conditions.ts';
 import { planDeletion } from './deletion.ts';
 import { BUSY_MS, beginDraft, type Draft, STEADY_MS } from './draft.ts';
 import { compareStatus } from './events.ts';
-import { withObjects } from './health/sets.ts';
+import { isStopped } from './health/members.ts';
+import { type SetHealth, withObjects, withStoppedNodes } from './health/sets.ts';
 import { checkNodes } from './members/check-nodes.ts';
 import { placeMembers } from './members/place-members.ts';
 import { recoverMembers } from './members/recover-members.ts';
@@ -31,7 +32,7 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
   const draft = beginDraft(snapshot);
   if (snapshot.cluster.deleting) removeCluster(draft);
   else runCluster(draft, { hasFailed: failure !== undefined });
-  const sets = draft.status.bootstrapped ? withObjects(draft.status.sets, draft.status.layout) : draft.status.sets;
+  const sets = reportedSets(draft);
   const status = buildStatus({ ...draft.status, sets, findings: { ...draft.findings, ...failure } });
   const paused = draft.status.spec?.paused === true && !snapshot.cluster.deleting;
   return {
@@ -41,6 +42,12 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
     events: [...(paused ? [] : draft.events), ...compareStatus(snapshot.cluster.status, status)],
     requeueAfterMs: paused ? STEADY_MS : draft.requeueAfterMs,
   };
+}
+
+/** The sets of the status. The decisions of the pass rest on the reports of nodes alone. */
+function reportedSets({ status: { bootstrapped, sets, layout, members } }: Draft): readonly SetHealth[] {
+  const stopped = members.filter(isStopped).map(({ member }) => member.id);
+  return bootstrapped ? withStoppedNodes(withObjects(sets, layout), new Set(stopped)) : sets;
 }
 
 /** The steps of a pass. A step that must wait, or requires an administrator, returns undefined and ends the pass. */

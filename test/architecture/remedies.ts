@@ -121,6 +121,11 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     ],
     '`RolloutStuck`': [['test/kube/rollout.test.ts', 'the correction replaces the broken pod first']],
     '`SecretMissing`': [secretCorrected],
+    '`CertificateMissing`': [
+      ['test/operator/plan/peer-tls/pass.process.test.ts', 'a new cluster that asks for TLS waits for its Secret'],
+      ['test/cluster/peer-tls.test.ts', 'an expired certificate is refused until it is renewed'],
+    ],
+    '`ConfigRefused`': [plan('ConfigRefused ends')],
     '`Forbidden`': [operator('until the permission is granted')],
     '`ChildRefused`': [operator('what the API server refuses is Stalled')],
     '`ChildNotOurs`': [operator('an object in the place of a child')],

@@ -115,6 +115,7 @@ test('the state of a set is what clients get', async (context) => {
   await context.test('with three blank drives, nothing works although all nodes are connected', async () => {
     const names = ['p0-1', 'new-2', 'new-3'];
     for (const name of names) await cluster.stopNode(name);
+    await isShownAs('Offline');
     for (const name of names) {
       const drive = join(paths.node(name).drives, 'd0');
       for (const entry of readdirSync(drive)) rmSync(join(drive, entry), { recursive: true });

@@ -63,6 +63,11 @@ function isServing({ state }: DriveView): boolean {
   return state !== 'Failed' && state !== 'Rebuilding';
 }
 
+/** Whether Kubernetes confirms that a member is down, so that its silence is not just a blocked admin port. */
+export function isStopped({ pod, node, answer }: ObservedMember): boolean {
+  return answer?.info === undefined && (node?.ready === false || pod?.running !== true);
+}
+
 /** What was decided for a member, without the state that it is in. */
 export function placementOf(member: MemberStatus): MemberStatus {
   const { id, pool, nodeName, address, zone, incarnation = 0, previousNodes = [], backfillPending = false } = member;

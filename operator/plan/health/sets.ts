@@ -134,6 +134,16 @@ function healthOf(set: MergedSet): SetHealth {
   return { ...assessed, state: withoutHealing(assessed.state), serving: byNode(isVoting), whole: byNode(isRedundant) };
 }
 
+/** A set that the nodes do not agree on is Offline if it would be even with all slots in order but those of the `stopped` nodes. */
+export function withStoppedNodes(sets: readonly SetHealth[], stopped: ReadonlySet<number>): SetHealth[] {
+  const atBest = ({ node, drive }: SlotFacts): SlotFacts => ({ node, drive, condition: stopped.has(node) ? 'Unreachable' : 'Redundant' });
+  return sets.map((set) => {
+    if (set.state !== 'Unknown') return set;
+    const { state, reason } = assessSet({ ...set, slots: set.slots.map(atBest) });
+    return state === 'Offline' ? { ...set, state, reason } : set;
+  });
+}
+
 /** Whether a set accepts new data. */
 export function isWritable({ state }: SetHealth): boolean {
   return state === 'Healthy' || state === 'Degraded';

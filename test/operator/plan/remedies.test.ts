@@ -1,6 +1,8 @@
 /** Carries out what docs/operating/troubleshooting.md advises for the reasons of a blocked replacement or pool change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { planPass } from '../../../operator/plan/pass.ts';
+import { runningSnapshot } from '../sample-snapshot.ts';
 import { condition } from './pass-views.ts';
 import { GrowingFleet } from './pools/growing-fleet.ts';
 import { DELAY_SECONDS, Fleet } from './replace/fleet.ts';
@@ -198,4 +200,16 @@ test('Invalid and PoolNotDrained end when the field is corrected, or the pool is
   assert.match(stalled(LEAVING, P1), /^False/);
   assert.match(stalled(P1), /^False/);
   assert.equal(fleet.states, 'p1 Active');
+});
+
+test('ConfigRefused ends once the node gets a configuration that it accepts', () => {
+  const running = runningSnapshot();
+  const answers = new Map(running.answers);
+  const answer = answers.get(1);
+  assert.ok(answer?.config !== undefined);
+  answers.set(1, { ...answer, config: { ...answer.config, refusal: 'log.level is not valid' } });
+  const { status } = planPass({ ...running, answers });
+  assert.deepEqual([condition(status, 'Stalled'), condition(status, 'Ready')], ['True ConfigRefused', 'True Serving']);
+  assert.match(status.conditions?.find(({ type }) => type === 'Stalled')?.message ?? '', /node-1.*log\.level is not valid/);
+  assert.equal(condition(planPass({ ...running, cluster: { ...running.cluster, status } }).status, 'Stalled'), 'False NotStalled');
 });

@@ -28,6 +28,21 @@ test('blank drives, a backfill, a full set and unrecoverable objects reach the c
   }
 });
 
+test('a set is Offline, not Unknown, if Kubernetes confirms that too many of its silent members are down', () => {
+  const isDown = (name: string | undefined): boolean => name !== 'node-0';
+  const silent = { ...running, answers: new Map([...running.answers].filter(([id]) => id === 0)) };
+  const shown = (snapshot: typeof running) => {
+    const { status } = planPass(snapshot);
+    return [status.sets?.[0]?.state, status.setCounts?.offline, condition(status, 'Ready')];
+  };
+  const offline = ['Offline', 1, 'False SetsUnavailable'];
+  assert.deepEqual(shown({ ...silent, pods: running.pods.filter(({ nodeName }) => !isDown(nodeName)) }), offline);
+  assert.deepEqual(shown({ ...silent, nodes: running.nodes.map((node) => ({ ...node, ready: !isDown(node.name) })) }), offline);
+  // The members may be serving behind a firewall, and two of them are a read quorum.
+  for (const pods of [running.pods, running.pods.slice(0, 2)])
+    assert.deepEqual(shown({ ...silent, pods }), ['Unknown', 0, 'Unknown SetsUnknown']);
+});
+
 test('a rollout that a failed drive holds up is no RollingRestart, which would suppress the alert for its set', () => {
   const edited = withSpec(running, (spec) => Object.assign(spec, { io: { cores: 3 } }));
   assert.equal(condition(planPass(edited).status, 'Reconciling'), 'True RollingRestart');
