@@ -48,8 +48,7 @@ function concerning(statements: string, { principal }: Caller): string {
   const namesCaller = (statement: string): boolean =>
     escapedLines.values(statement, 'is').some((value) => value.toLowerCase().split('/').at(-1) === name);
   const all = statements.split(/^(?=(?:allow|deny)\n)/m).filter((statement) => !isForOthers(statement));
-  const { first = [], later = [] } = Object.groupBy(all, (statement) => (namesCaller(statement) ? 'first' : 'later'));
-  return [...first, ...later].join('');
+  return [...all.filter(namesCaller), ...all.filter((statement) => !namesCaller(statement))].join('');
 }
 
 /** One for each resource of these encoded statements. NotResource counts as `*`, and as its patterns, which a Deny leaves open. */

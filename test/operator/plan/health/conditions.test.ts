@@ -29,15 +29,14 @@ test('blank drives, a backfill, a full set and unrecoverable objects reach the c
 });
 
 test('a set is Offline, not Unknown, if Kubernetes confirms that too many of its silent members are down', () => {
-  const isDown = (name: string | undefined): boolean => name !== 'node-0';
   const silent = { ...running, answers: new Map([...running.answers].filter(([id]) => id === 0)) };
   const shown = (snapshot: typeof running) => {
     const { status } = planPass(snapshot);
     return [status.sets?.[0]?.state, status.setCounts?.offline, condition(status, 'Ready')];
   };
   const offline = ['Offline', 1, 'False SetsUnavailable'];
-  assert.deepEqual(shown({ ...silent, pods: running.pods.filter(({ nodeName }) => !isDown(nodeName)) }), offline);
-  assert.deepEqual(shown({ ...silent, nodes: running.nodes.map((node) => ({ ...node, ready: !isDown(node.name) })) }), offline);
+  assert.deepEqual(shown({ ...silent, pods: running.pods.filter(({ nodeName }) => nodeName === 'node-0') }), offline);
+  assert.deepEqual(shown({ ...silent, nodes: running.nodes.map((node) => ({ ...node, ready: node.name === 'node-0' })) }), offline);
   // The members may be serving behind a firewall, and two of them are a read quorum.
   for (const pods of [running.pods, running.pods.slice(0, 2)])
     assert.deepEqual(shown({ ...silent, pods }), ['Unknown', 0, 'Unknown SetsUnknown']);
