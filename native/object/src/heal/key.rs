@@ -179,7 +179,8 @@ impl Healer {
         }
         filling.replaces &= held;
         let is_batched = prefetched.is_some();
-        let same_bytes = |record: &Head| record.write_id == head.write_id && record.coding == head.coding && record.slot == slot;
+        let same_bytes =
+            |own: &Head| (own.write_id, own.coding, own.payload_size, own.slot) == (head.write_id, head.coding, head.payload_size, slot);
         let shard = if !replaces && own.records.iter().any(same_bytes) {
             Shard::Held
         } else if head.kind == Kind::Tombstone || head.payload_size == 0 {

@@ -3,7 +3,7 @@
 
 use crate::body::stripe::{Geometry, shards_needed};
 use crate::error::StoreError;
-use crate::metadata::lost::{LOST_RECORDS_SINCE, LostRanges, loss_mark};
+use crate::metadata::lost::{LOST_RECORDS_SINCE, LostRanges};
 use crate::metadata::version_id::VersionPlace;
 use crate::protocol::evaluate::{Finding, Found, evaluate};
 use crate::read::locate::{Need, locate};
@@ -20,15 +20,21 @@ use std::time::Duration;
 /// What could not be read is read once more after this time: a drive's error may pass.
 pub(crate) const SECOND_LOOK: Duration = Duration::from_secs(1);
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Certainty {
+    Committed,
+    InDoubt,
+    /// So many drives have lost the key that the version may have been replaced by one that none of them shows.
+    MayBeStale,
+}
+
 /// The newest version of a key according to all slots.
 pub(crate) struct Newest {
     /// `None`: every drive has lost it.
     pub head: Option<Head>,
     pub lacks_shards: bool,
     holders: SlotMask,
-    is_committed: bool,
-    /// So many drives have lost the key that `head` may have been replaced by a version that none of them shows.
-    may_be_stale: bool,
+    certainty: Certainty,
     /// The slots that cannot report what they lack of the key.
     unknown: usize,
 }
@@ -37,11 +43,13 @@ impl Newest {
     /// `None`: the key does not exist.
     pub fn of(operation: &Operation, answers: &[(u8, KeyState)]) -> Option<Newest> {
         let finding = evaluate(operation.quorum, answers);
-        let is_committed = matches!(finding, Finding::Committed(_));
-        let may_be_stale = finding == Finding::TooFew;
+        let certainty = match finding {
+            Finding::Absent | Finding::Committed(_) => Certainty::Committed,
+            Finding::InDoubt(_) => Certainty::InDoubt,
+            Finding::TooFew => Certainty::MayBeStale,
+        };
         let (head, holders, lacks_shards) = match finding {
             Finding::Absent => return None,
-            // Too many drives lost the key to know whether there was something newer.
             Finding::TooFew => {
                 let heads = answers.iter().flat_map(|(_, state)| &state.records);
                 (heads.max_by_key(|head| head.ballot).cloned(), 0, true)
@@ -55,8 +63,7 @@ impl Newest {
             head,
             lacks_shards,
             holders,
-            is_committed,
-            may_be_stale,
+            certainty,
             unknown: answers.iter().filter(|(_, state)| state.backfilling.is_some()).count(),
         })
     }
@@ -129,7 +136,7 @@ pub(crate) async fn find_loss(operation: &Rc<Operation>, head: &Head) -> Option<
 /// then, its shards are kept.
 pub(crate) async fn find_unresolvable(operation: &Rc<Operation>) -> Option<Located> {
     let (head, newest) = markable(operation).await?;
-    let is_resolvable = newest.is_committed && newest.unknown + 1 < operation.quorum.write();
+    let is_resolvable = newest.certainty == Certainty::Committed && newest.unknown + 1 < operation.quorum.write();
     if !newest.lacks_shards || is_resolvable || is_recent(operation, &head) {
         return None;
     }
@@ -164,24 +171,35 @@ async fn markable(operation: &Rc<Operation>) -> Option<(Head, Newest)> {
     }
     let newest = newest_on_all(operation).await?;
     let head = newest.head.clone().filter(|head| head.kind == Kind::Data && head.size > 0)?;
-    if newest.may_be_stale && Box::pin(is_intact_as_noncurrent(operation, &head)).await {
+    if newest.certainty == Certainty::MayBeStale && Box::pin(may_survive_as_noncurrent(operation, &head)).await {
         return None;
     }
-    (newest.is_committed || !is_recent(operation, &head)).then_some((head, newest))
+    (newest.certainty == Certainty::Committed || !is_recent(operation, &head)).then_some((head, newest))
 }
 
-/// A marked record under the object's key would hide such a version, and replace it with the next write.
-async fn is_intact_as_noncurrent(operation: &Rc<Operation>, head: &Head) -> bool {
-    let place = VersionPlace::of(head).filter(|_| operation.key.space == Space::Object);
-    let Some(Ok(noncurrent)) = place.map(|place| operation.sibling(noncurrent_key(&operation.key, place.id))) else {
+/// Whether some bytes of the version may be readable under its noncurrent key. A marked record under the object's key would hide them, and
+/// replace them with the next write.
+async fn may_survive_as_noncurrent(operation: &Rc<Operation>, head: &Head) -> bool {
+    let Some(place) = VersionPlace::of(head).filter(|_| operation.key.space == Space::Object) else {
         return false;
     };
-    let found = locate(&noncurrent, Need::Data { first: 0, count: 0 }).await;
-    matches!(found, Ok(Some(Located { head, .. })) if head.kind == Kind::Data && loss_mark(&head.metadata).is_none())
+    let Ok(noncurrent) = operation.sibling(noncurrent_key(&operation.key, place.id)) else {
+        return true;
+    };
+    let Some(answers) = states_on_all(&noncurrent).await else {
+        return true;
+    };
+    let has_payload = |head: Head| head.kind == Kind::Data && head.payload_size > 0;
+    Newest::of(&noncurrent, &answers).is_some_and(|newest| !newest.lacks_shards && newest.head.is_some_and(has_payload))
 }
 
 /// `None`: the key does not exist, or some slot does not answer.
 async fn newest_on_all(operation: &Rc<Operation>) -> Option<Newest> {
+    Newest::of(operation, &states_on_all(operation).await?)
+}
+
+/// `None`: some slot does not answer.
+async fn states_on_all(operation: &Rc<Operation>) -> Option<Vec<(u8, KeyState)>> {
     operation.restart_clock();
     let request = Request::Read {
         key: operation.key.clone(),
@@ -192,6 +210,5 @@ async fn newest_on_all(operation: &Rc<Operation>) -> Option<Newest> {
         Ok(Answer::State { state, .. }) => Some((slot, state)),
         _ => None,
     };
-    let answers: Vec<(u8, KeyState)> = operation.slots().zip(results).map(state_of).collect::<Option<_>>()?;
-    Newest::of(operation, &answers)
+    operation.slots().zip(results).map(state_of).collect()
 }
