@@ -13,7 +13,7 @@ export const status: Command = {
 
 Shows each node's process, endpoints, drives and restarts, and the health of each erasure set as the nodes report it.
 With several pools, also shows their states and the progress of rebalancing.
-The state of a set is Unknown unless two nodes agree on it, or too few run to read it. Exit code 1: the cluster is not running.
+A set is Offline if too few of its nodes run, else Unknown until two agree on its state. Exit code 1: the cluster is not running.
 
   Ready        every set accepts writes
   Full         every set has write quorum, but at least one is out of space

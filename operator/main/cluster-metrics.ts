@@ -1,4 +1,4 @@
-/** Metrics of each cluster: its erasure sets by state, sets at risk, and conditions. */
+/** Metrics of each cluster: its erasure sets by state, sets at risk, conditions, and whether a rollout is blocked. */
 import { Gauge, type Registry } from 'prom-client';
 import type { ClusterStatus } from '../api/status.ts';
 import type { SetHealth } from '../plan/health/sets.ts';
@@ -34,6 +34,12 @@ export function createClusterMetrics(registry: Registry): ClusterMetrics {
     labelNames: [...cluster, 'type', 'status', 'reason'],
     registers,
   });
+  const rolloutBlocked = new Gauge({
+    name: 'openlake_operator_rollout_blocked',
+    help: '1 while a rollout waits for anything but the return of the previous node.',
+    labelNames: cluster,
+    registers,
+  });
   /** The series of each cluster, to remove them later. */
   const shown = new Map<string, Shown>();
 
@@ -43,6 +49,7 @@ export function createClusterMetrics(registry: Registry): ClusterMetrics {
     for (const labels of last.states) sets.remove(labels);
     for (const labels of last.conditions) conditions.remove(labels);
     setsAtRisk.remove(last.cluster);
+    rolloutBlocked.remove(last.cluster);
     shown.delete(key);
   };
   return {
@@ -62,6 +69,8 @@ export function createClusterMetrics(registry: Registry): ClusterMetrics {
         return labels;
       });
       setsAtRisk.set({ namespace, name }, status.bootstrapped === true ? health.filter(isAtRisk).length : 0);
+      const reason = status.rollout?.blockedReason;
+      rolloutBlocked.set({ namespace, name }, Number(reason !== undefined && reason !== 'PreviousNotBack'));
       shown.set(key, { cluster: { namespace, name }, states, conditions: values });
     },
   };

@@ -78,6 +78,9 @@ const healing = {
   [`openlake_heal_left_objects{${drive(2)}}`]: steady(900_000),
 };
 
+const restarting = { [setsIn('degraded')]: steady(2), [condition('Reconciling', 'True', 'RollingRestart')]: steady(1) };
+const rolloutBlocked = `openlake_operator_rollout_blocked{${cluster}}`;
+
 /** Cases that differ from a healthy cluster, each with the alerts that must fire. */
 const cases: readonly { readonly name: string; readonly samples: Samples; readonly fires: readonly string[] }[] = [
   { name: 'a healthy cluster', samples: {}, fires: [] },
@@ -90,8 +93,13 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
   { name: 'sets that lack a drive', samples: { [setsIn('degraded')]: steady(2) }, fires: ['OpenLakeSetsNotHealthy'] },
   {
     name: 'sets that lack a drive during a rolling restart',
-    samples: { [setsIn('degraded')]: steady(2), [condition('Reconciling', 'True', 'RollingRestart')]: steady(1) },
+    samples: { ...restarting, [rolloutBlocked]: steady(0) },
     fires: [],
+  },
+  {
+    name: 'sets that lack a drive and hold up a rolling restart',
+    samples: { ...restarting, [rolloutBlocked]: steady(1) },
+    fires: ['OpenLakeSetsNotHealthy'],
   },
   { name: 'sets in an unknown state', samples: { [setsIn('unknown')]: steady(8) }, fires: ['OpenLakeSetsUnknown'] },
   {

@@ -23,7 +23,10 @@ groups:
       - alert: OpenLakeSetsNotHealthy
         expr: |
           sum by (exported_namespace, name) (openlake_operator_sets{state="degraded"}) > 0
-            unless on (exported_namespace, name) openlake_operator_condition{type="Reconciling", reason="RollingRestart"}
+            unless on (exported_namespace, name) (
+              openlake_operator_condition{type="Reconciling", reason="RollingRestart"}
+                unless on (exported_namespace, name) openlake_operator_rollout_blocked == 1
+            )
         for: 15m
         labels:
           severity: warning

@@ -42,10 +42,7 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
   });
   status.rollout = rollout;
   if (stuck !== undefined) findings.Stalled = yes('RolloutStuck', stuck);
-  // RollingRestart suppresses the alert for degraded sets, which must fire if they are what holds the rollout up.
-  const isWaiting = rollout?.blockedReason !== undefined && rollout.blockedReason !== 'PreviousNotBack';
-  const isHeldUp = isWaiting && withObjects(status.sets, layout).some(({ state }) => state !== 'Healthy');
-  if (active) findings.Reconciling = yes(isHeldUp ? 'Progressing' : 'RollingRestart', describeRollout(rollout));
+  if (active) findings.Reconciling = yes('RollingRestart', describeRollout(rollout));
   if (rollout?.blockedReason === 'LayoutCannotSpareNode') {
     const how = `set annotation ${APPROVE_ROLLOUT}=${rollout.id} on the resource to restart anyway`;
     findings.UpgradeSafe = no('LayoutCannotSpareNode', `${rollout.blockedMessage ?? ''}; ${how}`);

@@ -15,7 +15,7 @@ test('a deleted cluster leaves no series, so that no alert on it lasts for ever'
   const { address } = JSON.parse(operator.lines.find((line) => line.includes('"listening"')) ?? '{}') as { readonly address: string };
   const series = async (): Promise<readonly string[]> =>
     (await (await fetch(`http://${address}/metrics`)).text()).split('\n').filter((line) => line.includes('name="sample"'));
-  for (const name of ['sets{', 'sets_at_risk{', 'condition{'])
+  for (const name of ['sets{', 'sets_at_risk{', 'condition{', 'rollout_blocked{'])
     await eventually(
       async () => (await series()).some((line) => line.startsWith(`openlake_operator_${name}`)),
       () => name,
@@ -49,5 +49,6 @@ test('a condition has one series, whatever it was before; sets without a spare s
   assert.deepEqual(await samples(), [
     'openlake_operator_sets_at_risk{namespace="ns",name="a"} 1',
     'openlake_operator_condition{namespace="ns",name="a",type="Ready",status="True",reason="Serving"} 1',
+    'openlake_operator_rollout_blocked{namespace="ns",name="a"} 0',
   ]);
 });

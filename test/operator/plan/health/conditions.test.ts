@@ -4,8 +4,10 @@ import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { Registry } from 'prom-client';
 import type { SlotReport } from '../../../../node/layout/slot-reports.ts';
 import { describeCluster } from '../../../../operator/cli/kube/describe-cluster.ts';
+import { createClusterMetrics } from '../../../../operator/main/cluster-metrics.ts';
 import { fetchSetHealth } from '../../../../operator/observe/admin-client.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import { NOW_MS, revisionsOf, runningSnapshot, withOwnSlots } from '../../sample-snapshot.ts';
@@ -42,7 +44,7 @@ test('a set is Offline, not Unknown, if Kubernetes confirms that too many of its
     assert.deepEqual(shown({ ...silent, pods }), ['Unknown', 0, 'Unknown SetsUnknown']);
 });
 
-test('a rollout that a failed drive holds up is no RollingRestart, which would suppress the alert for its set', () => {
+test('a rollout that a failed drive holds up is exported as blocked, so that the alert for its set fires', async () => {
   const edited = withSpec(running, (spec) => Object.assign(spec, { io: { cores: 3 } }));
   assert.equal(condition(planPass(edited).status, 'Reconciling'), 'True RollingRestart');
   const failed = withOwnSlots(edited, (_set, { slot }) => (slot === 0 ? { state: 'Failed' } : {}));
@@ -51,8 +53,11 @@ test('a rollout that a failed drive holds up is no RollingRestart, which would s
   const { status } = planPass({ ...failed, pods: failed.pods.map((pod) => (pod.nodeName === 'node-0' ? { ...pod, revision } : pod)) });
   assert.deepEqual(
     [status.rollout?.blockedReason, status.setCounts?.degraded, condition(status, 'Reconciling')],
-    ['SetsWouldLoseWrites', 1, 'True Progressing'],
+    ['SetsWouldLoseWrites', 1, 'True RollingRestart'],
   );
+  const registry = new Registry();
+  createClusterMetrics(registry).show({ namespace: 'ns', name: 'a' }, { status, sets: [] });
+  assert.match(await registry.metrics(), /^openlake_operator_rollout_blocked\{.*\} 1$/m);
 });
 
 test('nodes that report full drives and unrecoverable objects only on other routes are assessed alike', async () => {
