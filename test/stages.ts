@@ -1,12 +1,12 @@
 /** Every job of a test run, by stage: its command, its needs, and the smallest suite that includes it. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { readSource, root, sourceFiles } from './architecture/sources.ts';
 import { cpuEngineFolder } from './provision/cpu-engine.mjs';
 import { enginesFolder } from './provision/inference-engines.mjs';
 import { isInstalled } from './provision/machine.mjs';
 import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
 import { packageFolder, packagePython } from './provision/python-package.mjs';
-import { rustTestExecutable, rustTestTargets } from './provision/rust-tests.mjs';
+import { rustTestExecutable, rustTestModules, rustTestTargets } from './provision/rust-tests.mjs';
 import { frameworksFolder } from './provision/training-frameworks.mjs';
 import type { Job, Suite } from './runner/job.ts';
 
@@ -182,17 +182,23 @@ function compiling(): readonly Job[] {
   ];
 }
 
-/** One job for each test executable of the workspace. */
+/** One job for each test executable of the workspace, or for each of its files. */
 function rustTests(): readonly Job[] {
-  const stage: Stage = { stage: 'rust', suite: 'quick', needs: ['rust tests'], uses: ['libfabric'] };
+  const job = (name: string, command: readonly string[]): Job => ({
+    stage: 'rust',
+    suite: name.startsWith('native/simulation/tests/') ? 'standard' : 'quick',
+    needs: ['rust tests'],
+    uses: ['libfabric'],
+    name,
+    folder: name.split('/').slice(0, 2).join('/'),
+    command,
+  });
   // Without cargo, one job stands in for all, so that they are reported as skipped.
-  return (isInstalled('cargo') ? rustTestTargets() : ['native']).map((source) => ({
-    ...stage,
-    suite: source.startsWith('native/simulation/tests/') ? 'standard' : 'quick',
-    name: source,
-    folder: source.split('/').slice(0, 2).join('/'),
-    command: [rustTestExecutable(source), '--test-threads=1'],
-  }));
+  return (isInstalled('cargo') ? rustTestTargets() : ['native']).flatMap((source) => {
+    const [executable, modules] = [rustTestExecutable(source), rustTestModules(source)];
+    if (modules.length === 0) return [job(source, [executable, '--test-threads=1'])];
+    return modules.map((path) => job(path, [process.execPath, join(root, 'test/runner/rust-module.ts'), executable, basename(path, '.rs')]));
+  });
 }
 
 const withNodes = (name: string, suite: Suite, ...needs: NonNullable<Job['needs']>): Stage => ({

@@ -40,15 +40,15 @@ async function serve(options: ServeOptions, keys: Keys): Promise<Engine> {
       credentials: [{ access_key: keys.accessKey, secret_key: keys.secretKey }],
       log: { slow_request_ms: 0 },
     }),
-    handler: (primitives) =>
+    handlers: (primitives) => ({ request:
       s3Router({ primitives, owner: { id: OWNER, displayName: 'openlake' }, region: DEFAULT_REGION }, ({ fault, operation }) => {
         if (fault !== undefined) log.error(messageOf(fault), { operation });
-      }),
+      }) }),
     onNotice: ({ kind, message }) => {
       log.warn(message);
       if (kind === 'Fatal') process.exit(1);
     },
-    onFault: (request, error) => log.error(messageOf(error), { request: request.requestId }),
+    onFault: (request, error) => log.error(messageOf(error), { request }),
   });
   engine.open();
   process.stdout.write(servingText(options, { port, region: DEFAULT_REGION, keys, environment: process.env }));

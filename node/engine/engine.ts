@@ -21,7 +21,7 @@ import {
 import { Calls } from './calls.ts';
 import { every } from './clock.ts';
 import { nativePrimitives, type Primitives } from './primitives.ts';
-import { type ControlReply, type ControlRequest, dispatchRequests, type RequestHandler } from './requests.ts';
+import { type ControlReply, dispatchMessages, type Handlers } from './requests.ts';
 
 /** The data plane considers the control plane unresponsive after two missed beats. */
 const HEARTBEAT_MS = 1000;
@@ -30,10 +30,10 @@ export type EngineOptions = {
   readonly config: EngineConfig | FolderConfig;
   /** See node/main/node-tables.ts. */
   readonly tables: object;
-  /** Answers control requests; called once the S3 port is open. */
-  readonly handler: (primitives: Primitives) => RequestHandler;
+  /** Answer the data plane's messages; called once the S3 port is open. */
+  readonly handlers: (primitives: Primitives) => Handlers;
   readonly onNotice: (notice: Notice) => void;
-  readonly onFault: (request: ControlRequest, error: unknown) => void;
+  readonly onFault: (requestId: string, error: unknown) => void;
 };
 
 /** Starts the data plane; resolves once all cores serve, with the S3 port still closed to clients. */
@@ -63,7 +63,7 @@ export class Engine implements AsyncDisposable {
   readonly primitives: Primitives;
   #native: NativeEngine | undefined;
   readonly #calls: Calls;
-  readonly #handler: RequestHandler;
+  readonly #handlers: Handlers;
   readonly #options: EngineOptions;
   readonly #heartbeat: Disposable;
 
@@ -73,7 +73,7 @@ export class Engine implements AsyncDisposable {
     this.#calls = calls;
     this.#options = options;
     this.primitives = nativePrimitives(native, calls);
-    this.#handler = options.handler(this.primitives);
+    this.#handlers = options.handlers(this.primitives);
     this.#heartbeat = every(HEARTBEAT_MS, () => this.#native?.heartbeat());
   }
 
@@ -174,8 +174,8 @@ export class Engine implements AsyncDisposable {
     }
     this.#calls.settle(batch.completions);
     for (const notice of batch.notices) this.#options.onNotice(notice);
-    dispatchRequests(batch.requests, {
-      handler: this.#handler,
+    dispatchMessages(batch.messages, {
+      handlers: this.#handlers,
       reply: (id, reply) => this.#reply(id, reply),
       onFault: this.#options.onFault,
     });

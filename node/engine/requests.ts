@@ -1,14 +1,16 @@
 /**
- * Dispatches batches of control requests to the handler and replies to each exactly once.
+ * Dispatches batches of the data plane's messages to their handlers, and replies to each exactly once.
  *
- * The requests of a batch run concurrently. If the handler throws, the client gets a 500 without details and the reason is logged.
+ * The messages of a batch run concurrently. If a handler throws, the client gets a 500 without details and the reason is logged.
  */
-import type { AccessTerms, RawRequest } from './addon.ts';
+import type { AccessTerms, KeyUse, LogTarget, RawMessage, RawRequest, WantedServiceKey } from './addon.ts';
 
 /** An authenticated request that the data plane does not answer itself. Its body has been read and verified. */
 export type ControlRequest = {
   readonly requestId: string;
   readonly method: string;
+  /** A POST from an HTML form. Its fields are headers, and its file has not been read yet. */
+  readonly isForm: boolean;
   /** Percent-decoded; undefined for the service itself. */
   readonly bucket: string | undefined;
   readonly key: string | undefined;
@@ -38,31 +40,50 @@ export type ControlReply = {
 
 export type RequestHandler = (request: ControlRequest) => Promise<ControlReply>;
 
-type DispatchOptions = {
-  readonly handler: RequestHandler;
-  readonly reply: (id: number, reply: ControlReply) => void;
-  readonly onFault: (request: ControlRequest, error: unknown) => void;
+/** By the kind of message. A served folder has only requests of clients. */
+export type Handlers = {
+  readonly request: RequestHandler;
+  readonly logTarget?: (target: LogTarget) => Promise<ControlReply>;
+  readonly serviceKey?: (wanted: WantedServiceKey) => Promise<ControlReply>;
+  readonly keyUse?: (use: KeyUse) => Promise<void>;
 };
 
-/** Runs every request of a batch and sends its reply; what is wrong with one concerns no other. */
-export function dispatchRequests(requests: readonly RawRequest[], options: DispatchOptions): void {
-  for (const raw of requests) void answer(raw, options);
+type DispatchOptions = {
+  readonly handlers: Handlers;
+  readonly reply: (id: number, reply: ControlReply) => void;
+  /** `requestId` is empty unless a client sent the request. */
+  readonly onFault: (requestId: string, error: unknown) => void;
+};
+
+const emptyReply = (status: number): ControlReply => ({ status, headers: {}, body: '' });
+
+/** Handles every message of a batch and sends its reply; what is wrong with one concerns no other. */
+export function dispatchMessages(messages: readonly RawMessage[], options: DispatchOptions): void {
+  for (const message of messages) void answer(message, options);
 }
 
 /** Never rejects. */
-async function answer(raw: RawRequest, { handler, reply, onFault }: DispatchOptions): Promise<void> {
-  const request = readRequest(raw);
+async function answer(message: RawMessage, { handlers, reply, onFault }: DispatchOptions): Promise<void> {
+  const requestId = message.request?.requestId ?? '';
   try {
-    reply(raw.id, await handler(request));
+    reply(message.id, (await handle(message, handlers)) ?? emptyReply(501));
   } catch (error) {
-    onFault(request, error);
+    onFault(requestId, error);
     try {
-      reply(raw.id, { status: 500, headers: {}, body: '' });
+      reply(message.id, emptyReply(500));
     } catch (unsent) {
       // The data plane gives the client an answer of its own when none comes.
-      onFault(request, unsent);
+      onFault(requestId, unsent);
     }
   }
+}
+
+async function handle({ request, logTarget, serviceKey, keyUse }: RawMessage, handlers: Handlers): Promise<ControlReply | undefined> {
+  if (request !== undefined) return await handlers.request(readRequest(request));
+  if (logTarget !== undefined) return await handlers.logTarget?.(logTarget);
+  if (serviceKey !== undefined) return await handlers.serviceKey?.(serviceKey);
+  if (keyUse !== undefined) await handlers.keyUse?.(keyUse);
+  return emptyReply(204);
 }
 
 /** The request in the shape that handlers take. */
@@ -70,6 +91,7 @@ export function readRequest(raw: RawRequest): ControlRequest {
   return {
     requestId: raw.requestId,
     method: raw.method,
+    isForm: raw.isForm,
     bucket: raw.bucket,
     key: raw.key,
     query: firstValues(raw.query),

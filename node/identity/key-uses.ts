@@ -4,7 +4,6 @@
  * costs little however many there are.
  */
 import { createHash } from 'node:crypto';
-import type { ControlRequest } from '../engine/requests.ts';
 import { Semaphore } from '../engine/semaphore.ts';
 import { HiddenSettings, type Place, pack, type StorePrimitives, unless, unpack } from './store/hidden-settings.ts';
 
@@ -20,12 +19,6 @@ const CONCURRENT_WRITES = 4;
 export type LastUse = { readonly atSeconds: number; readonly service: string; readonly region: string };
 /** By access key, or by the id of a role. */
 type Uses = ReadonlyMap<string, LastUse>;
-
-/** A report of the data plane; undefined for a request of a client, which has an id. */
-export function readUse({ requestId, method, accessKey, query }: ControlRequest): readonly [who: string, use: LastUse] | undefined {
-  if (requestId !== '' || method !== 'USED') return undefined;
-  return [accessKey, { atSeconds: Number(query.get('at')), service: query.get('service') ?? '', region: query.get('region') ?? '' }];
-}
 
 export class KeyUses {
   readonly #settings: HiddenSettings;

@@ -1,16 +1,8 @@
-/**
- * Serves the data plane's requests for KMS keys, which arrive as control requests (`native/node/src/control/key_service.rs`).
- *
- * Headers carry the key name and, for decryption, the wrapped key. The reply has both, and the plaintext key in hex.
- */
-
+/** Serves the data plane's requests for KMS keys. A reply has the key's name, the wrapped key, and the plaintext key in hex. */
 import type { KmsConfig } from '../config/schema.ts';
 import { messageOf } from '../text/message-of.ts';
 import { KeyService } from './key-service.ts';
 import { KmsError } from './kms-error.ts';
-
-/** No client's request can have this method, as it has a blank. */
-export const KEY_METHOD = 'GET KEY';
 
 type Reply = { readonly status: number; readonly headers: Readonly<Record<string, string>>; readonly body: string };
 
@@ -20,7 +12,7 @@ const NONE = 'This cluster has no key management service, so objects can be encr
 const LOG_PERIOD_MS = 60_000;
 
 export type KeyAnswers = {
-  readonly answer: (headers: ReadonlyMap<string, string>) => Promise<Reply>;
+  readonly answer: (wanted: { readonly name: string; readonly sealed?: string | undefined }) => Promise<Reply>;
   /** Renews Vault's token if that is due. To be called every second, also on a node without requests. Never rejects. */
   readonly renewToken: () => Promise<void>;
 };
@@ -47,12 +39,11 @@ export function keyAnswers({ config, nowMs, warn }: KeyAnswersOptions): KeyAnswe
     warn(event, { reason });
   };
   return {
-    answer: async (headers) => {
+    answer: async ({ name, sealed }) => {
       const service = currentService();
       if (service === undefined) return { status: 501, headers: { code: 'NotImplemented' }, body: NONE };
-      const [name = '', asked] = [headers.get('name'), headers.get('sealed')];
       try {
-        const key = asked === undefined ? await service.newKey(name) : await service.openKey(name, asked);
+        const key = sealed === undefined ? await service.newKey(name) : await service.openKey(name, sealed);
         return { status: 200, headers: { name: key.name, sealed: key.sealed }, body: key.secret.toString('hex') };
       } catch (error) {
         const { code, message, detail } = toKmsError(error);

@@ -1,20 +1,20 @@
-/** Routes control requests to the S3 API, to IAM and STS, or to the cluster API. */
+/** Routes clients' requests to the S3 API, to IAM and STS, or to the cluster API, and the data plane's own messages to their services. */
 import type { ClusterStatus } from '../cluster-api/contract.ts';
 import { clusterRouter, isClusterQuery } from '../cluster-api/router.ts';
 import type { KmsConfig, NodeConfig } from '../config/schema.ts';
 import { every, wallMs } from '../engine/clock.ts';
 import type { Primitives } from '../engine/primitives.ts';
-import type { ControlRequest, RequestHandler } from '../engine/requests.ts';
+import type { ControlRequest, Handlers, RequestHandler } from '../engine/requests.ts';
 import type { IamService } from '../iam/calls.ts';
 import { iamRouter, isQuery, type Observation } from '../iam/router.ts';
 import { IdentityStore } from '../identity/identity-store.ts';
-import { KeyUses, readUse } from '../identity/key-uses.ts';
+import { KeyUses } from '../identity/key-uses.ts';
 import { providerKeys } from '../identity/provider-keys.ts';
 import { WebTokens } from '../identity/web-tokens.ts';
-import { KEY_METHOD, keyAnswers } from '../kms/answer-keys.ts';
+import { keyAnswers } from '../kms/answer-keys.ts';
 import { accountIdOf } from '../policy/account-id.ts';
 import { ownApiServer } from '../runtime/service-account.ts';
-import { answerLogTarget, LOG_TARGET_METHOD } from '../s3/access/access-log-bucket.ts';
+import { answerLogTarget } from '../s3/access/access-log-bucket.ts';
 import { s3Router } from '../s3/router.ts';
 import type { ClusterNetwork } from '../s3/service.ts';
 import type { Log } from './log.ts';
@@ -37,7 +37,7 @@ type Cluster = {
 export function controlRouter(
   { primitives, cluster, credentials, kms, logNamespace, network, clusterStatus, log }: Cluster,
   observe: (observation: Observation, request: ControlRequest) => void,
-): { readonly answer: RequestHandler; readonly iam: IamService } {
+): { readonly handlers: Handlers; readonly iam: IamService } {
   const identities = new IdentityStore(primitives);
   const owner = { id: cluster.id, displayName: cluster.name };
   const hasKeyService = (): boolean => kms() !== undefined;
@@ -59,13 +59,11 @@ export function controlRouter(
   const answerIam = iamRouter(iam, observe);
   const answerCluster = clusterRouter({ primitives, identities, account: iam.account, clusterStatus }, observe);
   const answerQuery: RequestHandler = (request) => (isClusterQuery(request) ? answerCluster(request) : answerIam(request));
-  const answer: RequestHandler = async (request) => {
-    if (request.method === KEY_METHOD) return await keys.answer(request.headers);
-    if (request.method === LOG_TARGET_METHOD) return await answerLogTarget(request, { primitives, namespace: logNamespace() });
-    const use = readUse(request);
-    if (use === undefined) return await (isQuery(request) ? answerQuery(request) : answerS3(request));
-    await uses.note(...use);
-    return { status: 204, headers: {}, body: '' };
+  const handlers: Handlers = {
+    request: (request) => (isQuery(request) ? answerQuery(request) : answerS3(request)),
+    logTarget: (target) => answerLogTarget(target, { primitives, namespace: logNamespace() }),
+    serviceKey: keys.answer,
+    keyUse: ({ who, ...use }) => uses.note(who, use),
   };
-  return { answer, iam };
+  return { handlers, iam };
 }

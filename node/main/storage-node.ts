@@ -132,8 +132,8 @@ export class StorageNode {
         },
       ),
       tables: nodeTables(config),
-      handler: (primitives) => {
-        const { answer, iam } = controlRouter(
+      handlers: (primitives) => {
+        const { handlers, iam } = controlRouter(
           {
             primitives,
             cluster: config.cluster,
@@ -151,10 +151,10 @@ export class StorageNode {
           },
         );
         this.#iam = iam;
-        return answer;
+        return handlers;
       },
       onNotice: (notice) => this.#onNotice(notice),
-      onFault: (request, error) => log.error(messageOf(error), { request: request.requestId }),
+      onFault: (request, error) => log.error(messageOf(error), { request }),
     });
     if (this.#isEnding()) return;
     try {

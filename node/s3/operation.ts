@@ -13,7 +13,7 @@ export type ObjectRequest = BucketRequest & { readonly key: string };
 type Route = {
   /** As the S3 API reference calls it. */
   readonly name: string;
-  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE' | 'POST form';
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
   /** The query parameter that distinguishes it from other operations of its method and target, and its value if that matters. */
   readonly selector?: { readonly name: string; readonly value?: string };
   /** Every other query parameter that it knows. With any other one a request is not this operation. */
@@ -34,4 +34,4 @@ type Handler<Request> = (request: Request, service: S3Service) => Promise<Contro
 export type Operation =
   | (Route & { readonly target: 'service'; readonly handler: Handler<ControlRequest> })
   | (Route & { readonly target: 'bucket'; readonly handler: Handler<BucketRequest> })
-  | (Route & { readonly target: 'object'; readonly handler: Handler<ObjectRequest> });
+  | (Route & { readonly target: 'object' | 'form'; readonly handler: Handler<ObjectRequest> });

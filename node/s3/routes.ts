@@ -10,8 +10,9 @@ import type { Operation } from './operation.ts';
 import { type OperationName, operations } from './operations.ts';
 
 /** The operation, or undefined where there is none. */
-export function findOperation(request: Pick<ControlRequest, 'method' | 'bucket' | 'key' | 'query'>): OperationName | undefined {
-  const target = request.key !== undefined ? 'object' : request.bucket !== undefined ? 'bucket' : 'service';
+export function findOperation(request: Pick<ControlRequest, 'method' | 'isForm' | 'bucket' | 'key' | 'query'>): OperationName | undefined {
+  const addressed = request.key !== undefined ? 'object' : request.bucket !== undefined ? 'bucket' : 'service';
+  const target = request.isForm ? 'form' : addressed;
   const names = [...request.query.keys()].filter((name) => !isIgnored(name));
   return operations.find(
     (operation) => operation.method === request.method && operation.target === target && matches(operation, names, request.query),

@@ -3,8 +3,8 @@
  * runner starts the executables as separate jobs. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -24,6 +24,17 @@ const metadata = () => JSON.parse(cargo('metadata', '--no-deps', '--offline', '-
  */
 export function rustTestTargets() {
   return metadata().packages.flatMap(({ targets }) => targets.filter(({ test }) => test).map((target) => relative(root, target.src_path)));
+}
+
+/**
+ * The modules of a target that run as jobs of their own: the files beside a crate's `tests/main.rs`.
+ * @param {string} source
+ * @returns {string[]}
+ */
+export function rustTestModules(source) {
+  if (!source.endsWith('/tests/main.rs')) return [];
+  const files = readdirSync(join(root, dirname(source))).filter((name) => name.endsWith('.rs') && name !== 'main.rs');
+  return files.map((name) => join(dirname(source), name)).toSorted();
 }
 
 /**

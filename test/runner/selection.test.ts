@@ -24,7 +24,7 @@ function problemOf(name: string): string {
 
 test('all runs every test file of TypeScript, and every crate and integration test of Rust', () => {
   const named = new Set(select('all').flatMap(({ name, command }) => [name, ...command]));
-  const rust = sourceFiles(/^native\/\w+\/tests\/(\w+|\w+\/main)\.rs$/);
+  const rust = sourceFiles(/^native\/\w+\/tests\/((?!main\.)\w+|\w+\/main)\.rs$/);
   const withTests = sourceFiles(/^native\/\w+\/src\/.*\.rs$/).filter((path) => readSource(path).includes('#[test]'));
   const libraries = withTests.map((path) => path.replace(/src\/.*/, 'src/lib.rs'));
   assert.deepEqual(
@@ -57,7 +57,7 @@ test('a TypeScript test is found by its path, its name or a part of it, and runs
 test('Rust tests run by their file, a module or their own name', () => {
   const cargo = ['test', '--manifest-path', 'native/Cargo.toml', '--package'];
   const found = 'success_before_the_write_quorum_is_found';
-  assert.deepEqual(wordsOf('object/tests/lists.rs'), [...cargo, 'openlake-object', '--test', 'lists']);
+  assert.deepEqual(wordsOf('object/tests/lists.rs'), [...cargo, 'openlake-object', '--test', 'main', 'lists::']);
   assert.deepEqual(select('native/object/tests/lists.rs')[0]?.needs, ['rust tests']);
   assert.deepEqual(wordsOf('native/http/tests/server/heads.rs'), [...cargo, 'openlake-http', '--test', 'server', 'heads::']);
   assert.deepEqual(wordsOf('native/drive/src/tests/crash.rs'), [...cargo, 'openlake-drive', '--lib', 'tests::crash::']);

@@ -1,5 +1,6 @@
 /** Finds one test by the path of its file, the file's name, the name of a Rust test, or a part of either. */
-import { basename, relative, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, join, relative, resolve } from 'node:path';
 import { readSource, root, sourceFiles } from '../architecture/sources.ts';
 import type { Job } from './job.ts';
 
@@ -59,7 +60,8 @@ function findTests(words: string): readonly Found[] {
 function cargoTest({ path, only }: Found): readonly string[] {
   const [, workspace = '', crate, kind, file = ''] = /^(native|test\/model)\/(?:(\w+)\/)??(src|tests)\/(.*)\.rs$/.exec(path) ?? [];
   const modules = file.split('/');
-  const target = kind === 'src' ? ['--lib'] : ['--test', modules.shift() ?? ''];
+  const hasOneExecutable = existsSync(join(root, workspace, crate ?? '', 'tests/main.rs'));
+  const target = kind === 'src' ? ['--lib'] : ['--test', hasOneExecutable ? 'main' : (modules.shift() ?? '')];
   const within = modules.filter((module) => !['main', 'lib'].includes(module)).map((module) => `${module}::`);
   const crateWords = crate === undefined ? [] : ['--package', `openlake-${crate}`];
   const filter = only ?? within.join('');

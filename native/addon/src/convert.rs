@@ -2,6 +2,7 @@
 
 use crate::access::{AccessTerms, terms_object};
 use crate::hex::{hex16, to_hex};
+use crate::message::{RawMessage, message_object};
 use crate::primitives::{CompleteTerms, ListQuery};
 use crate::queue::{Asked, Batch, Completed, Found, Notice, Payload, RawDeletion};
 use crate::status::EngineStatus;
@@ -15,28 +16,9 @@ use openlake_object::{BucketQuery, CompletePart, Condition, PartInfo, PartRange}
 /// All events since the last `take`.
 #[napi(object)]
 pub struct RawBatch {
-    pub requests: Vec<RawRequest>,
+    pub messages: Vec<RawMessage>,
     pub completions: Vec<RawCompletion>,
     pub notices: Vec<Notice>,
-}
-
-/// A request for the control plane.
-#[napi(object)]
-pub struct RawRequest {
-    pub id: f64,
-    pub request_id: String,
-    pub method: String,
-    pub bucket: Option<String>,
-    pub key: Option<String>,
-    /// Name, value, name, value, ...
-    pub query: Vec<String>,
-    /// Name, value, name, value, ...
-    pub headers: Vec<String>,
-    pub body: Buffer,
-    pub access_key: String,
-    pub principal: String,
-    pub session: Option<String>,
-    pub terms: Option<AccessTerms>,
 }
 
 /// The result of a call. If it failed, `code` and `message` are set, otherwise the fields of one result.
@@ -154,27 +136,9 @@ pub struct RawCondition {
 /// Converts a batch.
 pub fn batch_object(batch: Batch) -> RawBatch {
     RawBatch {
-        requests: batch.requests.into_iter().map(request_object).collect(),
+        messages: batch.requests.into_iter().map(message_object).collect(),
         completions: batch.completions.into_iter().map(completion_object).collect(),
         notices: batch.notices,
-    }
-}
-
-fn request_object(asked: Asked) -> RawRequest {
-    let request = asked.request;
-    RawRequest {
-        id: asked.id as f64,
-        request_id: request.request_id,
-        method: request.method,
-        bucket: request.bucket,
-        key: request.key,
-        query: flatten(request.query),
-        headers: flatten(request.headers),
-        body: Vec::from(request.body).into(),
-        access_key: request.access_key,
-        principal: request.principal,
-        session: request.session,
-        terms: request.terms.map(terms_object),
     }
 }
 
@@ -360,7 +324,7 @@ pub fn condition(object: &RawCondition) -> Condition {
     }
 }
 
-fn flatten(pairs: Vec<(String, String)>) -> Vec<String> {
+pub fn flatten(pairs: Vec<(String, String)>) -> Vec<String> {
     pairs.into_iter().flat_map(|(name, value)| [name, value]).collect()
 }
 

@@ -17,6 +17,7 @@ mod convert;
 mod hex;
 mod list_page;
 mod master_keys;
+mod message;
 mod places;
 mod primitives;
 mod queue;

@@ -6,8 +6,8 @@
 
 use crate::status::EngineStatus;
 use napi_derive::napi;
-use openlake_http::{ControlRequest, unknown_outcome};
-use openlake_node::{ControlPlane, Done, LayoutRead, NoticeKind};
+use openlake_http::unknown_outcome;
+use openlake_node::{ControlMessage, ControlPlane, Done, LayoutRead, NoticeKind};
 use openlake_object::{BucketReport, BucketSettings, DeleteMarker, ObjectInfo, PartInfo, PartList, StoreError};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -17,7 +17,7 @@ pub type Wake = Box<dyn Fn() + Send + Sync>;
 /// A request for the control plane. Its reply must name the id.
 pub struct Asked {
     pub id: u64,
-    pub request: ControlRequest,
+    pub message: ControlMessage,
 }
 
 /// The result of a call.
@@ -156,8 +156,8 @@ impl Queue {
 }
 
 impl ControlPlane for Queue {
-    fn ask(&self, id: u64, request: ControlRequest) {
-        self.push(|batch| batch.requests.push(Asked { id, request }));
+    fn ask(&self, id: u64, message: ControlMessage) {
+        self.push(|batch| batch.requests.push(Asked { id, message }));
     }
     fn notice(&self, kind: NoticeKind, message: String) {
         let kind = format!("{kind:?}");

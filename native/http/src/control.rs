@@ -12,6 +12,8 @@ use futures_util::future::LocalBoxFuture;
 pub struct ControlRequest {
     pub request_id: String,
     pub method: String,
+    /// A POST from an HTML form, whose file has not been read yet (`operations/post_object.rs`).
+    pub is_form: bool,
     /// Percent-decoded; `None` for the service itself.
     pub bucket: Option<String>,
     /// Percent-decoded object key.
@@ -74,6 +76,8 @@ pub struct KeyUse {
 pub trait Control {
     /// Forwards a request and awaits the reply.
     fn ask(&self, request: ControlRequest) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>>;
+    /// Asks for the id of the bucket of this name, if it may receive the cluster's access log under `prefix`.
+    fn ask_log_target(&self, bucket: String, prefix: String) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>>;
     /// Reports a slow request, for the log.
     fn note_slow(&self, request: SlowRequest);
     /// Reports that a key or a role was used.

@@ -3,9 +3,10 @@
 mod key_service;
 pub(crate) mod line;
 pub(crate) mod log_limit;
+pub(crate) mod message;
 pub(crate) mod port;
 
-use openlake_http::ControlRequest;
+use message::ControlMessage;
 
 /// What a message means for the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,9 +23,8 @@ pub enum NoticeKind {
 
 /// Receives the data plane's requests and notices. Called from all cores; must not block.
 pub trait ControlPlane: Send + Sync {
-    /// A request. Its reply goes to [`crate::Node::reply`] under the same id.
-    fn ask(&self, id: u64, request: ControlRequest);
-    /// A message.
+    /// Its reply goes to [`crate::Node::reply`] under the same id.
+    fn ask(&self, id: u64, message: ControlMessage);
     fn notice(&self, kind: NoticeKind, message: String);
     /// A line for the log.
     fn log(&self, message: String) {

@@ -22,6 +22,7 @@ mod plan;
 mod status;
 mod storage;
 
+pub use control::message::ControlMessage;
 pub use control::{ControlPlane, NoticeKind};
 pub use data_core::Serving;
 pub use drives::layout_record::{LayoutRead, read_layout, write_layout};

@@ -116,7 +116,7 @@ impl Node {
     pub fn set_rebalance(&self, options: RebalanceOptions) {
         self.each_serving(move |serving| {
             if let Some(store) = serving.storage.store() {
-                store.set_rebalance(options);
+                store.drives.set_rebalance(options);
             }
         });
     }

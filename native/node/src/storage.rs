@@ -120,8 +120,8 @@ impl Storage {
     /// The usage of one bucket or all, and the number of erasure sets that did not report. A folder has no usage, and counts as such a set.
     pub async fn report(&self, bucket: Option<&str>) -> Result<(Vec<BucketReport>, usize), StoreError> {
         match (self, bucket) {
-            (Storage::Drives(store), Some(bucket)) => store.report_bucket(bucket).await,
-            (Storage::Drives(store), None) => store.report_buckets().await,
+            (Storage::Drives(store), Some(bucket)) => store.catalog.report_bucket(bucket).await,
+            (Storage::Drives(store), None) => store.catalog.report_buckets().await,
             (Storage::Folder(folder), Some(bucket)) => folder.bucket(bucket).await.map(|_| (Vec::new(), 1)),
             (Storage::Folder(_), None) => Ok((Vec::new(), 1)),
         }
@@ -129,7 +129,7 @@ impl Storage {
     /// `is_applied`: fails while a change of the setting is half done.
     pub async fn read_bucket_settings(&self, bucket: &str, name: &str, is_applied: bool) -> Result<Option<BucketSettings>, StoreError> {
         match self {
-            Storage::Drives(store) if is_applied => store.read_applied_bucket_settings(bucket, name).await,
+            Storage::Drives(store) if is_applied => store.catalog.read_applied_bucket_settings(bucket, name).await,
             _ => either!(self, read_bucket_settings(bucket, name)),
         }
     }
@@ -202,7 +202,7 @@ impl Storage {
     }
     pub async fn write_object_lock(&self, bucket: &str, text: Bytes) -> Result<(), StoreError> {
         match self {
-            Storage::Drives(store) => store.write_object_lock(bucket, text).await,
+            Storage::Drives(store) => store.catalog.write_object_lock(bucket, text).await,
             Storage::Folder(_) => Err(cannot_lock()),
         }
     }

@@ -1,6 +1,10 @@
 //! Errors of operations.
 
+use futures_util::future::LocalBoxFuture;
 use std::fmt;
+
+/// An operation in flight. Boxed, or each crate that awaits it would compile it again.
+pub type Pending<'a, T> = LocalBoxFuture<'a, Result<T, StoreError>>;
 
 /// Errors as clients see them (docs/concepts/consistency.md, "Response semantics").
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -15,6 +15,7 @@ mod catch_up;
 mod compare;
 mod duplicates;
 mod enter;
+pub(crate) mod follower;
 mod handoff;
 mod mover;
 mod pacing;

@@ -1,49 +1,40 @@
 //! The operations that other crates call.
 
 mod bucket_settings;
-pub(crate) mod cache_bucket;
 pub(crate) mod change_metadata;
 mod cluster;
 pub(crate) mod encryption;
 mod etag;
 mod exists;
 pub(crate) mod get;
-mod late_drives;
-mod lifecycle;
 mod multipart;
 pub(crate) mod object_body;
 mod object_lock;
 mod object_parts;
-mod readiness;
 mod reads;
-mod rebalance;
 pub(crate) mod remains;
-pub(crate) mod usage;
+mod usage;
 mod versions;
 mod writes;
 
+use crate::admission::{Intent, destination_of, operation_on};
 use crate::body::held_memory::HeldMemory;
-use crate::bucket::buckets::{self, Buckets};
-use crate::bucket::delete;
-use crate::bucket::listing::{BucketQuery, list_live};
+use crate::bucket::buckets::Buckets;
 use crate::bucket::quota_check::Quotas;
 use crate::bucket::settings_cache::SettingsCache;
-use crate::cache::admit::{Intent, destination_of, operation_on};
+use crate::catalog::Catalog;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::LocalSlot;
-use crate::cluster::reload::reload_loop;
-use crate::cluster::version_record::follow_upgrade;
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
+use crate::error::Pending;
 use crate::error::StoreError;
-use crate::heal::copy_loop::copy_loop;
 use crate::heal::healing::Healing;
-use crate::heal::options::HealOptions;
-use crate::heal::resolve_loop::resolve_loop;
-use crate::heal::status::HealStatus;
-use crate::heal::supervise;
-use crate::heal::sweep_loop::sweep_loop;
 use crate::lifecycle::daily::Lifecycle;
 use crate::list::page as list;
 use crate::list::page::{ListPage, Listing};
+use crate::maintenance::drives::LocalDrives;
+use crate::maintenance::reconciler::Reconciler;
 use crate::metadata::Metadata;
 use crate::metadata::info::{CacheWrite, ObjectInfo};
 use crate::metadata::version_id::VersionId;
@@ -51,22 +42,16 @@ use crate::multipart::sweep::ReplacedUploads;
 use crate::multipart::upload::UploadId;
 use crate::read::find::find;
 use crate::read::locate::Need;
-use crate::read::resolve;
-use crate::rebalance::Rebalancing;
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::{Coordinator, CoordinatorOptions};
 use crate::set::destination::Destination;
 use crate::set::operation::Operation;
 use crate::set::redirect::{across_layouts, following};
 use crate::set::slots::Slots;
-use crate::write::condition::Condition;
-use crate::write::put::Label;
 use bytes::Bytes;
-use futures_util::future::{self, LocalBoxFuture};
 use openlake_drive::{Ballot, Drive, Key, Space};
 use openlake_io::Runtime;
-use openlake_peer::{Mesh, SlotId};
-use std::collections::BTreeMap;
+use openlake_peer::Mesh;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
@@ -99,23 +84,20 @@ pub struct PutTarget {
     pub condition: Condition,
 }
 
-/// An operation in flight. Boxed, or each crate that awaits it would compile it again.
-pub type Pending<'a, T> = LocalBoxFuture<'a, Result<T, StoreError>>;
-
 /// One core's access to the objects of the cluster. Cheap to clone.
 #[derive(Clone)]
 pub struct Store {
+    pub catalog: Rc<Catalog>,
+    pub drives: Rc<LocalDrives>,
+    pub lifecycle: Rc<Lifecycle>,
+    pub reconciler: Rc<Reconciler>,
     coordinator: Rc<Coordinator>,
     buckets: Rc<Buckets>,
-    healing: Rc<Healing>,
     state: Arc<NodeState>,
     /// All slots of this node.
     slots: Rc<[LocalSlot]>,
-    replaced_uploads: Rc<ReplacedUploads>,
     settings_cache: Rc<SettingsCache>,
-    lifecycle: Rc<Lifecycle>,
     quotas: Rc<Quotas>,
-    rebalancing: Rc<Rebalancing>,
 }
 
 impl Store {
@@ -153,14 +135,24 @@ impl Store {
         coordinator.set_buckets(revisions);
         let healing = Healing::new(&coordinator, &state, options.drives);
         let settings_cache = Rc::default();
+        let quotas = Quotas::new(&buckets, state.quotas.clone(), usage::UPLOAD_COUNTERS);
         Store {
+            catalog: Rc::new(Catalog {
+                buckets: buckets.clone(),
+                quotas: quotas.clone(),
+                state: state.clone(),
+            }),
+            drives: Rc::new(LocalDrives::new(&healing, &state)),
             lifecycle: Rc::new(Lifecycle::new(&healing, &buckets, &settings_cache)),
-            healing,
+            reconciler: Rc::new(Reconciler {
+                healing,
+                buckets: buckets.clone(),
+                state: state.clone(),
+                replaced_uploads: ReplacedUploads::default(),
+            }),
             slots: options.slots.into(),
-            replaced_uploads: Rc::default(),
-            rebalancing: Rc::default(),
             settings_cache,
-            quotas: Quotas::new(&buckets, state.quotas.clone(), usage::UPLOAD_COUNTERS),
+            quotas,
             state,
             coordinator,
             buckets,
@@ -233,7 +225,7 @@ impl Store {
                 let operation = self.operation(bucket, key, Intent::Read).await?;
                 get::part_span(&operation, version, part)
                     .await
-                    .map_err(|error| operation.miss_or(error))
+                    .map_err(|error| operation.target().read_error(error))
             })
             .await?;
             Ok((ObjectInfo::of(&head), span))
@@ -265,65 +257,6 @@ impl Store {
             };
             across_layouts(&self.coordinator, async || list::list(&self.coordinator, bucket, &listing).await).await
         })
-    }
-    /// Creates a bucket. `PreconditionFailed`: it exists.
-    pub fn create_bucket<'a>(&'a self, name: &'a str) -> Pending<'a, BucketView> {
-        Box::pin(async move { buckets::create(&self.buckets, name).await })
-    }
-    /// Live buckets in order: name, view, time of creation in ms.
-    pub fn list_buckets<'a>(&'a self, query: &'a BucketQuery) -> Pending<'a, Vec<(String, BucketView, u64)>> {
-        Box::pin(async move {
-            let live = across_layouts(&self.coordinator, async || list_live(&self.buckets, query).await).await?;
-            Ok(live
-                .into_iter()
-                .map(|(name, record)| (name, record.view, record.created_ms))
-                .collect())
-        })
-    }
-    /// Deletes a bucket if it is empty, so that no write slips in meanwhile (protocol.md, "Buckets"). `Ok(false)`: not empty.
-    pub fn delete_bucket<'a>(&'a self, name: &'a str) -> Pending<'a, bool> {
-        Box::pin(async move { delete::delete(&self.buckets, name).await })
-    }
-    /// Resolves a key in its home (protocol.md, "Resolving a key").
-    pub fn resolve(&self, key: Key) -> Pending<'_, ()> {
-        Box::pin(following(async move || {
-            resolve::resolve(&Operation::new(&self.coordinator, key.clone(), None)?)
-                .await
-                .map(drop)
-        }))
-    }
-    /// Resolves what local drives hold without a commit mark for over a second (protocol.md, "Commit marks"), and sweeps uploads. Runs as
-    /// long as the node.
-    pub fn resolve_loop(&self) -> LocalBoxFuture<'_, ()> {
-        Box::pin(async move {
-            // Side by side: keys must be resolved while a sweep takes its time.
-            let sweeping = sweep_loop(&self.healing, &self.buckets, &self.replaced_uploads);
-            future::join5(
-                resolve_loop(&self.healing),
-                sweeping,
-                copy_loop(&self.healing, &self.state),
-                follow_upgrade(&self.coordinator, &self.state),
-                reload_loop(&self.buckets, &self.state),
-            )
-            .await;
-        })
-    }
-    /// Heals the drives of this core, runs their movers, and sends hints to others. Runs as long as the node.
-    pub fn heal_loop(&self, options: HealOptions) -> LocalBoxFuture<'_, ()> {
-        Box::pin(async move {
-            supervise::run(&self.healing, options.clone(), || {
-                self.rebalancing.start_movers(&self.healing, &options)
-            })
-            .await;
-        })
-    }
-    /// The healing status of each drive of this core.
-    pub fn heal_status(&self) -> BTreeMap<SlotId, HealStatus> {
-        self.healing.statuses.all()
-    }
-    /// Number of hints that this core holds for slots that were unavailable.
-    pub fn hints_held(&self) -> usize {
-        self.coordinator.hints.held()
     }
 }
 

@@ -1,12 +1,10 @@
 //! What a request was allowed before a policy or a key changed, it is not allowed by a node that missed the change.
 
-mod support;
-
+use crate::support::body::TestBody;
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{BucketQuery, BucketView, Condition, PutTarget, Signer, Store, StoreError};
-use support::body::TestBody;
-use support::run;
-use support::world::World;
 
 /// A node that missed a policy change refuses what was allowed before as soon as it contacts another node.
 #[test]

@@ -1,15 +1,13 @@
 //! A deletion of a bucket that ends halfway takes nothing from the bucket that lives on.
 
-mod support;
-
+use crate::support::body::{TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, metadata, part};
+use crate::support::world::World;
 use futures_util::future::{Either, select};
 use openlake_object::{Condition, PutTarget, StoreError};
 use std::pin::pin;
 use std::time::Duration;
-use support::body::{TestBody, collect, pattern};
-use support::run;
-use support::upload::{KEY, metadata, part};
-use support::world::World;
 
 #[test]
 fn a_bucket_whose_deletion_was_taken_back_keeps_its_objects() {
@@ -67,7 +65,7 @@ fn a_bucket_with_one_object_behind_many_deleted_keys_is_not_empty() {
     run(async |runtime| {
         let world = World::new(&runtime, 1, 1, 1, 0);
         let store = world.store(0);
-        let bucket = store.create_bucket("photos").await.expect("create");
+        let bucket = store.catalog.create_bucket("photos").await.expect("create");
         let target = |key: String| PutTarget {
             bucket,
             key: key.into(),
@@ -80,6 +78,6 @@ fn a_bucket_with_one_object_behind_many_deleted_keys_is_not_empty() {
             .put(target("z".to_owned()), &mut TestBody::new(b"kept", 10, [1; 16]))
             .await
             .expect("put");
-        assert_eq!(store.delete_bucket("photos").await, Ok(false));
+        assert_eq!(store.catalog.delete_bucket("photos").await, Ok(false));
     });
 }

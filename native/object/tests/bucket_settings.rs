@@ -1,26 +1,27 @@
 //! Settings of buckets: one value for all nodes at any time, applied when a write returns, gone with the bucket.
 
-mod support;
-
+use crate::support::linear::{Entry, Event, is_linearizable};
+use crate::support::world::{Faults, World};
+use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use futures_util::future::{Either, join_all, select};
 use openlake_object::{Condition, Store, StoreError};
 use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::time::Duration;
-use support::linear::{Entry, Event, is_linearizable};
-use support::world::{Faults, World};
-use support::{run, run_seeded};
 
 const NAME: &str = "tagging";
 
 async fn write(store: &Store, text: &str) -> Result<(), StoreError> {
     let text = Bytes::from(text.to_owned());
-    store.write_bucket_settings("photos", NAME, Some(text), Condition::None).await
+    store
+        .catalog
+        .write_bucket_settings("photos", NAME, Some(text), Condition::None)
+        .await
 }
 
 async fn read(store: &Store) -> Result<Option<String>, StoreError> {
-    let found = store.read_bucket_settings("photos", NAME).await?;
+    let found = store.catalog.read_bucket_settings("photos", NAME).await?;
     Ok(found.map(|settings| settings.text))
 }
 
@@ -106,13 +107,18 @@ fn conditions_refer_to_the_applied_setting() {
     run(async move |runtime| {
         let world = World::new(&runtime, 3, 1, 2, 2);
         let store = world.store(0);
-        store.create_bucket("photos").await.expect("create");
+        store.catalog.create_bucket("photos").await.expect("create");
         let text = |text: &'static str| Some(Bytes::from_static(text.as_bytes()));
-        let write_if = |text, condition| store.write_bucket_settings("photos", NAME, text, condition);
+        let write_if = |text, condition| store.catalog.write_bucket_settings("photos", NAME, text, condition);
         assert_eq!(write_if(text("a"), Condition::Exists).await, Err(StoreError::PreconditionFailed));
         write_if(text("a"), Condition::Absent).await.expect("absent");
         assert_eq!(write_if(text("b"), Condition::Absent).await, Err(StoreError::PreconditionFailed));
-        let first = store.read_bucket_settings("photos", NAME).await.expect("read").expect("there");
+        let first = store
+            .catalog
+            .read_bucket_settings("photos", NAME)
+            .await
+            .expect("read")
+            .expect("there");
         let unchanged = Condition::Matches {
             etag: first.etag,
             parts: 0,
@@ -131,7 +137,7 @@ fn what_is_too_large_or_misnamed_is_refused_before_anything_is_asked() {
     run(async move |runtime| {
         let world = World::new(&runtime, 4, 1, 2, 1);
         let store = world.store(0);
-        store.create_bucket("photos").await.expect("create");
+        store.catalog.create_bucket("photos").await.expect("create");
         let largest = "x".repeat(1 << 20);
         write(&store, &largest).await.expect("the largest");
         assert_eq!(read(&world.store(2)).await, Ok(Some(largest.clone())));
@@ -142,7 +148,7 @@ fn what_is_too_large_or_misnamed_is_refused_before_anything_is_asked() {
             "{refused:?}"
         );
         for name in ["", "a/b", "Tagging", "..", &"x".repeat(65)] {
-            let refused = store.write_bucket_settings("photos", name, None, Condition::None).await;
+            let refused = store.catalog.write_bucket_settings("photos", name, None, Condition::None).await;
             assert!(matches!(refused, Err(StoreError::Invalid(_))), "{name}: {refused:?}");
         }
         assert_eq!(world.calls.get(), before);
@@ -280,7 +286,7 @@ fn histories_of_a_setting_are_linearizable() {
                         Err(StoreError::Unknown(_)) => Some(None),
                         Err(_) => None,
                     };
-                    let operate = async |text, condition| done(store.write_bucket_settings("photos", NAME, text, condition).await);
+                    let operate = async |text, condition| done(store.catalog.write_bucket_settings("photos", NAME, text, condition).await);
                     let kind = world.random(8);
                     let work = async {
                         match kind {

@@ -1,14 +1,12 @@
 //! Buckets: created once, known everywhere, deleted only when empty, and fenced; and how nodes join a cluster.
 
-mod support;
-
+use crate::support::body::TestBody;
+use crate::support::run;
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_object::{BucketQuery, BucketView, Condition, PutTarget, Store, StoreError};
 use std::time::Duration;
-use support::body::TestBody;
-use support::run;
-use support::world::{Faults, World};
 
 static KEY: Bytes = Bytes::from_static(b"key");
 
@@ -65,7 +63,7 @@ fn only_an_empty_bucket_is_deleted_and_its_name_can_be_used_again() {
         assert_eq!(one.delete_bucket("photos").await, Ok(true));
         for store in [&one, &two] {
             assert_eq!(store.bucket("photos").await, Err(StoreError::NoSuchBucket));
-            assert_eq!(store.delete_bucket("photos").await, Err(StoreError::NoSuchBucket));
+            assert_eq!(store.catalog.delete_bucket("photos").await, Err(StoreError::NoSuchBucket));
         }
         assert_eq!(
             put(&two, renewed).await,
@@ -83,18 +81,18 @@ fn a_deletion_that_is_not_applied_everywhere_reports_that_and_can_be_repeated() 
     run(async move |runtime| {
         let world = World::new(&runtime, 3, 1, 2, 1);
         let store = world.store(0);
-        store.create_bucket("photos").await.expect("create");
+        store.catalog.create_bucket("photos").await.expect("create");
         world.set_down(2, true);
-        assert_eq!(store.delete_bucket("photos").await, Ok(true), "W = 2 of 3 nodes are enough");
-        store.create_bucket("photos").await.expect("create");
+        assert_eq!(store.catalog.delete_bucket("photos").await, Ok(true), "W = 2 of 3 nodes are enough");
+        store.catalog.create_bucket("photos").await.expect("create");
         world.set_down(1, true);
-        let result = store.delete_bucket("photos").await;
+        let result = store.catalog.delete_bucket("photos").await;
         assert!(
             matches!(result, Err(StoreError::Unavailable(_) | StoreError::Unknown(_))),
             "{result:?}"
         );
         world.set_down(1, false);
-        assert_eq!(store.delete_bucket("photos").await, Ok(true));
+        assert_eq!(store.catalog.delete_bucket("photos").await, Ok(true));
     });
 }
 

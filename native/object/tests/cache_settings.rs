@@ -1,13 +1,9 @@
 //! The record of a cache bucket: creation, new limits, the settings that it refuses, and its report.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{CacheLimits, Condition, EtagAlgorithm, StoreError, Versioning};
-use support::run;
-use support::world::World;
 
 const SMALL: CacheLimits = CacheLimits {
     max_bytes: 1 << 20,
@@ -29,26 +25,28 @@ fn every_node_follows_the_limits_and_no_bucket_changes_its_kind() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let (store, other) = (world.store(0), world.store(1));
-        let created = store.create_cache_bucket("kv", SMALL).await.expect("create");
+        let created = store.catalog.create_cache_bucket("kv", SMALL).await.expect("create");
         assert_eq!(other.bucket_name(created.id).as_deref(), Some("kv"));
         assert_eq!(other.bucket("kv").await.expect("bucket").cache, Some(SMALL));
         assert_eq!(other.etag_of_new("kv", false).await, Ok(EtagAlgorithm::Crc64));
-        store.resize_cache("kv", LARGE).await.expect("resize");
+        store.catalog.resize_cache("kv", LARGE).await.expect("resize");
         assert_eq!(other.bucket("kv").await.expect("bucket").cache, Some(LARGE));
-        let policy = store.write_bucket_settings("kv", "policy", Some(Bytes::from("text")), Condition::None);
+        let policy = store
+            .catalog
+            .write_bucket_settings("kv", "policy", Some(Bytes::from("text")), Condition::None);
         policy.await.expect("policy");
         let view = other.bucket("kv").await.expect("bucket");
         assert_eq!((view.id, view.cache), (created.id, Some(LARGE)));
 
-        store.create_bucket("durable").await.expect("create");
-        assert_eq!(store.create_bucket("kv").await, Err(StoreError::PreconditionFailed));
+        store.catalog.create_bucket("durable").await.expect("create");
+        assert_eq!(store.catalog.create_bucket("kv").await, Err(StoreError::PreconditionFailed));
         assert_eq!(
-            store.create_cache_bucket("durable", SMALL).await,
+            store.catalog.create_cache_bucket("durable", SMALL).await,
             Err(StoreError::PreconditionFailed)
         );
-        assert_refused(store.resize_cache("durable", SMALL).await, "is durable");
+        assert_refused(store.catalog.resize_cache("durable", SMALL).await, "is durable");
         assert_eq!(other.bucket("durable").await.expect("bucket").cache, None);
-        assert_eq!(store.resize_cache("none", SMALL).await, Err(StoreError::NoSuchBucket));
+        assert_eq!(store.catalog.resize_cache("none", SMALL).await, Err(StoreError::NoSuchBucket));
     });
 }
 
@@ -57,9 +55,9 @@ fn every_node_can_name_a_cache_that_reuses_the_name_of_a_deleted_bucket() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let (store, other) = (world.store(0), world.store(1));
-        store.create_bucket("kv").await.expect("create");
-        assert_eq!(store.delete_bucket("kv").await, Ok(true));
-        let created = store.create_cache_bucket("kv", SMALL).await.expect("create");
+        store.catalog.create_bucket("kv").await.expect("create");
+        assert_eq!(store.catalog.delete_bucket("kv").await, Ok(true));
+        let created = store.catalog.create_cache_bucket("kv", SMALL).await.expect("create");
         assert_eq!(other.bucket_name(created.id).as_deref(), Some("kv"));
     });
 }
@@ -69,18 +67,18 @@ fn features_of_durable_buckets_are_refused_by_name() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let store = world.store(0);
-        store.create_cache_bucket("kv", SMALL).await.expect("create");
+        store.catalog.create_cache_bucket("kv", SMALL).await.expect("create");
         for versioning in [Versioning::Enabled, Versioning::Suspended] {
-            assert_refused(store.set_versioning("kv", versioning).await, "versioning");
+            assert_refused(store.catalog.set_versioning("kv", versioning).await, "versioning");
         }
         assert_refused(
-            store.write_object_lock("kv", Bytes::from("enabled\n")).await,
+            store.catalog.write_object_lock("kv", Bytes::from("enabled\n")).await,
             "cannot have Object Lock",
         );
         for (setting, feature) in [("quota", "quota"), ("lifecycle", "lifecycle"), ("etag", "ETag")] {
-            let write = |text| store.write_bucket_settings("kv", setting, text, Condition::None);
+            let write = |text| store.catalog.write_bucket_settings("kv", setting, text, Condition::None);
             assert_refused(write(Some(Bytes::from("text"))).await, feature);
-            assert_eq!(store.read_bucket_settings("kv", setting).await, Ok(None));
+            assert_eq!(store.catalog.read_bucket_settings("kv", setting).await, Ok(None));
             assert_eq!(write(None).await, Ok(()), "a removal of {setting}");
         }
     });
@@ -92,7 +90,7 @@ fn no_cache_is_created_until_all_nodes_are_upgraded() {
         let world = World::new(&runtime, 1, 1, 2, 2);
         world.oldest_version.set(2);
         let store = world.store(0);
-        let refused = store.create_cache_bucket("kv", SMALL).await;
+        let refused = store.catalog.create_cache_bucket("kv", SMALL).await;
         assert!(matches!(refused, Err(StoreError::Unavailable(_))), "{refused:?}");
         assert_eq!(store.bucket("kv").await, Err(StoreError::NoSuchBucket));
     });
@@ -103,11 +101,11 @@ fn a_report_has_the_limits_and_counts_the_drives_that_are_missing() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let store = world.store(0);
-        store.create_bucket("durable").await.expect("create");
-        store.create_cache_bucket("kv", SMALL).await.expect("create");
+        store.catalog.create_bucket("durable").await.expect("create");
+        store.catalog.create_cache_bucket("kv", SMALL).await.expect("create");
         for unavailable in [0, 1] {
             world.set_down(3, unavailable == 1);
-            let (reports, _) = store.report_buckets().await.expect("report");
+            let (reports, _) = store.catalog.report_buckets().await.expect("report");
             let caches = reports
                 .iter()
                 .map(|report| report.cache.map(|cache| (cache.limits, cache.unavailable_drives)));

@@ -1,14 +1,12 @@
 //! Many writers of one key at once: all of them are served.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::run_seeded;
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use openlake_object::{Condition, PutTarget, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect};
-use support::run_seeded;
-use support::world::{Faults, World};
 
 const KEY: Bytes = Bytes::from_static(b"hot");
 const WRITERS: usize = 50;

@@ -1,16 +1,12 @@
 //! Copies: the body of one object is stored as another.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, join_all};
 use openlake_object::{Body, BodyError, BucketView, Condition, Finish, ObjectBody, PutTarget, Store, StoredBytes};
-use support::body::{TestBody, collect, pattern};
-use support::run;
-use support::world::World;
 
 struct CopiedBody {
     length: u64,
@@ -73,7 +69,7 @@ fn copies_at_once_do_not_wait_for_each_others_memory() {
         // Two copies have room, and each needs it for reading as well as for writing.
         world.body_bytes.set(8 << 20);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         let bytes = pattern(5, 3 << 20);
         let mut body = TestBody::new(&bytes, 256 << 10, [1; 16]);
         store.put(target(bucket, "source".to_owned()), &mut body).await.expect("put");
@@ -92,7 +88,7 @@ fn within_an_erasure_set_drives_copy_their_shards_themselves() {
     run(async move |runtime| {
         let world = World::new(&runtime, 32, 1, 2, 2);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         let bytes = pattern(6, (9 << 20) + 77);
         let mut body = TestBody::new(&bytes, 256 << 10, [1; 16]);
         store.put(target(bucket, "source".to_owned()), &mut body).await.expect("put");

@@ -1,14 +1,12 @@
 //! Keys that gathered writes of which none was ever complete: as many as drives take. They can be read, written and deleted.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Coding, Key, Kind, Record, Request, Shard, Space, WriteId};
 use openlake_object::{BucketView, Condition, PutTarget, Store, StoreError};
 use std::rc::Rc;
-use support::body::{TestBody, collect};
-use support::run;
-use support::world::World;
 
 const KEY: Bytes = Bytes::from_static(b"key");
 
@@ -85,7 +83,7 @@ fn a_key_that_takes_no_more_writes_is_settled_and_takes_them_again() {
             run(async move |runtime| {
                 let world = World::new(&runtime, 1, 1, 2, 2);
                 let store = world.store(0);
-                let bucket = store.create_bucket("photos").await.expect("create");
+                let bucket = store.catalog.create_bucket("photos").await.expect("create");
                 if holds_before {
                     put(&store, bucket, Condition::None, b"first").await.expect("put");
                 }

@@ -1,19 +1,15 @@
 //! Encrypted objects can be read entirely and in ranges, with the correct keys only.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{OpenBody, TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::upload::KEY;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{
     AskedEncryption, BucketView, Condition, CustomerKey, MasterKey, Metadata, PutTarget, Range, Store, StoreError, Versioning, opens_object,
 };
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{OpenBody, TestBody, collect, pattern};
-use support::run;
-use support::upload::KEY;
-use support::world::World;
 
 const CHUNK: usize = 64 << 10;
 
@@ -31,7 +27,7 @@ fn set_master_keys(world: &World, ids: &[u8]) {
 async fn start(world: &Rc<World>) -> (Store, BucketView) {
     set_master_keys(world, &[1]);
     let store = world.store(0);
-    let bucket = store.create_bucket("bucket").await.expect("create");
+    let bucket = store.catalog.create_bucket("bucket").await.expect("create");
     (store, bucket)
 }
 
@@ -218,7 +214,11 @@ fn versions_and_changed_metadata_stay_readable() {
     run(async |runtime| {
         let world = World::new(&runtime, 4, 1, 2, 1);
         let (store, _) = start(&world).await;
-        store.set_versioning("bucket", Versioning::Enabled).await.expect("versioning");
+        store
+            .catalog
+            .set_versioning("bucket", Versioning::Enabled)
+            .await
+            .expect("versioning");
         let bucket = store.bucket("bucket").await.expect("bucket");
         let mut versions = Vec::new();
         for (seed, size) in [(1, 100), (2, 3 << 20), (3, 500_000)] {
@@ -272,12 +272,14 @@ fn a_bucket_encrypts_what_does_not_ask() {
         assert!(asked(&store).await.expect("none").is_none());
         let text = Some(Bytes::from_static(b"AES256"));
         store
+            .catalog
             .write_bucket_settings("bucket", "encryption", text, Condition::None)
             .await
             .expect("setting");
         assert!(asked(&world.store(1)).await.expect("encrypted").is_some());
         let newer = Some(Bytes::from_static(b"something newer"));
         store
+            .catalog
             .write_bucket_settings("bucket", "encryption", newer, Condition::None)
             .await
             .expect("setting");
@@ -295,12 +297,14 @@ fn settings_of_hidden_buckets_are_encrypted() {
         let world = World::new(&runtime, 7, 1, 2, 1);
         let (store, _) = start(&world).await;
         let hidden = ".openlake.secrets";
-        store.create_bucket(hidden).await.expect("create");
+        store.catalog.create_bucket(hidden).await.expect("create");
         let text = "secret of a user";
         for name in [hidden, "bucket"] {
-            let written = store.write_bucket_settings(name, "key", Some(Bytes::from(text)), Condition::None);
+            let written = store
+                .catalog
+                .write_bucket_settings(name, "key", Some(Bytes::from(text)), Condition::None);
             written.await.expect("written");
-            let read = store.read_bucket_settings(name, "key").await.expect("read").expect("there");
+            let read = store.catalog.read_bucket_settings(name, "key").await.expect("read").expect("there");
             assert_eq!(read.text, text);
         }
         set_master_keys(&world, &[2, 1]);
@@ -325,6 +329,7 @@ fn settings_of_hidden_buckets_are_encrypted() {
             text
         );
         store
+            .catalog
             .write_bucket_settings(hidden, "key", None, Condition::None)
             .await
             .expect("removed");

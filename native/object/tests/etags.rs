@@ -1,18 +1,14 @@
 //! CRC64 ETags: when new objects get them, and that their suffix is stored and kept.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, part, start};
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{
     AskedEncryption, BucketView, CompletePart, Condition, CustomerKey, EtagAlgorithm, MasterKey, Metadata, NEWEST_CLUSTER_VERSION,
     PartRange, PutTarget, Store,
 };
-use support::body::{TestBody, pattern};
-use support::run;
-use support::upload::{KEY, part, start};
-use support::world::World;
 
 const DIGEST: [u8; 16] = [9; 16];
 
@@ -31,7 +27,9 @@ fn target(bucket: BucketView) -> PutTarget {
 }
 
 async fn set(store: &Store, text: Option<&'static str>) {
-    let written = store.write_bucket_settings("bucket", "etag", text.map(Bytes::from), Condition::None);
+    let written = store
+        .catalog
+        .write_bucket_settings("bucket", "etag", text.map(Bytes::from), Condition::None);
     written.await.expect("setting");
 }
 
@@ -40,7 +38,7 @@ fn the_algorithm_follows_the_setting_on_every_node_and_is_cached() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let (store, other) = (world.store(0), world.store(1));
-        store.create_bucket("bucket").await.expect("create");
+        store.catalog.create_bucket("bucket").await.expect("create");
         for (text, expected) in [
             (Some("CRC64\n"), EtagAlgorithm::Crc64),
             (None, EtagAlgorithm::Md5),
@@ -62,7 +60,7 @@ fn the_algorithm_is_md5_until_all_nodes_are_upgraded() {
         let world = World::new(&runtime, 1, 1, 2, 2);
         world.oldest_version.set(2);
         let store = world.store(0);
-        store.create_bucket("bucket").await.expect("create");
+        store.catalog.create_bucket("bucket").await.expect("create");
         set(&store, Some("CRC64\n")).await;
         for (version, expected) in [(2, EtagAlgorithm::Md5), (NEWEST_CLUSTER_VERSION, EtagAlgorithm::Crc64)] {
             world.oldest_version.set(version);
@@ -80,7 +78,7 @@ fn the_suffix_survives_a_change_of_metadata_whether_shards_are_shared_or_copied(
             let world = World::new(&runtime, 1, 1, 2, 2);
             world.oldest_version.set(version);
             let store = world.store(0);
-            let bucket = store.create_bucket("bucket").await.expect("create");
+            let bucket = store.catalog.create_bucket("bucket").await.expect("create");
             let tag = |metadata: &mut Metadata| {
                 metadata.set_tags([("a", "b")]);
                 Ok(())
@@ -123,7 +121,7 @@ fn the_etag_of_a_customers_object_never_shows_its_crcs() {
                 state.keys().replace(vec![MasterKey { id, secret }]);
             }
             let store = world.store(0);
-            let bucket = store.create_bucket("bucket").await.expect("create");
+            let bucket = store.catalog.create_bucket("bucket").await.expect("create");
             let mut etags = vec![DIGEST];
             for _ in 0..2 {
                 let asked = AskedEncryption::Customer(CustomerKey([7; 32]));

@@ -3,17 +3,15 @@
 //! Each operation that writes meets an outage that begins at each of its calls in turn. What clients see afterwards is what they saw
 //! before, unless the operation reported that its outcome is unknown.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::run;
+use crate::support::upload::{KEY, metadata, part, start};
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_io::Runtime;
 use openlake_object::{BucketQuery, BucketView, CompletePart, Condition, PartRange, PutTarget, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect};
-use support::run;
-use support::upload::{KEY, metadata, part, start};
-use support::world::World;
 
 /// What the operations are tried on: a bucket with an upload of one part and, unless it is to be deleted, an object.
 struct Scene {
@@ -109,7 +107,7 @@ impl Scene {
     }
     async fn put_setting(&self, text: Option<&'static str>, condition: Condition) -> Result<(), StoreError> {
         let text = text.map(|text| Bytes::from_static(text.as_bytes()));
-        self.store.write_bucket_settings("bucket", "tagging", text, condition).await
+        self.store.catalog.write_bucket_settings("bucket", "tagging", text, condition).await
     }
     async fn complete(&self, condition: Condition) -> Result<(), StoreError> {
         self.store
@@ -131,8 +129,8 @@ impl Scene {
             Write::PutIfAbsent => self.put(b"next", Condition::Absent).await,
             Write::PutLarge => self.put(&[7; 500_000], Condition::None).await,
             Write::Delete => store.delete(self.target(Condition::None)).await.map(drop),
-            Write::CreateBucket => store.create_bucket("other").await.map(drop),
-            Write::DeleteBucket => store.delete_bucket("bucket").await.map(drop),
+            Write::CreateBucket => store.catalog.create_bucket("other").await.map(drop),
+            Write::DeleteBucket => store.catalog.delete_bucket("bucket").await.map(drop),
             Write::CreateUpload => store.create_upload(bucket, &KEY, metadata()).await.map(drop),
             Write::PutPart => part(store, bucket, self.upload, 2, b"more").await.map(drop),
             Write::Complete | Write::CompleteAgain => self.complete(Condition::None).await,
@@ -159,8 +157,8 @@ impl Scene {
         match read {
             Read::Get => store.get(bucket, &KEY, None, None).await.map(drop),
             Read::List => store.list(bucket, &nothing, b"", &nothing, 9).await.map(drop),
-            Read::Setting => store.read_bucket_settings("bucket", "tagging").await.map(drop),
-            Read::Buckets => store.list_buckets(&BucketQuery::ALL).await.map(drop),
+            Read::Setting => store.catalog.read_bucket_settings("bucket", "tagging").await.map(drop),
+            Read::Buckets => store.catalog.list_buckets(&BucketQuery::ALL).await.map(drop),
             Read::Uploads => store.list_uploads(bucket, &nothing, b"", &nothing, 9).await.map(drop),
             Read::Parts => store.list_parts(bucket, &KEY, self.upload, PartRange::ALL).await.map(drop),
         }
@@ -175,12 +173,13 @@ impl Scene {
             Err(error) => Err(error),
         };
         let buckets = store
+            .catalog
             .list_buckets(&BucketQuery::ALL)
             .await
             .map(|buckets| buckets.into_iter().map(|row| row.0).collect::<Vec<_>>());
         let uploads = store.list_uploads(bucket, &nothing, b"", &nothing, 9).await.map(|page| page.rows);
         let parts = store.list_parts(bucket, &KEY, self.upload, PartRange::ALL).await;
-        let setting = store.read_bucket_settings("bucket", "tagging").await;
+        let setting = store.catalog.read_bucket_settings("bucket", "tagging").await;
         format!(
             "{object:?}\n{buckets:?}\n{uploads:?}\n{parts:?}\n{setting:?}\n{:?}",
             found.map(|bucket| bucket.id)

@@ -1,11 +1,10 @@
 //! Lifecycle rules: what is due goes, held against a simple model, and what was changed or protected meanwhile stays.
 
-#![forbid(unsafe_code)]
-
-#[path = "lifecycle/model.rs"]
 mod model;
-mod support;
 
+use crate::support::body::TestBody;
+use crate::support::run_for;
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Kind, Space};
@@ -15,9 +14,6 @@ use openlake_object::{
 };
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::TestBody;
-use support::run_for;
-use support::world::{Faults, World};
 
 const HOUR: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -32,9 +28,9 @@ struct Shop {
 /// A bucket with these rules.
 async fn shop(world: &Rc<World>, versioning: Versioning, rules: &str) -> Shop {
     let store = world.store(0);
-    store.create_bucket("bucket").await.expect("create");
+    store.catalog.create_bucket("bucket").await.expect("create");
     if versioning != Versioning::Off {
-        store.set_versioning("bucket", versioning).await.expect("versioning");
+        store.catalog.set_versioning("bucket", versioning).await.expect("versioning");
     }
     let mut shop = Shop {
         world: world.clone(),
@@ -48,7 +44,11 @@ async fn shop(world: &Rc<World>, versioning: Versioning, rules: &str) -> Shop {
 impl Shop {
     async fn set_rules(&mut self, rules: Option<&str>) {
         let text = rules.map(|rules| Bytes::copy_from_slice(rules.as_bytes()));
-        let written = self.store.write_bucket_settings("bucket", "lifecycle", text, Condition::None).await;
+        let written = self
+            .store
+            .catalog
+            .write_bucket_settings("bucket", "lifecycle", text, Condition::None)
+            .await;
         written.expect("rules");
         self.bucket = self.store.bucket("bucket").await.expect("bucket");
     }
@@ -78,7 +78,7 @@ impl Shop {
         self.store.change_metadata(self.bucket, &key, version, &change).await.map(drop)
     }
     async fn expire(&self) -> Expired {
-        self.store.expire("bucket").await.expect("a pass")
+        self.store.lifecycle.expire("bucket").await.expect("a pass")
     }
     async fn keys(&self) -> Vec<String> {
         let nothing = Bytes::new();
@@ -136,7 +136,7 @@ fn the_slowest_clock_counts_and_too_few_clocks_remove_nothing() {
         assert_eq!(shop.expire().await, Expired::default());
         world.set_behind(2, Duration::ZERO);
         world.deafen(&[2, 3]);
-        let refused = shop.store.expire("bucket").await;
+        let refused = shop.store.lifecycle.expire("bucket").await;
         assert!(matches!(refused, Err(StoreError::Unavailable(_))), "{refused:?}");
         assert_eq!(shop.keys().await, ["old/a"]);
         world.deafen(&[]);
@@ -222,7 +222,7 @@ fn no_removal_begins_after_its_rule_was_removed() {
                 written.expect("rules");
                 shop.keys().await.len()
             };
-            let (expired, then) = join(shop.store.expire("bucket"), change).await;
+            let (expired, then) = join(shop.store.lifecycle.expire("bucket"), change).await;
             let left = shop.keys().await.len();
             assert!(left + AT_ONCE >= then, "seed {seed}: {then} objects, then {left}: {expired:?}");
             usize::from(left > 0)

@@ -1,10 +1,12 @@
 //! Random histories of one key, with loss, delay, crashed coordinators, restarting and absent drives, clocks that differ: all responses
 //! must be explained by some order of their operations.
 //!
-//! A failure prints its seed; `OPENLAKE_SEED=<seed> cargo test -p openlake-object --test linearizable` runs just that one.
+//! A failure prints its seed; `OPENLAKE_SEED=<seed> npm test -- object/tests/linearizable.rs` runs just that one.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::linear::{Entry, Event, is_linearizable};
+use crate::support::run_seeded;
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use futures_util::future::{Either, join_all, select};
 use openlake_drive::{Key, Space};
@@ -13,10 +15,6 @@ use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect};
-use support::linear::{Entry, Event, is_linearizable};
-use support::run_seeded;
-use support::world::{Faults, World};
 
 const KEY: &[u8] = b"the key";
 const CLIENTS: u32 = 3;

@@ -1,13 +1,11 @@
 //! A page of buckets, parts or versions costs what it shows, however many there are.
 
-mod support;
-
+use crate::support::run;
+use crate::support::upload::{KEY, part, start};
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{BucketQuery, Condition, PartRange, PutTarget, VersionMarker, Versioning};
 use std::time::Duration;
-use support::run;
-use support::upload::{KEY, part, start};
-use support::world::World;
 
 #[test]
 fn a_page_of_buckets_reads_neither_hidden_buckets_nor_other_pages() {
@@ -16,7 +14,7 @@ fn a_page_of_buckets_reads_neither_hidden_buckets_nor_other_pages() {
         let store = world.store(0);
         for number in 0..1500 {
             for name in [format!(".openlake.key.{number:04}"), format!("b{number:04}")] {
-                store.create_bucket(&name).await.expect("create");
+                store.catalog.create_bucket(&name).await.expect("create");
             }
         }
         let page = async |prefix: &str, after: &str, is_hidden| {
@@ -27,7 +25,7 @@ fn a_page_of_buckets_reads_neither_hidden_buckets_nor_other_pages() {
                 is_hidden,
             };
             let before = world.calls.get();
-            let rows = store.list_buckets(&query).await.expect("list");
+            let rows = store.catalog.list_buckets(&query).await.expect("list");
             assert!(world.calls.get() - before <= 3, "{query:?} took more than one round");
             rows.into_iter().map(|(name, ..)| name).collect::<Vec<_>>()
         };
@@ -42,7 +40,7 @@ fn a_page_of_buckets_reads_neither_hidden_buckets_nor_other_pages() {
         for prefix in [".", ".openlake.key.", &"b".repeat(5000)] {
             assert_eq!(page(prefix, ".", false).await, [""; 0]);
         }
-        assert_eq!(store.list_buckets(&BucketQuery::ALL).await.map(|rows| rows.len()), Ok(1500));
+        assert_eq!(store.catalog.list_buckets(&BucketQuery::ALL).await.map(|rows| rows.len()), Ok(1500));
     });
 }
 
@@ -74,7 +72,7 @@ fn a_page_of_versions_receives_no_deleted_keys() {
     run(async move |runtime| {
         let world = World::new(&runtime, 3, 1, 2, 1);
         let store = world.store(0);
-        store.create_bucket("bucket").await.expect("create");
+        store.catalog.create_bucket("bucket").await.expect("create");
         let delete = async |key: String| {
             let (bucket, key, condition) = (store.bucket("bucket").await.expect("bucket"), key.into(), Condition::None);
             store.delete(PutTarget { bucket, key, condition }).await.expect("delete");
@@ -82,7 +80,11 @@ fn a_page_of_versions_receives_no_deleted_keys() {
         for number in 0..400 {
             delete(format!("gone/{number}")).await;
         }
-        store.set_versioning("bucket", Versioning::Enabled).await.expect("versioning");
+        store
+            .catalog
+            .set_versioning("bucket", Versioning::Enabled)
+            .await
+            .expect("versioning");
         delete("marker".to_owned()).await;
         runtime.sleep(Duration::from_secs(1)).await;
         let (bucket, key) = (store.bucket("bucket").await.expect("bucket"), Bytes::new());

@@ -1,15 +1,13 @@
 //! Lists: byte order over all sets, common prefixes, pages, what must not appear, and 503 instead of a short list.
 
-mod support;
-
+use crate::support::body::TestBody;
+use crate::support::world::{Faults, World};
+use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use openlake_object::{BucketView, Condition, ListPage, PutTarget, Store, StoreError};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::TestBody;
-use support::world::{Faults, World};
-use support::{run, run_seeded};
 
 fn target(bucket: BucketView, key: &str) -> PutTarget {
     PutTarget {
@@ -75,7 +73,7 @@ fn expected(keys: &BTreeSet<String>, prefix: &str, delimiter: &str) -> (Vec<Stri
 async fn world(runtime: &openlake_io::Runtime, seed: u64, sets: u32) -> (Rc<World>, Store, BucketView) {
     let world = World::new(runtime, seed, sets, 2, 2);
     let store = world.store(0);
-    let bucket = store.create_bucket("bucket").await.expect("create");
+    let bucket = store.catalog.create_bucket("bucket").await.expect("create");
     (world, store, bucket)
 }
 

@@ -1,8 +1,9 @@
 //! Degraded reads: an unavailable slot costs a GET reconstruction but no further round trips, and each cause has its counter. A set
 //! without a quorum still names what it holds.
 
-mod support;
-
+use crate::support::body::{TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_io::Runtime;
 use openlake_object::{BucketView, Condition, DegradedReads, Metadata, PutTarget, RemainsKind, Store, StoreError, Versioning};
@@ -10,9 +11,6 @@ use openlake_peer::{Port, SharedPort, Urgency};
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect, pattern};
-use support::run;
-use support::world::World;
 
 const KEY: Bytes = Bytes::from_static(b"large");
 /// Stripes of 256 KiB, read by the MiB.
@@ -23,7 +21,7 @@ const WAY: Duration = Duration::from_millis(5);
 async fn cluster(runtime: &Runtime) -> (Rc<World>, Store, BucketView, Vec<u8>) {
     let world = World::new(runtime, 1, 1, 2, 2);
     let store = world.store(0);
-    let bucket = store.create_bucket("bucket").await.expect("create");
+    let bucket = store.catalog.create_bucket("bucket").await.expect("create");
     let bytes = pattern(7, BYTES);
     let target = PutTarget {
         bucket,
@@ -173,9 +171,13 @@ fn the_last_drive_of_a_set_names_every_version_and_upload_once() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let store = world.store(0);
-        let plain = store.create_bucket("plain").await.expect("create");
-        store.create_bucket("versioned").await.expect("create");
-        store.set_versioning("versioned", Versioning::Enabled).await.expect("versioning");
+        let plain = store.catalog.create_bucket("plain").await.expect("create");
+        store.catalog.create_bucket("versioned").await.expect("create");
+        store
+            .catalog
+            .set_versioning("versioned", Versioning::Enabled)
+            .await
+            .expect("versioning");
         let versioned = store.bucket("versioned").await.expect("bucket");
         let target = |bucket, key: &'static str| PutTarget {
             bucket,

@@ -1,13 +1,11 @@
 //! A range of an object with 10,000 parts reads only the block of the manifest that lists its parts.
 
-mod support;
-
+use crate::support::body::{collect, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, part, start};
+use crate::support::world::World;
 use openlake_object::{BucketView, Condition, Range, Store};
 use std::rc::Rc;
-use support::body::{collect, pattern};
-use support::run;
-use support::upload::{KEY, part, start};
-use support::world::World;
 
 const PARTS: u16 = 10_000;
 const PART: u64 = 5 << 20;

@@ -1,17 +1,13 @@
 //! Changing an object's metadata affects neither its bytes nor concurrent writes.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, part, start};
+use crate::support::world::World;
 use bytes::Bytes;
 use futures_util::future::{join, join_all};
 use openlake_object::{BucketView, Condition, Metadata, ObjectInfo, PartRange, PutTarget, Store, StoreError};
 use std::time::Duration;
-use support::body::{TestBody, collect, pattern};
-use support::run;
-use support::upload::{KEY, part, start};
-use support::world::World;
 
 const AGE: Duration = Duration::from_secs(60);
 
@@ -48,7 +44,7 @@ fn bytes_etag_and_time_stay() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 2, 2, 2);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         assert_eq!(tag(&store, bucket, "a").await.map(drop), Err(StoreError::NoSuchKey));
         for length in [0, 5, 3 << 20] {
             let bytes = pattern(7, length);
@@ -87,7 +83,7 @@ fn of_changes_at_once_none_is_lost() {
     run(async move |runtime| {
         let world = World::new(&runtime, 2, 1, 2, 2);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         put(&store, bucket, b"bytes", 1).await;
         let stores: Vec<Store> = (0..4).map(|node| world.store(node)).collect();
         let keys: Vec<String> = (0..4).map(|number| format!("key {number}")).collect();
@@ -108,7 +104,7 @@ fn a_change_does_not_bring_back_what_is_overwritten_meanwhile() {
         for round in 0..40u64 {
             let world = World::new(&runtime, round, 1, 2, 2);
             let store = world.store(0);
-            let bucket = store.create_bucket("bucket").await.expect("create");
+            let bucket = store.catalog.create_bucket("bucket").await.expect("create");
             // The same ETag: only the version tells the two apart.
             let (old, new) = (pattern(1, 600_000), pattern(2, 600_000));
             put(&store, bucket, &old, 1).await;
@@ -141,7 +137,7 @@ fn a_multipart_object_keeps_its_parts() {
             let changed = tag(&store, bucket, key).await.expect("changed");
             assert_eq!((changed.etag, changed.etag_parts), (completed.etag, 2));
             runtime.sleep(AGE * 2).await;
-            assert_eq!(store.sweep_uploads(bucket, AGE).await, Ok(0));
+            assert_eq!(store.reconciler.sweep_uploads(bucket, AGE).await, Ok(0));
             assert!(read(&store, bucket).await == bytes.concat());
         }
         let (info, listed, _) = store.object_parts(bucket, &KEY, None, PartRange::ALL).await.expect("parts");
@@ -153,7 +149,11 @@ fn a_multipart_object_keeps_its_parts() {
         assert_eq!(store.abort_upload(bucket, &KEY, upload).await, Err(StoreError::NoSuchUpload));
         put(&store, bucket, b"newer", 4).await;
         runtime.sleep(AGE * 2).await;
-        assert_eq!(store.sweep_uploads(bucket, AGE).await, Ok(1), "nobody needs the parts any more");
+        assert_eq!(
+            store.reconciler.sweep_uploads(bucket, AGE).await,
+            Ok(1),
+            "nobody needs the parts any more"
+        );
         assert_eq!(
             store
                 .object_parts(bucket, &KEY, None, PartRange::ALL)
@@ -182,7 +182,7 @@ fn parts_stay_also_if_their_upload_could_not_note_that_it_was_completed() {
             }
             assert_eq!(store.abort_upload(bucket, &KEY, upload).await, Err(StoreError::NoSuchUpload));
             runtime.sleep(AGE * 30).await;
-            assert_eq!(store.sweep_uploads(bucket, AGE).await, Ok(0));
+            assert_eq!(store.reconciler.sweep_uploads(bucket, AGE).await, Ok(0));
             assert_eq!(read(&store, bucket).await, b"part", "after {calls} calls");
             true
         })

@@ -1,16 +1,14 @@
 //! Multipart uploads from the first part to the last byte read.
 
-mod support;
-
+use crate::support::body::{SlowBody, TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, metadata, part, start};
+use crate::support::world::World;
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Key, Space};
 use openlake_object::{CompletePart, Condition, PartRange, PutTarget, Range, StoreError};
 use std::time::Duration;
-use support::body::{SlowBody, TestBody, collect, pattern};
-use support::run;
-use support::upload::{KEY, metadata, part, start};
-use support::world::World;
 
 const PART: usize = 5 << 20;
 
@@ -139,7 +137,7 @@ fn parts_of_replaced_and_deleted_objects_are_swept_and_those_of_live_ones_stay()
             .expect("complete");
         let age = Duration::from_secs(60);
         runtime.sleep(age * 2).await;
-        assert_eq!(store.sweep_uploads(bucket, age).await, Ok(0), "the object is there");
+        assert_eq!(store.reconciler.sweep_uploads(bucket, age).await, Ok(0), "the object is there");
         let (_, _, _, body) = store.get(bucket, &KEY, None, None).await.expect("get");
         assert_eq!(collect(body).await.expect("body"), b"part");
         let target = PutTarget {
@@ -148,11 +146,15 @@ fn parts_of_replaced_and_deleted_objects_are_swept_and_those_of_live_ones_stay()
             condition: Condition::None,
         };
         store.delete(target).await.expect("delete");
-        assert_eq!(store.sweep_uploads(bucket, age * 9).await, Ok(0), "too young");
-        assert_eq!(store.sweep_uploads(bucket, age).await, Ok(0), "who reads it may still be at it");
+        assert_eq!(store.reconciler.sweep_uploads(bucket, age * 9).await, Ok(0), "too young");
+        assert_eq!(
+            store.reconciler.sweep_uploads(bucket, age).await,
+            Ok(0),
+            "who reads it may still be at it"
+        );
         runtime.sleep(age * 2).await;
-        assert_eq!(store.sweep_uploads(bucket, age).await, Ok(1));
-        assert_eq!(store.sweep_uploads(bucket, age).await, Ok(0));
+        assert_eq!(store.reconciler.sweep_uploads(bucket, age).await, Ok(1));
+        assert_eq!(store.reconciler.sweep_uploads(bucket, age).await, Ok(0));
         assert_eq!(
             store.list_parts(bucket, &KEY, upload, PartRange::ALL).await,
             Err(StoreError::NoSuchUpload)
@@ -180,7 +182,7 @@ fn parts_of_an_object_that_is_replaced_all_the_time_are_swept() {
                 condition: Condition::None,
             };
             store.put(target, &mut TestBody::new(b"newer", 5, [4; 16])).await.expect("put");
-            removed.push(store.sweep_uploads(bucket, age).await.expect("a sweep"));
+            removed.push(store.reconciler.sweep_uploads(bucket, age).await.expect("a sweep"));
         }
         // Replaced first after half of the age, and left behind one age later.
         assert_eq!(removed, [0, 0, 1, 0, 0]);
@@ -269,8 +271,8 @@ fn parts_without_an_upload_are_swept() {
         }
         let age = Duration::from_secs(60);
         runtime.sleep(age * 2).await;
-        assert_eq!(store.sweep_uploads(bucket, age).await, Ok(1));
-        assert_eq!(store.sweep_uploads(bucket, age).await, Ok(0));
+        assert_eq!(store.reconciler.sweep_uploads(bucket, age).await, Ok(1));
+        assert_eq!(store.reconciler.sweep_uploads(bucket, age).await, Ok(0));
         assert_eq!(
             store
                 .list_parts(bucket, &KEY, other, PartRange::ALL)
@@ -311,7 +313,7 @@ fn a_sweep_leaves_no_manifest_behind_that_could_come_back_without_its_parts() {
             let age = Duration::from_secs(60);
             runtime.sleep(age * 30).await;
             // All drives answer: it is provably not complete, and its parts go.
-            assert_eq!(store.sweep_uploads(bucket, age).await, Ok(1), "{:?}", world.newest(&key));
+            assert_eq!(store.reconciler.sweep_uploads(bucket, age).await, Ok(1), "{:?}", world.newest(&key));
             world.set_down(3, true);
             let found = match store.get(bucket, &KEY, None, None).await {
                 Ok((_, _, _, body)) => collect(body).await,
@@ -329,11 +331,11 @@ fn uploads_of_a_deleted_bucket_are_swept() {
         let world = World::new(&runtime, 9, 2, 2, 2);
         let (store, bucket, upload) = start(&world).await;
         part(&store, bucket, upload, 1, b"part").await.expect("part");
-        assert_eq!(store.delete_bucket("bucket").await, Ok(true), "uploads are no objects");
+        assert_eq!(store.catalog.delete_bucket("bucket").await, Ok(true), "uploads are no objects");
         let age = Duration::from_secs(60);
-        assert_eq!(store.sweep_deleted_buckets(age).await, Ok(0), "too young");
+        assert_eq!(store.reconciler.sweep_deleted_buckets(age).await, Ok(0), "too young");
         runtime.sleep(age * 2).await;
-        assert_eq!(store.sweep_deleted_buckets(age).await, Ok(1));
+        assert_eq!(store.reconciler.sweep_deleted_buckets(age).await, Ok(1));
         let left = |space| -> usize {
             let of_set = |set| world.drive_of(set, 0, |drive| drive.live_names(space).len());
             (0..2).map(of_set).sum()

@@ -1,21 +1,17 @@
 //! The version `null` is distinguished from a later `null`, and has a place among the versions of its key also after it was removed.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, pattern};
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{BucketView, Condition, Metadata, PutTarget, Store, VersionId, VersionMarker, VersionPage, Versioning};
 use std::time::Duration;
-use support::body::{TestBody, pattern};
-use support::run;
-use support::world::World;
 
 const KEY: Bytes = Bytes::from_static(b"k");
 
 async fn put(store: &Store, versioning: Versioning, key: Bytes, bytes: &[u8]) -> BucketView {
     if versioning != Versioning::Off {
-        store.set_versioning("bucket", versioning).await.expect("versioning");
+        store.catalog.set_versioning("bucket", versioning).await.expect("versioning");
     }
     let (bucket, condition) = (store.bucket("bucket").await.expect("a bucket"), Condition::None);
     let mut body = TestBody::new(bytes, 70_000, [1; 16]);
@@ -48,7 +44,7 @@ fn a_list_continues_behind_a_null_version_that_was_removed_or_replaced() {
     for (history, is_replaced) in histories.into_iter().flat_map(|history| [(history, false), (history, true)]) {
         run(async move |runtime| {
             let store = World::new(&runtime, 1, 2, 2, 1).store(0);
-            store.create_bucket("bucket").await.expect("create");
+            store.catalog.create_bucket("bucket").await.expect("create");
             for versioning in history {
                 put(&store, versioning, KEY, b"x").await;
             }
@@ -81,7 +77,7 @@ fn a_list_continues_behind_a_null_version_that_was_removed_or_replaced() {
 fn a_null_version_is_read_to_its_end_though_it_is_tagged_and_overwritten() {
     run(async move |runtime| {
         let store = World::new(&runtime, 1, 2, 2, 1).store(0);
-        store.create_bucket("bucket").await.expect("create");
+        store.catalog.create_bucket("bucket").await.expect("create");
         let bytes = pattern(1, 8 << 20);
         let bucket = put(&store, Versioning::Off, KEY, &bytes).await;
         let (.., mut body) = store.get(bucket, &KEY, None, None).await.expect("get");

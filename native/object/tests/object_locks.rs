@@ -1,10 +1,9 @@
 //! Locked versions are never lost: whatever calls come, in whatever order, each is refused or allowed as in a simple model, and all that
 //! the model still has can be read, with the lock that it should have.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use openlake_io::Runtime;
 use openlake_object::{
@@ -13,9 +12,6 @@ use openlake_object::{
 };
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect, pattern};
-use support::run;
-use support::world::{Faults, World};
 
 const BUCKET: &str = "backups";
 const KEYS: [&str; 2] = ["a", "b"];
@@ -57,9 +53,10 @@ impl Vault {
     async fn new(runtime: &Runtime, seed: u64) -> Vault {
         let world = World::new(runtime, seed, 2, 2, 2);
         let store = world.store(0);
-        store.create_bucket(BUCKET).await.expect("create");
-        store.set_versioning(BUCKET, Versioning::Enabled).await.expect("versioning");
+        store.catalog.create_bucket(BUCKET).await.expect("create");
+        store.catalog.set_versioning(BUCKET, Versioning::Enabled).await.expect("versioning");
         store
+            .catalog
             .write_object_lock(BUCKET, Bytes::from_static(b"enabled\n"))
             .await
             .expect("lock");
@@ -261,22 +258,26 @@ impl Vault {
     async fn sweep_all(&mut self) {
         match self.random(5) {
             0 => {
-                let suspended = self.store.set_versioning(BUCKET, Versioning::Suspended).await;
+                let suspended = self.store.catalog.set_versioning(BUCKET, Versioning::Suspended).await;
                 assert!(matches!(suspended, Err(StoreError::Body(error)) if error.code == "InvalidBucketState"));
             }
             1 if self.versions.iter().any(|versions| !versions.is_empty()) => {
-                assert_eq!(self.store.delete_bucket(BUCKET).await, Ok(false));
+                assert_eq!(self.store.catalog.delete_bucket(BUCKET).await, Ok(false));
             }
             2 => {
                 self.runtime.sleep(Duration::from_secs(60)).await;
-                self.store.sweep_uploads(self.bucket, Duration::from_secs(1)).await.expect("sweep");
+                self.store
+                    .reconciler
+                    .sweep_uploads(self.bucket, Duration::from_secs(1))
+                    .await
+                    .expect("sweep");
             }
             3 => {
                 let (mode, days) = (self.random_mode(), 1 + self.random(3));
                 self.default = (self.random(3) > 0).then_some((mode, days));
                 let line = self.default.map(|(mode, days)| format!("default {} {days} days\n", mode.name()));
                 let text = format!("enabled\n{}", line.unwrap_or_default());
-                self.store.write_object_lock(BUCKET, text.into()).await.expect("default");
+                self.store.catalog.write_object_lock(BUCKET, text.into()).await.expect("default");
             }
             _ => {
                 // One node is lost, or comes back.
@@ -360,26 +361,26 @@ fn what_a_bucket_without_the_setting_is_asked_to_lock_is_refused() {
     run(async |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 1);
         let store = world.store(0);
-        store.create_bucket(BUCKET).await.expect("create");
+        store.catalog.create_bucket(BUCKET).await.expect("create");
         let code = |error: StoreError| match error {
             StoreError::Body(error) => error.code,
             other => panic!("{other:?}"),
         };
         let text = Bytes::from_static(b"enabled\n");
-        let early = store.write_object_lock(BUCKET, text.clone()).await;
+        let early = store.catalog.write_object_lock(BUCKET, text.clone()).await;
         assert_eq!(early.map_err(code), Err("InvalidBucketState"));
         let held = AskedLock {
             legal_hold: Some(true),
             retention: None,
         };
         for versioning in [Versioning::Off, Versioning::Enabled, Versioning::Suspended] {
-            store.set_versioning(BUCKET, versioning).await.expect("versioning");
+            store.catalog.set_versioning(BUCKET, versioning).await.expect("versioning");
             let bucket = store.bucket(BUCKET).await.expect("bucket");
             assert_eq!(store.lock_of_new(BUCKET, bucket, held).await.map_err(code), Err("InvalidRequest"));
             assert_eq!(store.lock_of_new(BUCKET, bucket, AskedLock::default()).await, Ok(Vec::new()));
         }
-        store.set_versioning(BUCKET, Versioning::Enabled).await.expect("versioning");
-        store.write_object_lock(BUCKET, text).await.expect("lock");
+        store.catalog.set_versioning(BUCKET, Versioning::Enabled).await.expect("versioning");
+        store.catalog.write_object_lock(BUCKET, text).await.expect("lock");
         let bucket = store.bucket(BUCKET).await.expect("bucket");
         let over = Retention {
             mode: RetentionMode::Governance,

@@ -1,20 +1,18 @@
 //! What clients see of objects: bytes come back as they went in, whatever their size, range and missing drives.
 
-mod support;
-
+use crate::support::body::{OpenBody, SlowBody, TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{BodyError, BucketView, Condition, PutTarget, Range, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{OpenBody, SlowBody, TestBody, collect, pattern};
-use support::run;
-use support::world::World;
 
 const CODINGS: [(u8, u8); 6] = [(1, 1), (1, 2), (2, 1), (2, 2), (4, 2), (1, 0)];
 
 async fn bucket(world: &Rc<World>) -> (Store, BucketView) {
     let store = world.store(0);
-    let view = store.create_bucket("photos").await.expect("create");
+    let view = store.catalog.create_bucket("photos").await.expect("create");
     (store, view)
 }
 
@@ -282,7 +280,7 @@ fn stripes_leave_while_the_body_still_comes() {
     run(async move |runtime| {
         let world = World::new(&runtime, 21, 1, 2, 2);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         let bytes = pattern(1, 2 << 20);
         let mut body = SlowBody::new(TestBody::new(&bytes, 1 << 20, [1; 16]), &runtime, Duration::from_secs(1));
         let target = PutTarget {
@@ -308,7 +306,7 @@ fn a_slot_that_was_left_out_keeps_nothing_staged() {
     run(async move |runtime| {
         let world = World::new(&runtime, 22, 1, 2, 2);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         let bytes = pattern(2, 2 << 20);
         let mut body = SlowBody::new(TestBody::new(&bytes, 1 << 20, [1; 16]), &runtime, Duration::from_secs(1));
         let target = PutTarget {
@@ -335,7 +333,7 @@ fn a_slow_drive_is_waited_for_where_nothing_goes_without_it() {
     run(async move |runtime| {
         let world = World::new(&runtime, 23, 1, 2, 1);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         world.set_down(2, true);
         let bytes = pattern(3, 300_000);
         put(&store, bucket, "key", &bytes).await.expect("put");
@@ -359,7 +357,7 @@ fn without_memory_to_spare_bodies_go_one_piece_at_a_time() {
         let world = World::new(&runtime, 24, 1, 2, 2);
         world.body_bytes.set(0);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         let bytes = pattern(4, 3 << 20);
         // A stripe is 256 KiB; with nothing to spare the body is not read on before it arrived everywhere.
         (0..4).for_each(|slot| world.slow_down(slot, Duration::from_millis(100)));

@@ -1,16 +1,14 @@
 //! Parts that are sent again: the last copy counts, and only that takes space.
 
-mod support;
-
+use crate::support::body::collect;
+use crate::support::upload::{KEY, part, start};
+use crate::support::world::World;
+use crate::support::{run, run_seeded};
 use futures_util::future::{join, join_all};
 use openlake_drive::Space;
 use openlake_object::{Condition, PartRange, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::collect;
-use support::upload::{KEY, part, start};
-use support::world::World;
-use support::{run, run_seeded};
 
 /// Parts that the drives hold.
 fn parts_held(world: &Rc<World>) -> [usize; 4] {

@@ -1,7 +1,8 @@
 //! The cases that decide whether the protocol is right: what one, two or crashed coordinators leave behind.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::world::{Faults, World};
+use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use futures_util::future::{Either, join, select};
 use openlake_drive::{Key, Space};
@@ -9,9 +10,6 @@ use openlake_object::{BucketView, Condition, PutTarget, Store, StoreError};
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect};
-use support::world::{Faults, World};
-use support::{run, run_seeded};
 
 static KEY: Bytes = Bytes::from_static(b"key");
 

@@ -1,19 +1,15 @@
 //! Quotas: what fits is accepted, what does not is refused on every node, and the overshoot is small.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, part};
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_io::Runtime;
 use openlake_object::{Condition, Metadata, PutTarget, Store, StoreError, Versioning};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, pattern};
-use support::run;
-use support::upload::{KEY, part};
-use support::world::{Faults, World};
 
 async fn cluster(runtime: &Runtime, quota: &'static str) -> (Rc<World>, Vec<Store>) {
     let world = World::new(runtime, 1, 3, 2, 2);
@@ -26,6 +22,7 @@ async fn cluster(runtime: &Runtime, quota: &'static str) -> (Rc<World>, Vec<Stor
 async fn limit(store: &Store, quota: &'static str) {
     let text = (!quota.is_empty()).then(|| Bytes::from_static(quota.as_bytes()));
     store
+        .catalog
         .write_bucket_settings("bucket", "quota", text, Condition::None)
         .await
         .expect("a quota");
@@ -228,7 +225,11 @@ fn an_undeleted_object_counts_once() {
     run(async move |runtime| {
         let (_world, stores) = cluster(&runtime, "bytes 1000\n").await;
         let (store, key) = (&stores[0], Bytes::from_static(b"a"));
-        store.set_versioning("bucket", Versioning::Enabled).await.expect("versioning");
+        store
+            .catalog
+            .set_versioning("bucket", Versioning::Enabled)
+            .await
+            .expect("versioning");
         let bucket = store.bucket("bucket").await.expect("a bucket");
         put(store, "a".to_owned(), 600).await.expect("it fits");
         let must_have_room = async |bytes: usize| {

@@ -1,9 +1,9 @@
 //! Requests of a coordinator that does not know of a seal or a handoff. Every family leaves set 0 for set 1.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::acceptor::Acceptor;
+use crate::support::body::{SlowBody, TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, metadata, part};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, join, ready};
@@ -18,10 +18,6 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
-use support::acceptor::Acceptor;
-use support::body::{SlowBody, TestBody, collect, pattern};
-use support::run;
-use support::upload::{KEY, metadata, part};
 
 const DEADLINE: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(50);

@@ -1,15 +1,13 @@
 //! Writes that cannot succeed and are known to leave nothing behind: their clients hear that nothing was changed.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::world::World;
+use crate::support::{run, upload};
 use bytes::Bytes;
 use openlake_drive::{Ballot, Key, Space};
 use openlake_object::{BucketView, Condition, PutTarget, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect};
-use support::world::World;
-use support::{run, upload};
 
 const KEY: Bytes = Bytes::from_static(b"key");
 const NOTHING: [Option<(Ballot, bool)>; 4] = [None; 4];

@@ -1,16 +1,14 @@
 //! SDKs retry a request automatically if its outcome is unknown. A conditional write must not lose against its own first attempt.
 
-mod support;
-
+use crate::support::body::{TestBody, collect, pattern};
+use crate::support::upload::{KEY, part, start};
+use crate::support::world::{Faults, World};
+use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_object::{BucketView, CallMark, Condition, PutTarget, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect, pattern};
-use support::upload::{KEY, part, start};
-use support::world::{Faults, World};
-use support::{run, run_seeded};
 
 const LOCK: Bytes = Bytes::from_static(b"lock");
 
@@ -92,7 +90,7 @@ fn a_first_try_that_reached_two_drives_is_finished_by_its_repetition() {
     run(async move |runtime| {
         let world = World::new(&runtime, 2, 1, 2, 2);
         let store = world.store(0);
-        let bucket = store.create_bucket("bucket").await.expect("create");
+        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
         let call = CallMark::new("alice", "1");
         world.refuse_objects(&[2, 3]);
         let first = put(&store, bucket, &Condition::Absent, call, b"mine").await;

@@ -1,15 +1,13 @@
 //! A drive that refused a write and was then replaced no longer testifies against it: a reader may have committed the write.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::run;
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_drive::Ballot;
 use openlake_object::{BucketView, Condition, PutTarget, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect};
-use support::run;
-use support::world::World;
 
 const KEY: Bytes = Bytes::from_static(b"key");
 

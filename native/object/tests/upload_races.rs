@@ -1,16 +1,14 @@
 //! Concurrent Complete, Abort and reads of one upload: one of the first two wins, and all responses agree.
 
-mod support;
-
+use crate::support::body::collect;
+use crate::support::upload::{KEY, metadata, part, start};
+use crate::support::world::{Faults, World};
+use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Kind, Space};
 use openlake_object::{BucketView, CompletePart, Condition, PartRange, PutTarget, Store, StoreError};
 use std::time::Duration;
-use support::body::collect;
-use support::upload::{KEY, metadata, part, start};
-use support::world::{Faults, World};
-use support::{run, run_seeded};
 
 #[test]
 fn abort_removes_parts_and_races_with_complete() {
@@ -191,7 +189,7 @@ fn keys_that_cannot_be_resolved_do_not_stop_the_sweep() {
         part(&store, bucket, aborted, 1, b"part").await.expect_err("no quorum");
         store.abort_upload(bucket, &KEY, aborted).await.expect("abort");
         runtime.sleep(Duration::from_secs(120)).await;
-        let swept = store.sweep_uploads(bucket, Duration::from_secs(60)).await;
+        let swept = store.reconciler.sweep_uploads(bucket, Duration::from_secs(60)).await;
         assert!(swept.is_err(), "the first key is reported: {swept:?}");
         let left = |space| world.drive(0, |drive| drive.live_names(space).len());
         assert_eq!((left(Space::Upload), left(Space::Part)), (1, 0));

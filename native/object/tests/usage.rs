@@ -1,19 +1,15 @@
 //! Bucket usage, summed over the sets of a cluster: also while drives are unavailable, stale, or of an older release.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, pattern};
+use crate::support::run;
+use crate::support::upload::{KEY, part};
+use crate::support::world::World;
 use bytes::Bytes;
 use openlake_drive::{BucketUsage, Key, Space};
 use openlake_io::Runtime;
 use openlake_object::{BucketView, Condition, Metadata, PutTarget, Store};
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, pattern};
-use support::run;
-use support::upload::{KEY, part};
-use support::world::World;
 
 const SETS: u32 = 3;
 /// A sum may be given out again for this long.
@@ -36,7 +32,7 @@ async fn put(store: &Store, bucket: BucketView, key: &str, bytes: usize) {
 async fn filled(runtime: &Runtime) -> (Rc<World>, Store, BucketView, BucketUsage) {
     let world = World::new(runtime, 1, SETS, 2, 2);
     let store = world.store(0);
-    let bucket = store.create_bucket("bucket").await.expect("create");
+    let bucket = store.catalog.create_bucket("bucket").await.expect("create");
     for number in 0..40 {
         put(&store, bucket, &format!("k{number}"), 100 + number).await;
     }
@@ -54,7 +50,7 @@ async fn filled(runtime: &Runtime) -> (Rc<World>, Store, BucketView, BucketUsage
 }
 
 async fn used(store: &Store) -> (BucketUsage, usize) {
-    let (buckets, missing_sets) = store.report_bucket("bucket").await.expect("a report");
+    let (buckets, missing_sets) = store.catalog.report_bucket("bucket").await.expect("a report");
     (buckets[0].usage, missing_sets)
 }
 
@@ -63,8 +59,8 @@ fn deleted_and_overwritten_objects_do_not_count() {
     run(async move |runtime| {
         let (_world, store, _, expected) = filled(&runtime).await;
         assert_eq!(used(&store).await, (expected, 0));
-        store.create_bucket("empty").await.expect("create");
-        let (all, _) = store.report_buckets().await.expect("a report");
+        store.catalog.create_bucket("empty").await.expect("create");
+        let (all, _) = store.catalog.report_buckets().await.expect("a report");
         let all: Vec<_> = all.iter().map(|bucket| (&bucket.name[..], bucket.usage)).collect();
         assert_eq!(all, [("bucket", expected), ("empty", BucketUsage::default())]);
     });

@@ -1,10 +1,12 @@
 //! Random histories of one key in a versioned bucket, with loss, delay, crashed coordinators, restarting and absent drives, clocks that
 //! differ: all responses must be explained by some order of their operations.
 //!
-//! A failure prints its seed; `OPENLAKE_SEED=<seed> cargo test -p openlake-object --test version_histories` runs just that one.
+//! A failure prints its seed; `OPENLAKE_SEED=<seed> npm test -- object/tests/version_histories.rs` runs just that one.
 
-mod support;
-
+use crate::support::body::{TestBody, collect};
+use crate::support::run_seeded;
+use crate::support::stack::{Entry, Event, MARKERS, is_explained};
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use futures_util::future::{Either, join_all, select};
 use openlake_drive::mutation::{Mutation, switch_on};
@@ -14,10 +16,6 @@ use std::collections::HashMap;
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect};
-use support::run_seeded;
-use support::stack::{Entry, Event, MARKERS, is_explained};
-use support::world::{Faults, World};
 
 const KEY: Bytes = Bytes::from_static(b"the key");
 const CLIENTS: u32 = 3;
@@ -238,8 +236,12 @@ async fn one_history(runtime: &openlake_io::Runtime, seed: u64) -> Result<usize,
     let (data, parity) = [(2, 1), (2, 2), (1, 2), (1, 1), (3, 1), (4, 2)][(seed % 6) as usize];
     let world = World::new(runtime, seed, 1, data, parity);
     let store = world.store(0);
-    store.create_bucket("bucket").await.expect("create");
-    store.set_versioning("bucket", Versioning::Enabled).await.expect("versioning");
+    store.catalog.create_bucket("bucket").await.expect("create");
+    store
+        .catalog
+        .set_versioning("bucket", Versioning::Enabled)
+        .await
+        .expect("versioning");
     let bucket = store.bucket("bucket").await.expect("bucket");
     world.deadline.set(Duration::from_millis(400));
     *world.log.borrow_mut() = Some(Vec::new());
@@ -328,8 +330,12 @@ fn histories_of_versions_are_explained_by_an_order() {
 async fn removed_at_once(runtime: &openlake_io::Runtime, seed: u64) -> Option<String> {
     let world = World::new(runtime, seed, 1, 2, 1);
     let store = world.store(0);
-    store.create_bucket("bucket").await.expect("create");
-    store.set_versioning("bucket", Versioning::Enabled).await.expect("versioning");
+    store.catalog.create_bucket("bucket").await.expect("create");
+    store
+        .catalog
+        .set_versioning("bucket", Versioning::Enabled)
+        .await
+        .expect("versioning");
     let bucket = store.bucket("bucket").await.expect("bucket");
     let mut ids = Vec::new();
     for id in 1..=3 {

@@ -1,9 +1,8 @@
 //! Versioned buckets, compared with a simple model: what is written, deleted and removed is listed and read as it should be.
 
-#![forbid(unsafe_code)]
-
-mod support;
-
+use crate::support::body::{TestBody, collect, pattern};
+use crate::support::run;
+use crate::support::world::{Faults, World};
 use bytes::Bytes;
 use openlake_drive::Space;
 use openlake_object::{
@@ -11,9 +10,6 @@ use openlake_object::{
 };
 use std::rc::Rc;
 use std::time::Duration;
-use support::body::{TestBody, collect, pattern};
-use support::run;
-use support::world::{Faults, World};
 
 /// A version in the model; no bytes: a delete marker.
 #[derive(Clone, Debug)]
@@ -57,7 +53,7 @@ impl Shop {
         (self.randomness % below as u64) as usize
     }
     async fn set_versioning(&mut self, versioning: Versioning) {
-        self.store.set_versioning("bucket", versioning).await.expect("versioning");
+        self.store.catalog.set_versioning("bucket", versioning).await.expect("versioning");
         self.bucket = self.store.bucket("bucket").await.expect("bucket");
         assert_eq!(self.bucket.versioning, versioning);
     }
@@ -226,7 +222,7 @@ impl Shop {
 
 async fn shop(world: &Rc<World>, seed: u64) -> Shop {
     let store = world.store(0);
-    let bucket = store.create_bucket("bucket").await.expect("create");
+    let bucket = store.catalog.create_bucket("bucket").await.expect("create");
     Shop {
         store,
         bucket,
@@ -348,7 +344,7 @@ fn removing_each_page_of_versions_before_the_next_removes_them_all() {
                 }
             }
             assert_eq!(removed, 8, "{limit} at once");
-            assert_eq!(shop.store.delete_bucket("bucket").await, Ok(true));
+            assert_eq!(shop.store.catalog.delete_bucket("bucket").await, Ok(true));
         }
     });
 }
@@ -381,10 +377,10 @@ fn versioning_is_refused_while_nodes_would_overwrite_versions() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 2, 2, 1);
         let store = world.store(0);
-        store.create_bucket("bucket").await.expect("create");
+        store.catalog.create_bucket("bucket").await.expect("create");
         world.oldest_version.set(1);
         for versioning in [Versioning::Enabled, Versioning::Suspended] {
-            let refused = store.set_versioning("bucket", versioning).await;
+            let refused = store.catalog.set_versioning("bucket", versioning).await;
             assert!(
                 matches!(&refused, Err(StoreError::Unavailable(text)) if text.contains("release")),
                 "{refused:?}"
@@ -392,6 +388,6 @@ fn versioning_is_refused_while_nodes_would_overwrite_versions() {
         }
         assert_eq!(store.bucket("bucket").await.expect("bucket").versioning, Versioning::Off);
         world.oldest_version.set(2);
-        assert_eq!(store.set_versioning("bucket", Versioning::Enabled).await, Ok(()));
+        assert_eq!(store.catalog.set_versioning("bucket", Versioning::Enabled).await, Ok(()));
     });
 }

@@ -153,7 +153,7 @@ impl Archive {
         };
         let history = cluster.history().clone();
         serving.runtime.spawn(async move {
-            if serving.store.sweep_uploads(bucket, Duration::ZERO).await.is_ok() {
+            if serving.store.reconciler.sweep_uploads(bucket, Duration::ZERO).await.is_ok() {
                 history.count("sweeps");
             }
         });
@@ -259,11 +259,11 @@ fn usage(cluster: &mut Cluster, bucket: u64) -> ([u64; 3], Option<Vec<[u64; 3]>>
 
 async fn write_contents(serving: &Serving, keys: u64, size_of: fn(u64) -> u64) -> Result<Contents, StoreError> {
     let store = &serving.store;
-    match patiently(serving, async || store.create_bucket(NAME).await).await {
+    match patiently(serving, async || store.catalog.create_bucket(NAME).await).await {
         Ok(_) | Err(StoreError::PreconditionFailed) => {}
         Err(error) => return Err(error),
     }
-    patiently(serving, async || store.set_versioning(NAME, Versioning::Enabled).await).await?;
+    patiently(serving, async || store.catalog.set_versioning(NAME, Versioning::Enabled).await).await?;
     let bucket = patiently(serving, async || store.bucket(NAME).await).await?;
     let (mut versions, mut uploads) = (Vec::new(), Vec::new());
     for number in 0..keys {

@@ -37,7 +37,7 @@ impl Cache {
         let runtime = client.runtime.clone();
         let created = cluster.run_on(&runtime, RECOVERY_TIMEOUT, async move {
             loop {
-                match client.store.create_cache_bucket(BUCKET, limits).await {
+                match client.store.catalog.create_cache_bucket(BUCKET, limits).await {
                     // The cluster version may not have risen yet.
                     Err(StoreError::Unavailable(_) | StoreError::Unknown(_)) => client.runtime.sleep(RETRY_PAUSE).await,
                     result => return result,

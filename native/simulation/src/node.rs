@@ -218,19 +218,19 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
     let others: Vec<Store> = others.collect();
     let store = Store::over(&runtime, way_to_slots, options_of_store);
     let stores: Vec<Store> = std::iter::once(store.clone()).chain(others).collect();
-    store.set_rebalance(options.rebalance.get());
+    store.drives.set_rebalance(options.rebalance.get());
     let settling = store.clone();
     runtime.spawn(async move { settling.resolve_loop().await });
     for store in stores.clone() {
         let healing = options.healing.clone();
-        runtime.spawn(async move { store.heal_loop(healing).await });
+        runtime.spawn(async move { store.drives.heal_loop(healing).await });
     }
     if let Err(error) = store.join(options.cluster, options.bootstrap).await {
         history.problem(runtime.now(), format!("node {} cannot join: {error:?}", options.node));
         return None;
     }
     // They may have changed while it joined.
-    store.set_rebalance(options.rebalance.get());
+    store.drives.set_rebalance(options.rebalance.get());
     history.event(runtime.now(), &format!("node {} serves with boot number {boot}", options.node));
     Some(Serving {
         store,

@@ -216,9 +216,11 @@ impl Run<'_> {
         let versioned = self.plan.is_versioned();
         let created = cluster.run_on(&first.runtime, RECOVERY_TIMEOUT, async move {
             loop {
-                let created = store.create_bucket(BUCKET).await;
+                let created = store.catalog.create_bucket(BUCKET).await;
                 let created = match created {
-                    Ok(_) | Err(StoreError::PreconditionFailed) if versioned => store.set_versioning(BUCKET, Versioning::Enabled).await,
+                    Ok(_) | Err(StoreError::PreconditionFailed) if versioned => {
+                        store.catalog.set_versioning(BUCKET, Versioning::Enabled).await
+                    }
                     created => created.map(drop),
                 };
                 match created {

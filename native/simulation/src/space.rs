@@ -142,7 +142,7 @@ impl Stored {
 
 async fn list_everything(serving: &Serving) -> Result<Vec<Stored>, StoreError> {
     let mut stored = Vec::new();
-    for (_, bucket, _) in serving.store.list_buckets(&BucketQuery::ALL).await? {
+    for (_, bucket, _) in serving.store.catalog.list_buckets(&BucketQuery::ALL).await? {
         if bucket.cache.is_none() {
             list_bucket(serving, bucket, &mut stored).await?;
         }

@@ -8,7 +8,7 @@ pub(crate) fn check(cluster: &Cluster, archive: &Archive) -> Result<(), String> 
     for node in cluster.members() {
         let serving = cluster.serving(node).filter(|_| cluster.is_filled(node));
         let serving = serving.ok_or_else(|| format!("node {node} is not filled: {}", cluster.healing(node)))?;
-        for (slot, status) in serving.store.heal_status() {
+        for (slot, status) in serving.store.drives.heal_status() {
             if status.state() != "whole" {
                 return Err(format!("{slot} is not healed: {status:?}"));
             }
@@ -16,7 +16,7 @@ pub(crate) fn check(cluster: &Cluster, archive: &Archive) -> Result<(), String> 
                 return Err(format!("{slot} has given up {object}, which was not damaged"));
             }
         }
-        let hints: usize = serving.stores.iter().map(|store| store.hints_held()).sum();
+        let hints: usize = serving.stores.iter().map(|store| store.drives.hints_held()).sum();
         if hints > 0 {
             return Err(format!("node {node} holds {hints} hints"));
         }

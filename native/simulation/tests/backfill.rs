@@ -59,7 +59,7 @@ fn fill(mut cluster: Cluster, count: usize, bytes: u64) -> (Cluster, BucketView)
     let serving = cluster.serving(0).expect("node 0 serves");
     let (runtime, store) = (serving.runtime, serving.store);
     let bucket = cluster.run_on(&runtime, LIMIT, async move {
-        let bucket = store.create_bucket("b").await.expect("a bucket");
+        let bucket = store.catalog.create_bucket("b").await.expect("a bucket");
         write(&store, bucket, 0..count, bytes).await;
         bucket
     });
@@ -94,7 +94,7 @@ async fn read(store: &Store, bucket: BucketView, number: usize) {
 }
 
 fn status(cluster: &Cluster, node: usize) -> HealStatus {
-    let statuses = cluster.serving(node).map(|serving| serving.store.heal_status());
+    let statuses = cluster.serving(node).map(|serving| serving.store.drives.heal_status());
     statuses.and_then(|all| all.into_values().next()).unwrap_or_default()
 }
 

@@ -65,8 +65,13 @@ fn read_after_death(mutation: Option<Mutation>, lived: Duration) -> (Option<Stri
     );
     let runtime = writer.runtime.clone();
     let before = cluster.run_on(&runtime, LIMIT, async move {
-        writer.store.create_bucket("b").await.expect("a bucket");
-        let write = |value| writer.store.write_bucket_settings("b", "policy", text(value), Condition::None);
+        writer.store.catalog.create_bucket("b").await.expect("a bucket");
+        let write = |value| {
+            writer
+                .store
+                .catalog
+                .write_bucket_settings("b", "policy", text(value), Condition::None)
+        };
         write("old").await.expect("the old setting");
         let before = writer.store.bucket("b").await.expect("the bucket");
         let _ = writer.runtime.timeout(lived, write("new")).await;
@@ -75,7 +80,7 @@ fn read_after_death(mutation: Option<Mutation>, lived: Duration) -> (Option<Stri
     let before = before.expect("the writer's end");
     let runtime = reader.runtime.clone();
     let seen = cluster.run_on(&runtime, LIMIT, async move {
-        let found = reader.store.read_bucket_settings("b", "policy").await.expect("a reply");
+        let found = reader.store.catalog.read_bucket_settings("b", "policy").await.expect("a reply");
         (found.map(|settings| settings.text), admitting(&reader, before).await)
     });
     switch_on(None);

@@ -59,7 +59,7 @@ impl Scene {
         let created = cluster.run_on(&runtime, LIMIT, async move {
             loop {
                 serving.runtime.sleep(SECOND * 2).await;
-                match serving.store.create_cache_bucket("cache", LIMITS).await {
+                match serving.store.catalog.create_cache_bucket("cache", LIMITS).await {
                     // The cluster version may not have risen yet.
                     Err(StoreError::Unavailable(_)) => {}
                     created => return created,
@@ -225,7 +225,10 @@ fn a_request_that_was_authorized_before_a_change_of_policy_is_refused() {
         let mut scene = Scene::new();
         let written = scene.at(WRITER, async |store: Store, _| {
             let policy = Some(Bytes::from_static(b"{}"));
-            store.write_bucket_settings("cache", "policy", policy, Condition::None).await
+            store
+                .catalog
+                .write_bucket_settings("cache", "policy", policy, Condition::None)
+                .await
         });
         assert_eq!(written, Ok(()));
         scene.size().is_ok()

@@ -57,7 +57,7 @@ impl Stored {
         let serving = cluster.serving(0).expect("node 0 serves");
         let store = serving.store.clone();
         let bucket = cluster.run_on(&serving.runtime, LIMIT, async move {
-            let bucket = store.create_bucket("b").await.expect("a bucket");
+            let bucket = store.catalog.create_bucket("b").await.expect("a bucket");
             let (key, condition) = (KEY.clone(), Condition::None);
             let mut body = ValueBody::new(0, SIZE_BYTES, 1 << 18);
             store.put(PutTarget { bucket, key, condition }, &mut body).await.expect("an object");

@@ -29,7 +29,7 @@ fn late_write(mutation: Option<Mutation>) -> Result<(), StoreError> {
     cluster.end_bootstrap();
     let late = cluster.serving(1).expect("node 1 serves");
     let (runtime, store) = (late.runtime.clone(), late.store.clone());
-    let bucket = cluster.run_on(&runtime, LIMIT, async move { store.create_bucket("b").await });
+    let bucket = cluster.run_on(&runtime, LIMIT, async move { store.catalog.create_bucket("b").await });
     let bucket = bucket.expect("an end").expect("a bucket");
     let connect = |cluster: &mut Cluster, connected| {
         for other in [0, 2] {
@@ -42,7 +42,7 @@ fn late_write(mutation: Option<Mutation>) -> Result<(), StoreError> {
     cluster.run_for(Duration::from_secs(60));
     let first = cluster.serving(0).expect("node 0 serves");
     let runtime = first.runtime.clone();
-    let deleted = cluster.run_on(&runtime, LIMIT, async move { first.store.delete_bucket("b").await });
+    let deleted = cluster.run_on(&runtime, LIMIT, async move { first.store.catalog.delete_bucket("b").await });
     assert_eq!(deleted, Some(Ok(true)));
     cluster.kill(0);
     cluster.start(0);

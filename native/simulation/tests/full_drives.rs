@@ -1,6 +1,5 @@
 //! Versions on real drives: changing them copies no large object, and works while the drives are full.
 
-#[path = "full_drives/sharing.rs"]
 mod sharing;
 
 use bytes::Bytes;
@@ -119,8 +118,8 @@ fn start() -> (Cluster, Client) {
     let serving = cluster.serving(0).expect("node 0 serves");
     let store = serving.store;
     let client = cluster.run_on(&serving.runtime, LIMIT, async move {
-        store.create_bucket("b").await.expect("a bucket");
-        store.set_versioning("b", Versioning::Enabled).await.expect("versioning");
+        store.catalog.create_bucket("b").await.expect("a bucket");
+        store.catalog.set_versioning("b", Versioning::Enabled).await.expect("versioning");
         let bucket = store.bucket("b").await.expect("a bucket");
         Client { store, bucket }
     });

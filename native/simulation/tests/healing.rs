@@ -1,6 +1,5 @@
 //! Healing on a quiet cluster, step by step: a replaced drive, a fill that is interrupted, hints, rot, tombstones.
 
-#[path = "healing/missed_writes.rs"]
 mod missed_writes;
 
 use bytes::Bytes;
@@ -45,7 +44,7 @@ fn filled_of(shape: Shape, count: usize, largest: u64, healing: HealOptions) -> 
     let store = store(&cluster, 0);
     let runtime = cluster.serving(0).expect("node 0 serves").runtime;
     let bucket = cluster.run_on(&runtime, LIMIT, async move {
-        let bucket = store.create_bucket("b").await.expect("a bucket");
+        let bucket = store.catalog.create_bucket("b").await.expect("a bucket");
         for number in 0..count {
             put(&store, bucket, number, largest).await;
         }

@@ -59,11 +59,9 @@ fn cluster(cores: usize, way: Duration) -> (Cluster, BucketView) {
     cluster.end_bootstrap();
     let serving = cluster.serving(0).expect("node 0 serves");
     let runtime = serving.runtime.clone();
-    let bucket = cluster.run_on(
-        &runtime,
-        LIMIT,
-        async move { serving.store.create_bucket("b").await.expect("a bucket") },
-    );
+    let bucket = cluster.run_on(&runtime, LIMIT, async move {
+        serving.store.catalog.create_bucket("b").await.expect("a bucket")
+    });
     (cluster, bucket.expect("created in time"))
 }
 

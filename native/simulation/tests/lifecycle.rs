@@ -42,13 +42,13 @@ fn fill(mut cluster: Cluster, lines: &Lines) -> (Cluster, BucketView) {
     cluster.on_serving(Rc::new(move |node, _, serving| {
         let (store, lines) = (serving.store.clone(), lines.clone());
         let log = move |line| lines.borrow_mut().push(format!("node {node}: {line}"));
-        serving.runtime.spawn(async move { store.lifecycle_loop(&log).await });
+        serving.runtime.spawn(async move { store.lifecycle.run(&log).await });
     }));
     cluster.start_all();
     assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
     cluster.end_bootstrap();
     let bucket = on(&mut cluster, 3, async |store| {
-        let bucket = store.create_bucket("b").await.expect("a bucket");
+        let bucket = store.catalog.create_bucket("b").await.expect("a bucket");
         for number in 0..OBJECTS {
             let folder = ["old", "new"][number % 2];
             let target = PutTarget {
@@ -73,7 +73,9 @@ fn on<T: 'static, F: Future<Output = T>>(cluster: &mut Cluster, node: usize, wor
 
 fn set_rules(cluster: &mut Cluster, rules: &'static str) {
     on(cluster, 3, async move |store| {
-        let written = store.write_bucket_settings("b", "lifecycle", Some(rules.into()), Condition::None);
+        let written = store
+            .catalog
+            .write_bucket_settings("b", "lifecycle", Some(rules.into()), Condition::None);
         written.await.expect("the rules are stored");
     });
 }
@@ -100,7 +102,7 @@ fn another_node_continues_when_the_one_dies_that_removes_objects() {
         // The node of the first drive begins within five seconds.
         for _ in 0..10_000 {
             cluster.run_for(Duration::from_millis(1 + seed));
-            let status = cluster.serving(0).expect("node 0 serves").store.lifecycle_status();
+            let status = cluster.serving(0).expect("node 0 serves").store.lifecycle.status();
             if status.values().any(|status| status.expired.objects > 0) {
                 break;
             }
@@ -176,7 +178,9 @@ fn unreadable_rules_of_one_bucket_are_reported_and_stop_no_other_bucket() {
     );
     let interceptor = cluster.intercept();
     let (mut cluster, bucket) = fill(cluster, &lines);
-    let other = on(&mut cluster, 3, async |store| store.create_bucket("a").await.expect("a bucket"));
+    let other = on(&mut cluster, 3, async |store| {
+        store.catalog.create_bucket("a").await.expect("a bucket")
+    });
     let id = format!("{:016x}/lifecycle", other.id);
     let unreadable = interceptor.add(
         Action::Lose,
@@ -186,7 +190,7 @@ fn unreadable_rules_of_one_bucket_are_reported_and_stop_no_other_bucket() {
     cluster.run_for(LIMIT);
     assert_eq!(left(&mut cluster, 3, bucket), [0, OBJECTS / 2]);
     let reason = |cluster: &Cluster| {
-        let statuses = cluster.serving(0).expect("node 0 serves").store.lifecycle_status();
+        let statuses = cluster.serving(0).expect("node 0 serves").store.lifecycle.status();
         statuses.into_values().map(|status| status.reason).collect::<String>()
     };
     assert!(reason(&cluster).starts_with("bucket a: its rules cannot be read"), "{lines:?}");

@@ -1,8 +1,6 @@
 //! Pools are added and decommissioned: keys move once and unchanged, and the mover waits, names its reason and resumes.
 
-#[path = "rebalancing/copies.rs"]
 mod copies;
-#[path = "rebalancing/unrecoverable.rs"]
 mod unrecoverable;
 
 use bytes::Bytes;
@@ -185,7 +183,7 @@ fn a_move_stops_before_its_target_is_full_and_ends_once_a_pool_is_added() {
 #[test]
 fn a_move_to_a_full_target_ends_once_objects_are_deleted() {
     let mut scene = Scene::new(None, 1, |_| 0);
-    let bucket = scene.client(async |serving| serving.store.create_bucket("plain").await.expect("a bucket"));
+    let bucket = scene.client(async |serving| serving.store.catalog.create_bucket("plain").await.expect("a bucket"));
     let target = move |number: u64| PutTarget {
         bucket,
         key: Bytes::from(format!("object-{number:02}")),
@@ -235,7 +233,7 @@ fn a_range_is_not_handed_off_to_a_target_that_lost_a_slot_during_its_copy() {
     let serving = scene.cluster.serving(0).expect("node 0 serves");
     let runtime = serving.runtime.clone();
     let written = scene.cluster.run_on(&runtime, LIMIT, async move {
-        let bucket = serving.store.create_bucket("plain").await.expect("a bucket");
+        let bucket = serving.store.catalog.create_bucket("plain").await.expect("a bucket");
         for number in 0..8 {
             let target = PutTarget {
                 bucket,

@@ -1,8 +1,6 @@
 //! For each rule of rebalancing.md, the history that needs it. Each runs twice: with the rule, and with the planted bug that removes it.
 
-#[path = "rebalancing_mutations/cache.rs"]
 mod cache;
-#[path = "support/move_scene.rs"]
 mod move_scene;
 
 use bytes::Bytes;
@@ -211,7 +209,7 @@ fn a_sweep_keeps_a_part_that_was_copied_before_its_upload() {
         scene.grow();
         scene.await_match(&record);
         let sweep = scene.spawn(CLIENT, async |store: Store, bucket| {
-            store.sweep_uploads(bucket, Duration::ZERO).await
+            store.reconciler.sweep_uploads(bucket, Duration::ZERO).await
         });
         scene.cluster.run_for(SECOND / 10);
         record.end();
@@ -329,7 +327,9 @@ fn a_new_pool_has_caught_up_with_the_buckets_before_it_receives_a_key() {
     check(Mutation::TargetsNotReloaded, (false, true), || {
         let mut scene = with_object(usual_healing());
         scene.interceptor.set_unreached_nodes(&[4, 5, 6]);
-        let changed = scene.at(CLIENT, async |store: Store, _| store.set_versioning("b", Versioning::Enabled).await);
+        let changed = scene.at(CLIENT, async |store: Store, _| {
+            store.catalog.set_versioning("b", Versioning::Enabled).await
+        });
         changed.expect("the change does not need the nodes of a set without weight");
         scene.interceptor.set_unreached_nodes(&[]);
         let copy = scene.interceptor.add(Action::Hold, |call| {

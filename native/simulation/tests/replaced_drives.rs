@@ -54,7 +54,7 @@ impl Scene {
         cluster.end_bootstrap();
         let serving = cluster.serving(0).expect("node 0 serves");
         let bucket = cluster.run_on(&serving.runtime, LIMIT, async move {
-            let bucket = serving.store.create_bucket("b").await.expect("a bucket");
+            let bucket = serving.store.catalog.create_bucket("b").await.expect("a bucket");
             let target = PutTarget {
                 bucket,
                 key: name(),

@@ -40,7 +40,7 @@ impl Scene {
         cluster.run_for(SETTLING);
         let serving = cluster.serving(0).expect("node 0 serves");
         let store = serving.store.clone();
-        let bucket = cluster.run_on(&serving.runtime, LIMIT, async move { store.create_bucket("b").await });
+        let bucket = cluster.run_on(&serving.runtime, LIMIT, async move { store.catalog.create_bucket("b").await });
         let bucket = bucket.expect("in time").expect("a bucket");
         let mut scene = Scene { cluster, bucket };
         assert!(scene.put(scene.node(0), OLD));

@@ -31,7 +31,7 @@ fn with_objects(count: u64) -> (Cluster, BucketView) {
     cluster.end_bootstrap();
     let serving = cluster.serving(1).expect("node 1 serves");
     let bucket = cluster.run_on(&serving.runtime, LIMIT, async move {
-        let bucket = serving.store.create_bucket("b").await.expect("a bucket");
+        let bucket = serving.store.catalog.create_bucket("b").await.expect("a bucket");
         for number in 0..count {
             upload(&serving.store, bucket, number).await;
         }

@@ -81,7 +81,7 @@ fn bodies_of_slow_clients_stay_within_the_budget() {
     let serving = cluster.serving(0).expect("node 0 serves");
     let (store, runtime) = (serving.store, serving.runtime.clone());
     let ended = cluster.run_on(&serving.runtime, LIMIT, async move {
-        let bucket = store.create_bucket("b").await.expect("a bucket");
+        let bucket = store.catalog.create_bucket("b").await.expect("a bucket");
         let key = Bytes::from_static(b"key-0");
         put(&store, bucket, 0, &mut ValueBody::new(0, SIZE_BYTES, 1 << 18))
             .await

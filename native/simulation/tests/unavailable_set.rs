@@ -1,7 +1,6 @@
 //! One erasure set is unavailable (protocol.md, "Copies of records"): records stay readable, nodes start, a change works or is refused
 //! before it is stored, and what was revoked stays refused.
 
-#[path = "unavailable_set/moving.rs"]
 mod moving;
 
 use bytes::Bytes;
@@ -54,11 +53,11 @@ fn name(number: usize) -> String {
 
 async fn write(store: &Store, bucket: &str, text: Option<&str>) -> Result<(), StoreError> {
     let text = text.map(|text| Bytes::from(text.to_owned()));
-    store.write_bucket_settings(bucket, "policy", text, Condition::None).await
+    store.catalog.write_bucket_settings(bucket, "policy", text, Condition::None).await
 }
 
 async fn read(store: &Store, bucket: &str) -> Result<Option<String>, StoreError> {
-    Ok(store.read_bucket_settings(bucket, "policy").await?.map(|found| found.text))
+    Ok(store.catalog.read_bucket_settings(bucket, "policy").await?.map(|found| found.text))
 }
 
 /// Every third policy is removed again, and one is too large to lie inside its record.
@@ -70,14 +69,14 @@ fn policy(number: usize) -> Option<String> {
 async fn fill(store: Store) -> Vec<Signer> {
     let mut revoked = Vec::new();
     for number in 0..BUCKETS {
-        store.create_bucket(&name(number)).await.expect("create");
+        store.catalog.create_bucket(&name(number)).await.expect("create");
         write(&store, &name(number), Some("replaced")).await.expect("write");
         write(&store, &name(number), policy(number).as_deref()).await.expect("write");
         let key = format!(".openlake.key.{number}");
-        let BucketView { id, revision, .. } = store.create_bucket(&key).await.expect("create");
+        let BucketView { id, revision, .. } = store.catalog.create_bucket(&key).await.expect("create");
         revoked.push(Signer { id, revision });
         match number % 2 {
-            0 => assert_eq!(store.delete_bucket(&key).await, Ok(true)),
+            0 => assert_eq!(store.catalog.delete_bucket(&key).await, Ok(true)),
             _ => write(&store, &key, Some("restricted")).await.expect("write"),
         }
     }
@@ -93,7 +92,7 @@ async fn check_records(store: Store) {
     let (mut query, mut listed) = (BucketQuery::ALL, Vec::new());
     query.limit = 2;
     loop {
-        let page = store.list_buckets(&query).await.expect("list");
+        let page = store.catalog.list_buckets(&query).await.expect("list");
         listed.extend(page.iter().map(|(name, ..)| name.clone()));
         let Some((last, ..)) = page.last() else { break };
         query.after = last.clone();
@@ -182,7 +181,7 @@ fn a_change_that_an_outage_interrupts_is_readable_and_is_finished_afterwards() {
     for lived_us in (0..12_000).step_by(1500) {
         let mut cluster = start(separate_sets(2));
         on(&mut cluster, 0, async |store| {
-            store.create_bucket("b").await.expect("create");
+            store.catalog.create_bucket("b").await.expect("create");
             write(&store, "b", Some("old")).await.expect("write");
         });
         let recall = async |store: Store| store.cached_bucket_settings("b", "policy", false).await.expect("recall");
@@ -253,7 +252,7 @@ fn a_set_that_is_written_off_loses_no_record_and_blocks_nothing() {
             }
             for number in 0..BUCKETS {
                 write(&store, &name(number), Some("changed")).await.expect("a change");
-                assert_eq!(store.delete_bucket(&name(number)).await, Ok(true));
+                assert_eq!(store.catalog.delete_bucket(&name(number)).await, Ok(true));
             }
         });
     }
@@ -267,14 +266,14 @@ fn what_was_removed_after_a_write_off_stays_removed_after_restarts_and_another_w
     let node = write_off(&mut cluster, 1);
     on(&mut cluster, node, async |store| {
         for number in 1..BUCKETS {
-            assert_eq!(store.delete_bucket(&name(number)).await, Ok(true));
+            assert_eq!(store.catalog.delete_bucket(&name(number)).await, Ok(true));
         }
     });
     restart(&mut cluster, &[node]);
     cluster.run_for(Duration::from_secs(60));
     let node = write_off(&mut cluster, 2);
     on(&mut cluster, node, async |store| {
-        let listed = store.list_buckets(&BucketQuery::ALL).await.expect("list");
+        let listed = store.catalog.list_buckets(&BucketQuery::ALL).await.expect("list");
         assert_eq!(listed.into_iter().map(|(name, ..)| name).collect::<Vec<_>>(), [name(0)]);
     });
 }

@@ -45,7 +45,7 @@ impl Scene {
         cluster.end_bootstrap();
         let serving = cluster.serving(0).expect("node 0 serves");
         let bucket = cluster.run_on(&serving.runtime, LIMIT, async move {
-            let bucket = serving.store.create_bucket("b").await.expect("a bucket");
+            let bucket = serving.store.catalog.create_bucket("b").await.expect("a bucket");
             for number in 0..OBJECTS {
                 let mut body = ValueBody::new(number as u64, OBJECT_BYTES, 1 << 16);
                 serving.store.put(target(bucket, number), &mut body).await.expect("an object");
@@ -131,7 +131,7 @@ impl Scene {
     }
     /// What the drives name as unrecoverable.
     fn unrecoverable(&self, node: usize) -> Vec<String> {
-        let status = self.cluster.serving(node).expect("the node serves").store.heal_status();
+        let status = self.cluster.serving(node).expect("the node serves").store.drives.heal_status();
         status.into_values().flat_map(|status| status.unrecoverable).collect()
     }
 }

@@ -1,18 +1,18 @@
 /**
  * Which bucket may receive the cluster's access log, which shows the requests of all users. The data plane asks before each delivery
- * (`native/http/src/server/log_delivery.rs`). No client can send this method.
+ * (`native/http/src/server/log_delivery.rs`).
  *
  * A target, `BUCKET/PREFIX`, is bound to the first bucket of its name that receives lines. That is never one of a user, or of
  * another namespace than the cluster's own.
  */
+import type { LogTarget } from '../../engine/addon.ts';
 import { pause } from '../../engine/clock.ts';
 import { EngineError } from '../../engine/errors.ts';
 import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
-import type { ControlReply, ControlRequest } from '../../engine/requests.ts';
+import type { ControlReply } from '../../engine/requests.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
 import { findCache } from '../settings/cache.ts';
 
-export const LOG_TARGET_METHOD = 'GET log target';
 /** Who created a bucket: `user NAME`, `role NAME` or `namespace NAME`. Absent: the root user, or an earlier release. */
 export const CREATOR_SETTING = 'creator';
 
@@ -26,11 +26,11 @@ const SETTLE_MS = 2000;
 /** An attempt fails if another node binds at the same time. */
 const ATTEMPTS = 4;
 
-/** The body is the id of the bucket; or why it gets no lines, for good (403) or for now (503). `key` is the prefix. */
-export async function answerLogTarget({ bucket = '', key = '' }: ControlRequest, cluster: Cluster): Promise<ControlReply> {
+/** The body is the id of the bucket; or why it gets no lines, for good (403) or for now (503). */
+export async function answerLogTarget({ bucket, prefix }: LogTarget, cluster: Cluster): Promise<ControlReply> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await verify(bucket, `${bucket}/${encodeURI(key)}`, cluster);
+      return await verify(bucket, `${bucket}/${encodeURI(prefix)}`, cluster);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
       const isRace = error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict';

@@ -18,8 +18,8 @@ const FIELD = 'field-';
 
 export const postObject = {
   name: 'PostObject',
-  method: 'POST form',
-  target: 'object',
+  method: 'POST',
+  target: 'form',
   parameters: [],
   handler: async (request) => {
     const sent = [...request.headers].filter(([name]) => name.startsWith(FIELD));

@@ -113,7 +113,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
     const lines: string[] = [];
     const keys = keyAnswers({ config: () => settings, nowMs: () => nowMs, warn: (_event, { reason }) => lines.push(reason) });
     for (const name of ['one', 'two'])
-      assert.equal((await keys.answer(new Map([['name', name]]))).body, 'The key management service has no such key');
+      assert.equal((await keys.answer({ name })).body, 'The key management service has no such key');
     assert.deepEqual(lines, [`${vault.address}/v1/transit/datakey/plaintext/one returned status 400: encryption key not found`]);
   });
 

@@ -13,7 +13,7 @@ async function statusOf(creator: string, ...methods: readonly string[]): Promise
   assert.equal((await send(controlRequest('PUT', '/logs?namespace', { body }))).status, 200);
   for (const method of methods) assert.equal((await send(controlRequest(method, '/logs?namespace'))).status, 204);
   const cluster = { primitives: memoryPrimitives(buckets), namespace: 'storage' };
-  return (await answerLogTarget(controlRequest('GET log target', '/logs/audit'), cluster)).status;
+  return (await answerLogTarget({ bucket: 'logs', prefix: 'audit' }, cluster)).status;
 }
 
 test("only a bucket of the cluster's own namespace receives it, not one that another namespace has or had", async () => {

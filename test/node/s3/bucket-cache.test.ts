@@ -179,6 +179,6 @@ test('a cache bucket receives no logs', async () => {
   const body = '<BucketLoggingStatus><LoggingEnabled><TargetBucket>cache</TargetBucket></LoggingEnabled></BucketLoggingStatus>';
   assert.equal(documentOf(await send(controlRequest('PUT', '/durable?logging', { body })))['Code'], 'InvalidTargetBucketForLogging');
   const cluster = { primitives: memoryPrimitives(buckets), namespace: undefined };
-  const reply = await answerLogTarget(controlRequest('GET log target', '/cache/audit'), cluster);
+  const reply = await answerLogTarget({ bucket: 'cache', prefix: 'audit' }, cluster);
   assert.deepEqual([reply.status, reply.body], [403, 'it is a cache bucket, which would evict the log']);
 });

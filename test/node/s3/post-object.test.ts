@@ -17,7 +17,7 @@ function submit(policy: string, fields: Fields = {}, target = '/bucket/user/a b'
   const { send } = memoryRouter(new Map([['bucket', emptyBucket()]]));
   const all = { key: 'user/a b', policy, 'x-amz-signature': 'checked', ...fields };
   const headers = Object.fromEntries(Object.entries(all).map(([name, value]) => [`field-${name}`, value]));
-  return send(controlRequest('POST form', target, { headers }));
+  return send(controlRequest('POST', target, { headers, isForm: true }));
 }
 
 async function refusal(policy: string, fields?: Fields): Promise<readonly unknown[]> {

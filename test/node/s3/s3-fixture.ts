@@ -10,7 +10,7 @@ import { type MemoryBucket, memoryPrimitives } from './memory-primitives.ts';
 export function controlRequest(
   method: string,
   target: string,
-  options: { readonly headers?: Readonly<Record<string, string>>; readonly body?: string } = {},
+  options: { readonly headers?: Readonly<Record<string, string>>; readonly body?: string; readonly isForm?: boolean } = {},
 ): ControlRequest {
   const question = target.indexOf('?');
   const path = question < 0 ? target : target.slice(0, question);
@@ -20,6 +20,7 @@ export function controlRequest(
   return {
     requestId: 'REQUEST',
     method,
+    isForm: options.isForm ?? false,
     bucket: bucket === '' ? undefined : bucket,
     key: key === '' ? undefined : key,
     query: new Map(query),

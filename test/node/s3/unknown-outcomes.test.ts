@@ -32,7 +32,8 @@ const POLICY = '{"expiration":"2100-01-01T00:00:00Z","conditions":[{"bucket":"bu
 /** Where a request takes more than its method, target and selector. Several show ways that call different things. */
 const requests: Partial<Record<OperationName, readonly ControlRequest[]>> = {
   PostObject: [
-    controlRequest('POST form', '/bucket/key', {
+    controlRequest('POST', '/bucket/key', {
+ isForm: true,
       headers: { 'field-key': 'key', 'field-policy': Buffer.from(POLICY).toString('base64') },
     }),
   ],

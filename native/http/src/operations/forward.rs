@@ -73,6 +73,7 @@ pub(crate) async fn forward_with_notes<O: Objects>(
     let asked = ControlRequest {
         request_id: request.id.to_owned(),
         method: request.method.to_owned(),
+        is_form: false,
         bucket: request.address.bucket.clone(),
         key: request.address.key.as_ref().map(|key| String::from_utf8_lossy(key).into_owned()),
         query: request.query.pairs.clone(),

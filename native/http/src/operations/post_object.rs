@@ -4,13 +4,11 @@
 //! control plane (`node/s3/operations/post-object.ts`), which reads JSON and XML. It is asked before the file is read:
 //!
 //! ```text
-//! up      method "POST form", bucket and key, a header `field-NAME` for each field
+//! up      `is_form`, bucket and key, a header `field-NAME` for each field
 //! down    a refusal; or the reply to send when the file is stored, with `{etag}` for its ETag, and these headers for this file:
 //!         content-length-range    FIRST-LAST, the sizes that the policy allows
 //!         x-amz-tagging           the tags of the object, as PutObject has them
 //! ```
-//!
-//! A client cannot send this method, because HTTP methods contain no spaces.
 
 use crate::access::authorize::authorize;
 use crate::access::identify::{note_use, of_key};
@@ -44,7 +42,6 @@ use bytes::Bytes;
 use openlake_object::{Condition, PutTarget};
 use std::ops::RangeInclusive;
 
-const METHOD: &str = "POST form";
 const SIZES: &str = "content-length-range";
 const TAGS: &str = "x-amz-tagging";
 
@@ -99,7 +96,8 @@ pub(crate) async fn post_object<O: Objects>(
     let in_object = |failure: Failure| in_bucket(failure).with_element("Key", key.clone());
     let asked = ControlRequest {
         request_id: id.to_owned(),
-        method: METHOD.to_owned(),
+        method: "POST".to_owned(),
+        is_form: true,
         bucket: Some(bucket.clone()),
         key: Some(key.clone()),
         query: Vec::new(),

@@ -1,6 +1,5 @@
 //! Delivers queued log records to their target buckets.
 
-use crate::ControlRequest;
 use crate::body::crc_etag::CrcEtag;
 use crate::logs::bucket_log::LogPlace;
 use crate::logs::collector::count;
@@ -98,20 +97,7 @@ impl From<StoreError> for Undelivered {
 
 /// The id of the bucket that may receive the cluster's access log. The control plane decides (`node/s3/access/access-log-bucket.ts`).
 async fn target_of_access_log<O: Objects>(state: &ServerState<O>, place: &LogPlace) -> Result<u64, Undelivered> {
-    let asked = ControlRequest {
-        request_id: state.new_request_id().as_str().to_owned(),
-        method: "GET log target".to_owned(),
-        bucket: Some(place.bucket.clone()),
-        key: Some(place.prefix.clone()),
-        query: Vec::new(),
-        headers: Vec::new(),
-        body: Bytes::new(),
-        access_key: String::new(),
-        principal: String::new(),
-        session: None,
-        terms: None,
-    };
-    let reply = state.control.ask(asked).await;
+    let reply = state.control.ask_log_target(place.bucket.clone(), place.prefix.clone()).await;
     let reply = reply.map_err(|_| StoreError::Unavailable("the control plane is not responding".to_owned()))?;
     let text = String::from_utf8_lossy(&reply.body).into_owned();
     text.parse().map_err(|_| Undelivered {

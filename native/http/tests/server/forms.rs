@@ -103,7 +103,7 @@ fn the_file_of_a_form_becomes_an_object() {
             assert_eq!(answer.header(name), value, "{name}");
         }
         let asked = world.control.asked.borrow_mut().pop().expect("it was asked");
-        assert_eq!((asked.method.as_str(), asked.key.as_deref()), ("POST form", Some("user/b c.txt")));
+        assert_eq!((asked.is_form, asked.key.as_deref()), (true, Some("user/b c.txt")));
         assert!(
             asked
                 .headers

@@ -116,7 +116,7 @@ pub fn with_node(connections: u32, body_bytes: usize, test: impl AsyncFnOnce(Nod
         world.body_bytes.set(body_bytes);
         world.deadline.set(5 * SECOND);
         let store = world.store(0);
-        store.create_bucket("bucket").await.expect("create");
+        store.catalog.create_bucket("bucket").await.expect("create");
         let limits = Limits {
             connections,
             ..Limits::default()

@@ -41,6 +41,9 @@ pub struct Recorder {
 }
 
 impl Control for Recorder {
+    fn ask_log_target(&self, _bucket: String, _prefix: String) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>> {
+        async { self.reply.borrow().clone().ok_or(NoReply::Busy) }.boxed_local()
+    }
     fn ask(&self, request: ControlRequest) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>> {
         if let Some(reason) = self.silence.get() {
             return async move { Err(reason) }.boxed_local();

@@ -1,35 +1,16 @@
-//! Requests KMS keys from the control plane. The request's method contains a space, so no client can send it.
+//! Requests KMS keys from the control plane (`node/kms/answer-keys.ts`).
 
+use crate::control::message::ControlMessage;
 use crate::control::port::ControlPort;
 use futures_util::future::LocalBoxFuture;
-use openlake_http::{Control, ControlReply, ControlRequest};
+use openlake_http::ControlReply;
 use openlake_object::{BodyError, KMS_KEY_NOT_FOUND, KeyService, ServiceKey, StoreError, WantedKey};
-
-/// `node/kms/answer-keys.ts` answers it.
-const METHOD: &str = "GET KEY";
 
 impl KeyService for ControlPort {
     fn ask(&self, wanted: WantedKey) -> LocalBoxFuture<'_, Result<ServiceKey, StoreError>> {
         Box::pin(async {
-            let headers = match wanted {
-                WantedKey::New { name } => vec![("name".to_owned(), name)],
-                WantedKey::Sealed { name, sealed } => vec![("name".to_owned(), name), ("sealed".to_owned(), sealed)],
-            };
-            let request = ControlRequest {
-                request_id: String::new(),
-                method: METHOD.to_owned(),
-                bucket: None,
-                key: None,
-                query: Vec::new(),
-                headers,
-                body: Default::default(),
-                access_key: String::new(),
-                principal: String::new(),
-                session: None,
-                terms: None,
-            };
             let no_reply = |_| StoreError::Unavailable("the control plane cannot fetch the object's key at the moment".to_owned());
-            read_reply(&Control::ask(self, request).await.map_err(no_reply)?)
+            read_reply(&self.send(ControlMessage::ServiceKey(wanted)).await.map_err(no_reply)?)
         })
     }
 }

@@ -10,6 +10,7 @@
 use crate::control::ControlPlane;
 use crate::control::line::Line;
 use crate::control::log_limit::LogLimit;
+use crate::control::message::ControlMessage;
 use bytes::Bytes;
 use futures_channel::oneshot;
 use futures_util::future::LocalBoxFuture;
@@ -152,14 +153,14 @@ impl ControlPort {
         self.next.set((sequence + 1) & 0xffff_ffff);
         (self.core << 32) | sequence
     }
-    async fn ask_within_limits(&self, request: ControlRequest) -> Result<ControlReply, NoReply> {
+    async fn ask_within_limits(&self, message: ControlMessage) -> Result<ControlReply, NoReply> {
         if !self.queue().await {
             return Err(NoReply::Busy);
         }
         let id = self.next_id();
         let (sender, mut receiver) = oneshot::channel();
         let _place = Place::take(self, id, sender);
-        self.control_plane.ask(id, request);
+        self.control_plane.ask(id, message);
         for _ in 0..DEADLINES {
             match self.runtime.timeout(DEADLINE, &mut receiver).await {
                 Ok(Ok(reply)) => return Ok(reply),
@@ -170,42 +171,25 @@ impl ControlPort {
         }
         Err(NoReply::Silent)
     }
+    pub(super) async fn send(&self, message: ControlMessage) -> Result<ControlReply, NoReply> {
+        let reply = self.ask_within_limits(message).await;
+        if reply.is_err() {
+            self.shared.refused.fetch_add(1, Ordering::Relaxed);
+        }
+        reply
+    }
 }
 
 impl Control for ControlPort {
     fn ask(&self, request: ControlRequest) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>> {
-        Box::pin(async {
-            let reply = self.ask_within_limits(request).await;
-            if reply.is_err() {
-                self.shared.refused.fetch_add(1, Ordering::Relaxed);
-            }
-            reply
-        })
+        Box::pin(self.send(ControlMessage::Request(Box::new(request))))
     }
-    /// A request without an id, as no client can send one. Its reply is ignored.
+    fn ask_log_target(&self, bucket: String, prefix: String) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>> {
+        Box::pin(self.send(ControlMessage::LogTarget { bucket, prefix }))
+    }
     fn note_use(&self, key: KeyUse) {
-        let KeyUse {
-            who,
-            at_seconds,
-            service,
-            region,
-        } = key;
-        let pairs = [("at", at_seconds.to_string()), ("service", service), ("region", region)];
-        let request = ControlRequest {
-            request_id: String::new(),
-            method: "USED".to_owned(),
-            bucket: None,
-            key: None,
-            query: pairs.map(|(name, value)| (name.to_owned(), value)).into(),
-            headers: Vec::new(),
-            body: Bytes::new(),
-            access_key: who,
-            principal: String::new(),
-            session: None,
-            terms: None,
-        };
         if self.is_alive() {
-            self.control_plane.ask(self.next_id(), request);
+            self.control_plane.ask(self.next_id(), ControlMessage::KeyUse(key));
         }
     }
     fn log_access(&self, line: &str) {
@@ -260,7 +244,7 @@ mod tests {
     struct Asked(Mutex<Vec<u64>>);
 
     impl ControlPlane for Asked {
-        fn ask(&self, id: u64, _request: ControlRequest) {
+        fn ask(&self, id: u64, _message: ControlMessage) {
             self.0.lock().expect("no test panics with it").push(id);
         }
         fn notice(&self, _kind: crate::NoticeKind, _message: String) {}
@@ -270,6 +254,7 @@ mod tests {
         ControlRequest {
             request_id: String::new(),
             method: "GET".to_owned(),
+            is_form: false,
             bucket: None,
             key: None,
             query: Vec::new(),

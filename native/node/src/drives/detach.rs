@@ -13,7 +13,7 @@ pub(crate) fn detach(node: &Node, owned: &OwnedDrive, reason: String, pause: Opt
         }
     });
     if let Some(store) = data_core::serving().as_ref().and_then(|serving| serving.storage.store()) {
-        store.remove_drive(slot);
+        store.drives.remove_drive(slot);
     }
     data_core::remove_drive(owned.index);
     node.change_drive(owned.index, |drive| {

@@ -188,6 +188,6 @@ fn join(runtime: &Runtime, node: &Node, plan: &DrivePlan, drive: &Drive) {
         }
     });
     if let Some(store) = data_core::serving().as_ref().and_then(|serving| serving.storage.store()) {
-        store.add_drive(drive, HealOptions::default());
+        store.drives.add_drive(drive, HealOptions::default());
     }
 }

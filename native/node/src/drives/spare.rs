@@ -20,7 +20,7 @@ pub(crate) async fn choose(runtime: &Runtime, node: &Node) -> Option<DrivePlan> 
     for drive in drives.iter().filter(|drive| !drive.is_opening && node.remote(drive.core).is_some()) {
         // A failed drive can still be read, so it stays open while its set cannot do without it.
         if drive.failed_at.is_some_and(|at| at.after(delay) <= runtime.now())
-            && store.can_replace(drive.slot).await
+            && store.drives.can_replace(drive.slot).await
             && let Some(plan) = node.places.move_to_spare(runtime, drive.index).await
         {
             let (index, failed, spare) = (drive.index, &drive.path, plan.options.path.display());

@@ -107,7 +107,7 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
         drives: data_core::owned_drives().into_iter().map(|owned| owned.drive).collect(),
     };
     let store = Store::new(runtime, &mesh, options);
-    store.set_rebalance(plan.rebalance);
+    store.drives.set_rebalance(plan.rebalance);
     let control = ControlPort::start(runtime, core, node.control_plane.clone(), node.control.clone());
     store.set_key_service(control.clone());
     let options = ServerOptions {

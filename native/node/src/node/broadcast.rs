@@ -19,7 +19,7 @@ pub fn wait_for_drives(node: &Node, done: Done) {
         let control_plane = control_plane.clone();
         async move {
             let Some(store) = serving.storage.store() else { return };
-            for reason in store.wait_for_drives().await {
+            for reason in store.drives.wait_for_drives().await {
                 control_plane.log(format!("the node continues without a drive that does not serve yet: {reason}"));
             }
         }

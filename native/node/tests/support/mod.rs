@@ -1,10 +1,10 @@
 //! Nodes that run in the test's process, on folders and loopback ports.
 
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
-use openlake_http::{ControlRequest, Tables};
+use openlake_http::Tables;
 use openlake_node::{
-    ControlPlane, Done, DrivePlan, IoEngine, Node, NodePlan, NodeSettings, NodeStatus, NoticeKind, Rdma, RdmaLinks, RdmaOptions,
-    gather_status,
+    ControlMessage, ControlPlane, Done, DrivePlan, IoEngine, Node, NodePlan, NodeSettings, NodeStatus, NoticeKind, Rdma, RdmaLinks,
+    RdmaOptions, gather_status,
 };
 use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
 use std::net::{SocketAddr, TcpListener};
@@ -30,8 +30,8 @@ impl Drop for Folder {
 pub struct Notices(pub Sender<(NoticeKind, String)>);
 
 impl ControlPlane for Notices {
-    fn ask(&self, _id: u64, request: ControlRequest) {
-        panic!("no test here sends a request for the control plane: {request:?}");
+    fn ask(&self, _id: u64, message: ControlMessage) {
+        panic!("no test here sends a request for the control plane: {message:?}");
     }
     fn notice(&self, kind: NoticeKind, message: String) {
         if kind != NoticeKind::Log {

@@ -67,7 +67,7 @@ pub(crate) async fn at_home<T>(
 /// The record under the operation's key, with its payload.
 pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<StoredRecord>, StoreError> {
     for _ in 0..MOST_READS {
-        operation.restart_clock();
+        operation.deadline.restart();
         // Records of some KiB come with their head.
         let Some(located) = locate(operation, Need::Data { first: 0, count: 0 }).await? else {
             return Ok(None);
@@ -83,7 +83,7 @@ pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<Stor
             true => None,
             false => Some(operation.coordinator.admit(head.payload_size).await?),
         };
-        operation.restart_clock();
+        operation.deadline.restart();
         match read_all(operation, located).await {
             Ok(payload) => return Ok(Some(StoredRecord { head, payload })),
             Err(ReadError::Vanished) => {}

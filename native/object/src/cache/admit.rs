@@ -1,12 +1,12 @@
 //! Admits a client's operation on a cache bucket: proves that, after the operation began, its set was the key's home and its slot had a
 //! certain generation (cache.md). The home alone cannot prove either, because it may have been cut off.
 
-use crate::cache::record::{PROBE_INTERVAL, close, not_admitted, probe, read_for_client};
+use crate::cache::record::{PROBE_INTERVAL, not_admitted, probe, read_for_client};
 use crate::error::StoreError;
 use crate::read::route::prove_home;
 use crate::set::bucket_view::{CacheLimits, Terms};
-use crate::set::cache_home::{Admission, CacheHome, READ_TIMEOUT};
-use crate::set::cache_record::{NotAdmitted, RecordRead, SlotState};
+use crate::set::cache_slot::home::{Admission, CacheHome, READ_TIMEOUT};
+use crate::set::cache_slot::record::{NotAdmitted, RecordRead, SlotState};
 use crate::set::coordinator::Coordinator;
 use crate::set::destination::Destination;
 use crate::set::operation::Operation;
@@ -27,35 +27,21 @@ pub(crate) enum Intent {
     Write,
 }
 
-/// Where a client's operation on `key` goes: to the presumed home of its family, and in a cache bucket to one slot of that.
-pub(crate) async fn destination_of(
+/// The slot of its set to which a client's operation on `key` goes.
+pub(crate) async fn admit_key(
     coordinator: &Rc<Coordinator>,
     key: &Key,
-    terms: Terms,
+    (terms, limits): (Terms, CacheLimits),
     intent: Intent,
 ) -> Result<Destination, StoreError> {
-    let Some(limits) = terms.cache else {
-        return Destination::home_of(coordinator, key);
-    };
-    match Box::pin(following(async || admit(coordinator, key, (terms, limits), intent).await)).await {
+    match following(async || admit(coordinator, key, (terms, limits), intent).await).await {
         // The read misses. It asks no slot, so any will do.
         Err(StoreError::Moved) if intent == Intent::Read => {
-            let unknown = CacheHome::new(0, 0, Admission::Unknown, close);
+            let unknown = CacheHome::new(0, 0, Admission::Unknown);
             Ok(Destination::home_of(coordinator, key)?.in_cache(coordinator, unknown, key.bucket, limits))
         }
         admitted => admitted,
     }
-}
-
-/// A client's operation on `key`.
-pub(crate) async fn operation_on(
-    coordinator: &Rc<Coordinator>,
-    key: Key,
-    terms: Terms,
-    intent: Intent,
-) -> Result<Rc<Operation>, StoreError> {
-    let destination = destination_of(coordinator, &key, terms, intent).await?;
-    Operation::at(coordinator, key, Some(terms), destination)
 }
 
 async fn admit(
@@ -95,7 +81,7 @@ async fn admit(
     let home = match state {
         Ok(state) => home_in(slot.slot, state),
         Err(NotAdmitted::Unknown(error)) if intent == Intent::Read && error != StoreError::Moved => {
-            CacheHome::new(slot.slot, 0, Admission::Unknown, close)
+            CacheHome::new(slot.slot, 0, Admission::Unknown)
         }
         Err(NotAdmitted::Unknown(error) | NotAdmitted::TermsExpired(error)) => return Err(error),
     };
@@ -147,7 +133,7 @@ pub(super) async fn admit_set(
 
 fn home_in(slot: u8, state: SlotState) -> CacheHome {
     let admission = if state.is_closed { Admission::Closed } else { Admission::Open };
-    CacheHome::new(slot, state.generation, admission, close)
+    CacheHome::new(slot, state.generation, admission)
 }
 
 /// Has a read quorum confirm that the family has not left the set. The drives answer this from their durable index, so it waits for seals.

@@ -2,18 +2,18 @@
 //!
 //! The record `cache/SET` of the reserved bucket has no payload and the metadata `slots`: each slot's generation, and whether it is closed.
 
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
+use crate::commit::quorum::commit_empty;
 use crate::error::StoreError;
 use crate::metadata::{value_of, with_pairs};
 use crate::read::locate::head;
 use crate::set::bucket_view::{Terms, reserved_key};
-use crate::set::cache_record::{CacheRecord, NextRead, NotAdmitted, RecordRead, SlotState};
+use crate::set::cache_slot::record::{CacheRecord, NextRead, NotAdmitted, RecordRead, SlotState};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
-use crate::write::condition::Condition;
-use crate::write::put::{Label, put_payload};
 use bytes::Bytes;
 use futures_channel::oneshot;
-use futures_util::future::LocalBoxFuture;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Answer, Request, Route, cache_key};
 use openlake_peer::SlotId;
@@ -78,7 +78,7 @@ async fn send_next_read(coordinator: Rc<Coordinator>, set: u32, terms: Terms) {
 
 /// Classifies the error of a quorum read that an admission needs.
 pub(super) fn not_admitted(operation: &Operation, error: StoreError) -> NotAdmitted {
-    match operation.have_terms_expired() {
+    match operation.terms.have_expired() {
         true => NotAdmitted::TermsExpired(error.before_any_write()),
         false => NotAdmitted::Unknown(error.before_any_write()),
     }
@@ -101,21 +101,19 @@ async fn read(operation: &Rc<Operation>) -> Result<Rc<CacheRecord>, StoreError> 
 }
 
 /// Returns once a committed record shows that the slot's `generation` has ended.
-pub(super) fn close(coordinator: Rc<Coordinator>, slot: SlotId, generation: u64) -> LocalBoxFuture<'static, Result<(), StoreError>> {
-    Box::pin(async move {
-        let records = &coordinator.cache_records;
-        let closing = async {
-            // All writes that were in flight to a failed home come here, and only the first has work to do.
-            if records.has_ended(slot, generation) {
-                return Ok(());
-            }
-            let closed = |state: SlotState| (!state.has_ended(generation)).then_some(SlotState { is_closed: true, ..state });
-            change(&coordinator, slot, &closed).await?;
-            records.ended.borrow_mut().insert(slot, generation);
-            Ok(())
-        };
-        in_turn(&coordinator, slot.set, closing).await
-    })
+pub(super) async fn close(coordinator: &Rc<Coordinator>, slot: SlotId, generation: u64) -> Result<(), StoreError> {
+    let records = &coordinator.cache_records;
+    let closing = async {
+        // All writes that were in flight to a failed home come here, and only the first has work to do.
+        if records.has_ended(slot, generation) {
+            return Ok(());
+        }
+        let closed = |state: SlotState| (!state.has_ended(generation)).then_some(SlotState { is_closed: true, ..state });
+        change(coordinator, slot, &closed).await?;
+        records.ended.borrow_mut().insert(slot, generation);
+        Ok(())
+    };
+    in_turn(coordinator, slot.set, closing).await
 }
 
 /// Probes a closed slot in the background if that is due, and reopens it if it answers. The receiver gets the record then.
@@ -189,7 +187,7 @@ async fn change(
         };
         let condition = before.etag.map_or(Condition::Absent, |etag| Condition::Matches { etag, parts: 0 });
         let operation = new_operation()?;
-        match put_payload(&operation, coordinator.new_write_id(), &Bytes::new(), &label, &condition).await {
+        match commit_empty(&operation, &label, &condition).await {
             Ok(_) => {
                 note_newest(coordinator, slot.set, &record);
                 return Ok(record);

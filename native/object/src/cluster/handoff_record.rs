@@ -2,14 +2,15 @@
 //!
 //! The record `handoff/SET` of the reserved bucket has no payload and the metadata `state`: the encoded state in hex digits.
 
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
 use crate::error::StoreError;
 use crate::metadata::{hex, value_of, with_pairs};
 use crate::read::locate::head;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::set::routing::Routing;
-use crate::write::condition::Condition;
-use crate::write::put::{Label, put_payload};
+use crate::write::put::put_payload;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::{HandoffState, handoff_key};

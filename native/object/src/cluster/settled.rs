@@ -28,7 +28,7 @@ async fn check_set(coordinator: &Rc<Coordinator>, layout: &Arc<ClusterLayout>, p
     if cursors.any(|(index, cursor)| placements.is_source(index, set) && cursor.bucket == RESERVED_BUCKET) {
         return Err(operation.unavailable("copies: the set has not handed off its records"));
     }
-    operation.restart_clock();
+    operation.deadline.restart();
     let answers = join_all(operation.slots().map(|slot| operation.call(slot, Request::Handoff { state: None }))).await;
     let has_entered = |answer: &Answer| matches!(answer, Answer::Handoff(status) if status.epoch >= placements.epoch);
     let (had, needed) = (answers.into_iter().flatten().filter(has_entered).count(), operation.quorum.write());

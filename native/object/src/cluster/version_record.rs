@@ -5,11 +5,11 @@
 use crate::bucket::copies::read::read_head;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::write_record;
+use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::metadata::Metadata;
 use crate::set::cluster_version::NEWEST_CLUSTER_VERSION;
 use crate::set::coordinator::Coordinator;
-use crate::write::condition::Condition;
 use std::rc::Rc;
 use std::time::Duration;
 

@@ -1,6 +1,7 @@
 //! Garbage collection of tombstones: when every slot of a set holds nothing of a key but one old, marked tombstone, all of them drop it
 //! (protocol.md, "Collecting tombstones"). The healer of the set's first slot does this.
 
+use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::list::set_cursor::after;
@@ -11,38 +12,47 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Ballot, Head, Key, KeyState, Kind, Request, Space};
 
-impl Healer {
-    /// One walk over the drive's own keys.
-    pub async fn collect(&mut self) -> Result<(), HealError> {
-        let set = self.set_operation()?;
-        // If a node doesn't answer, nothing can be collected anyway.
-        let Some(now_ms) = earliest_clock(&set, set.quorum.slots()).await else {
-            return Ok(());
-        };
-        self.now_ms = now_ms;
-        if !self.raise_min_ballots().await? {
-            return Ok(());
-        }
-        let mut last = None;
-        loop {
-            let space = match self.drive.handle(Request::NextSpace { after: last }).await {
-                Answer::Space(Some(space)) => space,
-                Answer::Space(None) => return Ok(()),
-                other => return Err(other.into()),
-            };
-            let mut from = Some(Bytes::new());
-            while let Some(start) = from {
-                let to = self.pace.step(self.collect_range(space, &start)).await?;
-                self.heal_waiting().await;
-                from = to.map(|name| after(&name));
-            }
-            last = Some(space);
-        }
+/// One walk over the drive's own keys.
+pub(super) async fn collect(healer: &Healer) -> Result<(), HealError> {
+    let set = healer.context.set_operation()?;
+    // If a node doesn't answer, nothing can be collected anyway.
+    let Some(now_ms) = earliest_clock(&set, set.quorum.slots()).await else {
+        return Ok(());
+    };
+    let collector = Collector {
+        context: &healer.context,
+        now_ms,
+    };
+    if !collector.raise_min_ballots().await? {
+        return Ok(());
     }
+    let mut last = None;
+    loop {
+        let space = match healer.context.drive.handle(Request::NextSpace { after: last }).await {
+            Answer::Space(Some(space)) => space,
+            Answer::Space(None) => return Ok(()),
+            other => return Err(other.into()),
+        };
+        let mut from = Some(Bytes::new());
+        while let Some(start) = from {
+            let to = healer.context.pace.step(collector.collect_range(space, &start)).await?;
+            healer.heal_waiting().await;
+            from = to.map(|name| after(&name));
+        }
+        last = Some(space);
+    }
+}
 
+struct Collector<'drive> {
+    context: &'drive DriveContext,
+    /// The time by which tombstones are old.
+    now_ms: u64,
+}
+
+impl Collector<'_> {
     /// Collects from a name on. Returns the last name looked at; `None`: the end of the space.
     async fn collect_range(&self, (bucket, space): (u64, Space), from: &Bytes) -> Result<Option<Bytes>, HealError> {
-        let (rows, to) = self.own_page((bucket, space), from).await?;
+        let (rows, to) = self.context.page((bucket, space), from).await?;
         for row in rows {
             if let Some(ballot) = self.collectable(&row.state)
                 && let Some(tombstone) = row.state.records.first()
@@ -58,8 +68,8 @@ impl Healer {
     /// drop would make a drive refuse concurrent backfill, and large shards would be reconstructed in vain. No writer uses ballots this
     /// old. False: a slot does not answer.
     async fn raise_min_ballots(&self) -> Result<bool, HealError> {
-        let operation = self.set_operation()?;
-        let grace_ms = u64::try_from(self.options.grace.as_millis()).unwrap_or(u64::MAX);
+        let operation = self.context.set_operation()?;
+        let grace_ms = u64::try_from(self.context.options.grace.as_millis()).unwrap_or(u64::MAX);
         // Twice: fills that began before the second call are refused, and those that begin later know what the first one ruled out.
         for node in [0, 1] {
             let min_ballot = Ballot {
@@ -80,13 +90,13 @@ impl Healer {
     fn collectable(&self, state: &KeyState) -> Option<Ballot> {
         let [only] = &state.records[..] else { return None };
         let age_ms = self.now_ms.saturating_sub(only.ballot.time_ms());
-        let old = u128::from(age_ms) > self.options.grace.as_millis();
+        let old = u128::from(age_ms) > self.context.options.grace.as_millis();
         let resolved = state.committed == Some(only.ballot) && state.backfilling.is_none();
         (only.kind == Kind::Tombstone && !is_delete_marker(only) && old && resolved).then_some(only.ballot)
     }
 
     async fn collect_key(&self, key: Key, ballot: Ballot, tombstone: &Head) -> Result<(), HealError> {
-        let operation = self.operation(key.clone())?;
+        let operation = self.context.operation(key.clone())?;
         let reads = operation.slots().map(|slot| {
             let want = openlake_drive::Want::Heads;
             operation.call(slot, Request::Read { key: key.clone(), want })
@@ -113,7 +123,7 @@ impl Healer {
             .filter(|result| matches!(result, Ok(Answer::Ack)))
             .count();
         if dropped == operation.quorum.slots() {
-            self.report(|status| status.collected += 1);
+            self.context.report(|status| status.collected += 1);
         }
         Ok(())
     }

@@ -5,8 +5,10 @@ use crate::cluster::node_state::NodeState;
 use crate::heal::status::HealStatuses;
 use crate::read::span_workers::SpanWorkers;
 use crate::set::coordinator::Coordinator;
+use crate::set::slots::slot_of;
 use openlake_drive::Drive;
 use openlake_io::Instant;
+use openlake_peer::SlotId;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -35,4 +37,17 @@ impl Healing {
             forgotten_parts: Cell::default(),
         })
     }
+    pub fn with_slots(&self) -> Vec<(Drive, SlotId)> {
+        let with_slot = |drive: &Drive| (drive.clone(), slot_of(drive));
+        self.drives.borrow().iter().map(with_slot).collect()
+    }
+}
+
+/// Whether a drive is the first one of its set that can be reached. Nodes may disagree for a while: then two do the same work, or none.
+pub(crate) fn leads(coordinator: &Coordinator, drive: &Drive) -> bool {
+    let identity = drive.identity();
+    (0..identity.slot as u8).all(|slot| {
+        let other = SlotId { set: identity.set, slot };
+        coordinator.slot_health.is_down(other) || !coordinator.slots.is_reachable(other)
+    })
 }

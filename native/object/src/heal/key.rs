@@ -3,6 +3,9 @@
 use crate::body::stripe::{Geometry, INLINE_BYTES};
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
+use crate::heal::rebuild::{rebuild_inline, rebuild_staged};
+use crate::heal::share::stage_duplicate;
+use crate::heal::walk::ask_others;
 use crate::protocol::evaluate::{Finding, evaluate};
 use crate::protocol::proposal::record_of;
 use crate::read::resolve::resolve;
@@ -10,9 +13,8 @@ use crate::read::version::Located;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{bit, count};
 use crate::write::duplicates::Fingerprint;
-use futures_util::future::join_all;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Answer, Ballot, Filling, Head, Key, KeyState, Kind, Request, Shard, ShardBytes, Want};
+use openlake_drive::{Answer, Ballot, Filling, Head, Key, KeyState, Kind, Request, Shard, ShardBytes};
 use smallvec::SmallVec;
 use std::rc::Rc;
 
@@ -29,54 +31,12 @@ pub(crate) struct Prefetched {
 impl Healer {
     /// Asks the others for a key, and heals it. `replaces`: the drive's own bytes of it are damaged.
     pub async fn heal_asking(&self, key: &Key, replaces: bool) -> Result<(), HealError> {
-        if self.has_left(key) {
+        if self.context.has_left(key) {
             return Ok(());
         }
-        let drive_min_ballot = self.drive.min_ballot();
-        let answers = self.pace.step(self.ask(key)).await?;
+        let drive_min_ballot = self.context.drive.min_ballot();
+        let answers = self.context.pace.step(ask_others(&self.context, key)).await?;
         self.heal_key(key, answers, drive_min_ballot, replaces).await
-    }
-
-    /// What the other drives know of a key. At least M of them must answer.
-    pub async fn ask(&self, key: &Key) -> Result<Vec<(u8, KeyState)>, HealError> {
-        let operation = self.operation(key.clone())?;
-        let calls = self.others(operation.quorum).map(|slot| {
-            let request = Request::Read {
-                key: key.clone(),
-                want: Want::Heads,
-            };
-            let call = operation.call(slot, request);
-            async move { (slot, call.await) }
-        });
-        let mut answers = Vec::new();
-        for (slot, result) in join_all(calls).await {
-            if let Ok(Answer::State { state, .. }) = result {
-                answers.push((slot, state));
-            }
-        }
-        let (had, needed) = (answers.len(), operation.quorum.read());
-        if had < needed {
-            let all = operation.quorum.slots() - 1;
-            return Err(format!("{had} of {all} other slots of set {} answered, {needed} needed", self.slot.set).into());
-        }
-        Ok(answers)
-    }
-
-    /// What the drive itself knows of a key.
-    pub async fn own_state(&self, key: &Key) -> Result<KeyState, HealError> {
-        let request = Request::Read {
-            key: key.clone(),
-            want: Want::Heads,
-        };
-        self.pace.note_own(1);
-        let answer = match self.drive.answer_in_memory(&request) {
-            Some(answer) => answer,
-            None => self.drive.handle(request).await,
-        };
-        match answer {
-            Answer::State { state, .. } => Ok(state),
-            other => Err(other.into()),
-        }
     }
 
     /// Gives the drive the committed version that `answers` and its own state show. `drive_min_ballot`: the drive's minimum ballot before
@@ -104,22 +64,22 @@ impl Healer {
         mut prefetched: Option<Prefetched>,
     ) -> Result<(), HealError> {
         for round in 0..ROUNDS {
-            if self.has_left(key) {
+            if self.context.has_left(key) {
                 return Ok(());
             }
-            let operation = self.operation(key.clone())?;
+            let operation = self.context.operation(key.clone())?;
             if round > 0 {
                 operation.back_off(round).await;
-                filling.drive_min_ballot = self.drive.min_ballot();
-                answers = self.pace.step(self.ask(key)).await?;
+                filling.drive_min_ballot = self.context.drive.min_ballot();
+                answers = self.context.pace.step(ask_others(&self.context, key)).await?;
             }
             let (mut own, shards) = match prefetched.take() {
                 Some(Prefetched { own, shards }) => (own, Some(shards)),
-                None => (self.pace.step(self.own_state(key)).await?, None),
+                None => (self.context.pace.step(self.context.state_of(key)).await?, None),
             };
             let finding = {
                 let states = answers.iter().map(|(slot, state)| (*slot, state));
-                let states: SmallVec<[(u8, &KeyState); 16]> = states.chain([(self.slot.slot, &own)]).collect();
+                let states: SmallVec<[(u8, &KeyState); 16]> = states.chain([(self.context.slot.slot, &own)]).collect();
                 evaluate(operation.quorum, states.as_slice())
             };
             let found = match finding {
@@ -130,12 +90,12 @@ impl Healer {
                 Finding::InDoubt(_) | Finding::TooFew => {
                     // Boxed, because it is rare and a batch holds many of these futures.
                     let resolved = Box::pin(resolve(&operation)).await?;
-                    own = self.own_state(key).await?;
+                    own = self.context.state_of(key).await?;
                     resolved.map(|located| (located.head, located.holders))
                 }
             };
             let Some((head, holders)) = found else { return Ok(()) };
-            let located = Located::new(head, holders & !bit(self.slot.slot));
+            let located = Located::new(head, holders & !bit(self.context.slot.slot));
             match self.bring_up(&operation, located, &own, filling, shards).await {
                 Ok(true) => return Ok(()),
                 Ok(false) | Err(HealError::Overwritten) => {}
@@ -154,7 +114,7 @@ impl Healer {
         mut filling: Filling,
         prefetched: Option<Vec<(u8, ShardBytes)>>,
     ) -> Result<bool, HealError> {
-        let (key, head, slot) = (&operation.key, located.head.clone(), self.slot.slot);
+        let (key, head, slot) = (&operation.key, located.head.clone(), self.context.slot.slot);
         let held = own.records.iter().any(|record| record.ballot == head.ballot);
         if own.committed > Some(head.ballot) {
             return Ok(true);
@@ -162,7 +122,7 @@ impl Healer {
         self.note_if_marked(&head, || key.clone());
         let replaces = filling.replaces;
         let sound = count(located.holders) + usize::from(held && !replaces);
-        self.report(|status| {
+        self.context.report(|status| {
             let sound = sound as u64;
             status.shards_least = if status.shards_least == 0 {
                 sound
@@ -173,7 +133,7 @@ impl Healer {
         if held && !replaces {
             if own.committed != Some(head.ballot) {
                 let ballot = head.ballot;
-                self.drive.handle(Request::MarkCommitted { key: key.clone(), ballot }).await;
+                self.context.drive.handle(Request::MarkCommitted { key: key.clone(), ballot }).await;
             }
             return Ok(true);
         }
@@ -187,7 +147,8 @@ impl Healer {
             Shard::None
         } else if Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64 {
             located.shards = prefetched.unwrap_or_default();
-            self.step_unless(is_batched, || self.rebuild_inline(operation, located)).await?
+            self.step_unless(is_batched, || rebuild_inline(&self.context, operation, located))
+                .await?
         } else {
             return Box::pin(self.stage_and_fill(key, &located, filling)).await;
         };
@@ -196,7 +157,11 @@ impl Healer {
 
     /// Throttles a step, unless it is part of one.
     async fn step_unless<F: Future>(&self, is_part: bool, work: impl FnOnce() -> F) -> F::Output {
-        if is_part { work().await } else { self.pace.step(work()).await }
+        if is_part {
+            work().await
+        } else {
+            self.context.pace.step(work()).await
+        }
     }
 
     /// Fills a large shard, which is shared with a duplicate or reconstructed. False: look again.
@@ -205,35 +170,35 @@ impl Healer {
         let lock = self.duplicates.lock(Fingerprint::of(key, head)).await;
         // The task before may have healed this very key.
         let is_same_write = |record: &Head| record.write_id == head.write_id;
-        if lock.has_waited && !filling.replaces && self.own_state(key).await?.records.iter().any(is_same_write) {
+        if lock.has_waited && !filling.replaces && self.context.state_of(key).await?.records.iter().any(is_same_write) {
             return Ok(false);
         }
         let filled = async {
-            if let Some(shard) = self.stage_duplicate(key, located, filling.replaces).await? {
-                return self.pace.step(self.fill(key, head, shard, filling)).await;
+            if let Some(shard) = stage_duplicate(&self.context, &self.duplicates, key, located, filling.replaces).await? {
+                return self.context.pace.step(self.fill(key, head, shard, filling)).await;
             }
-            let shard = self.rebuild_staged(key, located).await?;
-            let filled = self.pace.step(self.fill(key, head, shard, filling)).await;
+            let shard = rebuild_staged(&self.context, key, located).await?;
+            let filled = self.context.pace.step(self.fill(key, head, shard, filling)).await;
             self.duplicates.note_stored(key, head);
             filled
         };
         let filled = filled.await;
         if filled != Ok(true) {
-            self.drive.discard_staged(head.write_id);
+            self.context.drive.discard_staged(head.write_id);
         }
         filled
     }
 
     /// Writes the record. False: look again.
     async fn fill(&self, key: &Key, head: &Head, shard: Shard, filling: Filling) -> Result<bool, HealError> {
-        let slot = self.slot.slot;
+        let slot = self.context.slot.slot;
         let bytes = match shard {
             Shard::None => 0,
             _ => Geometry::new(head.coding, head.payload_size).shard_length(usize::from(slot)),
         };
-        match self.drive.fill(key.clone(), record_of(head, slot, shard), filling).await {
+        match self.context.drive.fill(key.clone(), record_of(head, slot, shard), filling).await {
             Answer::Ack => {
-                self.report(|status| {
+                self.context.report(|status| {
                     status.objects += 1;
                     status.bytes += bytes;
                     status.objects_left = status.objects_left.saturating_sub(1);

@@ -1,8 +1,8 @@
 //! Reconstructs the drive's shard of an object. A large one is staged some stripes at a time, so that little of it is in memory.
 
 use crate::body::stripe::Geometry;
+use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
-use crate::heal::healer::Healer;
 use crate::read::span_workers::WantedSpan;
 use crate::read::version::{Located, Version};
 use crate::set::operation::Operation;
@@ -19,98 +19,95 @@ const SPAN_BYTES: u64 = 512 << 10;
 /// Spans of one shard in flight in addition to one for each core: one that waits for its sources, and one that waits for the drive.
 const WAITING_SPANS: usize = 2;
 
-impl Healer {
-    /// An inline shard. Blocks that `located` does not bring are read.
-    pub async fn rebuild_inline(&self, operation: &Rc<Operation>, located: Located) -> Result<Shard, HealError> {
-        operation.restart_clock();
-        let mut version = Version::new(operation, located);
-        version.unhurried = true;
-        let blocks = version.blocks(0, bit(self.slot.slot)).await?;
-        Ok(Shard::Inline(blocks.into_iter().next().map(|(_, bytes)| bytes).unwrap_or_default()))
-    }
+/// An inline shard. Blocks that `located` does not bring are read.
+pub(super) async fn rebuild_inline(context: &DriveContext, operation: &Rc<Operation>, located: Located) -> Result<Shard, HealError> {
+    operation.deadline.restart();
+    let mut version = Version::new(operation, located);
+    version.unhurried = true;
+    let blocks = version.blocks(0, bit(context.slot.slot)).await?;
+    Ok(Shard::Inline(blocks.into_iter().next().map(|(_, bytes)| bytes).unwrap_or_default()))
+}
 
-    /// Stages a large shard. When this returns, also with an error, no request is in flight, so the staged bytes may be dropped.
-    pub async fn rebuild_staged(&self, key: &Key, located: &Located) -> Result<Shard, HealError> {
-        // The writer that left this slot out has unstaged what it sent there.
-        self.drive.allow_staging(located.head.write_id);
-        self.for_each_span(&located.head, |span| self.stage_span(key, located, span))
-            .await?;
-        let length = Geometry::new(located.head.coding, located.head.payload_size).shard_length(usize::from(self.slot.slot));
-        Ok(Shard::Staged { length })
-    }
+/// Stages a large shard. When this returns, also with an error, no request is in flight, so the staged bytes may be dropped.
+pub(super) async fn rebuild_staged(context: &DriveContext, key: &Key, located: &Located) -> Result<Shard, HealError> {
+    // The writer that left this slot out has unstaged what it sent there.
+    context.drive.allow_staging(located.head.write_id);
+    for_each_span(context, &located.head, |span| stage_span(context, key, located, span)).await?;
+    let length = Geometry::new(located.head.coding, located.head.payload_size).shard_length(usize::from(context.slot.slot));
+    Ok(Shard::Staged { length })
+}
 
-    /// Runs `work` on all stripes of a version, several spans at a time, until it fails.
-    pub async fn for_each_span<E, Work>(&self, head: &Head, work: impl Fn(Range<u64>) -> Work) -> Result<(), E>
-    where
-        Work: Future<Output = Result<(), E>>,
-    {
-        let (geometry, work) = (Geometry::new(head.coding, head.payload_size), &work);
-        let (stripes, most_spans) = (geometry.stripes(), self.healing.span_workers.count() + WAITING_SPANS);
-        let (mut next, mut failure) = (0, None);
-        let mut running = FuturesUnordered::new();
-        loop {
-            while failure.is_none() && next < stripes && running.len() < self.pace.scaled(most_spans) {
-                let mut count = (SPAN_BYTES / geometry.block()).clamp(1, stripes - next);
-                let hold = loop {
-                    let hold = self.coordinator.body_budget.take((count * geometry.stripe()) as usize);
-                    if hold.is_some() || count == 1 {
-                        break hold;
-                    }
-                    count /= 2;
-                };
-                if hold.is_none() && !running.is_empty() {
-                    break;
+/// Runs `work` on all stripes of a version, several spans at a time, until it fails.
+pub(super) async fn for_each_span<E, Work>(context: &DriveContext, head: &Head, work: impl Fn(Range<u64>) -> Work) -> Result<(), E>
+where
+    Work: Future<Output = Result<(), E>>,
+{
+    let (geometry, work) = (Geometry::new(head.coding, head.payload_size), &work);
+    let (stripes, most_spans) = (geometry.stripes(), context.healing.span_workers.count() + WAITING_SPANS);
+    let (mut next, mut failure) = (0, None);
+    let mut running = FuturesUnordered::new();
+    loop {
+        while failure.is_none() && next < stripes && running.len() < context.pace.scaled(most_spans) {
+            let mut count = (SPAN_BYTES / geometry.block()).clamp(1, stripes - next);
+            let hold = loop {
+                let hold = context.coordinator.body_budget.take((count * geometry.stripe()) as usize);
+                if hold.is_some() || count == 1 {
+                    break hold;
                 }
-                let span = next..next + count;
-                next += count;
-                running.push(async move {
-                    let _hold = hold;
-                    self.pace.resumed().await;
-                    self.pace.step(work(span)).await
-                });
+                count /= 2;
+            };
+            if hold.is_none() && !running.is_empty() {
+                break;
             }
-            match running.next().await {
-                Some(Ok(())) => {}
-                Some(Err(error)) => failure = failure.or(Some(error)),
-                None => break,
-            }
+            let span = next..next + count;
+            next += count;
+            running.push(async move {
+                let _hold = hold;
+                context.pace.resumed().await;
+                context.pace.step(work(span)).await
+            });
         }
-        failure.map_or(Ok(()), Err)
+        match running.next().await {
+            Some(Ok(())) => {}
+            Some(Err(error)) => failure = failure.or(Some(error)),
+            None => break,
+        }
     }
+    failure.map_or(Ok(()), Err)
+}
 
-    /// The drive's blocks of some stripes.
-    pub async fn rebuild_span(&self, key: &Key, located: &Located, stripes: Range<u64>) -> Result<Chunk, HealError> {
-        let span = WantedSpan {
-            slot: self.slot,
-            key: key.clone(),
-            head: located.head.clone(),
-            holders: located.holders,
-            stripes,
-        };
-        Ok(self.healing.span_workers.reconstruct(&self.coordinator, span).await?)
+/// The drive's blocks of some stripes.
+pub(super) async fn rebuild_span(context: &DriveContext, key: &Key, located: &Located, stripes: Range<u64>) -> Result<Chunk, HealError> {
+    let span = WantedSpan {
+        slot: context.slot,
+        key: key.clone(),
+        head: located.head.clone(),
+        holders: located.holders,
+        stripes,
+    };
+    Ok(context.healing.span_workers.reconstruct(&context.coordinator, span).await?)
+}
+
+/// Stages the blocks of some stripes.
+async fn stage_span(context: &DriveContext, key: &Key, located: &Located, stripes: Range<u64>) -> Result<(), HealError> {
+    let head = &located.head;
+    let geometry = Geometry::new(head.coding, head.payload_size);
+    let offset = stripes.start * geometry.block();
+    let chunk = rebuild_span(context, key, located, stripes).await?;
+    if chunk.is_empty() {
+        return Ok(());
     }
-
-    /// Stages the blocks of some stripes.
-    async fn stage_span(&self, key: &Key, located: &Located, stripes: Range<u64>) -> Result<(), HealError> {
-        let head = &located.head;
-        let geometry = Geometry::new(head.coding, head.payload_size);
-        let offset = stripes.start * geometry.block();
-        let chunk = self.rebuild_span(key, located, stripes).await?;
-        if chunk.is_empty() {
-            return Ok(());
-        }
-        let stage = Request::Stage {
-            key: key.clone(),
-            write_id: head.write_id,
-            block_shift: head.coding.block_shift,
-            shard_length: geometry.shard_length(usize::from(self.slot.slot)),
-            offset,
-            chunk,
-        };
-        self.pace.note_own(1);
-        match self.drive.handle(stage).await {
-            Answer::Staged { .. } => Ok(()),
-            answer => Err(answer.into()),
-        }
+    let stage = Request::Stage {
+        key: key.clone(),
+        write_id: head.write_id,
+        block_shift: head.coding.block_shift,
+        shard_length: geometry.shard_length(usize::from(context.slot.slot)),
+        offset,
+        chunk,
+    };
+    context.pace.note_own(1);
+    match context.drive.handle(stage).await {
+        Answer::Staged { .. } => Ok(()),
+        answer => Err(answer.into()),
     }
 }

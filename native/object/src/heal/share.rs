@@ -1,11 +1,12 @@
 //! Lets a healed record share the shard of a duplicate that the drive holds already (protocol.md, "Shared shards").
 
 use crate::body::stripe::Geometry;
+use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
-use crate::heal::healer::Healer;
+use crate::heal::rebuild::{for_each_span, rebuild_span};
 use crate::list::set_cursor::after;
 use crate::read::version::Located;
-use crate::write::duplicates::{Fingerprint, VersionRows, are_of_one_put};
+use crate::write::duplicates::{Duplicates, Fingerprint, VersionRows, are_of_one_put};
 use crate::write::stage_share::SHARING_SINCE;
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
@@ -25,120 +26,118 @@ impl From<HealError> for Mismatch {
     }
 }
 
-impl Healer {
-    /// Stages the shard by reference. `None`: the drive has no intact duplicate. `is_damaged`: its own shard of this version is damaged,
-    /// and so are those that share it.
-    pub async fn stage_duplicate(&self, key: &Key, located: &Located, is_damaged: bool) -> Result<Option<Shard>, HealError> {
-        if self.coordinator.cluster_version() < SHARING_SINCE || is_on(Mutation::HealUnshared) {
-            return Ok(None);
-        }
-        let (head, slot) = (&located.head, self.slot.slot);
-        let read = async |from: Bytes, limit: usize| self.own_versions(key.bucket, &from, limit).await;
-        let candidates = self
-            .duplicates
-            .candidates((key, head), self.coordinator.runtime.now(), read)
-            .await?;
-        let (fingerprint, mut suspect) = (Fingerprint::of(key, head), None);
-        for other in candidates.keys() {
-            let may_be_duplicate = |held: &&Head| {
-                let is_itself = other == *key && held.write_id == head.write_id;
-                !is_itself
-                    && !held.inline
-                    && (held.coding, held.slot) == (head.coding, slot)
-                    && Fingerprint::of(&other, held) == fingerprint
+/// Stages the shard by reference. `None`: the drive has no intact duplicate. `is_damaged`: its own shard of this version is damaged,
+/// and so are those that share it.
+pub(super) async fn stage_duplicate(
+    context: &DriveContext,
+    duplicates: &Duplicates,
+    key: &Key,
+    located: &Located,
+    is_damaged: bool,
+) -> Result<Option<Shard>, HealError> {
+    if context.coordinator.cluster_version() < SHARING_SINCE || is_on(Mutation::HealUnshared) {
+        return Ok(None);
+    }
+    let (head, slot) = (&located.head, context.slot.slot);
+    let read = async |from: Bytes, limit: usize| own_versions(context, key.bucket, &from, limit).await;
+    let candidates = duplicates.candidates((key, head), context.coordinator.runtime.now(), read).await?;
+    let (fingerprint, mut suspect) = (Fingerprint::of(key, head), None);
+    for other in candidates.keys() {
+        let may_be_duplicate = |held: &&Head| {
+            let is_itself = other == *key && held.write_id == head.write_id;
+            !is_itself && !held.inline && (held.coding, held.slot) == (head.coding, slot) && Fingerprint::of(&other, held) == fingerprint
+        };
+        for held in context.state_of(&other).await?.records.iter().filter(may_be_duplicate) {
+            let shard = ShardName {
+                key: other.clone(),
+                write_id: held.write_id,
             };
-            for held in self.own_state(&other).await?.records.iter().filter(may_be_duplicate) {
-                let shard = ShardName {
-                    key: other.clone(),
-                    write_id: held.write_id,
-                };
-                let is_proven = !is_damaged && are_of_one_put(head, held) || is_on(Mutation::SharedUncompared);
-                if !is_proven && !self.equals_rebuilt(key, located, &shard, &mut suspect).await? {
-                    continue;
+            let is_proven = !is_damaged && are_of_one_put(head, held) || is_on(Mutation::SharedUncompared);
+            if !is_proven && !equals_rebuilt(context, key, located, &shard, &mut suspect).await? {
+                continue;
+            }
+            let share = Request::StageShare {
+                key: key.clone(),
+                write_id: head.write_id,
+                source: shard.key,
+                source_write_id: shard.write_id,
+            };
+            context.pace.note_own(1);
+            match context.drive.handle(share).await {
+                Answer::Staged { .. } => {
+                    let length = Geometry::new(head.coding, head.payload_size).shard_length(usize::from(slot));
+                    return Ok(Some(Shard::Staged { length }));
                 }
-                let share = Request::StageShare {
-                    key: key.clone(),
-                    write_id: head.write_id,
-                    source: shard.key,
-                    source_write_id: shard.write_id,
-                };
-                self.pace.note_own(1);
-                match self.drive.handle(share).await {
-                    Answer::Staged { .. } => {
-                        let length = Geometry::new(head.coding, head.payload_size).shard_length(usize::from(slot));
-                        return Ok(Some(Shard::Staged { length }));
-                    }
-                    Answer::Gone => {}
-                    answer => return Err(answer.into()),
-                }
+                Answer::Gone => {}
+                answer => return Err(answer.into()),
             }
         }
-        Ok(None)
     }
+    Ok(None)
+}
 
-    async fn own_versions(&self, bucket: u64, from: &Bytes, limit: usize) -> Result<VersionRows, HealError> {
-        let (rows, to) = self.own_rows((bucket, Space::Version), from, limit as u32).await?;
-        let heads = rows.into_iter().flat_map(|row| {
-            let name = row.name;
-            row.state.records.into_iter().map(move |head| (name.clone(), head))
-        });
-        Ok(VersionRows {
-            rows: heads.collect(),
-            next: to.map(|name| after(&name)),
-        })
-    }
+async fn own_versions(context: &DriveContext, bucket: u64, from: &Bytes, limit: usize) -> Result<VersionRows, HealError> {
+    let (rows, to) = context.rows((bucket, Space::Version), from, limit as u32).await?;
+    let heads = rows.into_iter().flat_map(|row| {
+        let name = row.name;
+        row.state.records.into_iter().map(move |head| (name.clone(), head))
+    });
+    Ok(VersionRows {
+        rows: heads.collect(),
+        next: to.map(|name| after(&name)),
+    })
+}
 
-    /// Whether a shard of the drive equals the reconstructed one, byte for byte. `suspect`: where the last candidate differed. It is
-    /// compared first, because many records may share that candidate's shard.
-    async fn equals_rebuilt(
-        &self,
-        key: &Key,
-        located: &Located,
-        own: &ShardName,
-        suspect: &mut Option<Range<u64>>,
-    ) -> Result<bool, HealError> {
-        let compare = |stripes| self.compare_span(key, located, own, stripes);
-        let compared = async {
-            if let Some(stripes) = suspect.clone() {
-                self.pace.step(compare(stripes)).await?;
-            }
-            self.for_each_span(&located.head, compare).await
-        };
-        match compared.await {
-            Ok(()) => Ok(true),
-            Err(Mismatch::At(stripes)) => {
-                *suspect = Some(stripes);
-                Ok(false)
-            }
-            Err(Mismatch::Failed(error)) => Err(error),
+/// Whether a shard of the drive equals the reconstructed one, byte for byte. `suspect`: where the last candidate differed. It is
+/// compared first, because many records may share that candidate's shard.
+async fn equals_rebuilt(
+    context: &DriveContext,
+    key: &Key,
+    located: &Located,
+    own: &ShardName,
+    suspect: &mut Option<Range<u64>>,
+) -> Result<bool, HealError> {
+    let compare = |stripes| compare_span(context, key, located, own, stripes);
+    let compared = async {
+        if let Some(stripes) = suspect.clone() {
+            context.pace.step(compare(stripes)).await?;
         }
-    }
-
-    async fn compare_span(&self, key: &Key, located: &Located, own: &ShardName, stripes: Range<u64>) -> Result<(), Mismatch> {
-        let geometry = Geometry::new(located.head.coding, located.head.payload_size);
-        let has_block = |index: &u64| geometry.block_length(usize::from(self.slot.slot), *index) > 0;
-        let count = stripes.clone().filter(has_block).count();
-        if count == 0 {
-            return Ok(());
+        for_each_span(context, &located.head, compare).await
+    };
+    match compared.await {
+        Ok(()) => Ok(true),
+        Err(Mismatch::At(stripes)) => {
+            *suspect = Some(stripes);
+            Ok(false)
         }
-        let read = Request::Blocks {
-            key: own.key.clone(),
-            write_id: own.write_id,
-            first: stripes.start as u32,
-            count: count as u32,
-        };
-        self.pace.note_own(1);
-        let held = match self.drive.handle_own(read).await {
-            Answer::Blocks(shard) => shard.blocks.into_iter().collect::<Option<Vec<_>>>(),
-            Answer::Gone => None,
-            answer => return Err(HealError::from(answer).into()),
-        };
-        let Some(held) = held else { return Err(Mismatch::At(stripes)) };
-        let rebuilt = self.rebuild_span(key, located, stripes.clone()).await?;
-        let is_equal = held
-            .iter()
-            .map(|block| &block.bytes)
-            .eq(rebuilt.blocks.iter().map(|block| &block.bytes));
-        if is_equal { Ok(()) } else { Err(Mismatch::At(stripes)) }
+        Err(Mismatch::Failed(error)) => Err(error),
     }
+}
+
+async fn compare_span(context: &DriveContext, key: &Key, located: &Located, own: &ShardName, stripes: Range<u64>) -> Result<(), Mismatch> {
+    let geometry = Geometry::new(located.head.coding, located.head.payload_size);
+    let has_block = |index: &u64| geometry.block_length(usize::from(context.slot.slot), *index) > 0;
+    let count = stripes.clone().filter(has_block).count();
+    if count == 0 {
+        return Ok(());
+    }
+    let read = Request::Blocks {
+        key: own.key.clone(),
+        write_id: own.write_id,
+        first: stripes.start as u32,
+        count: count as u32,
+    };
+    context.pace.note_own(1);
+    let held = match context.drive.handle_own(read).await {
+        Answer::Blocks(shard) => shard.blocks.into_iter().collect::<Option<Vec<_>>>(),
+        Answer::Gone => None,
+        answer => return Err(HealError::from(answer).into()),
+    };
+    let Some(held) = held else { return Err(Mismatch::At(stripes)) };
+    let rebuilt = rebuild_span(context, key, located, stripes.clone()).await?;
+    let is_equal = held
+        .iter()
+        .map(|block| &block.bytes)
+        .eq(rebuilt.blocks.iter().map(|block| &block.bytes));
+    if is_equal { Ok(()) } else { Err(Mismatch::At(stripes)) }
 }

@@ -4,12 +4,20 @@
 //! Concurrent replacements detect each other: each new owner is recorded by a quorum of the other drives, and any two quorums intersect. A
 //! drive that was replaced while it was unavailable learns that from one of those that it asks.
 
+use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
-use crate::heal::healer::Healer;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Answer, Ballot, Request, SetView, SlotOwner, Step};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// First pause between checks whether the drive was replaced.
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+
+/// After this time, a drive no longer insists on hearing from those that would surely know whether it was replaced.
+const ADMISSION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the other drives of a set know of slot owners.
 #[derive(Default)]
@@ -55,74 +63,90 @@ impl SetViews {
     }
 }
 
-impl Healer {
-    /// Sends a step to all other drives of the set. Returns the answers of those that agree, at least `enough` if that many do.
-    pub async fn ask_set(&self, step: Step, enough: usize) -> Result<SetViews, HealError> {
-        let operation = self.set_operation()?;
-        let mut calls: FuturesUnordered<_> = self
-            .others(operation.quorum)
-            .map(|slot| {
-                let call = operation.call(slot, Request::SlotOwnership { step });
-                async move { (slot, call.await) }
-            })
-            .collect();
-        let mut views = SetViews::default();
-        while views.len() < enough
-            && let Some((slot, result)) = calls.next().await
-        {
-            if let Ok(Answer::SetView(view)) = result {
-                views.by_slot.insert(slot, view);
-            }
+/// Sends a step to all other drives of the set. Returns the answers of those that agree, at least `enough` if that many do.
+pub(super) async fn ask_set(context: &DriveContext, step: Step, enough: usize) -> Result<SetViews, HealError> {
+    let operation = context.set_operation()?;
+    let mut calls: FuturesUnordered<_> = context
+        .others(operation.quorum)
+        .map(|slot| {
+            let call = operation.call(slot, Request::SlotOwnership { step });
+            async move { (slot, call.await) }
+        })
+        .collect();
+    let mut views = SetViews::default();
+    while views.len() < enough
+        && let Some((slot, result)) = calls.next().await
+    {
+        if let Ok(Answer::SetView(view)) = result {
+            views.by_slot.insert(slot, view);
         }
-        Ok(views)
     }
+    Ok(views)
+}
 
-    /// Takes the drive into service once enough others have confirmed that it was not replaced. `is_late`: a read quorum is enough, because
-    /// after a power failure some may never return.
-    pub async fn admit(&self, is_late: bool) -> Result<(), HealError> {
-        let quorum = self.set_operation()?.quorum;
-        let views = self.ask_set(Step::Ask, quorum.ownership_read()).await?;
-        let identity = self.drive.identity();
-        let taken = |owner: &SlotOwner| {
-            (owner.generation, owner.drive) != (identity.generation, identity.drive) && owner.generation >= identity.generation
-        };
-        if let Some(owner) = views.slot_owner_of(self.slot.slot).filter(taken) {
-            let (slot, new, own) = (self.slot, owner.generation, identity.generation);
-            let text = format!(
-                "{slot} was reassigned to a drive of generation {new}; this one has generation {own} and is out of service; once \
+/// Waits until enough other drives have confirmed that this one was not replaced while it was unavailable.
+pub(super) async fn wait_for_admission(context: &DriveContext) {
+    let mut round = 0;
+    let began = context.coordinator.runtime.now();
+    // A mutation serves at once, before it reads its registration.
+    let waits = !is_on(Mutation::ServeUnasked);
+    while waits && context.drive.is_held() && context.drive.identity().generation != 0 && !context.drive.is_closed() {
+        let is_late = context.coordinator.runtime.now().since(began) >= ADMISSION_TIMEOUT;
+        if let Err(reason) = admit(context, is_late).await {
+            context.report(|status| status.reason = reason.to_string());
+            context.coordinator.back_off(round, FIRST_PAUSE).await;
+            round += 1;
+        }
+    }
+    context.drive.admit();
+}
+
+/// Takes the drive into service once enough others have confirmed that it was not replaced. `is_late`: a read quorum is enough, because
+/// after a power failure some may never return.
+async fn admit(context: &DriveContext, is_late: bool) -> Result<(), HealError> {
+    let quorum = context.set_operation()?.quorum;
+    let views = ask_set(context, Step::Ask, quorum.ownership_read()).await?;
+    let identity = context.drive.identity();
+    let taken = |owner: &SlotOwner| {
+        (owner.generation, owner.drive) != (identity.generation, identity.drive) && owner.generation >= identity.generation
+    };
+    if let Some(owner) = views.slot_owner_of(context.slot.slot).filter(taken) {
+        let (slot, new, own) = (context.slot, owner.generation, identity.generation);
+        let text = format!(
+            "{slot} was reassigned to a drive of generation {new}; this one has generation {own} and is out of service; once \
              its set is fully redundant, 'openlake drive wipe' prepares the disk for reuse"
-            );
-            self.drive.supersede(text.clone());
-            return Err(text.into());
-        }
-        let (had, needed, all) = (views.len(), quorum.ownership_read(), quorum.slots() - 1);
-        if had < needed && !(is_late && had + 1 >= quorum.read_data()) {
-            let set = self.slot.set;
-            return Err(format!(
-                "{had} of {all} other drives of set {set} reported whether this one was replaced while it was unavailable, {needed} needed"
-            )
-            .into());
-        }
-        if !views.owners().is_empty() {
-            self.drive.learn_slot_owners(views.round(), &views.owners()).await?;
-        }
-        self.drive.admit();
-        Ok(())
+        );
+        context.drive.supersede(text.clone());
+        return Err(text.into());
     }
+    let (had, needed, all) = (views.len(), quorum.ownership_read(), quorum.slots() - 1);
+    if had < needed && !(is_late && had + 1 >= quorum.read_data()) {
+        let set = context.slot.set;
+        return Err(format!(
+            "{had} of {all} other drives of set {set} reported whether this one was replaced while it was unavailable, {needed} needed"
+        )
+        .into());
+    }
+    if !views.owners().is_empty() {
+        context.drive.learn_slot_owners(views.round(), &views.owners()).await?;
+    }
+    context.drive.admit();
+    Ok(())
+}
 
-    /// Announces that this drive is backfilled. Drives that miss the announcement will ask it.
-    pub async fn announce_filled(&self) -> Result<(), HealError> {
-        let identity = self.drive.identity();
-        let (slot, generation) = (self.slot.slot, identity.generation);
-        let own = self.drive.set_view().owners.into_iter().find(|owner| owner.slot == slot);
-        let Some(owner) = own.filter(|owner| owner.generation == generation) else {
-            return Ok(());
-        };
-        self.drive
-            .learn_slot_owners(Ballot::ZERO, &[SlotOwner { filled: true, ..owner }])
-            .await?;
-        self.ask_set(Step::Filled { slot, generation }, usize::MAX).await.map(drop)
-    }
+/// Announces that this drive is backfilled. Drives that miss the announcement will ask it.
+pub(super) async fn announce_filled(context: &DriveContext) -> Result<(), HealError> {
+    let identity = context.drive.identity();
+    let (slot, generation) = (context.slot.slot, identity.generation);
+    let own = context.drive.set_view().owners.into_iter().find(|owner| owner.slot == slot);
+    let Some(owner) = own.filter(|owner| owner.generation == generation) else {
+        return Ok(());
+    };
+    context
+        .drive
+        .learn_slot_owners(Ballot::ZERO, &[SlotOwner { filled: true, ..owner }])
+        .await?;
+    ask_set(context, Step::Filled { slot, generation }, usize::MAX).await.map(drop)
 }
 
 #[cfg(test)]

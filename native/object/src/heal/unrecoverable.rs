@@ -3,8 +3,11 @@
 //! its version is deleted or overwritten. Before replacements make a key unresolvable, its record is replaced by a marked one.
 
 use crate::body::stripe::Geometry;
+use crate::heal::barrier::barrier_of;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
+use crate::heal::scrub::scrub_row;
+use crate::heal::walk::{ask_others, key_range};
 use crate::metadata::hex;
 use crate::metadata::lost::loss_mark;
 use crate::metadata::version_id::VersionId;
@@ -29,7 +32,7 @@ const MOST_MARKED: usize = 4096;
 impl Healer {
     /// The drive's unrecoverable keys as clients name them: bucket, key, and the ID of a noncurrent version or of a part's upload.
     pub fn unrecoverable_names(&self) -> Vec<String> {
-        let buckets = &self.healing.bucket_names;
+        let buckets = &self.context.healing.bucket_names;
         let name = |key: Key| {
             let bucket = buckets
                 .name_of(key.bucket)
@@ -43,7 +46,7 @@ impl Healer {
             format!("{bucket}/{object}{}", query.unwrap_or_default())
         };
         let mut keys = self.marked.borrow().clone();
-        keys.extend(self.drive.unrecoverable().into_iter().map(|(key, _)| key));
+        keys.extend(self.context.drive.unrecoverable().into_iter().map(|(key, _)| key));
         keys.into_iter().map(name).collect()
     }
 
@@ -59,7 +62,7 @@ impl Healer {
     pub async fn set_apart(&self, failed: Vec<(Key, HealError)>, unknown: Ballot) -> Vec<(Key, HealError)> {
         let (mut found, mut waiting) = (Vec::new(), Vec::new());
         let mut all_answer = true;
-        for (key, reason) in failed.into_iter().filter(|(key, _)| !self.has_left(key)) {
+        for (key, reason) in failed.into_iter().filter(|(key, _)| !self.context.has_left(key)) {
             let newest = match all_answer && !matches!(reason, HealError::Own(_)) {
                 true => self.unrecoverable_keys(&key).await,
                 false => Ok(None),
@@ -74,14 +77,15 @@ impl Healer {
         if found.is_empty() {
             return waiting;
         }
-        let is_paged = self.coordinator.cluster_version() >= PAGED_LIST_SINCE;
+        let is_paged = self.context.coordinator.cluster_version() >= PAGED_LIST_SINCE;
         let noted = self
+            .context
             .drive
             .note_unrecoverable(found.clone(), if is_paged { MOST_PAGES } else { 1 })
             .await;
         // A backfill may take hours.
         let names = self.unrecoverable_names();
-        self.report(|status| status.unrecoverable = names);
+        self.context.report(|status| status.unrecoverable = names);
         for (key, _) in &found {
             self.keep_resolvable(key).await;
         }
@@ -90,7 +94,7 @@ impl Healer {
             Ok(false) => HealError::Waiting("the list of unrecoverable objects is full: delete some of the listed objects".to_owned()),
             Err(answer) => answer.into(),
         };
-        let listed = self.drive.unrecoverable();
+        let listed = self.context.drive.unrecoverable();
         found.retain(|(key, unknown)| !listed.iter().any(|(known, up_to)| known == key && up_to >= unknown));
         waiting.extend(found.into_iter().map(|(key, _)| (key, why_not.clone())));
         waiting
@@ -102,22 +106,22 @@ impl Healer {
         let was_full = marked.len() == MOST_MARKED;
         for key in marked {
             let is_unmarked = |own: KeyState| own.records.iter().all(|head| loss_mark(&head.metadata).is_none());
-            if self.has_left(&key) || self.own_state(&key).await.is_ok_and(is_unmarked) {
+            if self.context.has_left(&key) || self.context.state_of(&key).await.is_ok_and(is_unmarked) {
                 self.marked.borrow_mut().remove(&key);
             }
         }
         if was_full && self.marked.borrow().len() < MOST_MARKED {
             // A comparison finds those for which there was no room.
-            self.drive.note_lost();
+            self.context.drive.note_lost();
         }
         let (mut repaired, mut replaced) = (Vec::new(), Vec::new());
-        for (key, unknown) in self.drive.unrecoverable() {
-            let own = self.own_state(&key).await.unwrap_or_default();
+        for (key, unknown) in self.context.drive.unrecoverable() {
+            let own = self.context.state_of(&key).await.unwrap_or_default();
             if own.committed > Some(unknown) {
                 own.records.iter().for_each(|head| self.note_if_marked(head, || key.clone()));
                 replaced.push((key.clone(), unknown));
                 repaired.push(key);
-            } else if self.has_left(&key) || tries && self.is_repaired(&key, unknown).await {
+            } else if self.context.has_left(&key) || tries && self.is_repaired(&key, unknown).await {
                 repaired.push(key);
             } else if tries {
                 self.keep_resolvable(&key).await;
@@ -127,7 +131,7 @@ impl Healer {
                 self.heal_waiting().await;
             }
         }
-        self.drive.forget_unrecoverable(&repaired).await?;
+        self.context.drive.forget_unrecoverable(&repaired).await?;
         for (key, unknown) in replaced {
             self.scrub_successors(&key, unknown).await;
         }
@@ -136,7 +140,7 @@ impl Healer {
 
     /// Re-proposes a version without its payload, which every drive can store. If that fails, the next comparison tries again.
     async fn keep_resolvable(&self, key: &Key) {
-        let (Ok(source), Ok(target)) = (self.operation(key.clone()), self.operation(key.clone())) else {
+        let (Ok(source), Ok(target)) = (self.context.operation(key.clone()), self.context.operation(key.clone())) else {
             return;
         };
         if let Some(marked) = Box::pin(find_unresolvable(&source)).await {
@@ -150,19 +154,19 @@ impl Healer {
         let noncurrent = [VersionId::Null, VersionId::Named(unknown)].map(|id| noncurrent_key(key, id));
         let noncurrent = noncurrent.into_iter().filter(|_| key.space == Space::Object);
         for Key { bucket, space, name } in std::iter::once(key.clone()).chain(noncurrent) {
-            if let Ok((rows, _)) = self.own_rows((bucket, space), &name, 1).await
+            if let Ok((rows, _)) = self.context.rows((bucket, space), &name, 1).await
                 && let Some(row) = rows.first()
                 && Key::new(bucket, space, row.name.clone()).placement_name() == key.placement_name()
             {
-                self.scrub_row((bucket, space), row).await;
+                scrub_row(&self.context, (bucket, space), row).await;
             }
         }
     }
 
     /// Tries to heal a key like a backfill does, behind a barrier.
     async fn is_repaired(&self, key: &Key, unknown: Ballot) -> bool {
-        let drive_min_ballot = self.drive.min_ballot();
-        let key_range = self.key_range((key.bucket, key.space), &key.name, self.barrier_of(unknown)).await;
+        let drive_min_ballot = self.context.drive.min_ballot();
+        let key_range = key_range(&self.context, (key.bucket, key.space), &key.name, barrier_of(unknown)).await;
         let Ok(mut key_range) = key_range else { return false };
         match key_range.keys.remove(&key.name) {
             Some(answers) => self.heal_key(key, answers, drive_min_ballot, true).await.is_ok(),
@@ -172,9 +176,9 @@ impl Healer {
 
     /// The newest ballot of a key whose bytes are lost. `None`: they can be read. An error: some slot does not answer.
     async fn unrecoverable_keys(&self, key: &Key) -> Result<Option<Ballot>, HealError> {
-        let operation = self.operation(key.clone())?;
-        let mut answers = self.ask(key).await?;
-        answers.push((self.slot.slot, self.own_state(key).await?));
+        let operation = self.context.operation(key.clone())?;
+        let mut answers = ask_others(&self.context, key).await?;
+        answers.push((self.context.slot.slot, self.context.state_of(key).await?));
         answers.extend(blank_slots(&operation, &answers).await);
         if answers.len() < operation.quorum.slots() {
             return Err(HealError::Waiting("some slots do not answer".to_owned()));
@@ -191,8 +195,8 @@ impl Healer {
 
     async fn has_lost_stripe(&self, operation: &Rc<Operation>, head: &Head) -> Result<bool, HealError> {
         for index in 0..Geometry::new(head.coding, head.payload_size).stripes() {
-            if self.pace.step(lacks_blocks(operation, head, index)).await? {
-                self.coordinator.runtime.sleep(SECOND_LOOK).await;
+            if self.context.pace.step(lacks_blocks(operation, head, index)).await? {
+                self.context.coordinator.runtime.sleep(SECOND_LOOK).await;
                 if lacks_blocks(operation, head, index).await? {
                     return Ok(true);
                 }

@@ -6,22 +6,25 @@ use crate::bucket::buckets::{Buckets, MOST_RACES};
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::settings_cache::SettingsCache;
 use crate::cluster::handoff_record::refreshed_routing;
-use crate::error::StoreError;
+use crate::error::{Pending, StoreError};
 use crate::heal::healing::Healing;
-use crate::heal::pace::Pace;
-use crate::heal::replaced_parts::leads;
+use crate::heal::healing::leads;
 use crate::lifecycle::pass::Pass;
 use crate::lifecycle::removal::RuledBucket;
 use crate::lifecycle::rules::{Rules, day_of};
-use crate::lifecycle::status::{Expired, LifecycleStatuses};
+use crate::lifecycle::status::{Expired, LifecycleStatus, LifecycleStatuses};
+use crate::pacing::pace::Pace;
 use crate::set::bucket_view::BucketView;
 use crate::set::clocks::earliest_clock;
 use crate::set::operation::Operation;
 use crate::set::slots::slot_of;
+use futures_util::future::LocalBoxFuture;
 use futures_util::future::join_all;
 use openlake_drive::{Drive, Key, Space};
 use openlake_io::Instant;
+use openlake_peer::SlotId;
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
@@ -47,11 +50,11 @@ struct Past {
 }
 
 /// What one core knows of its passes.
-pub(crate) struct Lifecycle {
+pub struct Lifecycle {
     healing: Rc<Healing>,
     buckets: Rc<Buckets>,
     settings_cache: Rc<SettingsCache>,
-    pub statuses: LifecycleStatuses,
+    statuses: LifecycleStatuses,
     /// By set and bucket.
     past: RefCell<HashMap<(u32, u64), Past>>,
     /// Names the first bucket whose rules could not be read; empty: none.
@@ -62,7 +65,7 @@ pub(crate) struct Lifecycle {
 type Ruled = (String, BucketView, Rc<str>);
 
 impl Lifecycle {
-    pub fn new(healing: &Rc<Healing>, buckets: &Rc<Buckets>, settings_cache: &Rc<SettingsCache>) -> Lifecycle {
+    pub(crate) fn new(healing: &Rc<Healing>, buckets: &Rc<Buckets>, settings_cache: &Rc<SettingsCache>) -> Lifecycle {
         Lifecycle {
             healing: healing.clone(),
             buckets: buckets.clone(),
@@ -73,8 +76,37 @@ impl Lifecycle {
         }
     }
 
-    /// Runs as long as its node. `log` gets a line for each set in which there was something to do.
-    pub async fn run(&self, log: &dyn Fn(String)) {
+    /// Carries out the rules of all buckets in the sets that drives of this core lead. Runs as long as the node. `log` gets a line for each
+    /// set in which there was something to do.
+    pub fn run<'a>(&'a self, log: &'a dyn Fn(String)) -> LocalBoxFuture<'a, ()> {
+        Box::pin(self.run_daily(log))
+    }
+    /// How that went, by the drive that led its set.
+    pub fn status(&self) -> BTreeMap<SlotId, LifecycleStatus> {
+        self.statuses.all()
+    }
+    /// Carries out the rules of one bucket now, in all sets.
+    pub fn expire<'a>(&'a self, bucket: &'a str) -> Pending<'a, Expired> {
+        Box::pin(async move {
+            let mut all = Expired::default();
+            let Some((view, text)) = self.rules_of(bucket).await? else {
+                return Ok(all);
+            };
+            let rules = Rules::parse(&text);
+            let layout = self.buckets.coordinator.slots.layout();
+            for position in layout.sets_with_keys() {
+                let set = operation_in(&self.buckets, layout.sets[position].id, view)?;
+                let now_ms = earliest_clock(&set, set.quorum.write()).await;
+                let now_ms = now_ms.ok_or_else(|| set.unavailable("expire: too few nodes reported their time"))?;
+                let ruled = ruled_bucket(&self.buckets, bucket, view);
+                let (expired, _) = run_pass(&ruled, &rules, &set, now_ms, None, &|_| ()).await;
+                all += expired;
+            }
+            Ok(all)
+        })
+    }
+
+    async fn run_daily(&self, log: &dyn Fn(String)) {
         let coordinator = &self.buckets.coordinator;
         let (mut seen, mut look_at) = (None, coordinator.runtime.now());
         loop {
@@ -150,7 +182,7 @@ impl Lifecycle {
     }
 
     /// The text of a bucket's rules, and the bucket as it was when they were read.
-    pub async fn rules_of(&self, bucket: &str) -> Result<Option<(BucketView, Rc<str>)>, StoreError> {
+    async fn rules_of(&self, bucket: &str) -> Result<Option<(BucketView, Rc<str>)>, StoreError> {
         for _ in 0..MOST_RACES {
             let view = self.buckets.find(bucket).await?;
             let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;

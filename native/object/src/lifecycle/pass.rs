@@ -1,7 +1,6 @@
 //! One lifecycle pass over a bucket's keys in one erasure set: finds what has expired, and removes it.
 
 use crate::error::StoreError;
-use crate::heal::pace::{MOST_AT_ONCE, Pace};
 use crate::lifecycle::removal::{Doomed, RuledBucket};
 use crate::lifecycle::rules::Rules;
 use crate::lifecycle::status::Expired;
@@ -11,6 +10,7 @@ use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::part::upload_of;
 use crate::multipart::record::{Upload, UploadState};
+use crate::pacing::pace::{MOST_AT_ONCE, Pace};
 use crate::set::bucket_view::Versioning;
 use crate::set::clocks::earliest_clock;
 use crate::set::operation::Operation;
@@ -222,7 +222,7 @@ impl Pass<'_> {
     }
     async fn remove_of_object(&self, found: &Found) -> Result<(), StoreError> {
         for doomed in &found.doomed {
-            found.object.restart_clock();
+            found.object.deadline.restart();
             match self.bucket.remove(&found.object, doomed).await {
                 Ok(true) => self.count(expired_by(doomed)),
                 Ok(false) => {}

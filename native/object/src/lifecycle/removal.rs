@@ -5,16 +5,17 @@
 //! later learns of the change when it prepares, and stops.
 
 use crate::bucket::buckets::Buckets;
+use crate::commit::condition::Condition;
+use crate::commit::rules::Permit;
 use crate::error::StoreError;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::{VersionId, is_delete_marker};
-use crate::multipart::record::{Upload, UploadState};
+use crate::multipart::record::Upload;
 use crate::multipart::upload::UploadId;
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::operation::Operation;
 use crate::versions::removal::{MayGo, remove};
-use crate::write::condition::Condition;
-use crate::write::preserve::preserve;
+use crate::write::preserve::versioned_write;
 use crate::write::put::put_tombstone_as;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -80,9 +81,9 @@ impl RuledBucket {
     /// As a client's DELETE, if the object is still the version first proposed at `origin`.
     async fn delete(&self, object: &Rc<Operation>, origin: Ballot, is_null: bool) -> Result<bool, StoreError> {
         let write = object.sibling(object.key.clone())?;
-        write.preservation.follow(self.view.versioning, preserve);
+        let rules = versioned_write(&write, self.view.versioning, &Condition::Version(origin));
         let (bucket, is_for_good) = (self.clone(), self.view.versioning != Versioning::Enabled && is_null);
-        write.set_permit(Box::new(move |found| {
+        let rules = rules.with_permit(Box::new(move |found| {
             let allowed = bucket.must_be_as_read().and_then(|()| match found {
                 Some(head) if is_for_good => bucket.must_not_be_locked(&head),
                 _ => Ok(()),
@@ -90,7 +91,7 @@ impl RuledBucket {
             async move { allowed }.boxed_local()
         }));
         let write_id = write.coordinator.new_write_id();
-        put_tombstone_as(&write, write_id, &Condition::Version(origin)).await.map(|_| true)
+        put_tombstone_as(&write, write_id, &rules).await.map(|_| true)
     }
 
     /// For good, if its record is still the one first proposed at `origin`. A version that has become the current one again has another.
@@ -124,11 +125,11 @@ impl RuledBucket {
         };
         let operation = id.record()?;
         let bucket = self.clone();
-        operation.set_permit(Box::new(move |_| {
+        let permit: Permit = Box::new(move |_| {
             let allowed = bucket.must_be_as_read();
             async move { allowed }.boxed_local()
-        }));
-        let aborted = record.change(&operation, UploadState::Aborted).await?;
+        });
+        let aborted = record.abort_if(&operation, permit).await?;
         // What fails here is left to the sweep of uploads.
         let _ = id.remove(&aborted).await;
         Ok(true)

@@ -3,6 +3,7 @@
 use crate::error::StoreError;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::set::slot_order::preferred;
 use bytes::Bytes;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
@@ -93,7 +94,7 @@ pub fn ask(operation: &Rc<Operation>, slot: u8, request: Request) -> Reply {
 /// Pages of M drives that are not backfilling.
 pub async fn clean_pages(operation: &Rc<Operation>, request: &Request) -> Result<Vec<Page>, StoreError> {
     let needed = operation.quorum.read();
-    let mut slots: VecDeque<u8> = operation.preferred().into_iter().collect();
+    let mut slots: VecDeque<u8> = preferred(operation).into_iter().collect();
     let mut pending: FuturesUnordered<Reply> = FuturesUnordered::new();
     let mut pages: Vec<Page> = Vec::with_capacity(needed);
     for slot in slots.drain(..needed.min(slots.len())) {
@@ -105,7 +106,7 @@ pub async fn clean_pages(operation: &Rc<Operation>, request: &Request) -> Result
                 operation
                     .coordinator
                     .runtime
-                    .sleep(operation.hedge_delay().min(operation.remaining()))
+                    .sleep(operation.hedge_delay().min(operation.deadline.remaining()))
             );
             match select(pending.next(), alarm).await {
                 Either::Left((reply, _)) => reply,
@@ -126,7 +127,7 @@ pub async fn clean_pages(operation: &Rc<Operation>, request: &Request) -> Result
         }
         match slots.pop_front() {
             Some(slot) => pending.push(ask(operation, slot, request.clone())),
-            None if pending.is_empty() || operation.remaining().is_zero() => {
+            None if pending.is_empty() || operation.deadline.remaining().is_zero() => {
                 let (had, slots) = (pages.len(), operation.quorum.slots());
                 return Err(operation.unavailable(&format!(
                     "list: {had} of {slots} drives returned a page, {needed} needed that are not backfilling"

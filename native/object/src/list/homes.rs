@@ -24,7 +24,7 @@ impl Homes {
     }
     /// Learns the cursors of the pages that the operation has received.
     pub fn learn(&mut self, operation: &Operation) {
-        if let Some(cursors) = operation.take_cursors() {
+        if let Some(cursors) = operation.router.take_cursors() {
             self.routing.learn(operation.set().id, &cursors);
             if self.reported.as_ref().is_none_or(|known| known.sequence < cursors.sequence) {
                 self.reported = Some(cursors);

@@ -2,7 +2,7 @@
 //!
 //! A source's page omits the families that have left. The targets' pages may be older than that handoff, so they are requested again.
 
-use crate::cache::admit::admit_all;
+use crate::admission::destinations_of_listing;
 use crate::error::StoreError;
 use crate::list::set_cursor::{SetCursor, after};
 use crate::set::bucket_view::BucketView;
@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// One cursor for each set that has keys, or for each of its open slots in a cache bucket.
+/// One cursor for each destination of a listing.
 pub(super) struct Merge {
     pub cursors: Vec<SetCursor>,
     layout: Arc<ClusterLayout>,
@@ -40,13 +40,7 @@ impl Merge {
         open: impl Fn(Destination) -> Result<SetCursor, StoreError>,
     ) -> Result<Merge, StoreError> {
         let layout = coordinator.slots.layout();
-        let destinations = match bucket.cache {
-            Some(limits) => Box::pin(admit_all(coordinator, &layout, (bucket.terms(), limits))).await?,
-            None => layout
-                .sets_with_keys()
-                .map(|position| Destination::at(layout.clone(), position))
-                .collect(),
-        };
+        let destinations = destinations_of_listing(coordinator, &layout, bucket.terms()).await?;
         let routing = coordinator.routing.borrow().within(&layout);
         let mut cursors = Vec::with_capacity(destinations.len());
         for destination in destinations {

@@ -171,7 +171,7 @@ impl SetCursor {
     /// The same, but only as far as names begin with `prefix`: deleted keys behind these are not passed.
     pub async fn fill_through(&mut self, prefix: &[u8], mut limit: usize) -> Result<(), StoreError> {
         while self.is_hungry() && (&self.from[..] < prefix || self.from.starts_with(prefix)) {
-            self.operation.restart_clock();
+            self.operation.deadline.restart();
             self.step(limit).await?;
             limit = (limit * 2).min(MOST_ROWS);
         }
@@ -186,7 +186,7 @@ impl SetCursor {
                 self.rested = Some(self.from.slice(..self.from.len().saturating_sub(1)));
                 break;
             }
-            self.operation.restart_clock();
+            self.operation.deadline.restart();
             self.step(limit).await?;
             asked += limit;
             // Where many keys were deleted, more probably follow.

@@ -4,14 +4,13 @@
 //! evicted upload succeed, as if its object had been evicted after its Complete.
 
 use crate::body::stream::Body;
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
 use crate::error::StoreError;
-use crate::metadata::info::CacheWrite;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::read::locate::{Need, locate};
-use crate::set::cache_home::CacheHome;
-use crate::write::condition::Condition;
-use crate::write::put::{Label, put_tombstone, receive_body};
+use crate::write::put::{put_tombstone, receive_body};
 use openlake_checksum::crc64;
 use openlake_drive::Ballot;
 
@@ -28,18 +27,13 @@ pub(crate) fn with_check(mut id: [u8; 16], bucket: u64, object: &[u8]) -> [u8; 1
 }
 
 impl UploadId<'_> {
-    pub(super) fn is_cached(&self) -> bool {
-        self.destination.cache_home().is_some()
-    }
-
-    /// What became of this request's writes, if the upload is in a cache bucket.
-    pub(crate) fn cache_write(&self) -> Option<CacheWrite> {
-        self.destination.cache_home().map(CacheHome::outcome)
+    pub(super) fn may_be_evicted(&self) -> bool {
+        self.destination.target.properties().evicts
     }
 
     /// Whether it was created in a cache bucket, for this object.
     pub(super) fn is_genuine_in_cache(&self) -> bool {
-        self.is_cached() && with_check(self.upload, self.bucket, self.object) == self.upload
+        self.may_be_evicted() && with_check(self.upload, self.bucket, self.object) == self.upload
     }
 
     /// Whether it was created in a cache bucket, and its home shows no record of it.
@@ -52,7 +46,7 @@ impl UploadId<'_> {
 
     /// Removes the record, and with it the parts. A home that was only silent would otherwise continue the upload without this request.
     pub(super) async fn evict(&self) -> Result<Ballot, StoreError> {
-        if let Some(home) = self.destination.cache_home() {
+        if let Some(home) = self.destination.target.cache_home() {
             home.has_declined.set(true);
         }
         Box::pin(put_tombstone(&self.record()?, &Condition::None)).await
@@ -61,7 +55,7 @@ impl UploadId<'_> {
     /// Receives and verifies a part of an evicted upload, and stores nothing.
     pub(super) async fn discard_part(&self, number: u16, body: &mut dyn Body) -> Result<(Ballot, Label), StoreError> {
         let origin = self.evict().await?;
-        if let Some(home) = self.destination.cache_home() {
+        if let Some(home) = self.destination.target.cache_home() {
             home.is_silent.set(true);
         }
         body.want_checksum(None).map_err(StoreError::Body)?;
@@ -75,7 +69,7 @@ impl UploadId<'_> {
     pub(crate) async fn abort_cached(&self) -> Result<(), StoreError> {
         let record = self.record()?;
         for round in 0..RACES {
-            record.restart_clock();
+            record.deadline.restart();
             let upload = match Upload::read(&record).await {
                 Err(StoreError::NoSuchUpload) if self.is_evicted().await? => return self.evict().await.map(drop),
                 upload => upload?,

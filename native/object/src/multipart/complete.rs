@@ -3,6 +3,10 @@
 //! The upload's record names the write id, and a ballot that was promised for the object's key before anything was proposed under it. A
 //! Complete that finds such a record continues the same write, and can determine whether it was committed (`shared_write.rs`).
 
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
+use crate::commit::promises::begin_shared;
+use crate::commit::rules::Permit;
 use crate::error::{BodyError, StoreError};
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::first_proposed;
@@ -16,11 +20,9 @@ use crate::multipart::upload::UploadId;
 use crate::protocol::shared_write::SharedWrite;
 use crate::read::locate::{Need, locate};
 use crate::set::bucket_view::Versioning;
-use crate::set::operation::{Operation, Permit};
-use crate::write::condition::Condition;
-use crate::write::preserve::preserve;
-use crate::write::promises::begin_shared;
-use crate::write::put::{Label, put_payload_shared, put_tombstone};
+use crate::set::operation::Operation;
+use crate::write::preserve::versioned_write;
+use crate::write::put::{put_payload_under, put_tombstone};
 use crate::write::traces::end_write;
 use futures_util::FutureExt;
 use openlake_checksum::{Algorithm, md5};
@@ -85,7 +87,7 @@ impl UploadId<'_> {
         expected: Option<(&str, &str)>,
         lock: &[(String, String)],
     ) -> Result<Option<ObjectInfo>, StoreError> {
-        record.restart_clock();
+        record.deadline.restart();
         let mut upload = Upload::read(record).await?;
         if let UploadState::Aborting { write_id, .. } = upload.state {
             // An Abort was interrupted. The object may exist all the same.
@@ -110,7 +112,7 @@ impl UploadId<'_> {
             };
         }
         let stored = self.parts().await?;
-        record.restart_clock();
+        record.deadline.restart();
         let (manifest, write_id, since, alone) = match upload.state {
             // Another Complete of the same parts was interrupted, or is still running. Continue with its manifest and write id, so that it
             // takes effect only once. The record is written again, so that the other one can't reopen the upload.
@@ -129,7 +131,7 @@ impl UploadId<'_> {
                     Err(StoreError::InvalidPart(_)) if Upload::read(record).await?.unchanged() != upload.unchanged() => return Ok(None),
                     chosen => chosen?,
                 };
-                if self.is_cached() {
+                if self.may_be_evicted() {
                     // The home finds the manifest's upload by its write id, and evicts them together.
                     (manifest, WriteId(self.upload), record.next_ballot(Ballot::ZERO), true)
                 } else {
@@ -201,7 +203,7 @@ impl UploadId<'_> {
         Ok(Box::new(move |_| {
             let record = record.clone();
             async move {
-                record.restart_clock();
+                record.deadline.restart();
                 match Upload::read(&record).await?.state {
                     UploadState::Completing { write_id: chosen, .. } | UploadState::Done { write_id: chosen, .. } if chosen == write_id => {
                         Ok(())
@@ -222,7 +224,7 @@ impl UploadId<'_> {
             metadata: metadata.clone(),
             version: origin,
             version_id: self.versioning.id_of_new(origin),
-            cache_write: self.cache_write(),
+            cache_write: self.destination.target.outcome(),
         }
     }
 
@@ -236,8 +238,7 @@ impl UploadId<'_> {
         shared: SharedWrite,
     ) -> Result<Ballot, StoreError> {
         let object = self.operation(Space::Object, self.object.clone())?;
-        object.set_permit(self.permit(write_id)?);
-        object.preservation.follow(self.versioning, preserve);
+        let rules = versioned_write(&object, self.versioning, condition).with_permit(self.permit(write_id)?);
         let age_ms = self.coordinator.wall_ms().saturating_sub(shared.since.time_ms());
         if !shared.alone && age_ms > REPEATABLE_MS {
             let newest = locate(&object, Need::Head).await?.map(|located| located.head);
@@ -251,7 +252,7 @@ impl UploadId<'_> {
             return Err(object.unknown("write: it began too long ago to determine its outcome"));
         }
         let shared_or_not = (!is_on(Mutation::ForgottenComplete)).then_some(shared);
-        match put_payload_shared(&object, write_id, &manifest.encode(), label, condition, shared_or_not).await {
+        match put_payload_under(&object, write_id, &manifest.encode(), label, &rules, shared_or_not).await {
             // This try had no effect, but an earlier one may have had one.
             Err(error @ (StoreError::Unavailable(_) | StoreError::Moved | StoreError::Full | StoreError::ConditionalConflict))
                 if !shared.alone =>

@@ -3,6 +3,9 @@
 use crate::body::encryption::{Opening, key_of_part, place_of};
 use crate::body::sealed_body::SealedBody;
 use crate::body::stream::Body;
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
+use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::encryption::{ENCRYPTION_REPLY_HEADERS, SEALED};
 use crate::metadata::with_pairs;
@@ -12,8 +15,7 @@ use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
-use crate::write::condition::Condition;
-use crate::write::put::{Label, ReceivedBody, put_tombstone, receive_body};
+use crate::write::put::{ReceivedBody, put_tombstone, receive_body};
 use bytes::BufMut;
 use futures_util::FutureExt;
 use openlake_drive::mutation::{Mutation, is_on};
@@ -100,12 +102,12 @@ impl UploadId<'_> {
     async fn propose_part(&self, number: u16, part: &Rc<Operation>, received: &ReceivedBody) -> Result<(Ballot, Vec<WriteId>), StoreError> {
         // If the part was sent before, this copy must be the newer one, regardless of clocks.
         let older = self.copies_of(number).await.inspect_err(|_| received.discard(part))?;
-        if part.is_home_absent() {
+        if part.target().is_absent() {
             // The home of a cached upload may hold copies that it did not report.
             self.evict().await.inspect_err(|_| received.discard(part))?;
         }
         let min_ballot = older.iter().map(|(info, _)| info.origin).max().unwrap_or(Ballot::ZERO);
-        let origin = received.propose(part, &Condition::None, min_ballot).await?;
+        let origin = received.propose(part, &WriteRules::new(&Condition::None), min_ballot).await?;
         Ok((origin, older.into_iter().map(|(_, head)| head.write_id).collect()))
     }
 
@@ -154,13 +156,13 @@ impl UploadId<'_> {
         let record = self.record()?;
         let upload = match Upload::read(&record).await {
             // A cached upload without a record was evicted, which its client is not told.
-            Err(StoreError::NoSuchUpload) => return Ok(!self.is_cached()),
+            Err(StoreError::NoSuchUpload) => return Ok(!self.may_be_evicted()),
             upload => upload?,
         };
         match upload.state {
             UploadState::Open => Ok(false),
             // In a cache bucket, a Complete that was in progress may still name the part. It is evicted with the record.
-            UploadState::Aborted => Ok(!self.is_cached()),
+            UploadState::Aborted => Ok(!self.may_be_evicted()),
             // It may become `done` or `aborted`. If the part is not needed, a sweep finds it.
             UploadState::Aborting { .. } => Ok(false),
             UploadState::Completing { .. } => Ok(!upload.chosen(&record).await?.names(number, write_id)),

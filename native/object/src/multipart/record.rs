@@ -14,6 +14,9 @@
 //! `shared` is `done` for an object whose manifest may have been written again under another write id (`store/change_metadata.rs`). Nodes
 //! of 0.1.0 would collect its parts as garbage, but they ignore records in an unknown state.
 
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
+use crate::commit::rules::{Permit, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;
 use crate::metadata::{Metadata, hex, unhex};
@@ -21,8 +24,7 @@ use crate::multipart::manifest::{Manifest, read_manifest};
 use crate::read::locate::{Need, head, locate};
 use crate::read::version::ReadError;
 use crate::set::operation::Operation;
-use crate::write::condition::Condition;
-use crate::write::put::{Label, put_payload};
+use crate::write::put::put_payload_under;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
 use std::rc::Rc;
@@ -117,13 +119,19 @@ impl Upload {
         };
         let nothing = Bytes::new();
         upload
-            .write(operation, UploadState::Open, &nothing, &Condition::None)
+            .write(operation, UploadState::Open, &nothing, &WriteRules::new(&Condition::None))
             .await
             .map(drop)
     }
     /// Changes the state of this version. `PreconditionFailed`: it was changed before.
     pub async fn change(&self, operation: &Rc<Operation>, state: UploadState) -> Result<Upload, StoreError> {
-        self.write(operation, state, &Bytes::new(), &self.unchanged()).await
+        self.write(operation, state, &Bytes::new(), &WriteRules::new(&self.unchanged()))
+            .await
+    }
+    /// The same to `aborted`, while `permit` allows it.
+    pub async fn abort_if(&self, operation: &Rc<Operation>, permit: Permit) -> Result<Upload, StoreError> {
+        let rules = WriteRules::new(&self.unchanged()).with_permit(permit);
+        self.write(operation, UploadState::Aborted, &Bytes::new(), &rules).await
     }
     /// The same to `done`: the upload became this object.
     pub async fn finish(mut self, operation: &Rc<Operation>, object: &Head) -> Result<Upload, StoreError> {
@@ -140,11 +148,12 @@ impl Upload {
     }
     /// The same to `completing`, with the chosen manifest.
     pub async fn choose(&self, operation: &Rc<Operation>, state: UploadState, manifest: &Manifest) -> Result<Upload, StoreError> {
-        self.write(operation, state, &manifest.encode(), &self.unchanged()).await
+        self.write(operation, state, &manifest.encode(), &WriteRules::new(&self.unchanged()))
+            .await
     }
     /// The chosen manifest of this version. `ConditionalConflict`: it was changed meanwhile.
     pub async fn chosen(&self, operation: &Rc<Operation>) -> Result<Manifest, StoreError> {
-        operation.restart_clock();
+        operation.deadline.restart();
         match locate(operation, Need::Data { first: 0, count: 1 }).await? {
             Some(located) if located.head.etag == self.etag => match read_manifest(operation, located).await {
                 Ok(manifest) => Ok(manifest),
@@ -164,7 +173,7 @@ impl Upload {
         operation: &Rc<Operation>,
         state: UploadState,
         payload: &Bytes,
-        condition: &Condition,
+        rules: &WriteRules,
     ) -> Result<Upload, StoreError> {
         let etag = operation.coordinator.new_write_id().0;
         let mut pairs = self.metadata.pairs.clone();
@@ -178,8 +187,8 @@ impl Upload {
             metadata: Metadata { pairs }.encode(),
             ..Label::default()
         };
-        operation.restart_clock();
-        put_payload(operation, operation.coordinator.new_write_id(), payload, &label, condition).await?;
+        operation.deadline.restart();
+        put_payload_under(operation, operation.coordinator.new_write_id(), payload, &label, rules, None).await?;
         Ok(Upload {
             state,
             metadata: self.metadata.clone(),

@@ -18,7 +18,7 @@ impl UploadId<'_> {
     pub async fn share_parts(&self, object: &Head) -> Result<bool, StoreError> {
         let record = self.record()?;
         for round in 0..LOOKS {
-            record.restart_clock();
+            record.deadline.restart();
             let mut upload = match Upload::read(&record).await {
                 Err(StoreError::NoSuchUpload) => return Ok(false),
                 upload => upload?,

@@ -3,6 +3,7 @@
 //! A part's key has its write id in it, so parts never change: a part that comes late does not replace one that a manifest names.
 
 use crate::body::checksum_kind::ChecksumKind;
+use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::list::set_cursor::{MOST_ROWS, SetCursor};
 use crate::metadata::{Metadata, STORAGE_CLASS};
@@ -18,7 +19,6 @@ use crate::set::bucket_view::{Terms, Versioning};
 use crate::set::coordinator::Coordinator;
 use crate::set::destination::Destination;
 use crate::set::operation::Operation;
-use crate::write::condition::Condition;
 use crate::write::put::put_tombstone;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
@@ -68,11 +68,11 @@ impl UploadId<'_> {
         let key = Key::new(self.bucket, space, name);
         Operation::at(self.coordinator, key, self.terms, self.destination.clone())
     }
-    /// The same upload in the present home of its object. An upload in a cache bucket does not move.
+    /// The same upload in the present home of its object. One that may be evicted does not move.
     pub(super) fn rerouted(&self) -> Result<Self, StoreError> {
-        let destination = match self.destination.cache_home() {
-            Some(_) => self.destination.clone(),
-            None => Destination::home_of(self.coordinator, &Key::new(self.bucket, Space::Object, self.object.clone()))?,
+        let destination = match self.may_be_evicted() {
+            true => self.destination.clone(),
+            false => Destination::home_of(self.coordinator, &Key::new(self.bucket, Space::Object, self.object.clone()))?,
         };
         Ok(UploadId { destination, ..*self })
     }
@@ -91,7 +91,7 @@ impl UploadId<'_> {
     /// [`UploadId::peek`] for a request that goes on to use the upload.
     pub async fn info_of_upload(&self) -> Result<UploadInfo, StoreError> {
         let info = self.peek().await?;
-        if self.is_genuine_in_cache() && self.record()?.is_home_absent() {
+        if self.is_genuine_in_cache() && self.record()?.target().is_absent() {
             // The caller skips the checks of the upload's keys, so the request must not find the upload afterwards.
             self.evict().await?;
         }
@@ -328,7 +328,7 @@ impl UploadId<'_> {
     pub(super) async fn current_manifest(&self) -> Result<Option<Manifest>, StoreError> {
         let operation = self.operation(Space::Object, self.object.clone())?;
         for round in 0..LOOKS {
-            operation.restart_clock();
+            operation.deadline.restart();
             let located = match locate(&operation, Need::Data { first: 0, count: 1 }).await? {
                 Some(located) if located.head.coding.manifest => located,
                 _ => return Ok(None),

@@ -77,7 +77,7 @@ impl Fetches {
             let sending = self.sending.as_ref()?;
             let waits = sending.waiting.get() > 0;
             let sent = if waits { runtime.now() } else { sending.last.get() };
-            if sent.after(hedge_delay) <= until || operation.remaining().is_zero() {
+            if sent.after(hedge_delay) <= until || operation.deadline.remaining().is_zero() {
                 return None;
             }
             until = sent.after(hedge_delay);

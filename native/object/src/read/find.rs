@@ -25,7 +25,7 @@ pub(crate) async fn find(
         }
         newest => newest,
     };
-    let newest = newest.map_err(|error| operation.miss_or(error))?;
+    let newest = newest.map_err(|error| operation.target().read_error(error))?;
     let place = newest.as_ref().and_then(|newest| VersionPlace::of(&newest.head));
     let (Some(newest), Some(place)) = (newest, place) else {
         // Without a newest version there is none.

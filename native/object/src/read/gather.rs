@@ -2,9 +2,9 @@
 
 use crate::protocol::evaluate::{Finding, evaluate};
 use crate::read::fetches::Fetches;
-use crate::set::local_parity::Substitution;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
+use crate::set::slot_order::{Substitution, preferred, substitution};
 use openlake_drive::{Answer, KeyState, Request, ShardBytes, Want};
 use smallvec::SmallVec;
 use std::rc::Rc;
@@ -49,15 +49,15 @@ impl Gather {
         }
         let bytes = match self.want {
             Want::Heads | Want::Base | Want::Blocks { count: 0, .. } => 0,
-            Want::Blocks { .. } => self.operation.first_blocks().mean(),
+            Want::Blocks { .. } => self.operation.target().first_bytes(&self.operation.coordinator).mean(),
         };
         self.pending.ask(&self.operation, slot, request, bytes);
     }
     /// Asks up to `most` more slots. Returns how many were left to ask.
     pub fn ask_more(&mut self, most: usize) -> usize {
         let mut count = 0;
-        let mut order = self.operation.preferred();
-        if let Some(Substitution { parity, data }) = self.operation.substitution() {
+        let mut order = preferred(&self.operation);
+        if let Some(Substitution { parity, data }) = substitution(&self.operation) {
             // Without late slots the order is that of their numbers. The local slot goes first, because a HEAD asks fewer than k.
             order.swap(usize::from(parity), usize::from(data));
             order.swap(usize::from(data), 0);
@@ -85,7 +85,7 @@ impl Gather {
             let (slot, answer) = self.at_hand.remove(0);
             return Some(self.take_up(slot, answer));
         }
-        let wait = wait.min(self.operation.remaining());
+        let wait = wait.min(self.operation.deadline.remaining());
         if self.pending.is_empty() || wait.is_zero() {
             return None;
         }
@@ -98,7 +98,10 @@ impl Gather {
         self.answers.push((slot, state));
         if matches!(self.want, Want::Blocks { count: 1.., .. }) {
             let bytes = |shard: &ShardBytes| shard.blocks.iter().flatten().map(|block| block.bytes.len() as u64).sum();
-            self.operation.first_blocks().add(shard.as_ref().map_or(0, bytes));
+            self.operation
+                .target()
+                .first_bytes(&self.operation.coordinator)
+                .add(shard.as_ref().map_or(0, bytes));
         }
         self.shards.extend(shard.map(|shard| (slot, shard)));
         true
@@ -112,7 +115,7 @@ impl Gather {
             let wait = if enough {
                 operation.hedge_delay() * STRAGGLER_FACTOR
             } else {
-                operation.remaining()
+                operation.deadline.remaining()
             };
             if gather.next(wait).await.is_none() {
                 break;

@@ -32,7 +32,7 @@ use std::time::Duration;
 pub(crate) enum Need {
     /// Its head. One holder is enough.
     Head,
-    /// The same without pinning or counting a cached object.
+    /// The same without counting as a use of the object.
     Peek,
     /// Its bytes, these blocks at once.
     Data { first: u32, count: u32 },
@@ -67,8 +67,8 @@ pub(crate) async fn head(operation: &Rc<Operation>) -> Result<Head, StoreError> 
 pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Option<Located>, StoreError> {
     let quorum = operation.quorum;
     let (want, at_first) = match need {
-        Need::Peek if operation.is_cached() => (Want::Base, quorum.read()),
-        Need::Head | Need::Peek => (Want::Heads, quorum.read()),
+        Need::Peek => (operation.target().properties().peek, quorum.read()),
+        Need::Head => (Want::Heads, quorum.read()),
         Need::Data { first, count } => (Want::Blocks { first, count }, quorum.read_data()),
     };
     let mut gather = Gather::new(operation, want);
@@ -83,13 +83,13 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
             }
         }
         match reply {
-            _ if operation.has_moved() => return Err(StoreError::Moved),
+            _ if operation.router.has_moved() => return Err(StoreError::Moved),
             None if all_asked => break gather.evaluate(),
             Some(_) if all_asked && gather.is_idle() => break gather.evaluate(),
             // One more slot for each that is late.
             None => {
                 let hedged = gather.ask_more(gather.pending().max(1));
-                operation.count_degraded(|reads| reads.hedged += hedged as u64);
+                operation.caller().count_degraded(|reads| reads.hedged += hedged as u64);
                 all_asked = hedged == 0;
             }
             // A slot failed, or the answers of all that were asked are inconclusive.
@@ -112,7 +112,7 @@ fn time_to_wait(gather: &Gather, need: Need, all_asked: bool) -> Duration {
     // Below W answers nothing can be resolved, and with too few shards nothing can be decoded. Only the late slots can help.
     let lacks_shards = || matches!(gather.evaluate(), Finding::Committed(found) if !need.is_met_by(&found));
     if gather.answers.len() < operation.quorum.write() || lacks_shards() {
-        return operation.remaining();
+        return operation.deadline.remaining();
     }
     operation.hedge_delay() * STRAGGLER_FACTOR
 }
@@ -145,7 +145,7 @@ async fn conclude(operation: &Rc<Operation>, gather: &mut Gather, finding: Findi
         }
         Finding::InDoubt(found) if is_on(Mutation::NoWriteBack) && need.is_met_by(&found) => Ok(Some(located(found, shards))),
         Finding::InDoubt(_) => {
-            operation.count_degraded(|reads| reads.repairs += 1);
+            operation.caller().count_degraded(|reads| reads.repairs += 1);
             Ok(Box::pin(resolve(operation)).await?.map(|located| Located { shards, ..located }))
         }
         Finding::Committed(found) => {

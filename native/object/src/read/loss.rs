@@ -77,7 +77,7 @@ pub(crate) fn is_recent(operation: &Operation, head: &Head) -> bool {
 
 /// Whether a stripe has too few sound blocks. An error names a slot that does not answer.
 pub(crate) async fn lacks_blocks(operation: &Rc<Operation>, head: &Head, index: u64) -> Result<bool, String> {
-    operation.restart_clock();
+    operation.deadline.restart();
     let geometry = Geometry::new(head.coding, head.payload_size);
     let request = Request::Blocks {
         key: operation.key.clone(),
@@ -164,7 +164,7 @@ async fn unreadable_among(operation: &Rc<Operation>, head: &Head, stripes: impl 
 async fn markable(operation: &Rc<Operation>) -> Option<(Head, Newest)> {
     let (coordinator, key) = (&operation.coordinator, &operation.key);
     // An upload's record passes its metadata on to the object, and the cluster cannot do without its own records.
-    let is_client_data = key.bucket != RESERVED_BUCKET && key.space != Space::Upload && !operation.is_cached();
+    let is_client_data = key.bucket != RESERVED_BUCKET && key.space != Space::Upload && operation.target().properties().has_redundancy;
     let is_down = |slot: u8| coordinator.slot_health.is_down(operation.slot_id(slot));
     if !is_client_data || coordinator.cluster_version() < LOST_RECORDS_SINCE || operation.slots().any(is_down) {
         return None;
@@ -200,7 +200,7 @@ async fn newest_on_all(operation: &Rc<Operation>) -> Option<Newest> {
 
 /// `None`: some slot does not answer.
 async fn states_on_all(operation: &Rc<Operation>) -> Option<Vec<(u8, KeyState)>> {
-    operation.restart_clock();
+    operation.deadline.restart();
     let request = Request::Read {
         key: operation.key.clone(),
         want: Want::Heads,

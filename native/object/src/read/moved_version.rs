@@ -21,7 +21,7 @@ pub(crate) async fn read(version: &Version, moved: &FoundAgain, first: u64, leng
     let known = moved.borrow().clone();
     let read = match &known {
         Some(known) => {
-            known.operation.restart_clock();
+            known.operation.deadline.restart();
             known.read(first, length).await
         }
         None => version.read(first, length).await,
@@ -37,7 +37,7 @@ pub(crate) async fn read(version: &Version, moved: &FoundAgain, first: u64, leng
 
 /// Whether a version that failed with this error is worth looking for. The nodes of a set that it has left may be gone altogether.
 pub(crate) fn may_be_elsewhere(version: &Version, error: &ReadError) -> bool {
-    matches!(error, ReadError::Vanished) || version.operation.has_other_home()
+    matches!(error, ReadError::Vanished) || version.operation.router.has_other_home(&version.operation.coordinator)
 }
 
 const FIRST_BLOCK: Need = Need::Data { first: 0, count: 1 };

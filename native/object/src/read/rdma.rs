@@ -152,7 +152,7 @@ impl Delivery {
                 return Err(not_written(FabricError("the transfer has ended".to_owned())));
             }
             // Waiting for the client's credit may have taken longer than a request may.
-            version.operation.restart_clock();
+            version.operation.deadline.restart();
             let read = version.fetch(first..first + step, slots).await;
             let mut writes = Vec::new();
             for index in first..first + step {
@@ -173,7 +173,7 @@ impl Delivery {
     /// timed out by now, and a late one would write the same bytes to the same place.
     async fn write_moved(&self) -> Result<Written, ReadError> {
         let (mut start, length) = (self.bytes.start, self.bytes.end - self.bytes.start);
-        self.version.operation.restart_clock();
+        self.version.operation.deadline.restart();
         let (mut written, mut writes) = (Written::new(), Vec::new());
         for bytes in moved_version::read(&self.version, &self.moved, start, length).await? {
             let (next, checksum) = (start + bytes.len() as u64, crc64(&bytes));

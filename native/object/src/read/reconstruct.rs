@@ -62,8 +62,8 @@ pub(crate) async fn stage_reconstructed(
         if taking == 0 {
             break;
         }
-        operation.restart_clock();
-        version.operation.restart_clock();
+        operation.deadline.restart();
+        version.operation.deadline.restart();
         let blocks = version.blocks(index, taking).await?;
         let calls = blocks.into_iter().filter(|(_, bytes)| !bytes.is_empty()).map(|(slot, bytes)| {
             let request = Request::Stage {

@@ -35,7 +35,7 @@ pub(crate) async fn resolve(operation: &Rc<Operation>) -> Result<Option<Located>
         match resolve_newest(operation).await {
             Ok(located) => return Ok(located),
             Err(ReadError::Failed(error)) => return Err(error),
-            Err(ReadError::Vanished) if operation.remaining().is_zero() => break,
+            Err(ReadError::Vanished) if operation.deadline.remaining().is_zero() => break,
             Err(ReadError::Vanished) => operation.back_off(round).await,
         }
     }
@@ -46,7 +46,7 @@ pub(crate) async fn resolve(operation: &Rc<Operation>) -> Result<Option<Located>
 /// afterwards. `None`: the key held nothing, and has a tombstone as its newest version.
 pub(crate) async fn repropose_on_top(operation: &Rc<Operation>) -> Result<Option<Located>, StoreError> {
     for round in 0..OVERWRITTEN {
-        operation.restart_clock();
+        operation.deadline.restart();
         match prepare_and_repropose(operation, Proposer::new(operation.clone(), Ballot::ZERO), true).await {
             Ok(located) => return Ok(located),
             Err(ReadError::Failed(error)) => return Err(error),
@@ -98,14 +98,14 @@ async fn prepare_and_repropose(operation: &Rc<Operation>, mut proposer: Proposer
     let (write, slots) = (operation.quorum.write(), operation.quorum.slots());
     let failed = |text: &str| ReadError::Failed(operation.unavailable(text));
     for round in 0.. {
-        if operation.remaining().is_zero() {
+        if operation.deadline.remaining().is_zero() {
             break;
         }
         // An uncommitted version is only ruled out if enough drives report that they never had it. So for `always`, all drives are awaited.
         let enough = |proposer: &Proposer| !always && is_decodable(operation, proposer.answers());
         let ballot = match proposer.prepare(enough).await {
             Prepared::Promised(ballot) => ballot,
-            Prepared::Refused if !operation.has_moved() => {
+            Prepared::Refused if !operation.router.has_moved() => {
                 operation.back_off(round).await;
                 continue;
             }

@@ -28,9 +28,9 @@ pub(crate) async fn prove_home(operation: &Rc<Operation>) -> Result<(), StoreErr
     let needed = operation.quorum.read();
     let mut gather = Gather::new(operation, Want::Heads);
     gather.ask_more(needed);
-    while gather.answers.len() < needed && !gather.is_idle() && !operation.remaining().is_zero() {
+    while gather.answers.len() < needed && !gather.is_idle() && !operation.deadline.remaining().is_zero() {
         let counts = gather.next(operation.hedge_delay()).await == Some(true);
-        if operation.has_moved() {
+        if operation.router.has_moved() {
             return Err(StoreError::Moved);
         }
         if !counts {

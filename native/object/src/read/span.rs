@@ -7,6 +7,7 @@ use crate::body::stripe::shards_needed;
 use crate::read::fetches::Fetches;
 use crate::read::version::Version;
 use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::set::slot_order::likeliest_first;
 use openlake_drive::{Answer, ShardBytes};
 use std::ops::Range;
 
@@ -43,7 +44,7 @@ impl Version {
                 return span.fetched;
             }
             self.ask_for_span(&mut span, wanted, needed);
-            if span.pending.is_empty() || self.operation.remaining().is_zero() {
+            if span.pending.is_empty() || self.operation.deadline.remaining().is_zero() {
                 return span.fetched;
             }
             let Some((slot, result)) = span.pending.next(&self.operation, self.hedge_delay()).await else {
@@ -74,9 +75,11 @@ impl Version {
         if wanted & !sure == 0 {
             return;
         }
-        let others = self
-            .operation
-            .likeliest_first((0..slots).filter(|slot| (span.have | span.asked) & bit(*slot) == 0), self.holders);
+        let others = likeliest_first(
+            &self.operation,
+            (0..slots).filter(|slot| (span.have | span.asked) & bit(*slot) == 0),
+            self.holders,
+        );
         for slot in others.into_iter().take(needed.saturating_sub(count(sure))) {
             self.send_for_span(span, slot);
         }
@@ -84,7 +87,7 @@ impl Version {
 
     fn send_for_span(&self, span: &mut Span, slot: u8) {
         if span.late != 0 {
-            self.operation.count_degraded(|reads| reads.hedged += 1);
+            self.operation.caller().count_degraded(|reads| reads.hedged += 1);
         }
         span.asked |= bit(slot);
         span.in_flight |= bit(slot);

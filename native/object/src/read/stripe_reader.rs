@@ -103,7 +103,7 @@ impl StripeReader {
     /// The location of the bytes, if the range is the entire version and they are durable.
     pub fn stored(&self) -> Option<StoredBytes> {
         let Version { operation, head, lost, .. } = &*self.version;
-        (self.is_complete && lost.is_empty() && !operation.is_cached()).then(|| StoredBytes {
+        (self.is_complete && lost.is_empty() && operation.target().properties().reuses_shards).then(|| StoredBytes {
             set: operation.set().id,
             key: operation.key.clone(),
             head: head.clone(),
@@ -200,7 +200,7 @@ impl StripeReader {
             self.position += length;
             let (sender, receiver) = oneshot::channel();
             let (version, moved) = (self.version.clone(), self.moved.get_or_insert_default().clone());
-            version.operation.restart_clock();
+            version.operation.deadline.restart();
             self.version.operation.coordinator.runtime.spawn(async move {
                 let pieces = moved_version::read(&version, &moved, first, length).await.map_err(lost_on_the_way);
                 // If the reader is gone, the bytes are not needed.

@@ -7,6 +7,7 @@ use crate::metadata::lost::LostRanges;
 use crate::read::fetches::Fetches;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
+use crate::set::slot_order::{likeliest_first, substitution};
 use bytes::Bytes;
 use openlake_drive::{Answer, Block, Head, Request, ShardBytes};
 use openlake_io::AlignedBuffer;
@@ -112,10 +113,7 @@ impl Version {
 
     /// The data slot that was not asked because a local parity shard replaces it. It probably holds the version too.
     pub fn skipped_slot(&self) -> SlotMask {
-        let used = self
-            .operation
-            .substitution()
-            .filter(|chosen| self.holders & bit(chosen.parity) != 0);
+        let used = substitution(&self.operation).filter(|chosen| self.holders & bit(chosen.parity) != 0);
         used.map_or(0, |chosen| bit(chosen.data)) & !self.holders
     }
 
@@ -196,7 +194,7 @@ impl Version {
             }
             match stripe.pending.next(&self.operation, self.hedge_delay()).await {
                 Some((slot, result)) => self.take(&mut stripe, slot, result),
-                None if self.operation.remaining().is_zero() => return Err(self.failed(&stripe, needed)),
+                None if self.operation.deadline.remaining().is_zero() => return Err(self.failed(&stripe, needed)),
                 None => {
                     hedged = true;
                     stripe.late |= stripe.in_flight;
@@ -237,7 +235,10 @@ impl Version {
             // A damaged block is requested a second time, but counted once.
             let is_new = stripe.damaged & bit(slot) == 0;
             stripe.damaged |= bit(slot);
-            return self.operation.count_degraded(|reads| reads.damaged_blocks += u64::from(is_new));
+            return self
+                .operation
+                .caller()
+                .count_degraded(|reads| reads.damaged_blocks += u64::from(is_new));
         };
         if let Some(held) = stripe.have.get_mut(usize::from(slot)) {
             *held = Some(block.bytes.clone());
@@ -281,7 +282,8 @@ impl Version {
         let sure = (0..slots)
             .filter(|slot| has(stripe, *slot) || stripe.in_flight & !stripe.late & bit(*slot) != 0)
             .count();
-        let others = self.operation.likeliest_first(
+        let others = likeliest_first(
+            &self.operation,
             (0..slots).filter(|slot| stripe.asked & bit(*slot) == 0 && !has(stripe, *slot)),
             self.holders,
         );
@@ -292,7 +294,7 @@ impl Version {
 
     fn send(&self, stripe: &mut Stripe, slot: u8) {
         if stripe.late != 0 {
-            self.operation.count_degraded(|reads| reads.hedged += 1);
+            self.operation.caller().count_degraded(|reads| reads.hedged += 1);
         }
         stripe.asked |= bit(slot);
         stripe.in_flight |= bit(slot);
@@ -346,6 +348,7 @@ impl Version {
             }
             let is_planned = self.skipped_slot() & !stripe.asked & !stripe.damaged & bit(slot) != 0;
             self.operation
+                .caller()
                 .count_degraded(|reads| reads.reconstructed_blocks += u64::from(!is_planned));
             // Reconstruction writes every byte.
             let length = self.geometry.block_span(stripe.index) as usize;

@@ -1,6 +1,6 @@
 //! Keeps the throttle from slowing a move below the rate at which clients add to it (rebalancing.md, "Throttling"). Pure.
 
-use crate::heal::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MOST_AT_ONCE;
 use openlake_io::Instant;
 use std::time::Duration;
 

@@ -2,8 +2,8 @@
 //! (rebalancing.md, "Moving a range").
 
 use crate::error::StoreError;
-use crate::heal::pace::MOST_AT_ONCE;
 use crate::list::set_cursor::after;
+use crate::pacing::pace::MOST_AT_ONCE;
 use crate::protocol::evaluate::Finding;
 use crate::read::locate::{Need, locate};
 use crate::read::loss::{find_loss, locate_for_copy};

@@ -2,7 +2,7 @@
 
 use crate::error::StoreError;
 use crate::heal::options::HealOptions;
-use crate::heal::pace::Pace;
+use crate::pacing::pace::Pace;
 use crate::rebalance::budget::SealBudget;
 use crate::rebalance::catch_up::CatchUp;
 use crate::rebalance::rate::Rate;
@@ -104,7 +104,7 @@ impl Mover {
             return false;
         };
         for slot in (0..=self.slot.slot).filter(|slot| *slot == self.slot.slot || self.coordinator.slots.is_reachable(set.slot_id(*slot))) {
-            set.restart_clock();
+            set.deadline.restart();
             let asking = set.call(slot, Request::Handoff { state: None });
             if let Ok(Ok(Answer::Handoff(_))) = self.coordinator.runtime.timeout(LEADER_TIMEOUT, asking).await {
                 return slot == self.slot.slot;

@@ -1,6 +1,6 @@
 //! Applies the pause, the rate limit and the throttle to a copy outside a seal, before it begins and after each slice.
 
-use crate::heal::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MOST_AT_ONCE;
 use crate::rebalance::mover::Mover;
 use crate::rebalance::rate::Rate;
 use crate::rebalance::running_move::RunningMove;

@@ -1,7 +1,7 @@
 //! The task of one drive: works while its mover leads the set, and waits while nothing is due.
 
-use crate::heal::monitor::follow_latency;
-use crate::heal::throttle::Tolerance;
+use crate::pacing::latency::follow_latency;
+use crate::pacing::throttle::Tolerance;
 use crate::rebalance::catch_up::Sample;
 use crate::rebalance::enter::leaving_share;
 use crate::rebalance::mover::{Mover, is_complete};

@@ -5,7 +5,7 @@ use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
 use crate::set::ballots::{Ballots, ballot_boot};
 use crate::set::bucket_view::BucketView;
-use crate::set::cache_record::CacheRecords;
+use crate::set::cache_slot::record::CacheRecords;
 use crate::set::client_latency::CoreLatency;
 use crate::set::cluster_version::RecordedVersion;
 use crate::set::degraded_reads::DegradedReads;
@@ -81,9 +81,9 @@ pub(crate) struct Coordinator {
     /// Of reads until their first bytes, and of small writes.
     pub client_latency: Arc<CoreLatency>,
     /// Estimate of the bytes that a drive sends with a head, for which reads request grants before the size is known.
-    pub first_blocks: RunningMean,
+    pub first_bytes: RunningMean,
     /// The same for cache buckets.
-    pub first_cache_blocks: RunningMean,
+    pub first_cache_bytes: RunningMean,
     pub cache_records: CacheRecords,
     pub degraded_reads: RefCell<DegradedReads>,
     pub keys: WrappingKeys,
@@ -110,8 +110,8 @@ impl Coordinator {
             preserve_budget: BodyBudget::new(PRESERVE_BYTES),
             client_requests: Cell::default(),
             client_latency: Arc::default(),
-            first_blocks: RunningMean::default(),
-            first_cache_blocks: RunningMean::default(),
+            first_bytes: RunningMean::default(),
+            first_cache_bytes: RunningMean::default(),
             cache_records: CacheRecords::default(),
             degraded_reads: RefCell::default(),
             keys: WrappingKeys::new(runtime, options.keys),

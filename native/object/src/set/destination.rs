@@ -2,11 +2,12 @@
 
 use crate::error::StoreError;
 use crate::set::bucket_view::CacheLimits;
-use crate::set::cache_home::CacheHome;
-use crate::set::cache_share::share_bytes;
+use crate::set::cache_slot::home::CacheHome;
+use crate::set::cache_slot::share::share_bytes;
 use crate::set::coordinator::Coordinator;
+use crate::set::target::Target;
 use openlake_drive::{CacheRoute, Key, Route};
-use openlake_peer::{ClusterLayout, SetLayout};
+use openlake_peer::{ClusterLayout, SetLayout, SlotId};
 use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -20,8 +21,7 @@ pub(crate) struct Destination {
     pub(super) route: Cell<Route>,
     /// A key of the family whose home the set is presumed to be. `None`: the caller named the set.
     pub(super) family: Option<Key>,
-    /// For a cache bucket: the only slot that is asked.
-    pub(super) cache: Option<Rc<CacheHome>>,
+    pub target: Target,
 }
 
 impl Destination {
@@ -49,21 +49,22 @@ impl Destination {
             position,
             route: Cell::new(Route { epoch, ..Route::default() }),
             family: None,
-            cache: None,
+            target: Target::Quorum,
         }
     }
     /// One slot of the set, as the home of keys in a cache bucket.
     pub fn in_cache(self, coordinator: &Coordinator, home: CacheHome, bucket: u64, limits: CacheLimits) -> Destination {
         let destination = Destination {
-            cache: Some(Rc::new(home)),
+            target: Target::CacheSlot(Rc::new(home)),
             ..self
         };
-        destination.set_cache_limits(coordinator, bucket, limits);
+        destination.set_limits(coordinator, bucket, Some(limits));
         destination
     }
     /// Sets the limits that requests to its cache home carry, if it has one.
-    pub(super) fn set_cache_limits(&self, coordinator: &Coordinator, bucket: u64, limits: CacheLimits) {
-        let cache = self.cache_home().map(|home| CacheRoute {
+    pub(super) fn set_limits(&self, coordinator: &Coordinator, bucket: u64, limits: Option<CacheLimits>) {
+        let Some(limits) = limits else { return };
+        let cache = self.target.cache_home().map(|home| CacheRoute {
             generation: home.generation,
             share_bytes: share_bytes(&coordinator.routing.borrow(), &self.layout, self.set(), bucket, limits.max_bytes),
             max_bytes: limits.max_bytes,
@@ -75,11 +76,14 @@ impl Destination {
     pub fn layout(&self) -> &Arc<ClusterLayout> {
         &self.layout
     }
+    pub(super) fn slot_id(&self, slot: u8) -> SlotId {
+        SlotId {
+            set: self.set().id,
+            slot: self.target.slot(slot),
+        }
+    }
     /// Panics if [`Destination::at`] was given a position that the layout does not have.
     pub fn set(&self) -> &SetLayout {
         &self.layout.sets[self.position]
-    }
-    pub fn cache_home(&self) -> Option<&CacheHome> {
-        self.cache.as_deref()
     }
 }

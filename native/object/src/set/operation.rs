@@ -1,63 +1,41 @@
-//! The context of one operation on one key: its erasure set, its deadline, its bucket's revision, and why slots did not answer.
-
-mod cached;
-mod failure;
-mod redirect;
-mod terms;
+//! The context of one operation on one key: its erasure set, its deadline, and the terms of its client.
 
 use crate::body::stripe::{BLOCK_SHIFT, REPLICATE_BELOW_BYTES};
 use crate::error::StoreError;
-use crate::set::bucket_view::{RESERVED_BUCKET, Terms};
+use crate::set::bucket_view::Terms;
+use crate::set::cache_slot::ask::{answer_of_empty, ask_home};
+use crate::set::client_terms::ClientTerms;
 use crate::set::coordinator::Coordinator;
-use crate::set::degraded_reads::DegradedReads;
+use crate::set::deadline::Deadline;
 use crate::set::destination::Destination;
-use crate::set::preservation::Preservation;
 use crate::set::quorum::Quorum;
-use crate::set::silence::{Silence, describe, is_backfilling};
+use crate::set::router::Router;
+use crate::set::silence::Silences;
+use crate::set::slot_call::Caller;
 use crate::set::slot_mask::{SlotMask, bit};
+use crate::set::target::Target;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-use openlake_drive::{Answer, Ballot, Coding, Cursors, Head, Key, Request, Route, Shard};
-use openlake_io::Instant;
-use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, Fence, SetLayout, SlotId, Urgency};
-use smallvec::SmallVec;
-use std::cell::{Cell, RefCell};
+use openlake_drive::{Answer, Ballot, Coding, Key, Request};
+use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, SetLayout, SlotId, Urgency};
+use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// How often a request is sent again because a node knows a newer bucket revision.
-const FENCE_RETRIES: u32 = 4;
-
-/// Slots in the order to ask them.
-type SlotOrder = SmallVec<[u8; 16]>;
 
 /// The context of an operation on a key.
 pub(crate) struct Operation {
     pub coordinator: Rc<Coordinator>,
     pub key: Key,
     pub quorum: Quorum,
-    destination: Destination,
-    moved: Cell<bool>,
-    page_cursors: Cell<Option<Box<Cursors>>>,
-    terms: Cell<Option<Terms>>,
-    began: Instant,
-    deadline: Cell<Instant>,
-    gone: Cell<bool>,
-    terms_expired: Cell<bool>,
+    pub router: Router,
+    pub terms: ClientTerms,
+    pub deadline: Deadline,
+    silences: Silences,
     storing: Cell<bool>,
     refused: Cell<bool>,
-    reasons: RefCell<Vec<(u8, Silence)>>,
-    permit: RefCell<Option<Permit>>,
     urgency: Cell<Urgency>,
-    pub preservation: Preservation<Preserver>,
 }
-
-/// Asked after each prepare whether the operation's own version may still be proposed, in the place of what the key holds.
-pub(crate) type Permit = Box<dyn Fn(Option<Head>) -> LocalBoxFuture<'static, Result<(), StoreError>>>;
-
-/// Keeps a version, found on these slots, that an operation takes the place of. `false`: the key holds another one by now.
-pub(crate) type Preserver = fn(Rc<Operation>, Head, SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>>;
 
 impl Operation {
     /// On `key`, in the presumed home of its family. `terms`: those of the client's request.
@@ -96,42 +74,44 @@ impl Operation {
             let text = format!("erasure set {id} of {data}+{parity} has {} slots", set.slots.len());
             return Err(StoreError::Unavailable(text));
         }
-        let quorum = match destination.cache {
-            Some(_) => Quorum::new(1, 0),
+        let is_for_cache = terms.is_some_and(|terms| terms.cache.is_some() && terms.fence.bucket == key.bucket);
+        if is_for_cache && matches!(destination.target, Target::Quorum) {
             // It would be stored durably, where no reader looks for it.
-            None if terms.is_some_and(|terms| terms.cache.is_some() && terms.fence.bucket == key.bucket) => {
-                return Err(StoreError::Unavailable("this operation does not support cache buckets".to_owned()));
-            }
-            None => quorum,
-        };
-        let terms = terms.filter(|terms| terms.fence.bucket != RESERVED_BUCKET);
-        let began = coordinator.runtime.now();
-        let deadline = Cell::new(began.after(coordinator.deadline));
+            return Err(StoreError::Unavailable("this operation does not support cache buckets".to_owned()));
+        }
         Ok(Rc::new(Operation {
             coordinator: coordinator.clone(),
             key,
-            quorum,
-            destination,
-            moved: Cell::new(false),
-            page_cursors: Cell::new(None),
-            terms: Cell::new(terms),
-            began,
-            deadline,
-            gone: Cell::new(false),
-            terms_expired: Cell::new(false),
+            quorum: destination.target.quorum(set),
+            router: Router::new(destination),
+            terms: ClientTerms::new(terms),
+            deadline: Deadline::new(&coordinator.runtime, coordinator.deadline),
+            silences: Silences::default(),
             storing: Cell::new(false),
             refused: Cell::new(false),
-            reasons: RefCell::default(),
-            permit: RefCell::default(),
             urgency: Cell::new(Urgency::Read),
-            preservation: Preservation::nothing(),
         }))
     }
     /// The same for another key of this set (a part of the object).
     pub fn sibling(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
-        let sibling = Operation::at(&self.coordinator, key, self.terms.get(), self.destination())?;
+        let sibling = Operation::at(&self.coordinator, key, self.terms.current(), self.destination())?;
         sibling.urgency.set(self.urgency.get());
         Ok(sibling)
+    }
+    /// A sibling in the family's present home, for reading immutable bytes. An operation whose caller named the set stays in it.
+    pub fn rerouted(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
+        if self.router.destination.family.is_none() || self.target().properties().evicts {
+            return self.sibling(key);
+        }
+        let operation = Operation::new(&self.coordinator, key, self.terms.current())?;
+        operation.urgency.set(self.urgency());
+        Ok(operation)
+    }
+    /// Only drives whose state has this sequence serve it, and the siblings that are created from now on.
+    pub fn under_seal(&self, sequence: u64) {
+        // Clients wait for the end of the seal.
+        self.urgency.set(Urgency::Read);
+        self.router.set_seal(sequence);
     }
     /// What the bytes that it reads are for.
     pub fn urgency(&self) -> Urgency {
@@ -141,19 +121,23 @@ impl Operation {
     pub fn note_healing(&self) {
         self.urgency.set(Urgency::Healing);
     }
-    /// Updates the counters of degraded reads, unless this is a healing operation or a read of a cache bucket.
-    pub fn count_degraded(&self, update: impl FnOnce(&mut DegradedReads)) {
-        if self.urgency() != Urgency::Healing && !self.is_cached() {
-            update(&mut self.coordinator.degraded_reads.borrow_mut());
-        }
+    /// Its set and target, for operations on relatives of its key.
+    pub fn destination(&self) -> Destination {
+        self.router.destination.clone()
+    }
+    /// The layout by which its set was chosen.
+    pub fn layout(&self) -> &Arc<ClusterLayout> {
+        self.router.destination.layout()
     }
     pub fn set(&self) -> &SetLayout {
         // The constructor checked the position.
-        self.destination.set()
+        self.router.destination.set()
+    }
+    pub fn target(&self) -> &Target {
+        &self.router.destination.target
     }
     pub fn slot_id(&self, slot: u8) -> SlotId {
-        let slot = self.cache_home().map_or(slot, |home| home.slot);
-        SlotId { set: self.set().id, slot }
+        self.router.destination.slot_id(slot)
     }
     /// How a payload of `length` bytes is cut in this set.
     pub fn coding(&self, length: u64, manifest: bool) -> Coding {
@@ -162,39 +146,12 @@ impl Operation {
             data,
             parity: self.quorum.parity() as u8,
             block_shift: BLOCK_SHIFT,
-            replicated: length > 0 && length / u64::from(data) < REPLICATE_BELOW_BYTES && !self.is_cached(),
+            replicated: length > 0 && length / u64::from(data) < REPLICATE_BELOW_BYTES && self.target().properties().has_redundancy,
             manifest,
         }
     }
     pub fn slots(&self) -> std::ops::Range<u8> {
         0..self.quorum.slots() as u8
-    }
-    /// All slots, in the order to ask them: data slots first, backfilling slots later, slots that recently failed last.
-    pub fn preferred(&self) -> SlotOrder {
-        if !self.coordinator.slot_health.any_late() {
-            return self.slots().collect();
-        }
-        by_rank(self.slots(), |slot| self.coordinator.slot_health.lateness(self.slot_id(slot)))
-    }
-    /// `slots` in the order to ask them for blocks: those that answer first, and among these the holders.
-    pub fn likeliest_first(&self, slots: impl Iterator<Item = u8>, holders: SlotMask) -> SlotOrder {
-        by_rank(slots, |slot| {
-            2 * u8::from(self.coordinator.slot_health.is_down(self.slot_id(slot))) + u8::from(holders & bit(slot) == 0)
-        })
-    }
-    /// Starts the deadline again, after a body took its time.
-    pub fn restart_clock(&self) {
-        self.deadline.set(self.coordinator.after(self.coordinator.deadline));
-    }
-    /// Leaves at least this much time.
-    pub fn extend(&self, time: Duration) {
-        self.deadline.set(self.deadline.get().max(self.coordinator.after(time)));
-    }
-    pub fn deadline(&self) -> Instant {
-        self.deadline.get()
-    }
-    pub fn remaining(&self) -> Duration {
-        Duration::from_nanos(self.deadline.get().0.saturating_sub(self.coordinator.runtime.now().0))
     }
     /// How long a slow slot is worth waiting for: the 95th percentile of the slowest slot's answer times, between 2 and 200 ms.
     pub fn hedge_delay(&self) -> Duration {
@@ -216,7 +173,7 @@ impl Operation {
     }
     /// Notifies slots that the version at `ballot` is committed.
     pub fn send_committed(&self, ballot: Ballot, slots: SlotMask) {
-        if self.is_cached() {
+        if !self.target().properties().has_commit_marks {
             return;
         }
         for slot in self.slots().filter(|slot| slots & bit(*slot) != 0) {
@@ -241,68 +198,45 @@ impl Operation {
     pub fn note_storing(&self) {
         self.storing.set(true);
     }
-    /// Sets what is asked after each prepare.
-    pub fn set_permit(&self, permit: Permit) {
-        *self.permit.borrow_mut() = Some(permit);
-    }
-    /// Whether the operation's own version may still be proposed in the place of `found`.
-    pub async fn ask_permit(&self, found: Option<Head>) -> Result<(), StoreError> {
-        let asked = self.permit.borrow().as_ref().map(|permit| permit(found));
-        match asked {
-            Some(asked) => asked.await,
-            None => Ok(()),
+    /// 503, nothing was changed. `what` describes what was tried, and how many answers were needed and came.
+    pub fn unavailable(&self, what: &str) -> StoreError {
+        if self.terms.is_bucket_gone() {
+            return StoreError::NoSuchBucket;
         }
+        if self.router.has_moved() {
+            return StoreError::Moved;
+        }
+        if self.storing.get() && self.silences.is_any_full() {
+            return StoreError::Full;
+        }
+        StoreError::Unavailable(self.silences.explain(&self.router.destination, what))
     }
-    pub fn has_permit(&self) -> bool {
-        self.permit.borrow().is_some()
+    /// 503 with unknown outcome.
+    pub fn unknown(&self, what: &str) -> StoreError {
+        StoreError::Unknown(self.silences.explain(&self.router.destination, what))
+    }
+    pub fn caller(&self) -> Caller<'_> {
+        Caller {
+            coordinator: &self.coordinator,
+            bucket: self.key.bucket,
+            router: &self.router,
+            terms: &self.terms,
+            deadline: &self.deadline,
+            silences: &self.silences,
+            urgency: self.urgency.get(),
+        }
     }
     /// Asks a slot if that can answer at once, without waiting. `None`: use `call`.
     pub fn call_in_memory(&self, slot: u8, request: &Request) -> Option<Answer> {
-        if self.is_home_absent() {
-            return cached::answer_of_empty(request).ok();
+        match self.target().is_absent() {
+            true => answer_of_empty(request).ok(),
+            false => self.caller().ask_in_memory(slot, request),
         }
-        let id = self.slot_id(slot);
-        let answer = self
-            .coordinator
-            .slots
-            .call_in_memory(id, self.fence(), self.route(request), request)?;
-        if matches!(answer, Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. }) || (self.is_cached() && answer.is_no_answer())
-        {
-            return None;
-        }
-        self.hear(slot, request, &answer);
-        Some(answer)
     }
-    /// Asks a slot. The home of a cached key answers like an empty one if it does not answer.
     pub async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
-        match self.cache_home() {
-            Some(home) => Box::pin(self.ask_home(home, request)).await,
-            None => self.ask_slot(slot, request).await,
-        }
-    }
-    /// Asks a slot, within a share of the operation's time. If its node knows a newer bucket revision (`Behind`), reads the bucket's record
-    /// again and sends the request under the new one. It also resends after a seal, and under a later placement epoch. The drive did not
-    /// execute the first request, so this is no repetition.
-    async fn ask_slot(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
-        let (mut retries, mut seals) = (0, 0);
-        loop {
-            let (fence, route) = (self.fence(), self.route(request));
-            let result = self.call_once(slot, fence, route, request).await;
-            let resends = match (&result, fence) {
-                (Ok(Answer::Behind), Some(fence)) => {
-                    retries += 1;
-                    retries <= FENCE_RETRIES && self.renew_fence(fence).await
-                }
-                (Ok(Answer::Redirect(cursors)), _) => self.follows_epoch(request, route, cursors),
-                (Ok(Answer::Sealed), _) => {
-                    seals += 1;
-                    Box::pin(self.waits_for_seal(seals - 1)).await
-                }
-                _ => false,
-            };
-            if !resends {
-                return result;
-            }
+        match self.target() {
+            Target::Quorum => self.caller().ask(slot, request).await,
+            Target::CacheSlot(home) => Box::pin(ask_home(self.caller(), home, request)).await,
         }
     }
     /// [`Operation::ask`] as a future that owns its arguments.
@@ -315,75 +249,7 @@ impl Operation {
     pub async fn deliver(&self, slot: u8, request: Request, client: &Rc<ClientRegion>, place: (u64, u64)) -> Delivered {
         let slots = &self.coordinator.slots;
         slots
-            .deliver(self.slot_id(slot), self.fence(), request, client.clone(), place)
+            .deliver(self.slot_id(slot), self.caller().fence(), request, client.clone(), place)
             .await
     }
-
-    async fn call_once(&self, slot: u8, fence: Option<Fence>, route: Route, request: &Request) -> Result<Answer, CallError> {
-        let coordinator = &self.coordinator;
-        // On a contended key a prepare may wait behind others, as long as enough time is left for the accept.
-        let (share, left) = (coordinator.deadline / 4, self.remaining());
-        let waits = matches!(request, Request::Prepare { .. });
-        let limit = match request {
-            // The drive may have to free space first, and a slot that misses one part of a body is lost for all of it. If enough others are
-            // faster, the sender continues without it.
-            Request::Stage { .. } | Request::StageCopy { .. } => left,
-            // `call_home` has the timeout.
-            _ if self.is_cached() => left,
-            _ if waits => left.saturating_sub(share).max(share).min(left),
-            _ => share.min(left),
-        };
-        if limit.is_zero() {
-            self.note_failure(slot, request, Silence::Other("the operation timed out".to_owned()));
-            return Err(CallError::Timeout);
-        }
-        let id = self.slot_id(slot);
-        let result = coordinator.slots.call(id, fence, route, request.clone(), limit).await;
-        // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
-        if !matches!(request, Request::Blocks { .. }) && coordinator.slots.heard_replaced_machine(self.set(), self.began) {
-            self.note_failure(
-                slot,
-                request,
-                Silence::Other("a machine was replaced during the operation".to_owned()),
-            );
-            return Err(CallError::Lost);
-        }
-        let result = result.map(|answer| self.learn_cursors(answer));
-        match &result {
-            Ok(answer) => self.hear(slot, request, answer),
-            Err(error) => {
-                if !(self.is_cached() || (waits && *error == CallError::Timeout)) {
-                    coordinator.slot_health.mark_down(id);
-                }
-                self.note_failure(slot, request, Silence::Other(describe(error, limit)));
-            }
-        }
-        result
-    }
-
-    /// Updates the slot's health from an answer.
-    fn hear(&self, slot: u8, request: &Request, answer: &Answer) {
-        let (coordinator, id) = (&self.coordinator, self.slot_id(slot));
-        if answer.is_no_answer() {
-            self.note_failure(slot, request, Silence::Answer(answer.clone()));
-        }
-        // A cache answers from memory even if its device hangs, so that shows nothing about durable data.
-        if self.is_cached() {
-            return;
-        }
-        coordinator.slot_health.mark_up(id);
-        if *answer == Answer::Full && matches!(request, Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_))) {
-            coordinator.slot_health.mark_full(id);
-        }
-        if is_backfilling(answer) {
-            coordinator.slot_health.mark_backfilling(id);
-        }
-    }
-}
-
-/// Slots sorted by rank, then by number. All callers sort the same type, so that sorting is compiled once.
-fn by_rank(slots: impl Iterator<Item = u8>, rank: impl Fn(u8) -> u8) -> SlotOrder {
-    let mut ranked: SmallVec<[(u8, u8); 16]> = slots.map(|slot| (rank(slot), slot)).collect();
-    ranked.sort_unstable();
-    ranked.into_iter().map(|(_, slot)| slot).collect()
 }

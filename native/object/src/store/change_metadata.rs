@@ -2,7 +2,10 @@
 //!
 //! The new record takes effect only if it replaces the one that was read, so no concurrent write is lost.
 
-use crate::cache::admit::Intent;
+use crate::admission::Intent;
+use crate::commit::condition::Condition;
+use crate::commit::rules::WriteRules;
+use crate::error::Pending;
 use crate::error::{BodyError, StoreError};
 use crate::metadata::info::{ObjectInfo, last_modified_ms};
 use crate::metadata::lost::loss_mark;
@@ -14,12 +17,10 @@ use crate::read::locate::Need;
 use crate::read::loss::find_loss;
 use crate::read::version::{Located, ReadError};
 use crate::set::bucket_view::BucketView;
-use crate::set::cache_home::CacheHome;
 use crate::set::noncurrent_key::noncurrent_version_of;
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
-use crate::store::{Pending, Store, object_key};
-use crate::write::condition::Condition;
+use crate::store::{Store, object_key};
 use crate::write::copy_version::{copy_marked, copy_version};
 use crate::write::preserve::only_while_preserved;
 use bytes::Bytes;
@@ -56,7 +57,7 @@ impl Store {
                 let mut metadata = info.metadata.clone();
                 change(&mut metadata)?;
                 if metadata == info.metadata {
-                    let cache_write = object.cache_home().map(CacheHome::outcome);
+                    let cache_write = object.target().outcome();
                     return Ok(ObjectInfo { cache_write, ..info });
                 }
                 check_size(&metadata)?;
@@ -64,7 +65,7 @@ impl Store {
                 match self.store_again(bucket, key, &operation, located, &metadata).await {
                     Ok(version) => {
                         let metadata = Metadata::decode(&metadata);
-                        let cache_write = object.cache_home().map(CacheHome::outcome);
+                        let cache_write = object.target().outcome();
                         return Ok(ObjectInfo {
                             metadata,
                             version,
@@ -74,8 +75,8 @@ impl Store {
                     }
                     Err(ReadError::Vanished | ReadError::Failed(StoreError::PreconditionFailed | StoreError::ConditionalConflict)) => {}
                     Err(ReadError::Failed(StoreError::Moved)) => return Err(StoreError::Moved),
-                    // A cached object that is gone by now proves nothing about a write whose outcome is unknown.
-                    Err(ReadError::Failed(error @ StoreError::Unknown(_))) if bucket.cache.is_some() => return Err(error),
+                    // An object that may have been evicted by now proves nothing about a write whose outcome is unknown.
+                    Err(ReadError::Failed(error @ StoreError::Unknown(_))) if object.target().properties().evicts => return Err(error),
                     Err(ReadError::Failed(error)) => {
                         // The bytes of an overwritten version are retained only briefly.
                         match find(&self.operation(bucket, key, Intent::Read).await?, version, Need::Peek).await {
@@ -117,15 +118,18 @@ impl Store {
             }
         }
         let again = operation.sibling(operation.key.clone()).map_err(ReadError::Failed)?;
-        if let Some((_, version)) = noncurrent_version_of(&operation.key.name).filter(|_| operation.key.space == Space::Version) {
-            let object = operation.sibling(object_key(bucket, key)).map_err(ReadError::Failed)?;
-            only_while_preserved(&again, &object, version, |_| Ok(()));
-        }
         let unchanged = Condition::Version(head.origin);
+        let rules = match noncurrent_version_of(&operation.key.name).filter(|_| operation.key.space == Space::Version) {
+            Some((_, version)) => {
+                let object = operation.sibling(object_key(bucket, key)).map_err(ReadError::Failed)?;
+                only_while_preserved(&unchanged, &object, version, |_| Ok(()))
+            }
+            None => WriteRules::new(&unchanged),
+        };
         let write_id = self.coordinator.new_write_id();
         match marked {
-            Some(marked) => Box::pin(copy_marked(operation, marked, &again, write_id, metadata.clone(), &unchanged)).await,
-            None => copy_version(operation, located, &again, write_id, metadata.clone(), &unchanged).await,
+            Some(marked) => Box::pin(copy_marked(operation, marked, &again, write_id, metadata.clone(), &rules)).await,
+            None => copy_version(operation, located, &again, write_id, metadata.clone(), &rules).await,
         }
     }
 }

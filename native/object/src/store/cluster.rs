@@ -1,7 +1,8 @@
 //! Joining the cluster, and its version.
 
 use crate::cluster::{join, version_record};
-use crate::store::{Pending, Store};
+use crate::error::Pending;
+use crate::store::Store;
 
 impl Store {
     /// Joins the cluster: checks or creates its record, registers this node's slots, and loads all buckets. Tries until that is done.

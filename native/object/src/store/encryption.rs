@@ -5,11 +5,12 @@
 
 use crate::body::encryption::{AskedEncryption, CustomerKey, Sealing, place_of, seal_new};
 use crate::body::wrapping_keys::{KeyService, ServiceKey, WantedKey};
+use crate::error::Pending;
 use crate::error::{BodyError, StoreError};
 use crate::metadata::Metadata;
 use crate::metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, SEALED, SERVICE_KEY};
 use crate::set::bucket_view::BucketView;
-use crate::store::{Pending, Store};
+use crate::store::Store;
 use bytes::Bytes;
 use openlake_encryption::{Envelope, Wrapping};
 use openlake_io::line_format;

@@ -1,7 +1,8 @@
 //! Chooses the ETag algorithm of a new object or part.
 
+use crate::error::Pending;
 use crate::metadata::etag::EtagAlgorithm;
-use crate::store::{Pending, Store};
+use crate::store::Store;
 
 /// The setting of a bucket whose new objects get CRC64 ETags.
 const SETTING: &str = "etag";

@@ -1,10 +1,11 @@
 //! Checks many keys of a cache bucket for existence.
 
 use crate::cache::lookup::look_up;
+use crate::error::Pending;
 use crate::error::StoreError;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
-use crate::store::{Pending, Store, check_key};
+use crate::store::{Store, check_key};
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 

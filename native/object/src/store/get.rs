@@ -1,8 +1,8 @@
 //! GET and HEAD of an object, single-part or multipart. One version is chosen, and all bytes come from it.
 
+use crate::admission::{Intent, operation_on};
 use crate::body::encryption::Opening;
 use crate::body::stripe::{BLOCK_SHIFT, Geometry, INLINE_BYTES};
-use crate::cache::admit::{Intent, operation_on};
 use crate::error::StoreError;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest_pages::{parts_around, parts_of_range};
@@ -26,10 +26,8 @@ use std::rc::Rc;
 
 /// How often a GET starts again because its version was overwritten before the first byte.
 const RESTARTS: u32 = 8;
-/// Blocks of each shard that come with the head: the first stripe and the next one.
-const FIRST_BLOCKS: u32 = 2;
-/// The same in a cache bucket: an object of 2 MiB takes one message, and is verified before its first byte is sent.
-const FIRST_CACHE_BLOCKS: u32 = 16;
+/// Blocks of each shard that come with a head that is read for its list of parts.
+const MANIFEST_BLOCKS: u32 = 2;
 
 /// A byte range as a client asks for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,10 +78,8 @@ pub(crate) async fn get(
         let operation = operation_on(coordinator, key.clone(), terms, Intent::Read).await?;
         let need = if to_region && !is_short {
             Need::Data { first: 0, count: 0 }
-        } else if operation.is_cached() {
-            first_blocks(&operation, range, FIRST_CACHE_BLOCKS)
         } else {
-            first_blocks(&operation, range, FIRST_BLOCKS)
+            first_blocks(&operation, range, operation.target().properties().first_blocks)
         };
         let (need, mut brought) = need.as_memory_allows(&operation);
         let (operation, mut located) = find(&operation, version, need).await?;
@@ -106,7 +102,7 @@ pub(crate) async fn get(
                 located.shards.clear();
                 brought = None;
                 let place = coordinator.admit(needed).await?;
-                operation.restart_clock();
+                operation.deadline.restart();
                 place
             }
         };
@@ -126,9 +122,9 @@ pub(crate) async fn get(
         };
         match body {
             Ok(body) => return Ok((head, first, length, body)),
-            Err(ReadError::Vanished) if operation.is_home_absent() => return Err(StoreError::NoSuchKey),
+            Err(ReadError::Vanished) if operation.target().is_absent() => return Err(StoreError::NoSuchKey),
             Err(ReadError::Vanished) => {}
-            Err(ReadError::Failed(error)) => return Err(operation.miss_or(error)),
+            Err(ReadError::Failed(error)) => return Err(operation.target().read_error(error)),
         }
     }
     if terms.cache.is_some() {
@@ -147,7 +143,7 @@ pub(crate) async fn part_span(
     (number, with_checksum): (u16, bool),
 ) -> Result<(Head, Option<(u64, u64)>), StoreError> {
     for _ in 0..RESTARTS {
-        let (operation, located) = find(newest, version, first_blocks(newest, None, FIRST_BLOCKS)).await?;
+        let (operation, located) = find(newest, version, first_blocks(newest, None, MANIFEST_BLOCKS)).await?;
         let mut head = located.head.clone();
         if !head.coding.manifest {
             return Ok((head.clone(), (number == 1).then_some((0, head.size))));

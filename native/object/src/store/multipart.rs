@@ -1,11 +1,10 @@
 //! Multipart uploads.
 
+use crate::admission::{Intent, prepare_blind_write};
 use crate::body::stream::Body;
 use crate::bucket::quota_ledger::Amount;
-use crate::bucket::{deleted, settings};
-use crate::cache::admit::Intent;
-use crate::cluster::handoff_record::refreshed_routing;
-use crate::error::StoreError;
+use crate::commit::condition::Condition;
+use crate::error::Pending;
 use crate::list::page::{ListPage, Listing};
 use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
@@ -13,14 +12,12 @@ use crate::metadata::version_id::VersionId;
 use crate::multipart::cached::with_check;
 use crate::multipart::list_uploads;
 use crate::multipart::part::{CompletePart, PartList, PartRange};
-use crate::multipart::sweep::Sweep;
 use crate::multipart::upload::{UploadInfo, new_upload_id};
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::{across_layouts, following};
-use crate::store::{Pending, PutTarget, Store, check_key, info_of_label};
-use crate::write::condition::Condition;
+use crate::store::object_key;
+use crate::store::{PutTarget, Store, check_key, info_of_label};
 use bytes::Bytes;
-use std::time::Duration;
 
 impl Store {
     /// Creates an upload and returns its id. `metadata` is for the completed object.
@@ -35,7 +32,7 @@ impl Store {
                     new_upload_id(&self.coordinator),
                 ),
             };
-            self.confirm_home(bucket, key).await;
+            prepare_blind_write(&self.coordinator, &object_key(bucket, key), bucket.terms()).await;
             following(async || {
                 self.upload(bucket, key, upload, Intent::Write)
                     .await?
@@ -64,7 +61,13 @@ impl Store {
             };
             let id = self.upload(bucket, key, upload, Intent::Write).await?;
             let (origin, label) = id.put_part(number, body).await?;
-            Ok(info_of_label(&label, size, origin, VersionId::Null, id.cache_write()))
+            Ok(info_of_label(
+                &label,
+                size,
+                origin,
+                VersionId::Null,
+                id.destination.target.outcome(),
+            ))
         })
     }
     /// An upload without its parts. It may have been completed. In a cache bucket, this evicts an upload whose home does not answer.
@@ -147,33 +150,5 @@ impl Store {
                 None => id.abort().await,
             }
         }))
-    }
-    /// Removes what uploads left behind in a bucket, in all sets. Returns from how many. `resolve_loop` does it for all buckets now and
-    /// then.
-    pub fn sweep_uploads(&self, bucket: BucketView, least_age: Duration) -> Pending<'_, usize> {
-        Box::pin(async move { self.sweep(bucket.id, false, least_age).await })
-    }
-    async fn sweep(&self, bucket: u64, is_deleted: bool, least_age: Duration) -> Result<usize, StoreError> {
-        let routing = refreshed_routing(&self.coordinator).await;
-        let sweep = Sweep {
-            routing: &routing,
-            coordinator: &self.coordinator,
-            replaced: &self.replaced_uploads,
-            is_ours: &|_| true,
-            least_age,
-            may_go: &|_, _, replaced_for| replaced_for >= least_age,
-        };
-        sweep.run(bucket, is_deleted).await
-    }
-    /// The same for buckets that were deleted, of which everything can go.
-    pub fn sweep_deleted_buckets(&self, least_age: Duration) -> Pending<'_, usize> {
-        Box::pin(async move {
-            settings::sweep(&self.buckets, &|_| true).await?;
-            let mut removed = 0;
-            for bucket in deleted::list(&self.buckets).await? {
-                removed += self.sweep(bucket.id, true, least_age).await?;
-            }
-            Ok(removed)
-        })
     }
 }

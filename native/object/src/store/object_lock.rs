@@ -2,19 +2,15 @@
 
 use crate::bucket::object_lock;
 use crate::bucket::versioning::OBJECT_LOCK;
+use crate::error::Pending;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::object_lock::{AskedLock, LockChange, cannot_lock};
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::{BucketView, Versioning};
-use crate::store::{Pending, Store};
+use crate::store::Store;
 use bytes::Bytes;
 
 impl Store {
-    /// Enables Object Lock permanently, with the default retention of this text (see `bucket/object_lock.rs`). `InvalidBucketState`:
-    /// versioning is not enabled.
-    pub fn write_object_lock<'a>(&'a self, bucket: &'a str, text: Bytes) -> Pending<'a, ()> {
-        Box::pin(async move { object_lock::write(&self.buckets, bucket, text).await })
-    }
     /// The metadata that locks a new version: by what its request asks for, and otherwise as the bucket has it for all.
     pub fn lock_of_new<'a>(&'a self, name: &'a str, bucket: BucketView, asked: AskedLock) -> Pending<'a, Vec<(String, String)>> {
         Box::pin(async move {

@@ -1,6 +1,7 @@
 //! Lists the parts of a multipart object.
 
-use crate::cache::admit::Intent;
+use crate::admission::Intent;
+use crate::error::Pending;
 use crate::error::StoreError;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
@@ -11,7 +12,7 @@ use crate::read::locate::Need;
 use crate::read::version::ReadError;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
-use crate::store::{Pending, Store};
+use crate::store::Store;
 use bytes::Bytes;
 use openlake_drive::WriteId;
 use std::collections::HashMap;
@@ -38,9 +39,9 @@ impl Store {
                 }
                 let manifest = match read_manifest(&operation, located).await {
                     Ok(manifest) => manifest,
-                    Err(ReadError::Vanished) if operation.is_home_absent() => break,
+                    Err(ReadError::Vanished) if operation.target().is_absent() => break,
                     Err(ReadError::Vanished) => continue,
-                    Err(ReadError::Failed(error)) => return Err(operation.miss_or(error)),
+                    Err(ReadError::Failed(error)) => return Err(operation.target().read_error(error)),
                 };
                 let wanted = range.select(&manifest.parts, |part| part.number);
                 // Parts that the manifest does not name may still sort between those that it does.
@@ -48,14 +49,14 @@ impl Store {
                 let limit = wanted.last().map_or(0, |last| usize::from(last.number - after));
                 let upload = self.upload_at(operation.destination(), bucket, key, manifest.upload);
                 let stored = upload.parts_in(PartRange { after, limit }).await;
-                let stored = stored.map_err(|error| operation.miss_or(error))?;
+                let stored = stored.map_err(|error| operation.target().read_error(error))?;
                 let stored: HashMap<WriteId, PartInfo> = stored.into_iter().map(|(info, head)| (head.write_id, info)).collect();
                 let parts: Option<Vec<PartInfo>> = wanted.iter().map(|part| stored.get(&part.write_id).cloned()).collect();
                 // If one is gone, so is this version of the object.
                 if let Some(parts) = parts {
                     return Ok((info, parts, manifest.parts.len()));
                 }
-                if operation.is_home_absent() {
+                if operation.target().is_absent() {
                     break;
                 }
             }

@@ -1,5 +1,6 @@
 //! Opens the body of an object: for a response, for a client's memory region, or for a copy.
 
+use crate::error::Pending;
 use crate::error::StoreError;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
@@ -7,7 +8,7 @@ use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
 use crate::store::get::{self, Purpose, Range};
 use crate::store::object_body::ObjectBody;
-use crate::store::{Pending, Store, object_key};
+use crate::store::{Store, object_key};
 use bytes::Bytes;
 
 impl Store {

@@ -1,6 +1,7 @@
 //! Names what is stored in a set that has lost its quorum. Every drive has all keys of its set, so one that answers is enough. Without a
 //! quorum the result may be out of date. In doubt a version is named, because the list is the record of what has to be restored.
 
+use crate::error::Pending;
 use crate::error::StoreError;
 use crate::list::page::ListRow;
 use crate::list::set_cursor;
@@ -10,7 +11,7 @@ use crate::multipart::part::upload_of;
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::noncurrent_key::noncurrent_version_of;
-use crate::store::{Pending, Store};
+use crate::store::Store;
 use crate::versions::list::{VersionMarker, VersionPage, VersionRow};
 use bytes::Bytes;
 use futures_util::future::join_all;

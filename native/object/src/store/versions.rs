@@ -1,26 +1,22 @@
 //! Object versions, and the versioning state of buckets.
 
-use crate::bucket::versioning;
-use crate::cache::admit::Intent;
+use crate::admission::Intent;
+use crate::commit::condition::Condition;
+use crate::error::Pending;
 use crate::error::StoreError;
 use crate::list::page::Listing;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::VersionId;
-use crate::set::bucket_view::{BucketView, Versioning};
+use crate::set::bucket_view::BucketView;
 use crate::set::redirect::{across_layouts, following};
-use crate::store::{Pending, PutTarget, Store};
+use crate::store::{PutTarget, Store};
 use crate::versions::list::{self, VersionMarker, VersionPage};
 use crate::versions::removal::{self, MayGo, Removed};
-use crate::write::condition::Condition;
 use bytes::Bytes;
 use openlake_drive::Head;
 use std::rc::Rc;
 
 impl Store {
-    /// Enables or suspends versioning. Applied on every node when this returns.
-    pub fn set_versioning<'a>(&'a self, bucket: &'a str, versioning: Versioning) -> Pending<'a, ()> {
-        Box::pin(async move { versioning::set(&self.buckets, bucket, versioning).await })
-    }
     /// Removes one version of an object for good, unless it is locked. The next older one becomes the newest, if it was that. `None`: there
     /// is none of this id. `bypasses_governance`: the client asked for that, and may.
     pub fn delete_version<'a>(

@@ -1,20 +1,20 @@
 //! PUT and DELETE of an object.
 
+use crate::admission::{Intent, prepare_blind_write};
 use crate::body::stream::Body;
-use crate::cache::admit::Intent;
+use crate::commit::call_mark::CallMark;
+use crate::commit::condition::Condition;
+use crate::commit::rules::WriteRules;
+use crate::error::Pending;
 use crate::error::StoreError;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
 use crate::read::locate::{self, Need};
-use crate::read::route::confirm_home;
 use crate::set::bucket_view::{BucketView, Versioning};
-use crate::set::cache_home::CacheHome;
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
-use crate::store::{Pending, PutTarget, Store, check_key, info_of_label, object_key};
-use crate::write::call_mark::CallMark;
-use crate::write::condition::Condition;
-use crate::write::preserve::preserve;
+use crate::store::{PutTarget, Store, check_key, info_of_label, object_key};
+use crate::write::preserve::versioned_write;
 use crate::write::put;
 use crate::write::traces::end_write;
 use bytes::Bytes;
@@ -38,19 +38,19 @@ impl Store {
             let began = self.coordinator.runtime.now();
             let _admission = self.admit(&target, body.length()).await?;
             body.want_checksum(None).map_err(StoreError::Body)?;
-            self.confirm_home(target.bucket, &target.key).await;
-            let operation = self.write_operation(&target).await?;
+            prepare_blind_write(&self.coordinator, &object_key(target.bucket, &target.key), target.bucket.terms()).await;
+            let (operation, rules) = self.write_operation(&target).await?;
             let received = put::receive_object(&operation, self.write_id(&target, call), body).await?;
-            let mut receiver = Some(operation);
+            let mut receiver = Some((operation, rules));
             let (origin, cache_write) = following(async || {
-                let operation = match receiver.take() {
-                    Some(operation) => operation,
+                let (operation, rules) = match receiver.take() {
+                    Some(first) => first,
                     None if received.is_in_memory() => self.write_operation(&target).await?,
                     None => return Err(StoreError::Moved),
                 };
-                let proposed = received.propose(&operation, &target.condition, Ballot::ZERO).await?;
+                let proposed = received.propose(&operation, &rules, Ballot::ZERO).await?;
                 end_write(&operation);
-                Ok((proposed, operation.cache_home().map(CacheHome::outcome)))
+                Ok((proposed, operation.target().outcome()))
             })
             .await?;
             if body.length() <= TIMED_BODY_BYTES {
@@ -69,10 +69,10 @@ impl Store {
     pub fn delete_in_call(&self, target: PutTarget, call: Option<CallMark>) -> Pending<'_, Option<VersionId>> {
         Box::pin(async move {
             check_key(&target.key)?;
-            self.confirm_home(target.bucket, &target.key).await;
+            prepare_blind_write(&self.coordinator, &object_key(target.bucket, &target.key), target.bucket.terms()).await;
             let origin = following(async || {
-                let operation = self.write_operation(&target).await?;
-                let proposed = put::put_tombstone_as(&operation, self.write_id(&target, call), &target.condition).await;
+                let (operation, rules) = self.write_operation(&target).await?;
+                let proposed = put::put_tombstone_as(&operation, self.write_id(&target, call), &rules).await;
                 proposed.inspect(|_| end_write(&operation))
             })
             .await?;
@@ -95,15 +95,9 @@ impl Store {
             _ => random,
         }
     }
-    async fn write_operation(&self, target: &PutTarget) -> Result<Rc<Operation>, StoreError> {
+    async fn write_operation(&self, target: &PutTarget) -> Result<(Rc<Operation>, WriteRules), StoreError> {
         let operation = self.operation(target.bucket, &target.key, Intent::Write).await?;
-        operation.preservation.follow(target.bucket.versioning, preserve);
-        Ok(operation)
-    }
-    /// Precedes a write that does not begin with a read. In a cache bucket the admission does this.
-    pub(super) async fn confirm_home(&self, bucket: BucketView, key: &Bytes) {
-        if bucket.cache.is_none() {
-            confirm_home(&self.coordinator, &object_key(bucket, key), Some(bucket.terms())).await;
-        }
+        let rules = versioned_write(&operation, target.bucket.versioning, &target.condition);
+        Ok((operation, rules))
     }
 }

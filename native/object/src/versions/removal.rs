@@ -6,6 +6,8 @@
 //! ```
 //! So of two concurrent removals, the second one to reach the object's key retries.
 
+use crate::commit::condition::Condition;
+use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::version_id::{VersionId, VersionPlace, as_restored, as_same_version, with_removal};
@@ -17,7 +19,6 @@ use crate::read::version::{Located, ReadError};
 use crate::set::noncurrent_key::{noncurrent_key, twin};
 use crate::set::operation::Operation;
 use crate::versions::noncurrent::NoncurrentVersions;
-use crate::write::condition::Condition;
 use crate::write::copy_version::{copy_marked, copy_version};
 use crate::write::preserve::only_while_preserved;
 use crate::write::put::propose_tombstone;
@@ -50,7 +51,7 @@ pub(crate) async fn remove(object: &Rc<Operation>, version: VersionId, may_go: &
         if round > 0 {
             object.back_off(round.min(6)).await;
         }
-        object.restart_clock();
+        object.deadline.restart();
         match remove_once(object, version, may_go).await {
             // The next attempt shows whether it took effect.
             Err(StoreError::Unknown(_)) => unknown = true,
@@ -92,9 +93,9 @@ async fn remove_noncurrent(object: &Rc<Operation>, version: VersionId, may_go: &
     let was_marker = found.head.kind == Kind::Tombstone;
     may_go(&found.head)?;
     let may_go = may_go.clone();
-    only_while_preserved(&noncurrent, object, version, move |found| may_go(found));
+    let rules = only_while_preserved(&Condition::None, object, version, move |found| may_go(found));
     let nothing = Proposal::tombstone(&noncurrent, noncurrent.coordinator.new_write_id(), true);
-    propose_tombstone(&noncurrent, nothing, &Condition::None).await?;
+    propose_tombstone(&noncurrent, nothing, &rules).await?;
     Ok(Some(Removed { was_marker }))
 }
 
@@ -104,33 +105,35 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
     finish_removal(object, newest).await?;
     let next = next_older(object, place).await?;
     let write = object.sibling(object.key.clone())?;
-    write.preservation.look_first();
     let write_id = match &next {
         Some((_, located)) => twin(located.head.write_id),
         None => write.coordinator.new_write_id(),
     };
     let noncurrent = next.as_ref().map(|(noncurrent, located)| (noncurrent.clone(), located.head.origin));
     let (may_go, expected) = (may_go.clone(), newest.origin);
-    write.set_permit(Box::new(move |found| {
-        let (noncurrent, may_go) = (noncurrent.clone(), may_go.clone());
-        async move {
-            match found {
-                Some(found) if found.origin == expected => may_go(&found)?,
-                // This removal, found again.
-                Some(found) if found.write_id == write_id => {}
-                _ => return Err(StoreError::ConditionalConflict),
+    let rules = WriteRules::depending_on(
+        &Condition::None,
+        Box::new(move |found| {
+            let (noncurrent, may_go) = (noncurrent.clone(), may_go.clone());
+            async move {
+                match found {
+                    Some(found) if found.origin == expected => may_go(&found)?,
+                    // This removal, found again.
+                    Some(found) if found.write_id == write_id => {}
+                    _ => return Err(StoreError::ConditionalConflict),
+                }
+                match noncurrent {
+                    Some((noncurrent, origin)) => must_be_there(&noncurrent, origin).await,
+                    None => Ok(()),
+                }
             }
-            match noncurrent {
-                Some((noncurrent, origin)) => must_be_there(&noncurrent, origin).await,
-                None => Ok(()),
-            }
-        }
-        .boxed_local()
-    }));
+            .boxed_local()
+        }),
+    );
     match next {
         None => {
             let nothing = Proposal::tombstone(&write, write_id, false).with_metadata(with_removal(&Bytes::new(), place.id));
-            propose_tombstone(&write, nothing, &Condition::None).await?;
+            propose_tombstone(&write, nothing, &rules).await?;
         }
         Some((noncurrent, located)) => {
             let head = located.head.clone();
@@ -138,7 +141,7 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
             // Drives of older releases would count the record without regard to the mark, and keep that count.
             let is_marked = head.kind == Kind::Data && object.coordinator.cluster_version() >= RESTORED_SINCE;
             let metadata = if is_marked { as_restored(&metadata) } else { metadata };
-            let copied = copy_version(&noncurrent, located, &write, write_id, metadata, &Condition::None).await;
+            let copied = copy_version(&noncurrent, located, &write, write_id, metadata, &rules).await;
             match copied {
                 Ok(_) => {}
                 Err(ReadError::Vanished) => return Err(StoreError::ConditionalConflict),
@@ -182,9 +185,9 @@ async fn mark_if_lost(object: &Rc<Operation>, noncurrent: &Rc<Operation>, head: 
     let (Some(place), Ok(again)) = (VersionPlace::of(head), noncurrent.sibling(noncurrent.key.clone())) else {
         return false;
     };
-    only_while_preserved(&again, object, place.id, |_| Ok(()));
-    let (write_id, unchanged) = (again.coordinator.new_write_id(), Condition::Version(head.origin));
-    let copied = copy_marked(noncurrent, marked, &again, write_id, head.metadata.clone(), &unchanged).await;
+    let rules = only_while_preserved(&Condition::Version(head.origin), object, place.id, |_| Ok(()));
+    let write_id = again.coordinator.new_write_id();
+    let copied = copy_marked(noncurrent, marked, &again, write_id, head.metadata.clone(), &rules).await;
     copied.is_ok()
 }
 

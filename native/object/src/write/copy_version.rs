@@ -2,6 +2,8 @@
 
 use crate::body::stored::StoredBytes;
 use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::commit::label::Label;
+use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::lost::{loss_mark, with_mark_of};
 use crate::metadata::version_id::VersionId;
@@ -11,9 +13,8 @@ use crate::read::stripe_reader::read_payload;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
-use crate::write::condition::Condition;
 use crate::write::copied_body::CopiedBody;
-use crate::write::put::{Label, ReceivedBody, propose_tombstone, put_body, put_payload};
+use crate::write::put::{ReceivedBody, propose_tombstone, put_body, put_payload_under};
 use crate::write::stage::Staged;
 use crate::write::stage_share::{may_share, stage_share};
 use bytes::Bytes;
@@ -39,20 +40,20 @@ pub(crate) async fn copy_version(
     to: &Rc<Operation>,
     write_id: WriteId,
     metadata: Bytes,
-    condition: &Condition,
+    rules: &WriteRules,
 ) -> Result<Ballot, ReadError> {
     let head = located.head.clone();
     if head.kind == Kind::Tombstone {
         let draft = Proposal::tombstone(to, write_id, false).with_metadata(metadata);
-        return propose_tombstone(to, draft, condition).await.map_err(ReadError::Failed);
+        return propose_tombstone(to, draft, rules).await.map_err(ReadError::Failed);
     }
     let error = match take_payload(from, located, to, write_id, true).await {
-        Ok(payload) => return store_copy(&head, payload, to, write_id, metadata, condition).await,
+        Ok(payload) => return store_copy(&head, payload, to, write_id, metadata, rules).await,
         Err(error @ ReadError::Failed(StoreError::Unavailable(_))) => error,
         Err(error) => return Err(error),
     };
     let marked = Box::pin(find_loss(from, &head)).await.ok_or(error)?;
-    Box::pin(copy_marked(from, marked, to, write_id, metadata, condition)).await
+    Box::pin(copy_marked(from, marked, to, write_id, metadata, rules)).await
 }
 
 /// The same for a version as [`find_loss`] returns it.
@@ -62,7 +63,7 @@ pub(crate) async fn copy_marked(
     to: &Rc<Operation>,
     write_id: WriteId,
     metadata: Bytes,
-    condition: &Condition,
+    rules: &WriteRules,
 ) -> Result<Ballot, ReadError> {
     let head = marked.head.clone();
     // Drives refuse to stage under a write id that a failed attempt has just unstaged.
@@ -71,10 +72,10 @@ pub(crate) async fn copy_marked(
     } else {
         to.coordinator.new_write_id()
     };
-    from.restart_clock();
-    to.restart_clock();
+    from.deadline.restart();
+    to.deadline.restart();
     let payload = take_payload(from, marked, to, write_id, false).await?;
-    store_copy(&head, payload, to, write_id, metadata, condition).await
+    store_copy(&head, payload, to, write_id, metadata, rules).await
 }
 
 /// Sends a marked record's key to the healers of its set, which list it as unrecoverable.
@@ -120,7 +121,7 @@ async fn store_copy(
     to: &Rc<Operation>,
     write_id: WriteId,
     metadata: Bytes,
-    condition: &Condition,
+    rules: &WriteRules,
 ) -> Result<Ballot, ReadError> {
     // Full drives accept what is staged under an upload's key.
     let upload = Key {
@@ -138,12 +139,12 @@ async fn store_copy(
     let stored = match payload {
         Payload::Shared(staged) => {
             let body = ReceivedBody::of_staged(write_id, head.coding, head.payload_size, label, staged);
-            body.propose(to, condition, Ballot::ZERO).await
+            body.propose(to, rules, Ballot::ZERO).await
         }
-        Payload::InMemory(payload) => put_payload(to, write_id, &payload, &label, condition).await,
+        Payload::InMemory(payload) => put_payload_under(to, write_id, &payload, &label, rules, None).await,
         Payload::Streamed(mut body) => {
             body.finish.metadata = label.metadata;
-            let stored = put_body(to, write_id, &mut *body, condition).await;
+            let stored = put_body(to, write_id, &mut *body, rules).await;
             stored.map_err(|error| body.failure.take().unwrap_or(error))
         }
     };

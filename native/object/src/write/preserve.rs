@@ -3,6 +3,9 @@
 //! The current version is stored under the object's key, all others in the space `Version`. A write copies the current one there between
 //! its prepare and its proposal: if the key changes meanwhile, the proposal is refused and the write retries.
 
+use crate::commit::condition::Condition;
+use crate::commit::promises::newest_without;
+use crate::commit::rules::{Preserve, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::lost::LOST_RECORDS_SINCE;
@@ -14,9 +17,7 @@ use crate::set::bucket_view::Versioning;
 use crate::set::noncurrent_key::{noncurrent_key, twin};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::SlotMask;
-use crate::write::condition::Condition;
 use crate::write::copy_version::{copy_version, is_bulk};
-use crate::write::promises::newest_without;
 use crate::write::traces::{finish_removal, must_hold};
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -25,17 +26,30 @@ use openlake_drive::Head;
 use openlake_drive::mutation::{Mutation, is_on};
 use std::rc::Rc;
 
+/// The rules of a client's write of an object in a bucket with this versioning state.
+pub(crate) fn versioned_write(operation: &Rc<Operation>, versioning: Versioning, condition: &Condition) -> WriteRules {
+    operation.terms.require_versioning(versioning);
+    let preserving = || -> Preserve {
+        let operation = operation.clone();
+        Box::new(move |head, holders| preserve(operation.clone(), head, holders))
+    };
+    WriteRules {
+        preserve: (versioning != Versioning::Off).then(preserving),
+        ..WriteRules::new(condition)
+    }
+}
+
 /// Keeps the version `head` that `operation` is about to take the place of, if the bucket wants that. `false`: the key holds another one by
 /// now.
-pub(crate) fn preserve(operation: Rc<Operation>, head: Head, holders: SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>> {
+fn preserve(operation: Rc<Operation>, head: Head, holders: SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>> {
     async move {
         // What takes time here is not the write's own.
-        let left = operation.remaining();
+        let left = operation.deadline.remaining();
         let source = operation.sibling(operation.key.clone())?;
-        let noncurrent = preserve_found(&source, operation.preservation.versioning(), &head, holders).await;
+        let noncurrent = preserve_found(&source, operation.terms.versioning(), &head, holders).await;
         match noncurrent {
             Ok(()) => {
-                operation.extend(left);
+                operation.deadline.extend(left);
                 Ok(true)
             }
             Err(ReadError::Vanished | ReadError::Failed(StoreError::ConditionalConflict)) => Ok(false),
@@ -67,18 +81,20 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
         true => source.coordinator.new_write_id(),
         false => twin(head.write_id),
     };
-    noncurrent.preservation.look_first();
     let (newest, origin) = (source.clone(), head.origin);
-    noncurrent.set_permit(Box::new(move |_| {
-        let newest = newest.clone();
-        async move {
-            match is_on(Mutation::PreservedUnchecked) {
-                true => Ok(()),
-                false => must_hold(&newest, origin).await,
+    let rules = WriteRules::depending_on(
+        &Condition::None,
+        Box::new(move |_| {
+            let newest = newest.clone();
+            async move {
+                match is_on(Mutation::PreservedUnchecked) {
+                    true => Ok(()),
+                    false => must_hold(&newest, origin).await,
+                }
             }
-        }
-        .boxed_local()
-    }));
+            .boxed_local()
+        }),
+    );
     let coordinator = &source.coordinator;
     let bytes = usize::try_from(head.payload_size).unwrap_or(usize::MAX).min(MOST_BYTES);
     let hold = coordinator
@@ -87,7 +103,7 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
         .await;
     let _hold = hold.ok_or(ReadError::Failed(StoreError::Busy))?;
     let located = Located::new(head.clone(), holders);
-    copy_version(source, located, &noncurrent, write_id, metadata, &Condition::None)
+    copy_version(source, located, &noncurrent, write_id, metadata, &rules)
         .await
         .map(drop)
 }
@@ -103,30 +119,32 @@ async fn is_preserved(noncurrent: &Rc<Operation>, head: &Head, metadata: &Bytes)
 
 /// Lets changes of a version take effect only while it is noncurrent: a removal may be about to make it current.
 pub(crate) fn only_while_preserved(
-    noncurrent: &Operation,
+    condition: &Condition,
     object: &Rc<Operation>,
     version: VersionId,
     allows: impl Fn(&Head) -> Result<(), StoreError> + Clone + 'static,
-) {
+) -> WriteRules {
     let object = object.clone();
-    noncurrent.preservation.look_first();
-    noncurrent.set_permit(Box::new(move |found| {
-        let (object, allows) = (object.clone(), allows.clone());
-        async move {
-            found.as_ref().map_or(Ok(()), allows)?;
-            let newest = match is_on(Mutation::RemovalOnRead) {
-                true => locate(&object, Need::Head).await?.map(|located| located.head),
-                // A removal of the newest version may have put this one in its place on a single drive.
-                false => newest_without(&object, |head| VersionPlace::of(head).is_some_and(|place| place.id == version)).await?,
-            };
-            let newest = newest.as_ref().and_then(VersionPlace::of);
-            let is_preserved = newest.is_some_and(|newest| newest.id != version && newest.keeps(version));
-            if is_preserved {
-                Ok(())
-            } else {
-                Err(StoreError::ConditionalConflict)
+    WriteRules::depending_on(
+        condition,
+        Box::new(move |found| {
+            let (object, allows) = (object.clone(), allows.clone());
+            async move {
+                found.as_ref().map_or(Ok(()), allows)?;
+                let newest = match is_on(Mutation::RemovalOnRead) {
+                    true => locate(&object, Need::Head).await?.map(|located| located.head),
+                    // A removal of the newest version may have put this one in its place on a single drive.
+                    false => newest_without(&object, |head| VersionPlace::of(head).is_some_and(|place| place.id == version)).await?,
+                };
+                let newest = newest.as_ref().and_then(VersionPlace::of);
+                let is_preserved = newest.is_some_and(|newest| newest.id != version && newest.keeps(version));
+                if is_preserved {
+                    Ok(())
+                } else {
+                    Err(StoreError::ConditionalConflict)
+                }
             }
-        }
-        .boxed_local()
-    }));
+            .boxed_local()
+        }),
+    )
 }

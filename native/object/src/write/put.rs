@@ -5,39 +5,26 @@ use crate::body::memory::Hold;
 use crate::body::sealed_body::SealedBody;
 use crate::body::stream::{Body, HeldBody, ResumedBody, read_small};
 use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::cache::write::write_cached;
+use crate::commit::condition::Condition;
+use crate::commit::label::{Label, template};
+use crate::commit::quorum::{Bounds, commit};
+use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::Metadata;
 use crate::metadata::version_id::as_new_version;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::shared_write::SharedWrite;
-use crate::read::gather::Gather;
 use crate::set::bucket_view::{RESERVED_BUCKET, Versioning};
 use crate::set::operation::Operation;
-use crate::write::cached::write_cached;
-use crate::write::condition::Condition;
-use crate::write::conditional::write_if;
+use crate::set::target::Target;
 use crate::write::encode::inline_shards;
 use crate::write::stage::{self, Staged, stage};
 use crate::write::stage_copy::stage_copy;
 use crate::write::stage_share::try_share;
-use crate::write::unconditional::write;
 use bytes::{Bytes, BytesMut};
-use openlake_drive::{Ballot, Coding, Key, Kind, Record, Shard, WriteId};
+use openlake_drive::{Ballot, Coding, WriteId};
 use std::rc::Rc;
-
-/// The attributes of a version other than its bytes.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Label {
-    pub etag: [u8; 16],
-    pub etag_parts: u16,
-    pub metadata: Bytes,
-    /// The object's size, if the payload is not the object itself: manifests, and what is encrypted.
-    pub size: Option<u64>,
-    /// For a manifest: the key of its upload's record. Drives that are full take what is stored for an upload's record.
-    pub manifest_of: Option<Key>,
-    /// The payload is that of a stored record, which this one replaces or outlives. Drives that are full take it.
-    pub is_copy: bool,
-}
 
 /// A client's body that was completely received and verified, and is not proposed yet.
 pub(crate) struct ReceivedBody {
@@ -58,10 +45,10 @@ pub(crate) async fn put_body(
     operation: &Rc<Operation>,
     write_id: WriteId,
     body: &mut dyn Body,
-    condition: &Condition,
+    rules: &WriteRules,
 ) -> Result<Ballot, StoreError> {
     let received = receive_object(operation, write_id, body).await?;
-    received.propose(operation, condition, Ballot::ZERO).await
+    received.propose(operation, rules, Ballot::ZERO).await
 }
 
 /// Receives the body of an object, and encrypts it if it has a key.
@@ -95,7 +82,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         body.use_lease(place.lease_to(Client::Sends));
         Some(place)
     };
-    operation.restart_clock();
+    operation.deadline.restart();
     operation.note_storing();
     let source = body.stored();
     let bytes = if body.has_open_end() {
@@ -123,7 +110,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         etag_parts: body.etag_algorithm().parts(),
         metadata: finish.metadata,
         size: body.plain_length(),
-        is_copy: source.is_some_and(|source| source.key == operation.key) && operation.preservation.versioning() == Versioning::Off,
+        is_copy: source.is_some_and(|source| source.key == operation.key) && operation.terms.versioning() == Versioning::Off,
         ..Label::default()
     };
     Ok(ReceivedBody {
@@ -179,16 +166,16 @@ impl ReceivedBody {
         matches!(self.bytes, ReceivedBytes::Small(_))
     }
     /// Makes it a version, and returns its origin, which is above `min_ballot`.
-    pub async fn propose(&self, operation: &Rc<Operation>, condition: &Condition, min_ballot: Ballot) -> Result<Ballot, StoreError> {
-        operation.restart_clock();
+    pub async fn propose(&self, operation: &Rc<Operation>, rules: &WriteRules, min_ballot: Ballot) -> Result<Ballot, StoreError> {
+        operation.deadline.restart();
         let (write_id, label) = (self.write_id, &self.label);
         let bounds = Bounds { min_ballot, shared: None };
         match &self.bytes {
-            ReceivedBytes::Small(payload) => PayloadDraft { write_id, payload, label }.put(operation, condition, bounds).await,
+            ReceivedBytes::Small(payload) => PayloadDraft { write_id, payload, label }.put(operation, rules, bounds).await,
             ReceivedBytes::Staged(coding, staged) => {
-                let template = template(operation, write_id, *coding, self.length, label, condition);
+                let template = template(operation, write_id, *coding, self.length, label, &rules.condition);
                 let draft = Proposal::new(template, staged.shards.clone());
-                Box::pin(propose_staged(operation, draft, condition, staged, bounds)).await
+                Box::pin(propose_staged(operation, draft, rules, staged, bounds)).await
             }
         }
     }
@@ -216,21 +203,21 @@ pub(crate) async fn put_payload(
     label: &Label,
     condition: &Condition,
 ) -> Result<Ballot, StoreError> {
-    put_payload_shared(operation, write_id, payload, label, condition, None).await
+    put_payload_under(operation, write_id, payload, label, &WriteRules::new(condition), None).await
 }
 
-/// The same for a write that other coordinators may propose under the same write id.
-pub(crate) async fn put_payload_shared(
+/// The same under further rules. `shared`: other coordinators may propose it under the same write id.
+pub(crate) async fn put_payload_under(
     operation: &Rc<Operation>,
     write_id: WriteId,
     payload: &Bytes,
     label: &Label,
-    condition: &Condition,
+    rules: &WriteRules,
     shared: Option<SharedWrite>,
 ) -> Result<Ballot, StoreError> {
     let draft = PayloadDraft { write_id, payload, label };
     let min_ballot = Ballot::ZERO;
-    draft.put(operation, condition, Bounds { min_ballot, shared }).await
+    draft.put(operation, rules, Bounds { min_ballot, shared }).await
 }
 
 /// Bytes in memory that are to become a version.
@@ -240,18 +227,11 @@ struct PayloadDraft<'write> {
     label: &'write Label,
 }
 
-/// The ballot that a new version must exceed, and what is known of other coordinators that propose it.
-#[derive(Default)]
-struct Bounds {
-    min_ballot: Ballot,
-    shared: Option<SharedWrite>,
-}
-
 impl PayloadDraft<'_> {
-    async fn put(&self, operation: &Rc<Operation>, condition: &Condition, bounds: Bounds) -> Result<Ballot, StoreError> {
+    async fn put(&self, operation: &Rc<Operation>, rules: &WriteRules, bounds: Bounds) -> Result<Ballot, StoreError> {
         let (payload, length) = (self.payload, self.payload.len() as u64);
         let coding = operation.coding(length, self.label.manifest_of.is_some());
-        let template = template(operation, self.write_id, coding, length, self.label, condition);
+        let template = template(operation, self.write_id, coding, length, self.label, &rules.condition);
         if Geometry::new(coding, length).shard_length(0) > INLINE_BYTES as u64 {
             // Drives prioritize by the key when they allocate space.
             let place = match &self.label.manifest_of {
@@ -260,7 +240,7 @@ impl PayloadDraft<'_> {
             };
             let staged = Box::pin(stage(&place, self.write_id, coding, &mut HeldBody::new(payload.clone()))).await?;
             let draft = Proposal::new(template, staged.shards.clone());
-            return Box::pin(propose_staged(operation, draft, condition, &Rc::new(staged), bounds)).await;
+            return Box::pin(propose_staged(operation, draft, rules, &Rc::new(staged), bounds)).await;
         }
         operation.note_storing();
         let full = operation
@@ -269,24 +249,24 @@ impl PayloadDraft<'_> {
             .count();
         let is_no_new_data = payload.is_empty() || self.label.is_copy || operation.key.bucket == RESERVED_BUCKET;
         let fits_full_drives = is_no_new_data || template.fits_full_drive(operation.key.space);
-        if !fits_full_drives && !operation.is_cached() && operation.quorum.slots() - full < operation.quorum.write() {
+        if !fits_full_drives && !operation.target().properties().evicts && operation.quorum.slots() - full < operation.quorum.write() {
             return Err(StoreError::Full);
         }
         let shards = inline_shards(operation, coding, payload, self.label.is_copy)?;
-        propose(operation, Proposal::new(template, shards), condition, bounds).await
+        propose(operation, Proposal::new(template, shards), rules, bounds).await
     }
 }
 
 async fn propose_staged(
     operation: &Rc<Operation>,
     draft: Proposal,
-    condition: &Condition,
+    rules: &WriteRules,
     staged: &Rc<Staged>,
     mut bounds: Bounds,
 ) -> Result<Ballot, StoreError> {
     let is_shared = bounds.shared.is_some();
     bounds.min_ballot = bounds.min_ballot.max(staged.min_ballot);
-    let result = propose(operation, draft, condition, bounds).await;
+    let result = propose(operation, draft, rules, bounds).await;
     match &result {
         // The bytes are not needed any more.
         Err(error) if !matches!(error, StoreError::Unknown(_)) => staged.discard(operation),
@@ -312,75 +292,27 @@ fn discard_leftovers(operation: &Rc<Operation>, staged: &Rc<Staged>) {
 
 /// Proposes a tombstone.
 pub(crate) async fn put_tombstone(operation: &Rc<Operation>, condition: &Condition) -> Result<Ballot, StoreError> {
-    put_tombstone_as(operation, operation.coordinator.new_write_id(), condition).await
+    put_tombstone_as(operation, operation.coordinator.new_write_id(), &WriteRules::new(condition)).await
 }
 
 /// The same under a write id of the caller's. Where versions are kept, it is a delete marker.
-pub(crate) async fn put_tombstone_as(operation: &Rc<Operation>, write_id: WriteId, condition: &Condition) -> Result<Ballot, StoreError> {
-    let draft = Proposal::tombstone(operation, write_id, *condition == Condition::None);
-    let draft = match operation.preservation.versioning() {
+pub(crate) async fn put_tombstone_as(operation: &Rc<Operation>, write_id: WriteId, rules: &WriteRules) -> Result<Ballot, StoreError> {
+    let draft = Proposal::tombstone(operation, write_id, rules.condition == Condition::None);
+    let draft = match operation.terms.versioning() {
         Versioning::Off => draft,
         versioning => draft.with_metadata(as_new_version(&Bytes::new(), versioning == Versioning::Suspended)),
     };
-    propose_tombstone(operation, draft, condition).await
+    propose_tombstone(operation, draft, rules).await
 }
 
 /// The same with metadata.
-pub(crate) async fn propose_tombstone(operation: &Rc<Operation>, draft: Proposal, condition: &Condition) -> Result<Ballot, StoreError> {
-    propose(operation, draft, condition, Bounds::default()).await
+pub(crate) async fn propose_tombstone(operation: &Rc<Operation>, draft: Proposal, rules: &WriteRules) -> Result<Ballot, StoreError> {
+    propose(operation, draft, rules, Bounds::default()).await
 }
 
-async fn propose(operation: &Rc<Operation>, draft: Proposal, condition: &Condition, bounds: Bounds) -> Result<Ballot, StoreError> {
-    if let Some(home) = operation.cache_home() {
-        return Box::pin(write_cached(operation, home, &draft, condition, bounds.min_ballot)).await;
-    }
-    // One write at a time for each key. The body was read before, so a slow client blocks no other write.
-    let queued = operation.coordinator.key_queue.acquire(&operation.key);
-    let Ok(_guard) = operation.coordinator.runtime.timeout(operation.remaining(), queued).await else {
-        return Err(operation.unavailable("write: timed out behind other writes of the same key"));
-    };
-    operation.restart_clock();
-    if !reaches_write_quorum(operation).await {
-        return Err(operation.unavailable(&format!("write: fewer than {} slots answer", operation.quorum.write())));
-    }
-    match condition {
-        // What depends on the version found may not count as overwritten by another write.
-        Condition::None if !operation.preservation.depends_on_found() => write(operation, draft, bounds.min_ballot, bounds.shared).await,
-        condition => Box::pin(write_if(operation, draft, condition, bounds.min_ballot, bounds.shared)).await,
-    }
-}
-
-/// Whether W slots can be reached. If too few answered recently, asks all once more, before anything is proposed: a refusal here changes
-/// nothing.
-async fn reaches_write_quorum(operation: &Rc<Operation>) -> bool {
-    let coordinator = &operation.coordinator;
-    let is_unavailable = |id| coordinator.slot_health.is_down(id) || !coordinator.slots.is_reachable(id);
-    let down = operation.slots().filter(|slot| is_unavailable(operation.slot_id(*slot))).count();
-    if operation.quorum.slots() - down >= operation.quorum.write() {
-        return true;
-    }
-    Box::pin(Gather::all(operation)).await.answers.len() >= operation.quorum.write()
-}
-
-fn template(operation: &Operation, write_id: WriteId, coding: Coding, length: u64, label: &Label, condition: &Condition) -> Record {
-    let metadata = match operation.preservation.versioning() {
-        Versioning::Enabled => as_new_version(&label.metadata, false),
-        Versioning::Off | Versioning::Suspended => label.metadata.clone(),
-    };
-    Record {
-        ballot: Ballot::ZERO,
-        write_id,
-        origin: Ballot::ZERO,
-        base: None,
-        kind: Kind::Data,
-        unconditional: *condition == Condition::None,
-        size: label.size.unwrap_or(length),
-        etag: label.etag,
-        etag_parts: label.etag_parts,
-        metadata,
-        coding,
-        slot: 0,
-        payload_size: length,
-        shard: Shard::None,
+async fn propose(operation: &Rc<Operation>, draft: Proposal, rules: &WriteRules, bounds: Bounds) -> Result<Ballot, StoreError> {
+    match operation.target() {
+        Target::Quorum => commit(operation, draft, rules, bounds).await,
+        Target::CacheSlot(home) => Box::pin(write_cached(operation, home, &draft, rules, bounds.min_ballot)).await,
     }
 }

@@ -23,10 +23,6 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A slot gets its blocks of this many stripes in one request, which its drive writes with one submission.
-const BATCH_STRIPES: usize = 4;
-/// The same for a cache bucket, whose stripes have one block: 2 MiB.
-const CACHE_BATCH_STRIPES: usize = 16;
 /// An incomplete batch is sent after this time, so that a slow client does not keep the memory.
 const BATCH_LINGER: Duration = Duration::from_millis(100);
 /// A body is received in pieces of this many blocks.
@@ -207,7 +203,7 @@ impl Lanes {
 
     fn send_batch(&mut self) {
         let Batch { chunks, stripes, .. } = std::mem::take(&mut self.batch);
-        self.operation.restart_clock();
+        self.operation.deadline.restart();
         for (slot, chunk) in self.operation.slots().zip(chunks) {
             if self.alive & bit(slot) == 0 || chunk.is_empty() {
                 continue;
@@ -236,11 +232,7 @@ impl Lanes {
         let stripes = in_flight.unwrap_or(0) + self.batch.stripes;
         self.holds.truncate(stripes);
         let stripe_bytes = self.operation.quorum.slots() << self.coding.block_shift;
-        let batch_stripes = if self.operation.is_cached() {
-            CACHE_BATCH_STRIPES
-        } else {
-            BATCH_STRIPES
-        };
+        let batch_stripes = self.operation.target().properties().batch_stripes;
         // While the next stripe is received, one batch stays in flight to hide a round trip, beside the start of another.
         while self.holds.len() < stripes.min(2 * batch_stripes - 1) {
             match self.operation.coordinator.body_budget.take(stripe_bytes) {
@@ -298,7 +290,7 @@ impl Lanes {
     /// Waits until no slot is more than `in_flight_limit` stripes behind. Slots that take too long are left out.
     async fn drain(&mut self, in_flight_limit: usize) -> Result<(), StoreError> {
         let runtime = self.operation.coordinator.runtime.clone();
-        let mut alarm = pin!(runtime.sleep(STRAGGLER_WAIT.min(self.operation.remaining())));
+        let mut alarm = pin!(runtime.sleep(STRAGGLER_WAIT.min(self.operation.deadline.remaining())));
         loop {
             let is_late = |slot: &u8| {
                 self.alive & bit(*slot) != 0 && self.behind.get(usize::from(*slot)).is_some_and(|behind| *behind > in_flight_limit)

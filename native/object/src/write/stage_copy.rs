@@ -23,7 +23,7 @@ enum Copied {
 
 /// Stages the bytes of `source` under `write_id`. `None`: they have to be read and sent, which may be done under the same write id.
 pub(crate) async fn stage_copy(operation: &Rc<Operation>, write_id: WriteId, coding: Coding, source: &StoredBytes) -> Option<Staged> {
-    if operation.is_cached() || (source.set, source.head.coding) != (operation.set().id, coding) {
+    if !operation.target().properties().reuses_shards || (source.set, source.head.coding) != (operation.set().id, coding) {
         return None;
     }
     let cut = Geometry::new(coding, source.head.payload_size);
@@ -66,7 +66,7 @@ async fn copy_shard(operation: &Rc<Operation>, slot: u8, write_id: WriteId, sour
             Ok(_) => return Copied::Impossible,
             Err(_) => return Copied::Missing,
         }
-        operation.restart_clock();
+        operation.deadline.restart();
         first += count;
     }
     Copied::Complete(highest)

@@ -27,7 +27,7 @@ struct Shares {
 
 /// Whether the operation's record can share the shards of `source`.
 pub(crate) fn may_share(operation: &Operation, source: &StoredBytes) -> bool {
-    let can_share = operation.coordinator.cluster_version() >= SHARING_SINCE && !operation.is_cached();
+    let can_share = operation.coordinator.cluster_version() >= SHARING_SINCE && operation.target().properties().reuses_shards;
     can_share && source.set == operation.set().id && source.are_of_object(&operation.key)
 }
 
@@ -86,7 +86,7 @@ fn staged(operation: &Operation, write_id: WriteId, source: &StoredBytes, slots:
 
 /// Asks all slots. A slow one is waited for, as healing it afterwards would cost the whole shard; one that is known to be down is not.
 async fn share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredBytes) -> Shares {
-    operation.restart_clock();
+    operation.deadline.restart();
     let ask = |slot: u8| {
         let request = Request::StageShare {
             key: operation.key.clone(),

@@ -1,5 +1,8 @@
 //! Removes leftover noncurrent records: a writer may have preserved a version while another request removed or replaced it.
 
+use crate::commit::condition::Condition;
+use crate::commit::promises::is_blank_for_good;
+use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::version_id::{VersionId, VersionPlace, removed_below};
 use crate::protocol::proposal::Proposal;
@@ -7,8 +10,6 @@ use crate::read::gather::Gather;
 use crate::set::bucket_view::Versioning;
 use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
-use crate::write::condition::Condition;
-use crate::write::promises::is_blank_for_good;
 use crate::write::put::propose_tombstone;
 use futures_util::FutureExt;
 use openlake_drive::{Ballot, Head};
@@ -16,7 +17,7 @@ use std::rc::Rc;
 
 /// The newest record of a key, committed or not. `None`: it holds nothing.
 async fn newest_of(object: &Rc<Operation>) -> Result<Option<Head>, StoreError> {
-    object.restart_clock();
+    object.deadline.restart();
     let answers = Gather::all(object).await;
     let finding = answers.evaluate();
     match finding.found() {
@@ -59,14 +60,16 @@ pub(crate) async fn forget(object: &Rc<Operation>, version: VersionId) -> Result
     if is_blank_for_good(&noncurrent).await? {
         return Ok(());
     }
-    noncurrent.preservation.look_first();
     let object = object.sibling(object.key.clone())?;
-    noncurrent.set_permit(Box::new(move |_| {
-        let object = object.clone();
-        async move { must_be_gone(&object, version).await }.boxed_local()
-    }));
+    let rules = WriteRules::depending_on(
+        &Condition::None,
+        Box::new(move |_| {
+            let object = object.clone();
+            async move { must_be_gone(&object, version).await }.boxed_local()
+        }),
+    );
     let nothing = Proposal::tombstone(&noncurrent, noncurrent.coordinator.new_write_id(), true);
-    match propose_tombstone(&noncurrent, nothing, &Condition::None).await {
+    match propose_tombstone(&noncurrent, nothing, &rules).await {
         Ok(_) | Err(StoreError::ConditionalConflict) => Ok(()),
         Err(error) => Err(error),
     }
@@ -74,7 +77,7 @@ pub(crate) async fn forget(object: &Rc<Operation>, version: VersionId) -> Result
 
 /// To be called when a client's write has succeeded. In a suspended bucket it replaced the null version, which may have been noncurrent.
 pub(crate) fn end_write(operation: &Rc<Operation>) {
-    if operation.preservation.versioning() != Versioning::Suspended {
+    if operation.terms.versioning() != Versioning::Suspended {
         return;
     }
     let operation = operation.clone();

@@ -7,6 +7,7 @@
 //! ```
 
 use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::commit::promises::{Promises, promises};
 use crate::metadata::lost::loss_mark;
 use crate::protocol::outcome::Proposed;
 use crate::protocol::proposal::Proposal;
@@ -22,7 +23,6 @@ use crate::write::copied_body::{CopiedBody, PacedBody, Pacer};
 use crate::write::copy_version::report_if_lost;
 use crate::write::duplicates::Candidates;
 use crate::write::encode::inline_shards;
-use crate::write::promises::{Promises, promises};
 use crate::write::put::needed_to_store;
 use crate::write::stage::{Staged, stage};
 use crate::write::transfer_share::stage_duplicate;
@@ -58,8 +58,8 @@ pub(crate) async fn transfer(
     pacer: Option<&dyn Pacer>,
 ) -> Result<Transferred, ReadError> {
     let (found, size) = (located.head.clone(), located.head.payload_size);
-    source.restart_clock();
-    target.restart_clock();
+    source.deadline.restart();
+    target.deadline.restart();
     target.note_storing();
     let coding = target.coding(size, found.coding.manifest);
     let (shards, staged, transferred) = match copy_payload(source, located, target, coding, candidates, pacer).await {
@@ -100,7 +100,7 @@ async fn copy_payload(
     if let Some(staged) = stage_duplicate((source, &located), (target, coding), candidates, pacer).await? {
         return Ok((staged.shards.clone(), Some(staged), Transferred::Shared));
     }
-    source.restart_clock();
+    source.deadline.restart();
     let mut body = CopiedBody::open(source, located).await?;
     let staged = match pacer {
         Some(pacer) => stage(target, write_id, coding, &mut PacedBody::new(&mut body, pacer)).await,
@@ -117,7 +117,7 @@ async fn commit(source: &Rc<Operation>, head: &Head, target: &Rc<Operation>, dra
     let failed = |what: &str| ReadError::Failed(target.unavailable(what));
     let mut proposer = Proposer::new(target.clone(), head.ballot);
     for round in 0..ROUNDS {
-        target.restart_clock();
+        target.deadline.restart();
         let Promises::Found(ballot, finding) = promises(target, &mut proposer, |_| true).await else {
             return Err(failed("copy: too few slots promised"));
         };
@@ -145,7 +145,7 @@ async fn commit(source: &Rc<Operation>, head: &Head, target: &Rc<Operation>, dra
             target.note_refused();
         }
         let proposal = draft.clone().reusing(answers).reproposed_at(ballot, head.origin, Some(base));
-        target.restart_clock();
+        target.deadline.restart();
         match proposer.propose(proposal, 0, false).await {
             Proposed::Committed => {
                 // The source's redundancy ends with its purge, so a slow slot should not be left to healing.
@@ -171,7 +171,7 @@ async fn commit(source: &Rc<Operation>, head: &Head, target: &Rc<Operation>, dra
 
 /// The ballot at which the version is the source's newest. `Vanished`: it no longer is.
 async fn ballot_in_source(source: &Rc<Operation>, head: &Head) -> Result<Ballot, ReadError> {
-    source.restart_clock();
+    source.deadline.restart();
     match locate_for_copy(source, Need::Head).await.map_err(ReadError::Failed)? {
         Some(now) if (now.head.origin, now.head.write_id) == (head.origin, head.write_id) => Ok(now.head.ballot),
         _ => Err(ReadError::Vanished),

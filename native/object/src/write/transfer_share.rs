@@ -52,7 +52,7 @@ pub(super) async fn stage_duplicate(
 
 /// Compares two payloads of one length, byte for byte. Only a failure to read the source is an error.
 async fn are_equal((source, located): (&Rc<Operation>, &Located), held: Version, pacer: Option<&dyn Pacer>) -> Result<bool, ReadError> {
-    source.restart_clock();
+    source.deadline.restart();
     let mut copied = CopiedBody::open(source, Located::new(located.head.clone(), located.holders)).await?;
     let held = StripeReader::new(held, 0, copied.length);
     let compared = match pacer {

@@ -93,7 +93,7 @@ fn what_stays_of_versions_is_what_a_simple_model_says() {
                     ..Faults::default()
                 });
                 let day = today();
-                while shop.store.expire("bucket").await.is_ok_and(|expired| expired.failed > 0) {}
+                while shop.store.lifecycle.expire("bucket").await.is_ok_and(|expired| expired.failed > 0) {}
                 world.faults.set(Faults::default());
                 shop.expire().await;
                 assert_eq!(today(), day, "the test takes no day for this");

@@ -1,7 +1,5 @@
 //! A cluster in one thread for tests of the coordinator: drives are acceptors in memory, links lose and delay messages according to a seed.
 
-#![allow(dead_code, reason = "every test file uses its own share")]
-
 pub mod acceptor;
 pub mod body;
 pub mod describe;

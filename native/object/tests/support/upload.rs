@@ -18,7 +18,7 @@ pub fn metadata() -> Metadata {
 /// Begins an upload of [`KEY`] in a new bucket.
 pub async fn start(world: &Rc<World>) -> (Store, BucketView, [u8; 16]) {
     let store = world.store(0);
-    let bucket = store.create_bucket("bucket").await.expect("create");
+    let bucket = store.catalog.create_bucket("bucket").await.expect("create");
     let upload = store.create_upload(bucket, &KEY, metadata()).await.expect("upload");
     (store, bucket, upload)
 }

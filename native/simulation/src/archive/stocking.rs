@@ -55,6 +55,7 @@ impl Archive {
             let store = &serving.store;
             let write = async || {
                 store
+                    .catalog
                     .write_bucket_settings(NAME, "quota", Some(text.clone()), Condition::None)
                     .await
             };

@@ -121,7 +121,7 @@ impl CacheClient {
     }
 
     pub async fn resize(&self, limits: CacheLimits) -> bool {
-        self.served("a resize", self.client.store.resize_cache(BUCKET, limits).await)
+        self.served("a resize", self.client.store.catalog.resize_cache(BUCKET, limits).await)
             .is_some()
     }
 

@@ -18,7 +18,7 @@ impl Client {
         let ticket = self
             .history
             .begin(self.runtime.now(), self.values.setting(), &self.name, action, "with the bucket");
-        let deleted = self.store.delete_bucket(BUCKET).await;
+        let deleted = self.store.catalog.delete_bucket(BUCKET).await;
         let outcome = match deleted {
             Ok(true) => Some(Outcome::Done),
             Ok(false) => None,
@@ -48,7 +48,7 @@ impl Client {
 
     /// Creates the bucket again; `None` while that is impossible, or if another client was faster.
     pub(crate) async fn create_bucket(&self) -> Option<BucketView> {
-        let created = self.store.create_bucket(BUCKET).await;
+        let created = self.store.catalog.create_bucket(BUCKET).await;
         self.history
             .event(self.runtime.now(), &format!("{} creates the bucket: {created:?}", self.name));
         match created {

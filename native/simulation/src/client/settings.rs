@@ -31,7 +31,7 @@ impl Client {
     /// `None`: the outcome is unknown.
     pub async fn read_setting(&self) -> Option<Found> {
         let ticket = self.begin_setting(Action::Read);
-        let result = self.store.read_applied_bucket_settings(BUCKET, NAME).await;
+        let result = self.store.catalog.read_applied_bucket_settings(BUCKET, NAME).await;
         let found = match &result {
             Ok(None) => Some(None),
             Ok(Some(settings)) => match settings.text.parse() {
@@ -59,7 +59,7 @@ impl Client {
         let value = self.values.create(0);
         let ticket = self.begin_setting(Action::Put { value, when });
         let text = Bytes::from(value.to_string());
-        let result = self.store.write_bucket_settings(BUCKET, NAME, Some(text), condition).await;
+        let result = self.store.catalog.write_bucket_settings(BUCKET, NAME, Some(text), condition).await;
         let outcome = self.outcome_of_write(when, result.as_ref().err());
         if outcome == Some(Outcome::Done) {
             self.history.count("setting written");
@@ -69,7 +69,7 @@ impl Client {
 
     async fn remove_setting(&self) {
         let ticket = self.begin_setting(Action::Delete { when: When::Always });
-        let result = self.store.write_bucket_settings(BUCKET, NAME, None, Condition::None).await;
+        let result = self.store.catalog.write_bucket_settings(BUCKET, NAME, None, Condition::None).await;
         let outcome = self.outcome_of_write(When::Always, result.as_ref().err());
         self.history.end(self.runtime.now(), ticket, outcome, &format!("{result:?}"));
     }

@@ -60,7 +60,7 @@ impl Cluster {
     /// The healing status that a node reports.
     pub fn healing(&self, node: usize) -> String {
         match self.serving(node) {
-            Some(serving) => format!("{:?}", serving.store.heal_status()),
+            Some(serving) => format!("{:?}", serving.store.drives.heal_status()),
             None => "does not serve".to_owned(),
         }
     }

@@ -131,14 +131,14 @@ impl Cluster {
         self.event(&format!("{options:?}"));
         self.rebalance.set(options);
         for serving in self.members().filter_map(|node| self.serving(node)) {
-            serving.store.set_rebalance(options);
+            serving.store.drives.set_rebalance(options);
         }
     }
     /// What the nodes that serve report, each with its node.
     pub fn rebalance_statuses(&self) -> Vec<(usize, RebalanceStatus)> {
         let mut statuses = Vec::new();
         for node in self.members() {
-            let own = self.serving(node).map(|serving| serving.store.rebalance_status());
+            let own = self.serving(node).map(|serving| serving.store.drives.rebalance_status());
             statuses.extend(own.into_iter().flatten().map(|status| (node, status)));
         }
         statuses

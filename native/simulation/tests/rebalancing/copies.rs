@@ -31,9 +31,9 @@ impl Scene {
         let serving = self.cluster.serving(0).expect("node 0 serves");
         let store = serving.store;
         let created = self.cluster.run_on(&serving.runtime, LIMIT, async move {
-            store.create_bucket("plain").await.expect("a bucket");
+            store.catalog.create_bucket("plain").await.expect("a bucket");
             if versioning != Versioning::Off {
-                store.set_versioning("plain", versioning).await.expect("versioning");
+                store.catalog.set_versioning("plain", versioning).await.expect("versioning");
             }
             store.bucket("plain").await.expect("the bucket")
         });

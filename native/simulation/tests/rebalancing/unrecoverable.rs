@@ -44,8 +44,8 @@ impl Scene {
     }
     fn versioned_bucket(&mut self) -> BucketView {
         self.client(async |Serving { store, .. }| {
-            store.create_bucket("b").await.expect("a bucket");
-            store.set_versioning("b", Versioning::Enabled).await.expect("versioning");
+            store.catalog.create_bucket("b").await.expect("a bucket");
+            store.catalog.set_versioning("b", Versioning::Enabled).await.expect("versioning");
             store.bucket("b").await.expect("the bucket")
         })
     }
@@ -114,7 +114,7 @@ impl Scene {
     fn listed(&self, nodes: std::ops::Range<usize>) -> BTreeSet<String> {
         let statuses = nodes
             .filter_map(|node| self.cluster.serving(node))
-            .flat_map(|serving| serving.store.heal_status());
+            .flat_map(|serving| serving.store.drives.heal_status());
         statuses.flat_map(|(_, status)| status.unrecoverable).collect()
     }
     #[track_caller]
@@ -241,7 +241,7 @@ fn a_move_gives_up_no_bytes_while_a_device_fails_its_reads() {
 fn a_stuck_move_ends_once_all_drives_answer_or_the_version_is_deleted() {
     for remedy in ["return", "replace", "delete"] {
         let mut scene = Scene::new(None, 4, |_| SMALL_BYTES);
-        let bucket = scene.client(async |serving| serving.store.create_bucket("b").await.expect("a bucket"));
+        let bucket = scene.client(async |serving| serving.store.catalog.create_bucket("b").await.expect("a bucket"));
         scene.put_version(target(bucket, NAME), DAMAGED, SMALL_BYTES);
         scene.commit_on_one_drive(bucket);
         scene.take(&[Step::Configure(PAUSED), Step::Join(FIRST), Step::Grow { pool: 1, weight: ALL }]);
@@ -369,7 +369,7 @@ fn a_corrupt_small_version_can_be_overwritten_and_restored() {
 #[test]
 fn a_backfill_ends_and_lists_more_objects_than_one_record_holds() {
     let mut scene = Scene::new(None, 1, |_| SMALL_BYTES);
-    let bucket = scene.client(async |serving| serving.store.create_bucket("b").await.expect("a bucket"));
+    let bucket = scene.client(async |serving| serving.store.catalog.create_bucket("b").await.expect("a bucket"));
     // Fewer than 16 such names fit into a record.
     for number in 0..20 {
         scene.put_version(

@@ -19,7 +19,9 @@ fn with_cached_object() -> Scene {
     let mut scene = Scene::new(usual_healing());
     let store = scene.cluster.serving(CLIENT).expect("the node serves").store;
     scene.run_until("the cluster version rises", |_| store.cluster_version() == NEWEST_CLUSTER_VERSION);
-    let created = scene.at(CLIENT, async |store: Store, _| store.create_cache_bucket("cache", LIMITS).await);
+    let created = scene.at(CLIENT, async |store: Store, _| {
+        store.catalog.create_cache_bucket("cache", LIMITS).await
+    });
     scene.bucket = created.expect("a cache bucket");
     scene.key = Key::new(scene.bucket.id, Space::Object, NAME);
     scene.put(CLIENT, OLD);

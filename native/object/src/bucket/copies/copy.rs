@@ -1,8 +1,8 @@
 //! What a copy holds: the ETag, payload and metadata of its record, and one more pair. `copy-of` is the origin of the record's version, in
 //! hex digits. `removed-at` takes its place if the record was removed: a tombstone could not keep a late writer from restoring the copy.
 
+use crate::commit::label::Label;
 use crate::metadata::{Metadata, hex, unhex, value_of, with_pairs};
-use crate::write::put::Label;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head};
 

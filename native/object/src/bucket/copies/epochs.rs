@@ -3,9 +3,9 @@
 use crate::bucket::copies::held::copies_in;
 use crate::bucket::copies::place::{copy_epoch, epoch_of};
 use crate::bucket::copies::restore::restore_records;
+use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::set::coordinator::Coordinator;
-use crate::write::condition::Condition;
 use crate::write::put::put_tombstone;
 use openlake_peer::ClusterLayout;
 use std::rc::Rc;

@@ -7,10 +7,11 @@ use crate::bucket::copies::place::{copies_of, copy_sets};
 use crate::bucket::copies::read::{are_complete, list_copies};
 use crate::bucket::copies::write::update_each_copy;
 use crate::bucket::reserved::{PAGE_ROWS, RecordPage, list_in_set};
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
 use crate::error::StoreError;
 use crate::set::coordinator::Coordinator;
-use crate::write::condition::Condition;
-use crate::write::put::{Label, put_payload, put_tombstone};
+use crate::write::put::{put_payload, put_tombstone};
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use openlake_drive::Head;
@@ -83,7 +84,7 @@ async fn repair_record(
     if record.is_none() && copies.iter().flatten().all(|copy| is_old(copy)) {
         for (operation, copy) in copies_of(coordinator, home, &name)?.iter().zip(copies) {
             if let Some(copy) = copy {
-                operation.restart_clock();
+                operation.deadline.restart();
                 // It does no harm until the next round.
                 let _ = put_tombstone(operation, &Condition::Version(copy.origin)).await;
             }

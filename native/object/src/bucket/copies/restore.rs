@@ -7,11 +7,13 @@ use crate::bucket::copies::held::{HeldCopy, copies_in};
 use crate::bucket::copies::place::{epoch_of, prefix_in, without_salt};
 use crate::bucket::copies::read::read_head;
 use crate::bucket::reserved::{at_home, read_stored};
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
+use crate::commit::rules::{Permit, WriteRules};
 use crate::error::StoreError;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
-use crate::write::condition::Condition;
-use crate::write::put::{Label, put_payload};
+use crate::write::put::put_payload_under;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::try_join_all;
@@ -60,7 +62,7 @@ pub(crate) async fn restore_records(coordinator: &Rc<Coordinator>) -> Result<(),
         }
     }
     at_home(coordinator, &mark, async |operation| {
-        create(operation, &Bytes::new(), &Label::default()).await
+        create(operation, &Bytes::new(), &Label::default(), None).await
     })
     .await
 }
@@ -90,16 +92,21 @@ async fn restore(
         return Ok(());
     };
     at_home(coordinator, name, async |operation| {
-        permit_until_marked(operation, mark);
-        create(operation, &copy.payload, &original_label(&copy.head)).await
+        create(
+            operation,
+            &copy.payload,
+            &original_label(&copy.head),
+            Some(permit_until_marked(operation, mark)),
+        )
+        .await
     })
     .await
 }
 
 /// Once a faster node has finished, its clients may remove the record. A slower one must not bring it back.
-fn permit_until_marked(operation: &Operation, mark: &str) {
+fn permit_until_marked(operation: &Operation, mark: &str) -> Permit {
     let (coordinator, mark) = (operation.coordinator.clone(), mark.to_owned());
-    operation.set_permit(Box::new(move |_| {
+    Box::new(move |_| {
         let (coordinator, mark) = (coordinator.clone(), mark.clone());
         async move {
             match is_marked(&coordinator, &mark).await {
@@ -108,12 +115,16 @@ fn permit_until_marked(operation: &Operation, mark: &str) {
             }
         }
         .boxed_local()
-    }));
+    })
 }
 
 /// Writes a record unless it exists.
-async fn create(operation: &Rc<Operation>, payload: &Bytes, label: &Label) -> Result<(), StoreError> {
-    match put_payload(operation, operation.coordinator.new_write_id(), payload, label, &Condition::Absent).await {
+async fn create(operation: &Rc<Operation>, payload: &Bytes, label: &Label, permit: Option<Permit>) -> Result<(), StoreError> {
+    let rules = WriteRules {
+        permit,
+        ..WriteRules::new(&Condition::Absent)
+    };
+    match put_payload_under(operation, operation.coordinator.new_write_id(), payload, label, &rules, None).await {
         Err(StoreError::PreconditionFailed) => Ok(()),
         written => written.map(drop),
     }

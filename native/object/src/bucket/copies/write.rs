@@ -3,11 +3,11 @@
 use crate::bucket::copies::copy::Source;
 use crate::bucket::copies::place::{copies_of, home_of};
 use crate::bucket::reserved::{StoredRecord, at_home, read_stored};
+use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::read::locate::head;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
-use crate::write::condition::Condition;
 use crate::write::put::put_payload;
 use futures_util::future::join_all;
 use openlake_drive::{Ballot, Head};

@@ -27,7 +27,7 @@ impl Proposer {
 
     /// Waits for one answer and notes it. False: `until` or the operation's deadline passed, or no slot is left to answer.
     pub(super) async fn next_reply(&mut self, until: Option<Instant>) -> bool {
-        let deadline = self.operation.deadline();
+        let deadline = self.operation.deadline.at();
         let until = until.map_or(deadline, |until| until.min(deadline));
         let runtime = &self.operation.coordinator.runtime;
         if until <= runtime.now() {
@@ -125,7 +125,7 @@ impl Proposer {
         let request = Request::Accept { key, record };
         let reply = async move {
             if !delay.is_zero() {
-                operation.coordinator.runtime.sleep(delay.min(operation.remaining())).await;
+                operation.coordinator.runtime.sleep(delay.min(operation.deadline.remaining())).await;
             }
             let result = operation.ask(slot, &request).await;
             Reply {

@@ -1,0 +1,110 @@
+//! The data plane's messages for the control plane, as JavaScript objects.
+
+use crate::access::{AccessTerms, terms_object};
+use crate::convert::flatten;
+use crate::queue::Asked;
+use napi::bindgen_prelude::Buffer;
+use napi_derive::napi;
+use openlake_http::ControlRequest;
+use openlake_node::ControlMessage;
+use openlake_object::WantedKey;
+
+/// Has one of the optional fields. The reply must name the id.
+#[napi(object)]
+#[derive(Default)]
+pub struct RawMessage {
+    pub id: f64,
+    pub request: Option<RawRequest>,
+    pub log_target: Option<LogTarget>,
+    pub service_key: Option<WantedServiceKey>,
+    pub key_use: Option<KeyUse>,
+}
+
+/// The request of a client.
+#[napi(object)]
+pub struct RawRequest {
+    pub request_id: String,
+    pub method: String,
+    pub is_form: bool,
+    pub bucket: Option<String>,
+    pub key: Option<String>,
+    /// Name, value, name, value, ...
+    pub query: Vec<String>,
+    /// Name, value, name, value, ...
+    pub headers: Vec<String>,
+    pub body: Buffer,
+    pub access_key: String,
+    pub principal: String,
+    pub session: Option<String>,
+    pub terms: Option<AccessTerms>,
+}
+
+/// Where the cluster's access log is to be delivered.
+#[napi(object)]
+pub struct LogTarget {
+    pub bucket: String,
+    pub prefix: String,
+}
+
+/// A key of the key management service.
+#[napi(object)]
+pub struct WantedServiceKey {
+    /// Empty: the configured one.
+    pub name: String,
+    /// The wrapped key of an object. Absent: a new key.
+    pub sealed: Option<String>,
+}
+
+/// A use of an access key or a role.
+#[napi(object)]
+pub struct KeyUse {
+    /// An access key, or the id of a role.
+    pub who: String,
+    pub at_seconds: f64,
+    pub service: String,
+    pub region: String,
+}
+
+pub fn message_object(Asked { id, message }: Asked) -> RawMessage {
+    let mut raw = RawMessage {
+        id: id as f64,
+        ..RawMessage::default()
+    };
+    match message {
+        ControlMessage::Request(request) => raw.request = Some(request_object(*request)),
+        ControlMessage::LogTarget { bucket, prefix } => raw.log_target = Some(LogTarget { bucket, prefix }),
+        ControlMessage::ServiceKey(WantedKey::New { name }) => raw.service_key = Some(WantedServiceKey { name, sealed: None }),
+        ControlMessage::ServiceKey(WantedKey::Sealed { name, sealed }) => {
+            raw.service_key = Some(WantedServiceKey {
+                name,
+                sealed: Some(sealed),
+            });
+        }
+        ControlMessage::KeyUse(key) => {
+            raw.key_use = Some(KeyUse {
+                who: key.who,
+                at_seconds: key.at_seconds as f64,
+                service: key.service,
+                region: key.region,
+            });
+        }
+    }
+    raw
+}
+
+fn request_object(request: ControlRequest) -> RawRequest {
+    RawRequest {
+        request_id: request.request_id,
+        method: request.method,
+        is_form: request.is_form,
+        bucket: request.bucket,
+        key: request.key,
+        query: flatten(request.query),
+        headers: flatten(request.headers),
+        body: Vec::from(request.body).into(),
+        access_key: request.access_key,
+        principal: request.principal,
+        session: request.session,
+        terms: request.terms.map(terms_object),
+    }
+}

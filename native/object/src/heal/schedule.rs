@@ -1,0 +1,150 @@
+//! The life of one drive: its admission, and then always the most urgent of its tasks.
+
+use crate::heal::adoption::{adopt, check_registration, register};
+use crate::heal::backfill::backfill;
+use crate::heal::collect::collect;
+use crate::heal::compare::compare;
+use crate::heal::context::DriveContext;
+use crate::heal::error::HealError;
+use crate::heal::healer::Healer;
+use crate::heal::scrub::Scrub;
+use crate::heal::slot_ownership::{announce_filled, wait_for_admission};
+use crate::heal::walk::KeyStates;
+use openlake_drive::DriveState;
+use openlake_io::Instant;
+
+pub(crate) struct Schedule {
+    healer: Healer,
+    /// The slot's registration was read.
+    checked: bool,
+    /// The registration names this drive.
+    registered: bool,
+    /// The others know that this drive lacks nothing any more.
+    filled_announced: bool,
+    /// For a mutation: what was read from the others before the adoption.
+    early: Vec<KeyStates>,
+    compare_at: Instant,
+    scrub: Scrub,
+    collect_at: Instant,
+}
+
+impl Schedule {
+    /// `has_joined`: the drive was there when its node joined the cluster, which registered it unless it was blank.
+    pub fn new(context: DriveContext, has_joined: bool) -> Schedule {
+        let (now, is_blank) = (context.coordinator.runtime.now(), context.drive.identity().generation == 0);
+        Schedule {
+            checked: is_blank,
+            registered: has_joined && !is_blank,
+            filled_announced: false,
+            early: Vec::new(),
+            compare_at: now,
+            scrub: Scrub::new(now),
+            collect_at: now.after(context.options.collect_every),
+            healer: Healer::new(context),
+        }
+    }
+
+    /// Runs as long as the drive is open.
+    pub async fn run(mut self) {
+        self.healer.context.report_progress(0);
+        wait_for_admission(&self.healer.context).await;
+        loop {
+            self.healer
+                .context
+                .coordinator
+                .runtime
+                .sleep(self.healer.context.options.pause)
+                .await;
+            if self.healer.context.drive.is_closed() {
+                return;
+            }
+            let status = self.healer.context.drive.status();
+            let unfit = match status.state {
+                DriveState::Failed(_) => Some("the drive failed".to_owned()),
+                DriveState::Rebuilding(reason) => Some(reason),
+                DriveState::Healthy | DriveState::Suspect(_) => None,
+            };
+            if let Some(reason) = unfit {
+                self.healer.context.report(|status| status.reason = reason);
+                continue;
+            }
+            let result = self.step().await;
+            self.healer.context.report_progress(0);
+            let slots = self.healer.context.slots() as u64;
+            let unrecoverable = self.healer.unrecoverable_names();
+            self.healer.context.report(|status| {
+                status.reason = result.err().map_or(String::new(), |error| error.to_string());
+                status.shards_all = slots;
+                status.unrecoverable = unrecoverable;
+            });
+        }
+    }
+
+    /// Does what is most urgent.
+    async fn step(&mut self) -> Result<(), HealError> {
+        let (healer, context) = (&self.healer, &self.healer.context);
+        healer.duplicates.expire(context.coordinator.runtime.now());
+        let progress = context.drive.heal_progress();
+        if context.slots() == 1 && progress.backfilling.is_some() {
+            // No other drive has anything that this one could lack. If it kept reporting unknown, its node could never list anything.
+            context.drive.end_healing().await?;
+        }
+        if !self.checked {
+            check_registration(context).await?;
+            self.checked = true;
+        }
+        if progress.blank {
+            adopt(context, &mut self.early).await?;
+            self.registered = false;
+        }
+        if !self.registered {
+            register(context).await?;
+            self.registered = true;
+        }
+        if context.slots() == 1 {
+            // There is no other drive to compare it with.
+            context.report(|status| status.compared = true);
+            return Ok(());
+        }
+        healer.review_unrecoverable(false).await?;
+        // Single keys first: another lost drive could make them unrecoverable.
+        healer.heal_waiting().await;
+        if let Some(min_ballot) = context.drive.heal_progress().backfilling {
+            backfill(healer, min_ballot, &mut self.early).await?;
+            self.filled_announced = false;
+            return Ok(());
+        }
+        if !self.filled_announced {
+            announce_filled(context).await?;
+            self.filled_announced = true;
+        }
+        let now = context.coordinator.runtime.now();
+        let lost = context.drive.take_lost();
+        if lost {
+            context.report(|status| status.compared = false);
+        }
+        let mut compared = Ok(());
+        if lost || now >= self.compare_at {
+            compared = compare(healer).await;
+            // The comparison may have passed keys that the drive missed while it ran.
+            context.report(|status| status.compared |= compared.is_ok() && !context.drive.has_lost());
+            let is_complete = compared.is_ok();
+            let again = if is_complete {
+                context.options.compare_every
+            } else {
+                context.options.pause * 10
+            };
+            self.compare_at = context.coordinator.after(again);
+        }
+        let scrubbed = self.scrub.run(healer).await;
+        if matches!(scrubbed, Ok(true)) {
+            // A comparison also retries the unrecoverable objects.
+            self.compare_at = context.coordinator.runtime.now();
+        }
+        if context.slot.slot == 0 && now >= self.collect_at {
+            self.collect_at = context.coordinator.after(context.options.collect_every);
+            collect(healer).await?;
+        }
+        compared.and(scrubbed.map(drop))
+    }
+}

@@ -1,0 +1,96 @@
+//! The terms of a client's operation, which are renewed when a node knows a newer revision of its bucket or its signer (protocol.md,
+//! "Buckets").
+
+use crate::error::StoreError;
+use crate::set::bucket_view::{RESERVED_BUCKET, Terms, Versioning};
+use crate::set::coordinator::Coordinator;
+use crate::set::destination::Destination;
+use openlake_peer::Fence;
+use std::cell::Cell;
+use std::time::Duration;
+
+/// Pause before a request is sent again, if the other node has not loaded its buckets yet.
+const FENCE_PAUSE: Duration = Duration::from_millis(20);
+
+#[derive(Default)]
+pub(crate) struct ClientTerms {
+    /// `None`: no client has requested the operation.
+    terms: Cell<Option<Terms>>,
+    /// Only a client's write of an object depends on it.
+    versioning: Cell<Option<Versioning>>,
+    gone: Cell<bool>,
+    expired: Cell<bool>,
+}
+
+impl ClientTerms {
+    pub(super) fn new(terms: Option<Terms>) -> ClientTerms {
+        ClientTerms {
+            terms: Cell::new(terms.filter(|terms| terms.fence.bucket != RESERVED_BUCKET)),
+            ..ClientTerms::default()
+        }
+    }
+    pub(super) fn current(&self) -> Option<Terms> {
+        self.terms.get()
+    }
+    /// The terms expire if the bucket turns out to have another versioning state.
+    pub fn require_versioning(&self, versioning: Versioning) {
+        self.versioning.set(Some(versioning));
+    }
+    /// What a write does with the version that it replaces.
+    pub fn versioning(&self) -> Versioning {
+        self.versioning.get().unwrap_or_default()
+    }
+    /// Whether the bucket turned out to be deleted.
+    pub fn is_bucket_gone(&self) -> bool {
+        self.gone.get()
+    }
+    /// Whether the client's request may no longer be allowed. A node that only responds `Behind` may not have loaded its tables yet.
+    pub fn have_expired(&self) -> bool {
+        self.expired.get()
+    }
+    /// Reads the bucket's record again. Returns whether a request for a key of `bucket` that was sent under `old` may be sent again.
+    pub(super) async fn renew(&self, coordinator: &Coordinator, destination: &Destination, bucket: u64, old: Fence) -> bool {
+        if let Some(terms) = self.terms.get().filter(|terms| terms.fence == old) {
+            if let Some(signer) = old.signer {
+                // The client may have lost the permission, or its access key.
+                match coordinator.renewed_view(signer.id).await {
+                    Ok(record) if record.id == signer.id && record.revision == signer.revision => {}
+                    Err(error) if error.is_outage() => return false,
+                    _ => return self.expire(destination),
+                }
+            }
+            match coordinator.renewed_view(old.bucket).await {
+                // This write would not keep what it has to keep by now. Its client may send it again.
+                Ok(view) if view.id == old.bucket && self.versioning.get().is_some_and(|known| known != view.versioning) => {
+                    return self.expire(destination);
+                }
+                // The request may no longer be authorized.
+                Ok(view) if view.id == old.bucket && terms.are_out_of_date(view) => return self.expire(destination),
+                Ok(view) if view.id == old.bucket && view.revision != old.revision => {
+                    let signer = old.signer;
+                    let fence = Fence {
+                        signer,
+                        ..view.terms().fence
+                    };
+                    self.terms.set(Some(Terms { fence, ..terms }));
+                    // A request that began before a resize must not undo it.
+                    destination.set_limits(coordinator, bucket, view.cache);
+                }
+                // The other node has not loaded its buckets, or heard of the change first.
+                Ok(view) if view.id == old.bucket => coordinator.runtime.sleep(FENCE_PAUSE).await,
+                Ok(_) | Err(StoreError::NoSuchBucket) => {
+                    self.gone.set(true);
+                    return self.expire(destination);
+                }
+                Err(_) => return false,
+            }
+        }
+        true
+    }
+    /// Returns false: the request is not sent again.
+    fn expire(&self, destination: &Destination) -> bool {
+        self.expired.set(true);
+        destination.target.note_terms_expired();
+        false
+    }
+}

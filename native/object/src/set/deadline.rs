@@ -1,0 +1,38 @@
+//! The time that an operation has left.
+
+use openlake_io::{Instant, Runtime};
+use std::cell::Cell;
+use std::time::Duration;
+
+pub(crate) struct Deadline {
+    runtime: Runtime,
+    timeout: Duration,
+    pub began: Instant,
+    at: Cell<Instant>,
+}
+
+impl Deadline {
+    pub fn new(runtime: &Runtime, timeout: Duration) -> Deadline {
+        let began = runtime.now();
+        Deadline {
+            runtime: runtime.clone(),
+            timeout,
+            began,
+            at: Cell::new(began.after(timeout)),
+        }
+    }
+    /// Starts again, after a body took its time.
+    pub fn restart(&self) {
+        self.at.set(self.runtime.now().after(self.timeout));
+    }
+    /// Leaves at least this much time.
+    pub fn extend(&self, time: Duration) {
+        self.at.set(self.at.get().max(self.runtime.now().after(time)));
+    }
+    pub fn at(&self) -> Instant {
+        self.at.get()
+    }
+    pub fn remaining(&self) -> Duration {
+        Duration::from_nanos(self.at.get().0.saturating_sub(self.runtime.now().0))
+    }
+}

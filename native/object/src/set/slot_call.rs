@@ -1,0 +1,146 @@
+//! Sends one request of an operation to one slot, and records what the outcome shows about the slot.
+
+use crate::set::client_terms::ClientTerms;
+use crate::set::coordinator::Coordinator;
+use crate::set::deadline::Deadline;
+use crate::set::degraded_reads::DegradedReads;
+use crate::set::router::Router;
+use crate::set::silence::{Silence, Silences, describe, is_backfilling};
+use crate::set::target::Target;
+use openlake_drive::mutation::{Mutation, is_on};
+use openlake_drive::{Answer, Request, Route, Shard};
+use openlake_peer::{CallError, Fence, SlotId, Urgency};
+
+/// How often a request is sent again because a node knows a newer bucket revision.
+const FENCE_RETRIES: u32 = 4;
+
+/// The parts of an operation that a call needs.
+#[derive(Clone, Copy)]
+pub(crate) struct Caller<'operation> {
+    pub(super) coordinator: &'operation Coordinator,
+    pub(super) bucket: u64,
+    pub(super) router: &'operation Router,
+    pub(super) terms: &'operation ClientTerms,
+    pub(super) deadline: &'operation Deadline,
+    pub(super) silences: &'operation Silences,
+    pub(super) urgency: Urgency,
+}
+
+impl Caller<'_> {
+    fn target(&self) -> &Target {
+        &self.router.destination.target
+    }
+    pub(super) fn slot_id(&self, slot: u8) -> SlotId {
+        self.router.destination.slot_id(slot)
+    }
+    pub fn fence(&self) -> Option<Fence> {
+        let is_unfenced = is_on(Mutation::CacheUnfenced) && self.target().cache_home().is_some();
+        self.terms.current().filter(|_| !is_unfenced).map(|terms| terms.fence)
+    }
+
+    /// Asks a slot if that can answer at once, without waiting.
+    pub(super) fn ask_in_memory(&self, slot: u8, request: &Request) -> Option<Answer> {
+        let (id, route) = (self.slot_id(slot), self.router.route(request));
+        let answer = self.coordinator.slots.call_in_memory(id, self.fence(), route, request)?;
+        let is_miss = self.target().properties().evicts && answer.is_no_answer();
+        if is_miss || matches!(answer, Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. }) {
+            return None;
+        }
+        self.hear(slot, request, &answer);
+        Some(answer)
+    }
+
+    /// Asks a slot, within a share of the operation's time. If its node knows a newer bucket revision (`Behind`), reads the bucket's record
+    /// again and sends the request under the new one. It also resends after a seal, and under a later placement epoch. The drive did not
+    /// execute the first request, so this is no repetition.
+    pub(super) async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
+        let (mut retries, mut seals) = (0, 0);
+        loop {
+            let (fence, route) = (self.fence(), self.router.route(request));
+            let result = self.call_once(slot, fence, route, request).await;
+            let resends = match (&result, fence) {
+                (Ok(Answer::Behind), Some(fence)) => {
+                    retries += 1;
+                    retries <= FENCE_RETRIES
+                        && self
+                            .terms
+                            .renew(self.coordinator, &self.router.destination, self.bucket, fence)
+                            .await
+                        && !self.deadline.remaining().is_zero()
+                }
+                (Ok(Answer::Redirect(cursors)), _) => self.router.follows_epoch(self.coordinator, request, route, cursors),
+                (Ok(Answer::Sealed), _) => {
+                    seals += 1;
+                    Box::pin(self.router.waits_for_seal(self.coordinator, self.deadline, seals - 1)).await
+                }
+                _ => false,
+            };
+            if !resends {
+                return result;
+            }
+        }
+    }
+
+    async fn call_once(&self, slot: u8, fence: Option<Fence>, route: Route, request: &Request) -> Result<Answer, CallError> {
+        let coordinator = self.coordinator;
+        let limit = self.target().timeout(request, coordinator.deadline, self.deadline.remaining());
+        if limit.is_zero() {
+            self.note_failure(slot, request, Silence::Other("the operation timed out".to_owned()));
+            return Err(CallError::Timeout);
+        }
+        let id = self.slot_id(slot);
+        let result = coordinator.slots.call(id, fence, route, request.clone(), limit).await;
+        // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
+        let set = self.router.destination.set();
+        if !matches!(request, Request::Blocks { .. }) && coordinator.slots.heard_replaced_machine(set, self.deadline.began) {
+            let reason = Silence::Other("a machine was replaced during the operation".to_owned());
+            self.note_failure(slot, request, reason);
+            return Err(CallError::Lost);
+        }
+        let result = result.map(|answer| self.router.learn_cursors(coordinator, answer));
+        match &result {
+            Ok(answer) => self.hear(slot, request, answer),
+            Err(error) => {
+                let is_queued = matches!(request, Request::Prepare { .. }) && *error == CallError::Timeout;
+                if self.target().properties().shows_health && !is_queued {
+                    coordinator.slot_health.mark_down(id);
+                }
+                self.note_failure(slot, request, Silence::Other(describe(error, limit)));
+            }
+        }
+        result
+    }
+
+    /// Updates the slot's health from an answer.
+    fn hear(&self, slot: u8, request: &Request, answer: &Answer) {
+        if answer.is_no_answer() {
+            self.note_failure(slot, request, Silence::Answer(answer.clone()));
+        }
+        if !self.target().properties().shows_health {
+            return;
+        }
+        let (health, id) = (&self.coordinator.slot_health, self.slot_id(slot));
+        health.mark_up(id);
+        if *answer == Answer::Full && matches!(request, Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_))) {
+            health.mark_full(id);
+        }
+        if is_backfilling(answer) {
+            health.mark_backfilling(id);
+        }
+    }
+
+    pub(super) fn note_failure(&self, slot: u8, request: &Request, reason: Silence) {
+        let is_healthy = matches!(reason, Silence::Answer(Answer::Behind | Answer::Redirect(_) | Answer::Sealed));
+        if matches!(request, Request::Read { .. } | Request::Blocks { .. }) && !is_healthy {
+            self.count_degraded(|reads| reads.failed += 1);
+        }
+        self.silences.note(slot, reason);
+    }
+
+    /// Updates the counters of degraded reads, unless this is a healing operation.
+    pub fn count_degraded(&self, update: impl FnOnce(&mut DegradedReads)) {
+        if self.urgency != Urgency::Healing && self.target().properties().has_redundancy {
+            update(&mut self.coordinator.degraded_reads.borrow_mut());
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Which slots a read asks first.
+
+use crate::set::operation::Operation;
+use crate::set::slot_mask::{SlotMask, bit};
+use openlake_peer::SlotPlace;
+use smallvec::SmallVec;
+
+type SlotOrder = SmallVec<[u8; 16]>;
+
+/// All slots, in the order to ask them: data slots first, backfilling slots later, slots that recently failed last.
+pub(crate) fn preferred(operation: &Operation) -> SlotOrder {
+    if !operation.coordinator.slot_health.any_late() {
+        return operation.slots().collect();
+    }
+    by_rank(operation.slots(), |slot| {
+        operation.coordinator.slot_health.lateness(operation.slot_id(slot))
+    })
+}
+
+/// `slots` in the order to ask them for blocks: those that answer first, and among these the holders.
+pub(crate) fn likeliest_first(operation: &Operation, slots: impl Iterator<Item = u8>, holders: SlotMask) -> SlotOrder {
+    by_rank(slots, |slot| {
+        2 * u8::from(operation.coordinator.slot_health.is_down(operation.slot_id(slot))) + u8::from(holders & bit(slot) == 0)
+    })
+}
+
+/// Slots sorted by rank, then by number. All callers sort the same type, so that sorting is compiled once.
+fn by_rank(slots: impl Iterator<Item = u8>, rank: impl Fn(u8) -> u8) -> SlotOrder {
+    let mut ranked: SmallVec<[(u8, u8); 16]> = slots.map(|slot| (rank(slot), slot)).collect();
+    ranked.sort_unstable();
+    ranked.into_iter().map(|(_, slot)| slot).collect()
+}
+
+/// Reconstruction reads all k blocks of a stripe to save the transfer of one, so it does not pay in wider sets.
+const MOST_DATA_SHARDS: u8 = 4;
+
+/// A local parity slot, and the remote data slot that it replaces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Substitution {
+    pub parity: u8,
+    pub data: u8,
+}
+
+/// Lets a read use a parity shard on the coordinator's own node in place of a data shard on another node. Reconstructing a block costs
+/// less CPU time than receiving it. It also saves network traffic, and gives the parity drives of a set a share of its reads.
+///
+/// A degraded set has no substitution, so that its reads find and count the failure.
+pub(crate) fn substitution(operation: &Operation) -> Option<Substitution> {
+    if !operation.target().properties().has_redundancy {
+        return None;
+    }
+    let (set, coordinator) = (operation.set(), &operation.coordinator);
+    let substitution = choose(&set.slots, set.data, coordinator.node)?;
+    let is_healthy = !coordinator.slot_health.any_late() && coordinator.slots.is_reachable(operation.slot_id(substitution.data));
+    is_healthy.then_some(substitution)
+}
+
+/// Different parity slots replace different data slots, which spreads the load.
+fn choose(slots: &[SlotPlace], data_shards: u8, node: u32) -> Option<Substitution> {
+    if data_shards > MOST_DATA_SHARDS {
+        return None;
+    }
+    let is_local = |slot: &u8| slots.get(usize::from(*slot)).is_some_and(|place| place.node == node);
+    let parity = (data_shards..slots.len() as u8).find(is_local)?;
+    let remote = (0..data_shards).filter(|slot| !is_local(slot));
+    let data = remote.cycle().nth(usize::from(parity - data_shards))?;
+    Some(Substitution { parity, data })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn chosen(nodes: &[u32], data_shards: u8, node: u32) -> Option<(u8, u8)> {
+        let slots: Vec<SlotPlace> = nodes.iter().map(|node| SlotPlace { node: *node, drive: 0 }).collect();
+        choose(&slots, data_shards, node).map(|Substitution { parity, data }| (parity, data))
+    }
+
+    #[test]
+    fn each_parity_node_relieves_another_data_node() {
+        let by_node = [0, 1, 2, 3, 4].map(|node| chosen(&[0, 1, 2, 3], 2, node));
+        assert_eq!(by_node, [None, None, Some((2, 0)), Some((3, 1)), None]);
+    }
+
+    #[test]
+    fn local_data_shards_and_wide_sets_are_read_as_they_are() {
+        assert_eq!(chosen(&[0, 0, 0, 0], 2, 0), None);
+        assert_eq!(chosen(&[0, 1, 0, 1], 2, 0), Some((2, 1)));
+        assert_eq!(chosen(&[0, 1, 2, 3, 4, 5], 5, 5), None);
+    }
+}

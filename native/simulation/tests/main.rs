@@ -1,0 +1,30 @@
+//! The integration tests, in one executable so that what they share is compiled once. The test runner runs each module as a job.
+
+mod backfill;
+mod bucket_settings;
+mod cache_buckets;
+mod client_regions;
+mod deleted_buckets;
+mod drive_mutations;
+mod drive_seeds;
+mod features;
+mod full_drives;
+mod healing;
+mod hot_key;
+mod hung_drives;
+mod incast;
+mod lifecycle;
+mod linearizability;
+mod loss_of_power;
+mod lost_index;
+mod mutations;
+mod rebalancing;
+mod rebalancing_mutations;
+mod replaced_at_once;
+mod replaced_drives;
+mod replaced_machines;
+mod replaced_parts;
+mod seeds;
+mod slow_clients;
+mod unavailable_set;
+mod unrecoverable;
