@@ -1,6 +1,6 @@
 /**
  * Binds the users and roles that a bucket policy or trust policy names to their unique ids, as AWS does. A policy then follows a rename, and
- * does not apply to a new user or role that gets an old name (docs/internals/decisions/0042-principals-are-unique-ids.md).
+ * does not apply to a new user or role that gets an old name (docs/internals/decisions/0037-authorization.md).
  */
 import { type Name, parseName, replacePrincipals } from '../policy/principals.ts';
 import type { Who } from '../policy/statement.ts';

@@ -6,7 +6,7 @@
  * until the first node is back and healed, even if no operator is running.
  *
  * A budget counts all pods that it selects, so each group of members that share erasure sets has its own Deployment and budget, and
- * failures elsewhere do not block it (docs/internals/decisions/0023).
+ * failures elsewhere do not block it (docs/internals/decisions/0008).
  */
 import type { V1Deployment, V1PodDisruptionBudget, V1Toleration } from '@kubernetes/client-node';
 import type { MemberStatus } from '../api/status.ts';

@@ -81,7 +81,7 @@ Nodes write the records of a format only once the [cluster version](protocol.md#
 |---|---|
 | 1 | objects, multipart uploads, bucket records |
 | 2 | noncurrent versions and delete markers; tags, retention and legal holds in object metadata; wrapped data keys of form 1; bucket settings such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record per access key and role; usage counters in the checkpoint manifest |
-| 3 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0049-crc64-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\`; handoff records (feature 2); [cache buckets](cache.md) |
+| 3 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0048-opaque-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\`; handoff records (feature 2); [cache buckets](cache.md) |
 | 4 | [\`openlake-lost\`](protocol.md#unrecoverable-versions); further pages of unrecoverable keys |
 `;
 

@@ -1,5 +1,5 @@
 //! The client's registered memory, on the host and on GPUs. Nodes access only this memory, and never a caller's buffer:
-//! docs/internals/decisions/0058-client-arenas.md.
+//! docs/internals/decisions/0057-client-library.md.
 //!
 //! ```text
 //! nics          orders the NICs by their distance, and sizes their credit

@@ -1,7 +1,7 @@
 //! The S3 client behind the Python package. The load generator shares its signer, CA bundle and response parser.
 //!
 //! Every operation blocks, and borrows the caller's memory only until it returns. A single request runs on the calling thread, and parallel
-//! requests run on threads that end with the operation: docs/internals/decisions/0057-blocking-client.md.
+//! requests run on threads that end with the operation: docs/internals/decisions/0057-client-library.md.
 //!
 //! ```text
 //! client                         the public operations

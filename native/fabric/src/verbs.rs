@@ -1,4 +1,4 @@
-//! Queue pairs through libibverbs, the library for InfiniBand and RoCE NICs. `docs/internals/decisions/0031-queue-pairs.md` explains why it
+//! Queue pairs through libibverbs, the library for InfiniBand and RoCE NICs. `docs/internals/decisions/0028-libfabric.md` explains why it
 //! is needed in addition to libfabric.
 //!
 //! ```text

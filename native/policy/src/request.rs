@@ -37,7 +37,7 @@ impl fmt::Display for Principal<'_> {
 }
 
 /// The context key of the name by which policies without bindings refer to the caller, if that is not their current name. No policy can
-/// use it in a condition. See docs/internals/decisions/0042-principals-are-unique-ids.md.
+/// use it in a condition. See docs/internals/decisions/0037-authorization.md.
 pub const LEGACY_NAME: &str = "openlake:legacyname";
 
 /// The values of a request's condition keys.

@@ -1,5 +1,5 @@
 /**
- * Keeps a Kubernetes namespace from lifting what an administrator has set on its bucket (docs/internals/decisions/0047-tenant-restrictions.md).
+ * Keeps a Kubernetes namespace from lifting what an administrator has set on its bucket (docs/internals/decisions/0039).
  *
  * The operator writes a namespace's bucket policy with the root user's credentials, so that policy can allow anything. The check is therefore
  * made where operations write: they get primitives that refuse the change.

@@ -1,4 +1,4 @@
-//! The ETag of a body in a bucket that computes no MD5 (docs/internals/decisions/0049-crc64-etags.md).
+//! The ETag of a body in a bucket that computes no MD5 (docs/internals/decisions/0048-opaque-etags.md).
 //!
 //! ```text
 //! bytes field, big-endian

@@ -1,5 +1,5 @@
 //! Tracks sends that post no completion if they succeed, so that one system call can submit them and sleep until the next event
-//! (docs/internals/decisions/0066-write-behind.md).
+//! (docs/internals/decisions/0051-buffers-and-sends.md).
 //!
 //! `MSG_DONTWAIT` makes the kernel finish the attempt during its submission. `MSG_WAITALL` makes a partial send a failure, which posts a
 //! completion with the count despite `IOSQE_CQE_SKIP_SUCCESS`. A submitted send without a completion has therefore sent everything.

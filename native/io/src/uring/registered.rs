@@ -1,5 +1,5 @@
 //! Registers the core's arena with its ring, so that direct reads and writes do not pin and unpin their pages each time
-//! (docs/internals/decisions/0051-zero-copy-and-registered-buffers.md).
+//! (docs/internals/decisions/0051-buffers-and-sends.md).
 //!
 //! The table has one entry, which covers the arena from its start. It grows with use, because registered pages count as locked memory.
 

@@ -1,4 +1,4 @@
-//! Chooses which sends are zero-copy, and holds their buffers (docs/internals/decisions/0051-zero-copy-and-registered-buffers.md).
+//! Chooses which sends are zero-copy, and holds their buffers (docs/internals/decisions/0051-buffers-and-sends.md).
 //!
 //! A zero-copy send completes twice. Its result ends the operation, so the sender continues at once. If the result has
 //! `IORING_CQE_F_MORE`, a notification follows when the kernel no longer reads the buffers: after the peer has acknowledged them, or the

@@ -1,4 +1,4 @@
-//! The two kinds of ETag of an object or part that was stored in one request (docs/internals/decisions/0049-crc64-etags.md).
+//! The two kinds of ETag of an object or part that was stored in one request (docs/internals/decisions/0048-opaque-etags.md).
 
 /// What an ETag is computed with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
