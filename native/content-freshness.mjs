@@ -18,7 +18,12 @@ import { fileURLToPath } from 'node:url';
 const workspace = dirname(fileURLToPath(import.meta.url));
 
 /** Files and folders outside of the workspace that tests compile in (`include_str!`). A test finds one that is missing here. */
-export const SHARED_INPUTS = ['test/fixtures/sigv4', 'test/fixtures/placement.json', 'test/fixtures/store-errors.txt', 'docs/reference/errors.md'];
+export const SHARED_INPUTS = [
+  'test/fixtures/sigv4',
+  'test/fixtures/placement.json',
+  'test/fixtures/store-errors.txt',
+  'docs/reference/errors.md',
+];
 
 /** Every regular file below a folder, sorted, without cargo's own folder; a file is itself. */
 function filesBelow(folder) {

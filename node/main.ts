@@ -16,7 +16,7 @@ import { describeLosses } from './layout/losses.ts';
 import { checkFiles } from './main/check-files.ts';
 import { surviveFaults } from './main/faults.ts';
 import { type FirstFiles, readFirstFiles } from './main/first-files.ts';
-import { HostCluster } from './main/host-cluster.ts';
+import { HostCluster } from './main/hosts/host-cluster.ts';
 import { createLog } from './main/log.ts';
 import { adjustOomScore } from './main/oom-score.ts';
 import { StorageNode } from './main/storage-node.ts';

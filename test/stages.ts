@@ -17,7 +17,7 @@ const onlyInAll = (folder: string, names: readonly string[]): Readonly<Record<st
 
 /** Jobs whose suite differs from that of their stage. A job that makes a suite exceed its time budget moves to the next one. */
 export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
-  'test/cluster/javascript-sdk.test.ts': 'quick',
+  'test/cluster/s3/javascript-sdk.test.ts': 'quick',
   'native/simulation/tests/features.rs': 'all',
   'native/simulation/tests/mutations.rs': 'all',
   'native/simulation/tests/unavailable_set.rs': 'all',
@@ -25,40 +25,40 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
   'ARM kernels': 'all',
   ...onlyInAll('cluster', [
     'broken-files',
-    'cache-growth',
-    'cache-hit-ratio',
-    'cache-space',
-    'encryption-keys',
-    'encryption-policy',
+    'cache/cache-growth',
+    'cache/cache-hit-ratio',
+    'cache/cache-space',
+    'encryption/encryption-keys',
+    'encryption/encryption-policy',
     'load',
-    'many-identities',
-    'old-drives-move',
-    'outages',
-    'peer-tls',
-    'pools',
-    'reclaimed-space',
-    'secret-rotation',
-    'shared-shards',
-    'user-command',
+    'identities/many-identities',
+    'storage/old-drives-move',
+    'availability/outages',
+    'encryption/peer-tls',
+    'availability/pools',
+    'storage/reclaimed-space',
+    'identities/secret-rotation',
+    'storage/shared-shards',
+    'identities/user-command',
   ]),
   ...onlyInAll('kube', [
     'begin-and-end',
     'beside-jobs',
     'chaos',
-    'eligibility',
-    'helm-path',
-    'missing-pods',
+    'membership/eligibility',
+    'chart/helm-path',
+    'membership/missing-pods',
     'odd-orders',
     'pod-roles',
-    'pools',
-    'replace-node',
+    'membership/pools',
+    'membership/replace-node',
     'rollout',
-    's3-tls',
+    'tls/s3-tls',
     'tenants',
-    'write-off',
+    'membership/write-off',
   ]),
   ...onlyInAll('faults', ['availability', 'cache-partition', 'crowds', 'stopped-node', 'storm', 'wrong-drives']),
-  ...onlyInAll('node/main', ['host-pools.process', 'replaced-hosts.process']),
+  ...onlyInAll('node/main', ['hosts/host-pools.process', 'hosts/replaced-hosts.process']),
   ...onlyInAll('bench', ['memory.process']),
   ...onlyInAll('clients', ['served-folder']),
   ...onlyInAll('rdma', ['windows']),
@@ -197,7 +197,9 @@ function rustTests(): readonly Job[] {
   return (isInstalled('cargo') ? rustTestTargets() : ['native']).flatMap((source) => {
     const [executable, modules] = [rustTestExecutable(source), rustTestModules(source)];
     if (modules.length === 0) return [job(source, [executable, '--test-threads=1'])];
-    return modules.map((path) => job(path, [process.execPath, join(root, 'test/runner/rust-module.ts'), executable, basename(path, '.rs')]));
+    return modules.map((path) =>
+      job(path, [process.execPath, join(root, 'test/runner/rust-module.ts'), executable, basename(path, '.rs')]),
+    );
   });
 }
 
@@ -225,8 +227,8 @@ function systemTests(): readonly Job[] {
   // Some files install the operator themselves. The others share one cluster.
   const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node|spare-node|added-pool)\.).*\.test\.ts$/);
   const images = /^test\/kube\/(images|operator-image)\./;
-  const certManager = /^test\/kube\/(peer-tls|s3-tls-default)\./;
-  const kube = /^test\/kube\/(?!(images|operator-image|peer-tls|s3-tls-default)\.)/;
+  const certManager = /^test\/kube\/tls\/(peer-tls|s3-tls-default)\./;
+  const kube = /^test\/kube\/(?!(images|operator-image|tls\/peer-tls|tls\/s3-tls-default)\.)/;
   const virtualMachines = /^test\/drive\/(debian-11|power-cut)\./;
   return [
     ...files(
@@ -235,9 +237,9 @@ function systemTests(): readonly Job[] {
     ),
     ...files(
       { ...withNodes('cluster', 'standard', 'python', 'command-line tools'), uses: ['vault'] },
-      /^test\/cluster\/(?!openid-provider\.)/,
+      /^test\/cluster\/(?!identities\/openid-provider\.)/,
     ),
-    ...files(withNodes('cluster', 'all', 'python', 'dex'), /^test\/cluster\/openid-provider\./),
+    ...files(withNodes('cluster', 'all', 'python', 'dex'), /^test\/cluster\/identities\/openid-provider\./),
     ...files(withNodes('console', 'standard', 'chromium'), /^test\/console\/(?!oidc\.)/),
     ...files(withNodes('console', 'standard', 'chromium', 'dex'), /^test\/console\/oidc\./),
     ...files(withNodes('kube', 'standard', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),

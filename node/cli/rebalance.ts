@@ -10,7 +10,7 @@ import type { NodeConfig } from '../config/schema.ts';
 import { describeMovePlan, planMoves } from '../layout/move-plan.ts';
 import { poolState } from '../layout/next-layout.ts';
 import { describeStuck, type RebalanceSummary, summarizeRebalance } from '../layout/progress.ts';
-import { askReports, decideLayout } from '../main/layout-decision.ts';
+import { askReports, decideLayout } from '../main/hosts/layout-decision.ts';
 import { formatDuration } from '../text/duration.ts';
 import { formatSize, readSize, SIZE_FORMS } from '../text/size.ts';
 import { parseCommandLine, runCommand, UsageError } from './run-command.ts';

@@ -3,7 +3,7 @@ import { readConfigText } from '../config/file.ts';
 import type { HostWishes } from '../config/host/pools.ts';
 import { ConfigError, parseNodeConfig } from '../config/load.ts';
 import type { NodeConfig } from '../config/schema.ts';
-import { askHost, knownHosts, newestRecord } from '../main/other-hosts.ts';
+import { askHost, knownHosts, newestRecord } from '../main/hosts/other-hosts.ts';
 
 /** `wishes` is absent if an operator wrote the file. */
 export async function loadRunningConfig(file: string): Promise<{ readonly config: NodeConfig; readonly wishes?: HostWishes | undefined }> {

@@ -10,9 +10,9 @@ import { joinEndpoint } from '../config/check.ts';
 import { DEFAULT_REGION } from '../config/defaults.ts';
 import { wallMs, within } from '../engine/clock.ts';
 import { type Engine, startEngine } from '../engine/engine.ts';
+import { checkPortIsFree } from '../main/listeners/ports.ts';
 import { createLog } from '../main/log.ts';
 import { nodeTables } from '../main/node-tables.ts';
-import { checkPortIsFree } from '../main/ports.ts';
 import { s3Router } from '../s3/router.ts';
 import { messageOf } from '../text/message-of.ts';
 import { awsEnvironment } from './aws-environment.ts';
@@ -40,10 +40,11 @@ async function serve(options: ServeOptions, keys: Keys): Promise<Engine> {
       credentials: [{ access_key: keys.accessKey, secret_key: keys.secretKey }],
       log: { slow_request_ms: 0 },
     }),
-    handlers: (primitives) => ({ request:
-      s3Router({ primitives, owner: { id: OWNER, displayName: 'openlake' }, region: DEFAULT_REGION }, ({ fault, operation }) => {
+    handlers: (primitives) => ({
+      request: s3Router({ primitives, owner: { id: OWNER, displayName: 'openlake' }, region: DEFAULT_REGION }, ({ fault, operation }) => {
         if (fault !== undefined) log.error(messageOf(fault), { operation });
-      }) }),
+      }),
+    }),
     onNotice: ({ kind, message }) => {
       log.warn(message);
       if (kind === 'Fatal') process.exit(1);

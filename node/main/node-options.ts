@@ -1,7 +1,7 @@
 /** What the process gives to its storage node. */
 import type { NodeFiles } from '../config/node-files.ts';
 import type { FirstFiles } from './first-files.ts';
-import type { HostCluster } from './host-cluster.ts';
+import type { HostCluster } from './hosts/host-cluster.ts';
 import type { Log } from './log.ts';
 
 export type NodeOptions = {

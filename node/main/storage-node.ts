@@ -28,20 +28,20 @@ import { withDevices } from '../rdma/device-names.ts';
 import { lockShortage, readLockLimit } from '../rdma/locked-memory.ts';
 import { readNics } from '../rdma/ports.ts';
 import { messageOf } from '../text/message-of.ts';
-import { type Certificates, certificateSamples, changedCertificates, warnOfExpired } from './certificates.ts';
 import { controlRouter } from './control-router.ts';
-import { applyWhenSafe } from './host-replacement.ts';
+import { applyWhenSafe } from './hosts/host-replacement.ts';
+import { endForLayout, type HostedNode, NO_WISHES } from './hosts/layout-follower.ts';
 import { maintainIdentities } from './identity-maintenance.ts';
-import { endForLayout, type HostedNode, NO_WISHES } from './layout-follower.ts';
-import { letClientsLeave } from './let-clients-leave.ts';
+import { letClientsLeave } from './listeners/let-clients-leave.ts';
+import { NodePorts } from './listeners/node-ports.ts';
 import { restartDelayMs } from './lost-core.ts';
 import type { NodeOptions } from './node-options.ts';
-import { NodePorts } from './node-ports.ts';
 import { nodeTables } from './node-tables.ts';
 import { pinningOf, rdmaLinks } from './rdma-links.ts';
-import { watchStatus } from './status-watch.ts';
 import { StoredLayout } from './stored-layout.ts';
 import { type GoodFiles, validateFiles } from './validate-files.ts';
+import { type Certificates, certificateSamples, changedCertificates, warnOfExpired } from './watchers/certificates.ts';
+import { watchStatus } from './watchers/status-watch.ts';
 
 /** Time for the drives to flush after the last request. */
 const STOP_TIMEOUT_MS = 10_000;

@@ -1,6 +1,6 @@
 /**
- * Authenticates requests for a report. Nodes cannot verify each other's admin ports (admin/ask-node.ts), so they never send the admin token
- * there. A proof allows only reading one node's report, for a few minutes.
+ * Authenticates requests for a report. Nodes cannot verify each other's admin ports (admin/ask-node.ts), so they ask for reports without
+ * the admin token. A proof allows only reading one node's report, for a few minutes.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 

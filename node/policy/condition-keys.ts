@@ -1,6 +1,6 @@
 /**
  * The condition keys of AWS and S3, and which of them are implemented. A policy with any other key is rejected, because ignoring the key
- * could disable a Deny. `native/http/src/access/context.rs` supplies the values; `test/cluster/condition-keys.test.ts` checks it against
+ * could disable a Deny. `native/http/src/access/context.rs` supplies the values; `test/cluster/authorization/condition-keys.test.ts` checks it against
  * these tables.
  */
 import type { Action } from './actions.ts';

@@ -41,7 +41,7 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Record copy', '../../../object/src/bucket/copies/copy'],
 ];
 
-/** Commits whose drives every later version must open; test/cluster/old-drives.test.ts requires a fixture of each. */
+/** Commits whose drives every later version must open; test/cluster/storage/old-drives.test.ts requires a fixture of each. */
 export const releasedFormats: readonly { readonly format: number; readonly commit: string; readonly release: string }[] = [
   { format: 1, commit: 'cf78c5e', release: '0.1.0' },
   { format: 2, commit: '54ac2d92', release: 'a later build that reports 0.1.0' },

@@ -15,9 +15,9 @@ const driveReplaced: Proof = ['test/drive/lacking-drives.test.ts', 'a disk that 
 const driveReturns: Proof = ['test/drive/lacking-drives.test.ts', 'drives that were busy or unavailable when their node started join'];
 const healingEnds: Proof = ['test/faults/healing.test.ts', 'a drive that was wiped is taken as a replacement and filled'];
 const damageHealed: Proof = ['test/faults/healing.test.ts', 'bytes that change under a running node are found by reads'];
-const quorumReturns: Proof = ['test/cluster/health.test.ts', 'the state of a set is what clients get'];
-const spaceFreed: Proof = ['test/cluster/full-store.test.ts', 'deleting all versions frees the space'];
-const writtenOff: Proof = ['test/kube/write-off.test.ts', 'a lost set is written off'];
+const quorumReturns: Proof = ['test/cluster/availability/health.test.ts', 'the state of a set is what clients get'];
+const spaceFreed: Proof = ['test/cluster/storage/full-store.test.ts', 'deleting all versions frees the space'];
+const writtenOff: Proof = ['test/kube/membership/write-off.test.ts', 'a lost set is written off'];
 const podCorrected: Proof = ['test/kube/odd-orders.test.ts', 'an image that cannot be pulled'];
 const secretCorrected: Proof = ['test/kube/odd-orders.test.ts', 'then a wrong Secret: status names it, and recovers once it is fixed'];
 const slowLog: Proof = ['native/http/tests/server/slow.rs', 'a_slow_request_is_logged_with_its_latency_breakdown'];
@@ -38,7 +38,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
   'A node is down': {
     '`NodeNotReady`': [
       ['test/nodes/outage.test.ts', 'a machine loses its power, and has it back'],
-      ['test/kube/replace-node.test.ts', 'a node that is lost for good is replaced'],
+      ['test/kube/membership/replace-node.test.ts', 'a node that is lost for good is replaced'],
     ],
     '`NoPod`': [['test/nodes/mistakes.test.ts', 'a namespace whose security level forbids storage pods']],
     '`PodNotRunning`, `PodFailed`': [podCorrected, ['test/nodes/mistakes.test.ts', 'a user who may not read the drives']],
@@ -62,7 +62,11 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '**Unresponsive:**': [['native/simulation/tests/hung_drives.rs', 'a_drive_that_hangs_costs_little']],
   },
   'Drives are full': {
-    text: [spaceFreed, ['test/cluster/reclaimed-space.test.ts', 'accepts new ones soon after deletes'], move('ends_once_a_pool_is_added')],
+    text: [
+      spaceFreed,
+      ['test/cluster/storage/reclaimed-space.test.ts', 'accepts new ones soon after deletes'],
+      move('ends_once_a_pool_is_added'),
+    ],
   },
   'A pool change is blocked': {
     '`InsufficientCapacity`': [plan('space is freed'), plan('a pool is added'), plan('decommission is unset')],
@@ -88,8 +92,8 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
   },
   'A certificate is expiring': {
     text: [
-      ['test/cluster/peer-tls.test.ts', 'an expired certificate is refused until it is renewed'],
-      ['test/kube/s3-tls.test.ts', 'all nodes present a renewed certificate'],
+      ['test/cluster/encryption/peer-tls.test.ts', 'an expired certificate is refused until it is renewed'],
+      ['test/kube/tls/s3-tls.test.ts', 'all nodes present a renewed certificate'],
     ],
   },
   'Clock skew': { text: [['native/simulation/tests/hot_key.rs', 'writes_again_when_its_clock_is_right']] },
@@ -123,7 +127,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`SecretMissing`': [secretCorrected],
     '`CertificateMissing`': [
       ['test/operator/plan/peer-tls/pass.process.test.ts', 'a new cluster that asks for TLS waits for its Secret'],
-      ['test/cluster/peer-tls.test.ts', 'an expired certificate is refused until it is renewed'],
+      ['test/cluster/encryption/peer-tls.test.ts', 'an expired certificate is refused until it is renewed'],
     ],
     '`ConfigRefused`': [plan('ConfigRefused ends')],
     '`Forbidden`': [operator('until the permission is granted')],

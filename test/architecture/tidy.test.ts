@@ -126,7 +126,7 @@ test('the top level holds what the architecture names, documents and dotfiles', 
 test('every test file asserts something', () => {
   const tests = sourceFiles(/^test\/.*\.test\.ts$/);
   assert.deepEqual(
-    tests.filter((path) => !/\bassert\b/.test(readSource(path))),
+    tests.filter((path) => !/(?<!import |\/)\bassert\w*[.(]/.test(readSource(path))),
     [],
   );
 });

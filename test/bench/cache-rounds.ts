@@ -2,7 +2,7 @@
 
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { parseResponse } from '../../node/client/aws-client.ts';
-import { cacheTotals } from '../cluster/cache-metrics.ts';
+import { cacheTotals } from '../cluster/cache/cache-metrics.ts';
 import { rawClient } from '../cluster/signed-request.ts';
 import { MIB } from './loads.ts';
 import { type Figures, generate, IDLE_PRIORITY, measure, measureClient, OVERRUN_SECONDS, type Store } from './measure.ts';

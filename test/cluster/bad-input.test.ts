@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { WAIT_TIMEOUT_MS, waitUntil } from '../support/wait.ts';
 import { type Finished, openlake, runProgram, startCluster, type TestCluster } from './cluster.ts';
-import { copyDrive } from './drive-damage.ts';
+import { copyDrive } from './storage/drive-damage.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 let cluster: TestCluster;

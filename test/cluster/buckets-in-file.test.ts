@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { CheckedBucket, describeCache, keysOf, MIB, sendersTo } from './cache-bucket.ts';
+import { CheckedBucket, describeCache, keysOf, MIB, sendersTo } from './cache/cache-bucket.ts';
 import { startCluster } from './cluster.ts';
 
 const root = join(import.meta.dirname, '..', '..');

@@ -1,6 +1,6 @@
 /**
  * Every metric, label and label value that the alerts and the dashboard query is exported by real nodes or the operator.
- * test/kube/alerts.test.ts checks that alerts fire when they should.
+ * test/kube/chart/alerts.test.ts checks that alerts fire when they should.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

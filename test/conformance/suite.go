@@ -28,7 +28,7 @@ var notS3 = regexp.MustCompile(`^(IAM|NoAclMode|CORSMiddleware)_|_data_integrity
 	`|^DeleteObject_directory_not_empty$`)
 
 // For these the store would ask hosts that the tests did not start, on the internet or at random loopback addresses, for the keys of OpenID
-// providers. `test/cluster/roles.test.ts` has a provider of its own.
+// providers. `test/cluster/identities/roles.test.ts` has a provider of its own.
 var asksOthers = regexp.MustCompile(`OpenIDConnect|WebIdentity|^S3IAMSession_|^IAMAccessControl_(TrustPolicy|CrossIdentity|Role)` +
 	`|^IAMAccessControl_Condition(Binary|Bool|Date|ForA|IfExistsTrust|MultipleOperator|NullOperatorClaim|Numeric)`)
 

@@ -10,7 +10,7 @@ import {
   keysOf,
   sendersTo,
   waitForCacheSupport,
-} from '../cluster/cache-bucket.ts';
+} from '../cluster/cache/cache-bucket.ts';
 import { startFaultCluster } from './fault-cluster.ts';
 
 const KEYS = keysOf('block-', 48);

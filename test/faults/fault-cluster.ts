@@ -16,7 +16,7 @@ import { readSecrets } from '../../operator/local/directory/secrets.ts';
 import { readState } from '../../operator/local/directory/state-file.ts';
 import { localStatus, type StatusReport } from '../../operator/local/status.ts';
 import { startCluster, type TestCluster } from '../cluster/cluster.ts';
-import { openDrives } from '../cluster/drive-damage.ts';
+import { openDrives } from '../cluster/storage/drive-damage.ts';
 import { requireOwnNetwork } from '../support/own-network.ts';
 import { random, seed } from '../support/random.ts';
 import { waitForValue } from '../support/wait.ts';

@@ -11,7 +11,7 @@ import { after, before, test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import type { HealView, SetsView } from '../../node/admin/schemas.ts';
 import type { NodeConfig } from '../../node/config/schema.ts';
-import { copyDrive } from '../cluster/drive-damage.ts';
+import { copyDrive } from '../cluster/storage/drive-damage.ts';
 import { loopDevice, run } from '../drive/torture.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 

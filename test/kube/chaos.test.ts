@@ -20,8 +20,8 @@ import { random, seed } from '../support/random.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
+import type { ServiceProxy } from './kubelet/service-proxy.ts';
 import type { Service } from './service.ts';
-import type { ServiceProxy } from './service-proxy.ts';
 import { sharedControlPlane } from './shared.ts';
 import { createLoad, type VerifiedLoad } from './verified-load.ts';
 

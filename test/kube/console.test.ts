@@ -6,7 +6,7 @@ import type { PublicSettings } from '../../node/console/public-settings.ts';
 import { type RunningPlugin, startConsolePlugin } from '../operator/cli/forwarding-gateway.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe, type KubeCluster } from './kube-cluster.ts';
-import { proxyService } from './service-proxy.ts';
+import { proxyService } from './kubelet/service-proxy.ts';
 
 const spec = (console: object): object => ({ version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, console });
 

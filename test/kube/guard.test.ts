@@ -1,7 +1,6 @@
 /** The drain guard on a real API server: evictions wait until all nodes are fully redundant, even if no operator is running. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Pod, V1PodDisruptionBudget, V1PodList } from '@kubernetes/client-node';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { condition, type KubeCluster } from './kube-cluster.ts';
@@ -64,8 +63,7 @@ describe('the drain guard', () => {
     assert.equal(await evict(1), 429);
     pod.start();
     await cluster.waitUntil('the budget to allow one again', async () => (await allowed()) === 1);
-    await sleep(100);
-    assert.equal(await evict(1), 201);
+    await cluster.waitUntil('an eviction to be allowed', async () => (await evict(1)) === 201);
   });
 });
 

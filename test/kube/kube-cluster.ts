@@ -11,10 +11,10 @@ import { pythonFolder } from '../provision/python-clients.mjs';
 import { waitUntil as poll } from '../support/wait.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { createNode, type FakeNode, type NodeOptions } from './fake-node.ts';
-import { type PodNetwork, startPodNetwork } from './pod-network.ts';
-import { type PodRunner, startPodRunner } from './pod-runner.ts';
+import { type PodNetwork, startPodNetwork } from './kubelet/pod-network.ts';
+import { type PodRunner, startPodRunner } from './kubelet/pod-runner.ts';
+import { proxyService, type ServiceProxy } from './kubelet/service-proxy.ts';
 import { logTail, type Service, startService } from './service.ts';
-import { proxyService, type ServiceProxy } from './service-proxy.ts';
 import { createNamespace, root } from './shared.ts';
 
 export type Credentials = { readonly accessKey: string; readonly secretKey: string };

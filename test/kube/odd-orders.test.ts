@@ -11,7 +11,7 @@ import type { V1Service } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { createNode, type FakeNode, GPU_AND_RDMA } from './fake-node.ts';
 import { condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
-import type { ServiceProxy } from './service-proxy.ts';
+import type { ServiceProxy } from './kubelet/service-proxy.ts';
 import { sharedControlPlane } from './shared.ts';
 import { createLoad, type VerifiedLoad } from './verified-load.ts';
 

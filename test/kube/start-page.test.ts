@@ -15,7 +15,7 @@ const NAMESPACE = 'openlake';
 const LEFT_OUT = /docker |--watch/;
 /** Without a container runtime, port-forward.ts takes the place of `kubectl port-forward`. */
 const KUBECTL = `#!/bin/sh
-for word; do [ "$word" = port-forward ] && exec "${process.execPath}" "${join(root, 'test/kube/port-forward.ts')}" "$@"; done
+for word; do [ "$word" = port-forward ] && exec "${process.execPath}" "${join(root, 'test/kube/kubelet/port-forward.ts')}" "$@"; done
 exec "$KUBECTL" "$@"
 `;
 

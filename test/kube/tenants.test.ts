@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { CertificateAuthority } from '../certificates.ts';
-import { CheckedBucket, describeCache, MIB, keysOf as numberedKeys, sendersTo } from '../cluster/cache-bucket.ts';
+import { CheckedBucket, describeCache, MIB, keysOf as numberedKeys, sendersTo } from '../cluster/cache/cache-bucket.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster } from './kube-cluster.ts';
 

@@ -9,7 +9,7 @@ import type { V1Secret, V1Service } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
 import type { ClusterStatus, MemberStatus } from '../../operator/api/status.ts';
 import { condition } from '../kube/kube-cluster.ts';
-import { inNetworkOf } from '../kube/pod-network.ts';
+import { inNetworkOf } from '../kube/kubelet/pod-network.ts';
 import { untilParentEnds } from '../kube/service.ts';
 import { WAIT_TIMEOUT_MS, waitUntil } from '../support/wait.ts';
 import type { Said } from './client.ts';

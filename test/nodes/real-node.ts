@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
-import type { CommandLine } from '../kube/pod-network.ts';
+import type { CommandLine } from '../kube/kubelet/pod-network.ts';
 import { logTail, type Service, startService, waitForService } from '../kube/service.ts';
 import { toolPath } from '../provision/go-tools.mjs';
 import { packagesFolder } from '../provision/node-tools.mjs';

@@ -1,5 +1,5 @@
 /**
- * Builds Dex, a widely used OpenID provider, for test/cluster/openid-provider.test.ts.
+ * Builds Dex, a widely used OpenID provider, for test/cluster/identities/openid-provider.test.ts.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync } from 'node:fs';

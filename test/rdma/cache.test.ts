@@ -1,7 +1,7 @@
 /** S3 over RDMA on a cache bucket, with libfabric's software providers: hits are correct, and a miss transfers nothing. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type CacheCluster, cacheCluster, cacheTags, expectStatus, listKeys } from '../cluster/cache-bucket.ts';
+import { type CacheCluster, cacheCluster, cacheTags, expectStatus, listKeys } from '../cluster/cache/cache-bucket.ts';
 import { openlake } from '../cluster/cluster.ts';
 import { assertRight, type BenchReport } from '../cluster/steady-load.ts';
 

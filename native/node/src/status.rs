@@ -137,7 +137,7 @@ fn part_of_core() -> Part {
     let store = serving.and_then(|serving| serving.storage.store());
     let drives: Vec<_> = drives.collect();
     let caches = drives.iter().flat_map(|(_, status)| &status.cache_buckets);
-    let caches = caches.filter_map(|(id, usage)| Some((store?.bucket_name(*id)?, *usage)));
+    let caches = caches.filter_map(|(id, usage)| Some((store?.catalog.bucket_name(*id)?, *usage)));
     Part {
         caches: caches.collect(),
         drives,

@@ -100,22 +100,22 @@ impl Storage {
         either!(self, delete_version(bucket, key, version, bypasses_governance))
     }
     pub async fn set_versioning(&self, bucket: &str, versioning: Versioning) -> Result<(), StoreError> {
-        either!(self, set_versioning(bucket, versioning))
+        either!(self, catalog.set_versioning(bucket, versioning))
     }
     pub async fn create_bucket(&self, name: &str) -> Result<BucketView, StoreError> {
-        either!(self, create_bucket(name))
+        either!(self, catalog.create_bucket(name))
     }
     pub async fn create_cache_bucket(&self, name: &str, limits: CacheLimits) -> Result<BucketView, StoreError> {
-        self.store().ok_or_else(no_caches)?.create_cache_bucket(name, limits).await
+        self.store().ok_or_else(no_caches)?.catalog.create_cache_bucket(name, limits).await
     }
     pub async fn resize_cache(&self, name: &str, limits: CacheLimits) -> Result<(), StoreError> {
-        self.store().ok_or_else(no_caches)?.resize_cache(name, limits).await
+        self.store().ok_or_else(no_caches)?.catalog.resize_cache(name, limits).await
     }
     pub async fn delete_bucket(&self, name: &str) -> Result<bool, StoreError> {
-        either!(self, delete_bucket(name))
+        either!(self, catalog.delete_bucket(name))
     }
     pub async fn list_buckets(&self, query: &BucketQuery) -> Result<Vec<(String, BucketView, u64)>, StoreError> {
-        either!(self, list_buckets(query))
+        either!(self, catalog.list_buckets(query))
     }
     /// The usage of one bucket or all, and the number of erasure sets that did not report. A folder has no usage, and counts as such a set.
     pub async fn report(&self, bucket: Option<&str>) -> Result<(Vec<BucketReport>, usize), StoreError> {
@@ -130,7 +130,7 @@ impl Storage {
     pub async fn read_bucket_settings(&self, bucket: &str, name: &str, is_applied: bool) -> Result<Option<BucketSettings>, StoreError> {
         match self {
             Storage::Drives(store) if is_applied => store.catalog.read_applied_bucket_settings(bucket, name).await,
-            _ => either!(self, read_bucket_settings(bucket, name)),
+            _ => either!(self, catalog.read_bucket_settings(bucket, name)),
         }
     }
     pub async fn write_bucket_settings(
@@ -140,7 +140,7 @@ impl Storage {
         text: Option<Bytes>,
         condition: Condition,
     ) -> Result<(), StoreError> {
-        either!(self, write_bucket_settings(bucket, name, text, condition))
+        either!(self, catalog.write_bucket_settings(bucket, name, text, condition))
     }
     pub async fn change_metadata(
         &self,

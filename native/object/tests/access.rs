@@ -12,7 +12,7 @@ fn nothing_happens_on_the_terms_of_an_old_policy() {
     run(async move |runtime| {
         let world = World::new(&runtime, 8, 1, 2, 2);
         let (one, deaf) = (world.store(0), world.store(3));
-        one.create_bucket("photos").await.expect("create");
+        one.catalog.create_bucket("photos").await.expect("create");
         let key = Bytes::from_static(b"key");
         let put = async |store: &Store, bucket| {
             let target = PutTarget {
@@ -22,13 +22,18 @@ fn nothing_happens_on_the_terms_of_an_old_policy() {
             };
             store.put(target, &mut TestBody::new(b"content", 7, [1; 16])).await.map(drop)
         };
-        let policy = |text: &'static str| one.write_bucket_settings("photos", "policy", Some(Bytes::from(text)), Condition::None);
+        let policy = |text: &'static str| {
+            one.catalog
+                .write_bucket_settings("photos", "policy", Some(Bytes::from(text)), Condition::None)
+        };
         policy("first").await.expect("write");
         let allowed = deaf.bucket("photos").await.expect("find");
         put(&deaf, allowed).await.expect("allowed");
         // Settings that decide nothing about access stop nobody.
         world.deafen(&[3]);
-        let tags = one.write_bucket_settings("photos", "tagging", Some(Bytes::from_static(b"a")), Condition::None);
+        let tags = one
+            .catalog
+            .write_bucket_settings("photos", "tagging", Some(Bytes::from_static(b"a")), Condition::None);
         tags.await.expect("write");
         put(&deaf, allowed).await.expect("still allowed");
 
@@ -54,10 +59,10 @@ fn nothing_happens_for_a_signer_whose_record_changed() {
         let world = World::new(&runtime, 9, 1, 2, 2);
         let (one, deaf) = (world.store(0), world.store(3));
         for name in ["photos", RECORD] {
-            one.create_bucket(name).await.expect("create");
+            one.catalog.create_bucket(name).await.expect("create");
         }
         assert_eq!(
-            one.list_buckets(&BucketQuery::ALL).await.expect("list").len(),
+            one.catalog.list_buckets(&BucketQuery::ALL).await.expect("list").len(),
             1,
             "records of signers are no buckets to clients"
         );
@@ -83,7 +88,8 @@ fn nothing_happens_for_a_signer_whose_record_changed() {
         assert_eq!(put(signer).await, (Ok(()), Ok(())));
         world.deafen(&[3]);
         let text = Some(Bytes::from_static(b"user a"));
-        one.write_bucket_settings(RECORD, "signer", text, Condition::None)
+        one.catalog
+            .write_bucket_settings(RECORD, "signer", text, Condition::None)
             .await
             .expect("write");
         // The drive of the deaf node itself took the write, which is too few to matter.
@@ -94,7 +100,7 @@ fn nothing_happens_for_a_signer_whose_record_changed() {
         );
         let renewed = deaf.bucket(RECORD).await.expect("find");
         assert_eq!(put(renewed).await, (Ok(()), Ok(())), "judged anew");
-        assert_eq!(one.delete_bucket(RECORD).await, Ok(true));
+        assert_eq!(one.catalog.delete_bucket(RECORD).await, Ok(true));
         assert!(matches!(put(renewed).await, (Err(_), Err(_))), "the key is gone");
     });
 }

@@ -19,10 +19,10 @@ fn a_bucket_whose_deletion_was_taken_back_keeps_its_objects() {
                 world.slow_down(slot, Duration::from_millis(3));
             }
             let (one, two) = (world.store(0), world.store(1));
-            one.create_bucket("photos").await.expect("create");
+            one.catalog.create_bucket("photos").await.expect("create");
             {
                 let (delete, crash) = (
-                    pin!(one.delete_bucket("photos")),
+                    pin!(one.catalog.delete_bucket("photos")),
                     pin!(runtime.sleep(Duration::from_millis(cut_ms))),
                 );
                 if let Either::Left((result, _)) = select(delete, crash).await {
@@ -47,7 +47,7 @@ fn a_bucket_whose_deletion_was_taken_back_keeps_its_objects() {
                 .await
                 .expect("complete");
             runtime.sleep(Duration::from_secs(2)).await;
-            let removed = two.sweep_deleted_buckets(Duration::from_secs(1)).await;
+            let removed = two.reconciler.sweep_deleted_buckets(Duration::from_secs(1)).await;
             let (_, _, _, body) = two.get(bucket, &KEY, None, None).await.expect("get");
             let read = collect(body).await;
             assert!(

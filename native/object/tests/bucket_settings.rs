@@ -31,7 +31,7 @@ fn what_one_node_wrote_every_node_reads_at_once() {
         let world = World::new(&runtime, 1, 3, 2, 2);
         let stores: Vec<Store> = (0..4).map(|node| world.store(node)).collect();
         assert_eq!(write(&stores[0], "a").await, Err(StoreError::NoSuchBucket));
-        stores[0].create_bucket("photos").await.expect("create");
+        stores[0].catalog.create_bucket("photos").await.expect("create");
         for (round, writer) in stores.iter().enumerate() {
             let text = format!("round {round}");
             write(writer, &text).await.expect("write");
@@ -39,8 +39,8 @@ fn what_one_node_wrote_every_node_reads_at_once() {
                 assert_eq!(read(reader).await, Ok(Some(text.clone())));
             }
         }
-        assert_eq!(stores[1].read_bucket_settings("photos", "cors").await, Ok(None));
-        let removed = stores[2].write_bucket_settings("photos", NAME, None, Condition::None);
+        assert_eq!(stores[1].catalog.read_bucket_settings("photos", "cors").await, Ok(None));
+        let removed = stores[2].catalog.write_bucket_settings("photos", NAME, None, Condition::None);
         removed.await.expect("remove");
         for reader in &stores {
             assert_eq!(read(reader).await, Ok(None));
@@ -54,7 +54,7 @@ fn the_cache_of_a_node_changes_with_the_setting() {
     run(async move |runtime| {
         let world = World::new(&runtime, 8, 1, 2, 2);
         let (one, two, deaf) = (world.store(0), world.store(1), world.store(3));
-        let bucket = one.create_bucket("photos").await.expect("create");
+        let bucket = one.catalog.create_bucket("photos").await.expect("create");
         let cached = async |store: &Store, current| {
             let text = store.cached_bucket_settings("photos", NAME, current).await.expect("recall");
             text.map(|text| text.to_string())
@@ -86,16 +86,16 @@ fn settings_belong_to_the_bucket_and_not_to_its_name() {
     run(async move |runtime| {
         let world = World::new(&runtime, 2, 2, 2, 1);
         let (one, two) = (world.store(0), world.store(1));
-        one.create_bucket("photos").await.expect("create");
+        one.catalog.create_bucket("photos").await.expect("create");
         write(&two, "old").await.expect("write");
-        assert_eq!(one.delete_bucket("photos").await, Ok(true), "settings do not fill a bucket");
+        assert_eq!(one.catalog.delete_bucket("photos").await, Ok(true), "settings do not fill a bucket");
         assert_eq!(read(&two).await, Err(StoreError::NoSuchBucket));
         assert_eq!(write(&two, "late").await, Err(StoreError::NoSuchBucket));
-        one.create_bucket("photos").await.expect("create again");
+        one.catalog.create_bucket("photos").await.expect("create again");
         assert_eq!(read(&two).await, Ok(None));
         write(&two, "new").await.expect("write");
         assert_eq!(world.live_keys("setting/"), 2);
-        one.sweep_deleted_buckets(Duration::ZERO).await.expect("sweep");
+        one.reconciler.sweep_deleted_buckets(Duration::ZERO).await.expect("sweep");
         runtime.sleep(Duration::from_secs(1)).await;
         assert_eq!(world.live_keys("setting/"), 1, "nothing is left of the deleted bucket");
         assert_eq!(read(&one).await, Ok(Some("new".to_owned())));
@@ -164,13 +164,13 @@ fn a_setting_that_was_read_is_applied_though_its_writer_died() {
             let world = World::new(&runtime, 5, 1, 2, 2);
             (0..4).for_each(|slot| world.slow_down(slot, Duration::from_millis(2)));
             let (one, two) = (world.store(0), world.store(1));
-            one.create_bucket("photos").await.expect("create");
+            one.catalog.create_bucket("photos").await.expect("create");
             write(&one, "old").await.expect("write");
             let removes = cut_ms % 2 == 1;
             let before = two.bucket("photos").await.expect("view");
             {
                 let text = (!removes).then(|| Bytes::from_static(b"new"));
-                let work = pin!(one.write_bucket_settings("photos", NAME, text, Condition::None));
+                let work = pin!(one.catalog.write_bucket_settings("photos", NAME, text, Condition::None));
                 let crash = pin!(runtime.sleep(Duration::from_millis(cut_ms)));
                 let _ = select(work, crash).await;
             }
@@ -197,11 +197,11 @@ fn a_setting_survives_a_deletion_that_is_taken_back() {
             let world = World::new(&runtime, 6, 1, 2, 1);
             (0..3).for_each(|slot| world.slow_down(slot, Duration::from_millis(2)));
             let (one, two) = (world.store(0), world.store(1));
-            one.create_bucket("photos").await.expect("create");
+            one.catalog.create_bucket("photos").await.expect("create");
             write(&one, "kept").await.expect("write");
             {
                 let (delete, crash) = (
-                    pin!(one.delete_bucket("photos")),
+                    pin!(one.catalog.delete_bucket("photos")),
                     pin!(runtime.sleep(Duration::from_millis(cut_ms))),
                 );
                 let _ = select(delete, crash).await;
@@ -209,7 +209,7 @@ fn a_setting_survives_a_deletion_that_is_taken_back() {
             runtime.sleep(world.deadline.get() * 4).await;
             // Whoever meets the abandoned deletion first takes it back, after a wait.
             let _ = two.bucket("photos").await;
-            two.sweep_deleted_buckets(Duration::ZERO).await.expect("sweep");
+            two.reconciler.sweep_deleted_buckets(Duration::ZERO).await.expect("sweep");
             match read(&two).await {
                 Ok(text) => {
                     assert_eq!(text, Some("kept".to_owned()), "cut after {cut_ms} ms");
@@ -232,7 +232,7 @@ fn settings_that_are_written_meanwhile_do_not_keep_a_bucket_from_being_deleted()
                 ..Faults::default()
             });
             let (one, two) = (world.store(0), world.store(1));
-            one.create_bucket("photos").await.expect("create");
+            one.catalog.create_bucket("photos").await.expect("create");
             let writes = async {
                 for number in 0..5 {
                     match write(&two, &number.to_string()).await {
@@ -244,10 +244,10 @@ fn settings_that_are_written_meanwhile_do_not_keep_a_bucket_from_being_deleted()
             };
             let deletion = async {
                 runtime.sleep(Duration::from_millis(seed)).await;
-                assert_eq!(one.delete_bucket("photos").await, Ok(true), "seed {seed}");
+                assert_eq!(one.catalog.delete_bucket("photos").await, Ok(true), "seed {seed}");
             };
             futures_util::future::join(writes, deletion).await;
-            one.create_bucket("photos").await.expect("create again");
+            one.catalog.create_bucket("photos").await.expect("create again");
             assert_eq!(read(&two).await, Ok(None), "seed {seed}");
         });
     }
@@ -260,7 +260,7 @@ fn histories_of_a_setting_are_linearizable() {
     for seed in seeds.map_or(0..150, |seed| seed..seed + 1) {
         run_seeded(seed, async move |runtime| {
             let world = World::new(&runtime, seed, 1, 2, 2);
-            world.store(0).create_bucket("photos").await.expect("create");
+            world.store(0).catalog.create_bucket("photos").await.expect("create");
             world.faults.set(Faults {
                 lose_request: 20,
                 lose_answer: 20,

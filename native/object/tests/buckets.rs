@@ -25,11 +25,12 @@ fn a_created_bucket_is_known_to_all_nodes_at_once() {
         let world = World::new(&runtime, 1, 2, 2, 2);
         let (one, two) = (world.store(0), world.store(3));
         assert_eq!(two.bucket("photos").await, Err(StoreError::NoSuchBucket));
-        let created = one.create_bucket("photos").await.expect("create");
+        let created = one.catalog.create_bucket("photos").await.expect("create");
         assert_eq!(two.bucket("photos").await, Ok(created));
-        assert_eq!(two.create_bucket("photos").await, Err(StoreError::PreconditionFailed));
-        one.create_bucket("music").await.expect("create");
+        assert_eq!(two.catalog.create_bucket("photos").await, Err(StoreError::PreconditionFailed));
+        one.catalog.create_bucket("music").await.expect("create");
         let names: Vec<String> = two
+            .catalog
             .list_buckets(&BucketQuery::ALL)
             .await
             .expect("list")
@@ -48,9 +49,9 @@ fn only_an_empty_bucket_is_deleted_and_its_name_can_be_used_again() {
     run(async move |runtime| {
         let world = World::new(&runtime, 2, 2, 2, 2);
         let (one, two) = (world.store(0), world.store(1));
-        let bucket = one.create_bucket("photos").await.expect("create");
+        let bucket = one.catalog.create_bucket("photos").await.expect("create");
         put(&two, bucket).await.expect("put");
-        assert_eq!(one.delete_bucket("photos").await, Ok(false));
+        assert_eq!(one.catalog.delete_bucket("photos").await, Ok(false));
         assert!(two.get(bucket, &KEY, None, None).await.is_ok());
         let renewed = two.bucket("photos").await.expect("still there");
         two.delete(PutTarget {
@@ -60,7 +61,7 @@ fn only_an_empty_bucket_is_deleted_and_its_name_can_be_used_again() {
         })
         .await
         .expect("delete");
-        assert_eq!(one.delete_bucket("photos").await, Ok(true));
+        assert_eq!(one.catalog.delete_bucket("photos").await, Ok(true));
         for store in [&one, &two] {
             assert_eq!(store.bucket("photos").await, Err(StoreError::NoSuchBucket));
             assert_eq!(store.catalog.delete_bucket("photos").await, Err(StoreError::NoSuchBucket));
@@ -70,7 +71,7 @@ fn only_an_empty_bucket_is_deleted_and_its_name_can_be_used_again() {
             Err(StoreError::NoSuchBucket),
             "a late write meets the fence"
         );
-        let again = two.create_bucket("photos").await.expect("create again");
+        let again = two.catalog.create_bucket("photos").await.expect("create again");
         assert_ne!(again.id, bucket.id);
         assert!(matches!(one.get(again, &KEY, None, None).await, Err(StoreError::NoSuchKey)));
     });
@@ -101,7 +102,7 @@ fn a_write_seen_before_its_bucket_was_deleted_does_not_return_no_such_bucket() {
     run(async move |runtime| {
         let world = World::new(&runtime, 7, 1, 2, 2);
         let (one, two) = (world.store(0), world.store(1));
-        let bucket = one.create_bucket("photos").await.expect("create");
+        let bucket = one.catalog.create_bucket("photos").await.expect("create");
         put(&one, bucket).await.expect("put");
         let key = KEY.clone();
         let condition = Condition::None;
@@ -120,7 +121,7 @@ fn a_write_seen_before_its_bucket_was_deleted_does_not_return_no_such_bucket() {
                 "it is seen"
             );
             world.set_down(3, false);
-            assert_eq!(two.delete_bucket("photos").await, Ok(true));
+            assert_eq!(two.catalog.delete_bucket("photos").await, Ok(true));
         };
         let (deleted, ()) = join(delete, others).await;
         assert!(matches!(deleted, Err(StoreError::Unknown(_))), "{deleted:?}");
@@ -178,9 +179,9 @@ fn a_bucket_in_use_is_not_disturbed_by_its_deletion_and_a_failed_one_is_taken_ba
     run(async move |runtime| {
         let world = World::new(&runtime, 6, 1, 2, 2);
         let (one, two) = (world.store(0), world.store(1));
-        let bucket = one.create_bucket("photos").await.expect("create");
+        let bucket = one.catalog.create_bucket("photos").await.expect("create");
         put(&one, bucket).await.expect("put");
-        assert_eq!(two.delete_bucket("photos").await, Ok(false));
+        assert_eq!(two.catalog.delete_bucket("photos").await, Ok(false));
         assert_eq!(one.bucket("photos").await, Ok(bucket), "nothing was written");
         one.delete(PutTarget {
             bucket,
@@ -192,7 +193,7 @@ fn a_bucket_in_use_is_not_disturbed_by_its_deletion_and_a_failed_one_is_taken_ba
         // The nodes of slots 2 and 3 hear nothing of it; their drives do.
         world.deafen(&[2, 3]);
         let began = runtime.now();
-        let result = two.delete_bucket("photos").await;
+        let result = two.catalog.delete_bucket("photos").await;
         assert!(matches!(result, Err(StoreError::Unavailable(_))), "{result:?}");
         put(&one, bucket).await.expect("it is live again");
         let took = Duration::from_nanos(runtime.now().0 - began.0);
@@ -210,8 +211,8 @@ fn of_two_deletions_at_once_none_is_a_conflict() {
                 ..Faults::default()
             });
             let (one, two) = (world.store(0), world.store(1));
-            one.create_bucket("photos").await.expect("create");
-            let (first, second) = join(one.delete_bucket("photos"), two.delete_bucket("photos")).await;
+            one.catalog.create_bucket("photos").await.expect("create");
+            let (first, second) = join(one.catalog.delete_bucket("photos"), two.catalog.delete_bucket("photos")).await;
             for result in [&first, &second] {
                 assert!(
                     matches!(result, Ok(true) | Err(StoreError::NoSuchBucket)),

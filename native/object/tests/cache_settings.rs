@@ -26,7 +26,7 @@ fn every_node_follows_the_limits_and_no_bucket_changes_its_kind() {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let (store, other) = (world.store(0), world.store(1));
         let created = store.catalog.create_cache_bucket("kv", SMALL).await.expect("create");
-        assert_eq!(other.bucket_name(created.id).as_deref(), Some("kv"));
+        assert_eq!(other.catalog.bucket_name(created.id).as_deref(), Some("kv"));
         assert_eq!(other.bucket("kv").await.expect("bucket").cache, Some(SMALL));
         assert_eq!(other.etag_of_new("kv", false).await, Ok(EtagAlgorithm::Crc64));
         store.catalog.resize_cache("kv", LARGE).await.expect("resize");
@@ -58,7 +58,7 @@ fn every_node_can_name_a_cache_that_reuses_the_name_of_a_deleted_bucket() {
         store.catalog.create_bucket("kv").await.expect("create");
         assert_eq!(store.catalog.delete_bucket("kv").await, Ok(true));
         let created = store.catalog.create_cache_bucket("kv", SMALL).await.expect("create");
-        assert_eq!(other.bucket_name(created.id).as_deref(), Some("kv"));
+        assert_eq!(other.catalog.bucket_name(created.id).as_deref(), Some("kv"));
     });
 }
 

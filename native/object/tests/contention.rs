@@ -16,7 +16,7 @@ fn race(seed: u64, coordinators: usize, delay_us: u64) -> (Vec<Result<(), StoreE
     run_seeded(seed, async move |runtime| {
         let world = World::new(&runtime, seed, 1, 2, 2);
         world.deadline.set(Duration::from_secs(10));
-        let bucket = world.store(0).create_bucket("bucket").await.expect("create");
+        let bucket = world.store(0).catalog.create_bucket("bucket").await.expect("create");
         world.faults.set(Faults {
             delay_us,
             ..Faults::default()

@@ -310,17 +310,24 @@ fn settings_of_hidden_buckets_are_encrypted() {
         set_master_keys(&world, &[2, 1]);
         let other = world.store(1);
         assert_eq!(
-            other.read_bucket_settings(hidden, "key").await.expect("read").expect("there").text,
+            other
+                .catalog
+                .read_bucket_settings(hidden, "key")
+                .await
+                .expect("read")
+                .expect("there")
+                .text,
             text
         );
         // Without its key it can't be read, so it is not there in clear.
         set_master_keys(&world, &[2]);
         assert!(matches!(
-            other.read_bucket_settings(hidden, "key").await,
+            other.catalog.read_bucket_settings(hidden, "key").await,
             Err(StoreError::Unavailable(_))
         ));
         assert_eq!(
             other
+                .catalog
                 .read_bucket_settings("bucket", "key")
                 .await
                 .expect("read")
@@ -333,7 +340,7 @@ fn settings_of_hidden_buckets_are_encrypted() {
             .write_bucket_settings(hidden, "key", None, Condition::None)
             .await
             .expect("removed");
-        assert_eq!(other.read_bucket_settings(hidden, "key").await, Ok(None));
+        assert_eq!(other.catalog.read_bucket_settings(hidden, "key").await, Ok(None));
     });
 }
 

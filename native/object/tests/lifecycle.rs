@@ -218,7 +218,10 @@ fn no_removal_begins_after_its_rule_was_removed() {
             let other = world.store(1);
             let change = async {
                 runtime.sleep(Duration::from_micros(world.random(30_000))).await;
-                let written = other.write_bucket_settings("bucket", "lifecycle", None, Condition::None).await;
+                let written = other
+                    .catalog
+                    .write_bucket_settings("bucket", "lifecycle", None, Condition::None)
+                    .await;
                 written.expect("rules");
                 shop.keys().await.len()
             };

@@ -189,7 +189,7 @@ impl History {
                         space: Space::Object,
                         name: Bytes::from_static(KEY),
                     };
-                    let _ = world.store(0).resolve(key).await;
+                    let _ = world.store(0).reconciler.resolve(key).await;
                 }
                 _ => {}
             }
@@ -202,7 +202,7 @@ async fn one_history(runtime: &openlake_io::Runtime, seed: u64) -> (usize, Vec<S
     let (data, parity) = [(2, 1), (2, 2), (1, 2), (1, 1), (3, 1), (4, 2)][(seed % 6) as usize];
     let world = World::new(runtime, seed, 1, data, parity);
     world.deadline.set(Duration::from_millis(250));
-    let bucket = world.store(0).create_bucket("bucket").await.expect("create");
+    let bucket = world.store(0).catalog.create_bucket("bucket").await.expect("create");
     *world.log.borrow_mut() = Some(Vec::new());
     let calm = (seed / 6).is_multiple_of(3);
     world.faults.set(Faults {

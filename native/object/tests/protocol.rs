@@ -14,7 +14,7 @@ use std::time::Duration;
 static KEY: Bytes = Bytes::from_static(b"key");
 
 async fn bucket(world: &Rc<World>) -> BucketView {
-    world.store(0).create_bucket("bucket").await.expect("create")
+    world.store(0).catalog.create_bucket("bucket").await.expect("create")
 }
 
 fn target(bucket: BucketView, condition: Condition) -> PutTarget {
@@ -200,7 +200,7 @@ fn a_refused_write_that_was_completed_by_a_reader_never_returns_on_top_of_its_su
             let write_b = put(&slow, bucket, b.as_bytes());
             let write_a = async {
                 runtime.sleep(Duration::from_micros(world.random(3_000))).await;
-                let _ = reader.resolve(key.clone()).await;
+                let _ = reader.reconciler.resolve(key.clone()).await;
                 put(&fast, bucket, a.as_bytes()).await
             };
             let (result_b, result_a) = join(write_b, write_a).await;

@@ -14,7 +14,7 @@ use std::time::Duration;
 async fn cluster(runtime: &Runtime, quota: &'static str) -> (Rc<World>, Vec<Store>) {
     let world = World::new(runtime, 1, 3, 2, 2);
     let stores: Vec<Store> = (0..4).map(|node| world.store(node)).collect();
-    stores[0].create_bucket("bucket").await.expect("create");
+    stores[0].catalog.create_bucket("bucket").await.expect("create");
     limit(&stores[0], quota).await;
     (world, stores)
 }

@@ -33,7 +33,7 @@ async fn get(store: &Store, bucket: BucketView) -> Result<Vec<u8>, StoreError> {
 /// A cluster of 2+2 with a bucket that another node made, and the key as drives know it.
 async fn cluster(runtime: &openlake_io::Runtime) -> (Rc<World>, BucketView, Key) {
     let world = World::new(runtime, 1, 1, 2, 2);
-    let bucket = world.store(3).create_bucket("photos").await.expect("create");
+    let bucket = world.store(3).catalog.create_bucket("photos").await.expect("create");
     let key = Key {
         bucket: bucket.id,
         space: Space::Object,

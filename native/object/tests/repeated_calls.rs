@@ -35,7 +35,7 @@ async fn put(store: &Store, bucket: BucketView, condition: &Condition, call: Cal
 fn a_repeated_conditional_put_recognises_its_first_try() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
-        let bucket = world.store(0).create_bucket("bucket").await.expect("create");
+        let bucket = world.store(0).catalog.create_bucket("bucket").await.expect("create");
         let (one, other) = (CallMark::new("alice", "1"), CallMark::new("alice", "2"));
         // Inline and staged.
         for (bytes, newer) in [(pattern(1, 10), pattern(2, 10)), (pattern(3, 400_000), pattern(4, 400_000))] {
@@ -109,7 +109,7 @@ fn exactly_one_of_many_retrying_clients_acquires_a_lock() {
     for seed in 0..60 {
         run_seeded(seed, async move |runtime| {
             let world = World::new(&runtime, seed, 1, 2, 2);
-            let bucket = world.store(0).create_bucket("bucket").await.expect("create");
+            let bucket = world.store(0).catalog.create_bucket("bucket").await.expect("create");
             world.deadline.set(Duration::from_millis(200));
             world.faults.set(Faults {
                 lose_request: 100,

@@ -47,7 +47,7 @@ struct Course {
 /// follows. What the writer tells its client, and what the key holds then.
 async fn delete_and_overwrite(runtime: openlake_io::Runtime, course: Course) -> (Result<(), StoreError>, Result<Vec<u8>, StoreError>) {
     let world = World::new(&runtime, 1, 1, 2, 2);
-    let bucket = world.store(3).create_bucket("photos").await.expect("create");
+    let bucket = world.store(3).catalog.create_bucket("photos").await.expect("create");
     let (writer, other) = (Rc::new(world.store(0)), world.store(1));
     put(&other, bucket, b"first").await;
     runtime.sleep(Duration::from_millis(100)).await;

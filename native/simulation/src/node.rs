@@ -220,7 +220,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
     let stores: Vec<Store> = std::iter::once(store.clone()).chain(others).collect();
     store.drives.set_rebalance(options.rebalance.get());
     let settling = store.clone();
-    runtime.spawn(async move { settling.resolve_loop().await });
+    runtime.spawn(async move { settling.reconciler.resolve_loop().await });
     for store in stores.clone() {
         let healing = options.healing.clone();
         runtime.spawn(async move { store.drives.heal_loop(healing).await });

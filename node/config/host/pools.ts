@@ -2,7 +2,7 @@
  * The pools of a host's file, and how they relate to the cluster's layout.
  *
  * The first layout follows from the file's first pool. Every later one is decided by one host and copied by the others, so the file then
- * only states wishes (node/main/layout-follower.ts).
+ * only states wishes (node/main/hosts/layout-follower.ts).
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ErasureSet } from '../../layout/layout.ts';

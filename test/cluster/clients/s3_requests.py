@@ -12,6 +12,7 @@ import urllib.request
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from email.utils import format_datetime
+from pathlib import Path
 from typing import Any
 
 import boto3
@@ -279,15 +280,17 @@ def bucket_logs() -> None:
 
 
 def access_log() -> None:
-    def receives_nothing() -> None:
-        # Longer than a delivery takes, with its check of a new bucket.
-        time.sleep(5)
+    def receives_nothing(reason: str) -> None:
+        deadline = time.monotonic() + 300
+        while reason not in Path(os.environ["NODE_LOG"]).read_text():
+            assert time.monotonic() < deadline, f"no delivery was refused because {reason}"
+            time.sleep(0.1)
         assert keys_of("audit") == []
         owner.delete_bucket(Bucket="audit")
 
     iam.attach_user_policy(UserName=CASE, PolicyArn="arn:aws:iam::aws:policy/AmazonS3FullAccess")
     user.create_bucket(Bucket="audit")
-    receives_nothing()
+    receives_nothing("a user or another namespace created it")
     owner.create_bucket(Bucket="audit")
     owner.delete_bucket_policy(Bucket=BUCKET)
     log_with("audit", "DeleteBucketPolicy")
@@ -295,7 +298,7 @@ def access_log() -> None:
         owner.delete_object(Bucket="audit", Key=key)
     owner.delete_bucket(Bucket="audit")
     owner.create_bucket(Bucket="audit")
-    receives_nothing()
+    receives_nothing("it is not the bucket that received the access log before")
 
 
 owner.create_bucket(Bucket=BUCKET)

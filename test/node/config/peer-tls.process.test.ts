@@ -13,7 +13,7 @@ import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig, PeerTlsConfig } from '../../../node/config/schema.ts';
 import { watchConfigFile } from '../../../node/config/watch.ts';
 import { CertificateAuthority, type CertificateWish, EXPIRED, placeCertificate } from '../../certificates.ts';
-import { writeAtomically } from '../../kube/pod-mounts.ts';
+import { writeAtomically } from '../../kube/kubelet/pod-mounts.ts';
 import { sampleConfig } from './sample-config.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-peer-tls-'));

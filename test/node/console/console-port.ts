@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { type HttpRequest, type HttpResponse, httpRequest } from '../../../node/client/http-request.ts';
 import type { ConsoleTable } from '../../../node/config/console.ts';
 import type { ConsoleSource } from '../../../node/console/server.ts';
-import { ConsoleListener } from '../../../node/main/console-listener.ts';
+import { ConsoleListener } from '../../../node/main/listeners/console-listener.ts';
 import { createLog } from '../../../node/main/log.ts';
 import { reservePort } from '../../support/ports.ts';
 import { eventually } from '../../support/wait.ts';

@@ -23,11 +23,13 @@ test('a core lets 256 control requests wait and answers SlowDown to more', async
     config: engineConfig(config),
     // What is slow here is meant to be.
     tables: nodeTables({ ...config, log: { ...config.log, slow_request_ms: 0 } }),
-    handlers: () => ({ request: async () => {
-      arrived += 1;
-      await release.promise;
-      return { status: 200, headers: { 'content-type': 'application/xml' }, body: '<ListAllMyBucketsResult/>' };
-    } }),
+    handlers: () => ({
+      request: async () => {
+        arrived += 1;
+        await release.promise;
+        return { status: 200, headers: { 'content-type': 'application/xml' }, body: '<ListAllMyBucketsResult/>' };
+      },
+    }),
     onNotice: (notice) => assert.fail(notice.message),
     onFault: (_request, error) => assert.fail(String(error)),
   });

@@ -27,13 +27,15 @@ test('a silent control plane stops control requests only', async () => {
     tables: nodeTables({ ...config, log: { ...config.log, slow_request_ms: 0 } }),
     handlers: (primitives) => {
       const route = s3Router({ primitives, region: 'us-east-1', owner: { id: 'o', displayName: 'o' } }, () => undefined);
-      return { request: async (request) => {
-        if (request.method === 'GET' && request.bucket === undefined) {
-          listArrived.resolve();
-          await silenceEnded.promise;
-        }
-        return await route(request);
-      } };
+      return {
+        request: async (request) => {
+          if (request.method === 'GET' && request.bucket === undefined) {
+            listArrived.resolve();
+            await silenceEnded.promise;
+          }
+          return await route(request);
+        },
+      };
     },
     onNotice: (notice) => assert.fail(notice.message),
     onFault: (_request, error) => assert.fail(String(error)),

@@ -112,8 +112,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
   await context.test('the log gets what the client does not, once a minute', async () => {
     const lines: string[] = [];
     const keys = keyAnswers({ config: () => settings, nowMs: () => nowMs, warn: (_event, { reason }) => lines.push(reason) });
-    for (const name of ['one', 'two'])
-      assert.equal((await keys.answer({ name })).body, 'The key management service has no such key');
+    for (const name of ['one', 'two']) assert.equal((await keys.answer({ name })).body, 'The key management service has no such key');
     assert.deepEqual(lines, [`${vault.address}/v1/transit/datakey/plaintext/one returned status 400: encryption key not found`]);
   });
 

@@ -33,7 +33,7 @@ const POLICY = '{"expiration":"2100-01-01T00:00:00Z","conditions":[{"bucket":"bu
 const requests: Partial<Record<OperationName, readonly ControlRequest[]>> = {
   PostObject: [
     controlRequest('POST', '/bucket/key', {
- isForm: true,
+      isForm: true,
       headers: { 'field-key': 'key', 'field-policy': Buffer.from(POLICY).toString('base64') },
     }),
   ],

@@ -10,6 +10,7 @@ import { readAppliedSecrets } from '../../../operator/observe/applied-config.ts'
 import { observeNode } from '../../../operator/observe/nodes.ts';
 import { observePod } from '../../../operator/observe/pods.ts';
 import { planCluster } from '../../../operator/plan/members/plan-cluster.ts';
+import { WAIT_TIMEOUT_MS } from '../../support/wait.ts';
 import { sampleCandidates, sampleCluster, samplePlanInput, sampleSecrets } from '../sample-cluster.ts';
 
 const ready = [{ type: 'Ready', status: 'True' }];
@@ -140,11 +141,11 @@ test('a missing or invalid response from a member is reported without an excepti
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const member = { id: 3, pool: 'p0', nodeName: 'gpu-1', address: '127.0.0.1', zone: '' };
-  const answer = await fetchAnswer(member, { adminPort: port, token: 'token', timeoutMs: 1000, nowMs: () => 7 });
+  const answer = await fetchAnswer(member, { adminPort: port, token: 'token', timeoutMs: WAIT_TIMEOUT_MS, nowMs: () => 7 });
   assert.equal(answer.info, undefined);
   assert.match(answer.error ?? '', /returned invalid JSON/);
   assert.deepEqual(answer.view, { nodeId: 3, atMs: 7, sets: [] });
-  const refused = await fetchAnswer(member, { adminPort: port, token: 'wrong', timeoutMs: 1000, nowMs: () => 7 });
+  const refused = await fetchAnswer(member, { adminPort: port, token: 'wrong', timeoutMs: WAIT_TIMEOUT_MS, nowMs: () => 7 });
   assert.match(refused.error ?? '', /returned status 401/);
   assert.equal(refused.view, undefined);
   server.closeAllConnections();

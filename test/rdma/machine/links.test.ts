@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { scratchFolder } from '../../drive/torture.ts';
 import { clientOf } from '../../node/engine/node-process.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { bootRdmaMachine } from './machine.ts';
 import { patternByte } from './pair-client.ts';
 import { twoNodes } from './two-nodes.ts';
@@ -36,14 +37,14 @@ test('blocks go from node to node over RoCE, and over the link when there is no 
     });
   };
   // The first bytes find libfabric being loaded, and go over the link.
-  for (let round = 1; (await moved()).some((bytes) => bytes === 0); round++) {
-    assert.ok(
-      round < 30,
-      `${await ask('/v1/info')}\n${(await ask('/metrics')).match(/^openlake_(peer_)?rdma.*$/gm)?.join('\n')}\n${machine.said()}`,
-    );
+  const movesByRdma = async (): Promise<boolean> => {
     await client.send(new PutObjectCommand({ ...stored, Body }));
     assert.ok(await read());
-  }
+    return (await moved()).every((bytes) => bytes > 0);
+  };
+  const explain = async (): Promise<string> =>
+    `${await ask('/v1/info')}\n${(await ask('/metrics')).match(/^openlake_(peer_)?rdma.*$/gm)?.join('\n')}\n${machine.said()}`;
+  await waitUntil('blocks to move by RDMA in both directions', movesByRdma, explain);
   assert.match(await ask('/v1/info'), /rxa/);
 
   machine.send('kill');

@@ -1,4 +1,4 @@
-//! Replies about delete markers and version IDs. `test/cluster/versions.test.ts` tests versioning with the real store.
+//! Replies about delete markers and version IDs. `test/cluster/s3/versions.test.ts` tests versioning with the real store.
 
 use crate::client::Ask;
 use crate::world::{World, with_server};

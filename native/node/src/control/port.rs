@@ -11,7 +11,6 @@ use crate::control::ControlPlane;
 use crate::control::line::Line;
 use crate::control::log_limit::LogLimit;
 use crate::control::message::ControlMessage;
-use bytes::Bytes;
 use futures_channel::oneshot;
 use futures_util::future::LocalBoxFuture;
 use openlake_http::{Control, ControlReply, ControlRequest, KeyUse, NoReply, SlowRequest};

@@ -169,7 +169,13 @@ async fn was_filled(node: &Node, slot: SlotId) -> Result<bool, String> {
         return Ok(false);
     }
     let serving = data_core::serving().ok_or("the node is starting")?;
-    serving.storage.store().ok_or("a folder has no slots")?.was_filled(slot).await
+    serving
+        .storage
+        .store()
+        .ok_or("a folder has no slots")?
+        .drives
+        .was_filled(slot)
+        .await
 }
 
 /// Adds a drive to this core and notifies all cores.

@@ -127,13 +127,13 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
         listening.map_err(|error| format!("cannot serve S3 on {address}: {error}"))?;
     }
     let settling = store.clone();
-    runtime.spawn(async move { settling.resolve_loop().await });
+    runtime.spawn(async move { settling.reconciler.resolve_loop().await });
     let healing = store.clone();
-    runtime.spawn(async move { healing.heal_loop(HealOptions::default()).await });
+    runtime.spawn(async move { healing.drives.heal_loop(HealOptions::default()).await });
     let refreshing = store.clone();
-    runtime.spawn(async move { refreshing.cache_limits_loop().await });
+    runtime.spawn(async move { refreshing.reconciler.cache_limits_loop().await });
     let (expiring, control_plane) = (store.clone(), node.control_plane.clone());
-    runtime.spawn(async move { expiring.lifecycle_loop(&|line| control_plane.log(line)).await });
+    runtime.spawn(async move { expiring.lifecycle.run(&|line| control_plane.log(line)).await });
     if core == 0 {
         runtime.spawn(missing::keep_looking(runtime.clone(), node.clone()));
     }

@@ -1,0 +1,34 @@
+/** Logs how the data plane runs, and then the changes of its drives, CPUs and RDMA devices. */
+import { availableParallelism } from 'node:os';
+import type { NodeConfig } from '../../config/schema.ts';
+import { every } from '../../engine/clock.ts';
+import type { Engine } from '../../engine/engine.ts';
+import type { Log } from '../log.ts';
+import { cpuWatch } from './cpu-watch.ts';
+import { driveWatch } from './drive-watch.ts';
+import { rdmaWatch } from './rdma-watch.ts';
+
+const LOOK_EVERY_MS = 2_000;
+
+type Watchers = { readonly log: Log; readonly onStatus: (status: Awaited<ReturnType<Engine['status']>>) => void };
+
+/** Watches until the result is disposed. `onStatus` gets every status that is read. */
+export async function watchStatus(engine: Engine, { io }: NodeConfig, { log, onStatus }: Watchers): Promise<Disposable> {
+  const first = await engine.status();
+  onStatus(first);
+  const { engineKind, engineReason: reason, cores, boot, drives } = first;
+  log.info('data plane runs', { engine: engineKind, reason, cores, processors: availableParallelism(), boot });
+  const watchDrives = driveWatch(log);
+  watchDrives(drives);
+  const watchCpus = io.cores === 'auto' ? cpuWatch(log, cores) : () => undefined;
+  const watchRdma = rdmaWatch(log);
+  const look = async (): Promise<void> => {
+    watchCpus();
+    const now = await engine.status();
+    watchDrives(now.drives);
+    watchRdma(now.rdma);
+    onStatus(now);
+  };
+  // An engine that is ending answers nothing any more.
+  return every(LOOK_EVERY_MS, () => void look().catch(() => undefined), { background: true });
+}

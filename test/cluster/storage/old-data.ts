@@ -1,0 +1,165 @@
+/**
+ * The drives that released versions wrote, and the checks of what a client reads from them.
+ *
+ * test/fixtures/old-data holds, for each released version, the data directory of a local cluster whose processes were all killed
+ * while it was in use (COMMIT.tar.zst, sparse files), and what a client must read from it ever after (COMMIT.json).
+ */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import {
+  type CompletedPart,
+  CompleteMultipartUploadCommand,
+  GetBucketVersioningCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListBucketsCommand,
+  ListPartsCommand,
+  paginateListObjectsV2,
+  S3Client,
+} from '@aws-sdk/client-s3';
+import { until } from '../../node/engine/node-process.ts';
+import { runProgram, startClusterIn, type TestCluster } from '../cluster.ts';
+import { rawClient } from '../signed-request.ts';
+
+const fixtures = join(import.meta.dirname, '..', '..', 'fixtures', 'old-data');
+
+type StoredObject = {
+  readonly bucket: string;
+  readonly key: string;
+  readonly size: number;
+  readonly sha256: string;
+  readonly etag: string;
+  readonly type: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly modified: string;
+  readonly checksums: Readonly<Record<string, string>>;
+  /** Sizes of the parts of an upload. */
+  readonly parts?: readonly number[];
+};
+
+type Wanted = {
+  readonly buckets: readonly string[];
+  readonly objects: readonly StoredObject[];
+  readonly absent: readonly { readonly bucket: string; readonly key: string }[];
+  /** Objects whose content is the number in their key. */
+  readonly many: { readonly bucket: string; readonly prefix: string; readonly count: number };
+  readonly uploads: readonly {
+    readonly bucket: string;
+    readonly key: string;
+    readonly id: string;
+    readonly parts: CompletedPart[];
+    readonly sha256: string;
+  }[];
+  /** Calls about versions, locks, encryption, settings and identities, with their replies. */
+  readonly answers?: readonly unknown[];
+};
+
+export function clientOf({ env }: TestCluster): S3Client {
+  return new S3Client({
+    endpoint: env['AWS_ENDPOINT_URL'] as string,
+    region: env['AWS_REGION'] as string,
+    forcePathStyle: true,
+    credentials: { accessKeyId: env['AWS_ACCESS_KEY_ID'] as string, secretAccessKey: env['AWS_SECRET_ACCESS_KEY'] as string },
+  });
+}
+
+/** What a client sees of an object, in the words of the fixture. */
+async function read(client: S3Client, { bucket: Bucket, key: Key, parts }: StoredObject): Promise<StoredObject> {
+  const reply = await client.send(new GetObjectCommand({ Bucket, Key, ChecksumMode: 'ENABLED' }));
+  const bytes = (await reply.Body?.transformToByteArray()) ?? new Uint8Array();
+  const checksums = Object.entries(reply).filter(([name]) => name.startsWith('Checksum'));
+  const head = async (PartNumber: number): Promise<number> =>
+    (await client.send(new HeadObjectCommand({ Bucket, Key, PartNumber }))).ContentLength ?? -1;
+  return {
+    bucket: Bucket,
+    key: Key,
+    size: bytes.length,
+    sha256: createHash('sha256').update(bytes).digest('hex'),
+    etag: reply.ETag ?? '',
+    type: reply.ContentType ?? '',
+    metadata: reply.Metadata ?? {},
+    modified: (reply.LastModified ?? new Date(0)).toISOString().replace('.000Z', '+00:00'),
+    checksums: Object.fromEntries(checksums) as Record<string, string>,
+    ...(parts === undefined ? {} : { parts: await Promise.all(parts.map((_, index) => head(index + 1))) }),
+  };
+}
+
+export async function isAsItWas(client: S3Client, wanted: Wanted): Promise<void> {
+  const { Buckets = [] } = await client.send(new ListBucketsCommand({}));
+  assert.deepEqual(
+    Buckets.map(({ Name }) => Name),
+    wanted.buckets.toSorted(),
+  );
+  for (const object of wanted.objects) assert.deepEqual(await read(client, object), object);
+  for (const { bucket, key } of wanted.absent) {
+    await assert.rejects(client.send(new HeadObjectCommand({ Bucket: bucket, Key: key })), { name: 'NotFound' }, `${key} is back`);
+  }
+  const { bucket: Bucket, prefix: Prefix, count } = wanted.many;
+  const keys: string[] = [];
+  for await (const page of paginateListObjectsV2({ client }, { Bucket, Prefix }))
+    keys.push(...(page.Contents ?? []).map(({ Key }) => Key ?? ''));
+  assert.equal(keys.length, count);
+  for (const Key of keys.filter((_, index) => index % 37 === 0)) {
+    const { Body } = await client.send(new GetObjectCommand({ Bucket, Key }));
+    assert.equal(await Body?.transformToString(), String(Number(basename(Key))));
+  }
+}
+
+/** What the buckets use is known, though those who wrote the drives did not count it. */
+export async function isCounted(client: S3Client, cluster: TestCluster, { buckets }: Wanted): Promise<void> {
+  using raw = rawClient(cluster.env);
+  for (const Bucket of buckets) {
+    // The counts of a versioned bucket include what a list of objects does not show.
+    if ((await client.send(new GetBucketVersioningCommand({ Bucket }))).Status !== undefined) continue;
+    const sizes: number[] = [];
+    for await (const page of paginateListObjectsV2({ client }, { Bucket }))
+      sizes.push(...(page.Contents ?? []).map(({ Size }) => Size ?? 0));
+    const wanted = [String(sizes.length), String(sizes.reduce((sum, size) => sum + size, 0))];
+    await until(
+      async () => {
+        const { headers } = await raw.send('HEAD', `/${Bucket}`);
+        return headers['x-rgw-object-count'] === wanted[0] && headers['x-rgw-bytes-used'] === wanted[1];
+      },
+      `bucket ${Bucket} to be counted: ${wanted.join(' objects, ')} bytes`,
+    );
+  }
+}
+
+/** An upload that was in progress when the processes died can be finished. */
+export async function finishUploads(client: S3Client, wanted: Wanted): Promise<void> {
+  for (const { bucket: Bucket, key: Key, id: UploadId, parts, sha256 } of wanted.uploads) {
+    const { Parts = [] } = await client.send(new ListPartsCommand({ Bucket, Key, UploadId }));
+    assert.deepEqual(
+      Parts.map(({ ETag }) => ETag),
+      parts.map(({ ETag }) => ETag),
+    );
+    await client.send(new CompleteMultipartUploadCommand({ Bucket, Key, UploadId, MultipartUpload: { Parts: parts } }));
+    const { Body } = await client.send(new GetObjectCommand({ Bucket, Key }));
+    const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array();
+    assert.equal(createHash('sha256').update(bytes).digest('hex'), sha256);
+  }
+}
+
+export async function checkRecords(cluster: TestCluster, commit: string, step: 'read' | 'change'): Promise<void> {
+  const { code, stdout, stderr } = await cluster.python('old_records.py', step, join(fixtures, `${commit}.json`));
+  assert.equal(code, 0, stdout + stderr);
+}
+
+export const commits: readonly string[] = readdirSync(fixtures).flatMap((name) =>
+  name.endsWith('.json') ? [basename(name, '.json')] : [],
+);
+
+export function wantedOf(commit: string): Wanted {
+  return JSON.parse(readFileSync(join(fixtures, `${commit}.json`), 'utf8')) as Wanted;
+}
+
+/** Starts a cluster on a copy of the drives that a commit wrote. */
+export async function startOldCluster(commit: string): Promise<TestCluster> {
+  const dataFolder = mkdtempSync(join(tmpdir(), 'openlake-old-'));
+  const unpacked = await runProgram('tar', { args: ['-C', dataFolder, '--zstd', '-xf', join(fixtures, `${commit}.tar.zst`)] });
+  assert.equal(unpacked.code, 0, unpacked.stderr);
+  return await startClusterIn(dataFolder);
+}
