@@ -449,6 +449,15 @@ export type GrantCounters = {
   readonly waitSeconds: number;
 };
 
+/** A use of an access key or a role. */
+export type KeyUse = {
+  /** An access key, or the id of a role. */
+  readonly who: string;
+  readonly atSeconds: number;
+  readonly service: string;
+  readonly region: string;
+};
+
 /** Request latency histograms. */
 export type Latencies = {
   /** Upper bounds of the buckets, in microseconds; the last bucket has none. */
@@ -479,6 +488,12 @@ export type LiveConfig = {
   /** Absent: not paused, and without a rate limit. */
   readonly rebalance?: RebalanceConfig | undefined;
   readonly masterKeys: readonly MasterKeyConfig[];
+};
+
+/** Where the cluster's access log is to be delivered. */
+export type LogTarget = {
+  readonly bucket: string;
+  readonly prefix: string;
 };
 
 /** A key that wraps the data keys of objects. */
@@ -607,7 +622,7 @@ export type PortStatus = {
 
 /** All events since the last `take`. */
 export type RawBatch = {
-  readonly requests: readonly RawRequest[];
+  readonly messages: readonly RawMessage[];
   readonly completions: readonly RawCompletion[];
   readonly notices: readonly Notice[];
 };
@@ -710,6 +725,15 @@ export type RawMarker = {
   readonly lastModifiedMs: number;
 };
 
+/** Has one of the optional fields. The reply must name the id. */
+export type RawMessage = {
+  readonly id: number;
+  readonly request?: RawRequest | undefined;
+  readonly logTarget?: LogTarget | undefined;
+  readonly serviceKey?: WantedServiceKey | undefined;
+  readonly keyUse?: KeyUse | undefined;
+};
+
 /** A part of an upload. Requests have only its number and ETag. */
 export type RawPart = {
   readonly number: number;
@@ -730,11 +754,11 @@ export type RawQuery = {
   readonly limit: number;
 };
 
-/** A request for the control plane. */
+/** The request of a client. */
 export type RawRequest = {
-  readonly id: number;
   readonly requestId: string;
   readonly method: string;
+  readonly isForm: boolean;
   readonly bucket?: string | undefined;
   readonly key?: string | undefined;
   /** Name, value, name, value, ... */
@@ -887,6 +911,14 @@ export type Usage = {
   readonly buckets: readonly BucketUsage[];
   /** Erasure sets that are not included, because none of their drives reported. */
   readonly missingSets: number;
+};
+
+/** A key of the key management service. */
+export type WantedServiceKey = {
+  /** Empty: the configured one. */
+  readonly name: string;
+  /** The wrapped key of an object. Absent: a new key. */
+  readonly sealed?: string | undefined;
 };
 
 /** `WorkCounts` of native/io, summed over all cores. */

@@ -1,10 +1,9 @@
 //! The requests, call results and arguments that are exchanged with JavaScript, and their conversions.
 
-use crate::access::{AccessTerms, terms_object};
 use crate::hex::{hex16, to_hex};
 use crate::message::{RawMessage, message_object};
 use crate::primitives::{CompleteTerms, ListQuery};
-use crate::queue::{Asked, Batch, Completed, Found, Notice, Payload, RawDeletion};
+use crate::queue::{Batch, Completed, Found, Notice, Payload, RawDeletion};
 use crate::status::EngineStatus;
 use crate::usage::{Usage, usage_object};
 use napi::bindgen_prelude::Buffer;

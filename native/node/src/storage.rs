@@ -16,8 +16,14 @@ pub enum Storage {
     Folder(Folder),
 }
 
-/// Calls the same method of whichever it is.
+/// Calls the same method of whichever it is. A folder is its own catalog.
 macro_rules! either {
+    ($storage:expr, catalog.$name:ident($($argument:expr),*)) => {
+        match $storage {
+            Storage::Drives(store) => store.catalog.$name($($argument),*).await,
+            Storage::Folder(folder) => folder.$name($($argument),*).await,
+        }
+    };
     ($storage:expr, $name:ident($($argument:expr),*)) => {
         match $storage {
             Storage::Drives(store) => store.$name($($argument),*).await,

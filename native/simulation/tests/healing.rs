@@ -110,7 +110,7 @@ fn a_replaced_drive_is_filled_and_two_others_may_then_be_lost() {
     cluster.start(2);
     assert!(cluster.wait_until_serving(LIMIT));
     wait_filled(&mut cluster, 2);
-    let status = store(&cluster, 2).heal_status();
+    let status = store(&cluster, 2).drives.heal_status();
     let status = status.values().next().expect("a drive has a status");
     assert!(status.objects >= 40 && status.bytes > 4_000_000, "{status:?}");
     assert_eq!((status.state(), status.shards_all), ("whole", 4), "{status:?}");
@@ -183,7 +183,7 @@ fn a_fill_resumes_where_it_was_interrupted() {
     cluster.start(1);
     assert!(cluster.wait_until_serving(LIMIT));
     wait_filled(&mut cluster, 1);
-    let status = store(&cluster, 1).heal_status();
+    let status = store(&cluster, 1).drives.heal_status();
     let healed = status.values().next().map_or(0, |status| status.objects);
     assert!(healed < COUNT as u64 - 400, "{healed} objects were filled again after the restart");
     assert!(reads_all(&mut cluster, 1, bucket, COUNT));

@@ -38,7 +38,9 @@ fn a_drive_that_hangs_costs_little_and_its_neighbour_works_on() {
     let serving = cluster.serving(0).expect("node 0 serves");
     let (store, runtime) = (serving.store, serving.runtime.clone());
     let creating = store.clone();
-    let bucket = cluster.run_on(&runtime, LIMIT, async move { creating.create_bucket("b").await.expect("a bucket") });
+    let bucket = cluster.run_on(&runtime, LIMIT, async move {
+        creating.catalog.create_bucket("b").await.expect("a bucket")
+    });
     let bucket = bucket.expect("in time");
 
     cluster.set_drive_hangs(NODE, HUNG, true);

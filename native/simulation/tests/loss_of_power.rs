@@ -37,7 +37,7 @@ fn read_what_is_left(data: u8, parity: u8) {
     cluster.end_bootstrap();
     let (writing, runtime) = (store(&cluster, 0), cluster.serving(0).expect("node 0 serves").runtime);
     let bucket = cluster.run_on(&runtime, LIMIT, async move {
-        let bucket = writing.create_bucket("b").await.expect("a bucket");
+        let bucket = writing.catalog.create_bucket("b").await.expect("a bucket");
         for number in 0..OBJECTS {
             let target = PutTarget {
                 bucket,

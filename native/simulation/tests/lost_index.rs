@@ -76,7 +76,7 @@ fn a_node_serves_while_one_of_its_drives_rebuilds_its_index() {
     let filling = store(&cluster, 0);
     let runtime = cluster.serving(0).expect("node 0 serves").runtime;
     let bucket = cluster.run_on(&runtime, LIMIT, async move {
-        let bucket = filling.create_bucket("b").await.expect("a bucket");
+        let bucket = filling.catalog.create_bucket("b").await.expect("a bucket");
         put_all(filling, bucket, 0..BEFORE).await;
         bucket
     });
@@ -157,7 +157,7 @@ fn a_node_serves_although_one_of_its_drives_hangs_from_the_start() {
     assert!(cluster.lacks_drives(NODE));
     let (coordinator, runtime) = (store(&cluster, NODE), cluster.serving(NODE).expect("it serves").runtime);
     let read = cluster.run_on(&runtime, LIMIT, async move {
-        let bucket = coordinator.create_bucket("b").await.expect("a bucket");
+        let bucket = coordinator.catalog.create_bucket("b").await.expect("a bucket");
         put_all(coordinator.clone(), bucket, 0..20).await;
         reads_all(coordinator, bucket, 0..20).await
     });

@@ -1,5 +1,6 @@
 //! Slow and idle clients do not close a server to others. In simulated time, over a real coordinator and its memory for bodies.
 
+#[allow(dead_code, reason = "these tests use only the simulated drives")]
 #[path = "../../../object/tests/support/mod.rs"]
 mod support;
 

@@ -69,7 +69,12 @@ fn miss_writes(cluster: &mut Cluster, bucket: BucketView, end: usize) -> u64 {
 }
 
 fn healed_and_state(cluster: &Cluster) -> (u64, &'static str) {
-    let status = store(cluster, 3).heal_status().into_values().next().expect("a drive has a status");
+    let status = store(cluster, 3)
+        .drives
+        .heal_status()
+        .into_values()
+        .next()
+        .expect("a drive has a status");
     (status.objects, status.state())
 }
 
