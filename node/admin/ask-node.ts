@@ -9,7 +9,7 @@ import { httpRequest } from '../client/http-request.ts';
 import { joinEndpoint } from '../config/check.ts';
 import { messageOf } from '../text/message-of.ts';
 
-const MAXIMUM_REPLY_BYTES = 16 * 2 ** 20;
+const MAX_REPLY_BYTES = 16 * 2 ** 20;
 
 export type NodeReply = {
   /** 0: no response; `text` has the reason. */
@@ -45,7 +45,7 @@ async function ask({ address, port, route, token, timeoutMs, agents }: AdminCall
     const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(address, port)}${route}`, {
       ...request,
       connection: agents?.[scheme],
-      maximumBytes: MAXIMUM_REPLY_BYTES,
+      maximumBytes: MAX_REPLY_BYTES,
     });
     return { status, text: body };
   } catch (error) {

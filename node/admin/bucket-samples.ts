@@ -9,7 +9,7 @@ import type { NodeState } from './node-state.ts';
 import { sample } from './samples.ts';
 
 /** Bounds the cardinality: each bucket has up to eight series. */
-const MAXIMUM_BUCKETS = 1000;
+const MAX_BUCKETS = 1000;
 /** No bucket has this name. */
 const OTHERS = '(others)';
 /** Usage is normally cached. The other metrics must not wait for the drives. */
@@ -24,8 +24,8 @@ export async function bucketSamples(state: NodeState, status: EngineStatus): Pro
   const caches = usage.buckets.flatMap(cacheSamplesOf);
   if (usage.missingSets > 0) return caches;
   const sorted = usage.buckets.toSorted((left, right) => right.bytes - left.bytes);
-  const rest = sorted.slice(MAXIMUM_BUCKETS);
-  return [...sorted.slice(0, MAXIMUM_BUCKETS), ...(rest.length === 0 ? [] : [together(rest)])].flatMap(samplesOf).concat(caches);
+  const rest = sorted.slice(MAX_BUCKETS);
+  return [...sorted.slice(0, MAX_BUCKETS), ...(rest.length === 0 ? [] : [together(rest)])].flatMap(samplesOf).concat(caches);
 }
 
 function cacheSamplesOf({ name: bucket, cache }: BucketUsage): Sample[] {

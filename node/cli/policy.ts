@@ -16,7 +16,7 @@ Lists managed policies and their attachments, prints the policy NAME, or changes
   --delete           delete the policy, which must not be attached`;
 
 /** IAM keeps no more versions of a policy. */
-const MAXIMUM_VERSIONS = 5;
+const MAX_VERSIONS = 5;
 const WORDS = { user: 'User', group: 'Group', role: 'Role' } as const;
 
 type Holder = { readonly word: (typeof WORDS)[keyof typeof WORDS]; readonly name: string };
@@ -63,7 +63,7 @@ async function forgetVersions(iam: IamClient, PolicyArn: string, { keep }: { rea
 /** Returns the policy's ARN. */
 async function write(iam: IamClient, { name, arn }: { readonly name: string; readonly arn: string | undefined }, PolicyDocument: string) {
   if (arn === undefined) return (await iam.call('CreatePolicy', { PolicyName: name, PolicyDocument })).only('Policy').text('Arn');
-  await forgetVersions(iam, arn, { keep: MAXIMUM_VERSIONS - 2 });
+  await forgetVersions(iam, arn, { keep: MAX_VERSIONS - 2 });
   await iam.call('CreatePolicyVersion', { PolicyArn: arn, PolicyDocument, SetAsDefault: 'true' });
   return arn;
 }

@@ -26,7 +26,7 @@ directory or a block device that no node has open. It changes no data.
   --resource    print an OpenLakeCluster that adopts the drives, as JSON
   --help        show this help`;
 
-const MAXIMUM_SURVEY_BYTES = 64 * 1024 * 1024;
+const MAX_SURVEY_BYTES = 64 * 1024 * 1024;
 
 const options = {
   survey: { type: 'boolean' },
@@ -38,7 +38,7 @@ const options = {
 
 function readSurveys(file: string): Survey[] {
   try {
-    const text = readTextFile(file, { maximumBytes: MAXIMUM_SURVEY_BYTES, onlyFiles: false });
+    const text = readTextFile(file, { maximumBytes: MAX_SURVEY_BYTES, onlyFiles: false });
     const { value, problems } = check(Type.Array(SurveySchema), JSON.parse(text));
     if (problems.length > 0) throw new Error(problems.slice(0, 3).map(describeProblem).join('; '));
     const surveys = value as Survey[];

@@ -26,7 +26,7 @@ export class Unshown {
 }
 
 /** A longer list helps no user, and a file crafted to have a million problems must not take long. */
-const MAXIMUM_PROBLEMS = 100;
+const MAX_PROBLEMS = 100;
 
 /** The part of JSON Schema that the walk understands, plus `expected`, `sensitive` (see above) and `unit`. */
 type Schema = {
@@ -80,7 +80,7 @@ export function describeProblem(problem: Problem): string {
 type Place = { readonly path: string; readonly problems: Problem[]; readonly root: Schema };
 
 function walk(schema: Schema, given: unknown, place: Place): unknown {
-  if (place.problems.length >= MAXIMUM_PROBLEMS) return given;
+  if (place.problems.length >= MAX_PROBLEMS) return given;
   const value = given === undefined ? structuredClone(schema.default) : given;
   if (schema.anyOf !== undefined) return walkAny(schema, value, place);
   switch (schema.type) {
@@ -126,7 +126,7 @@ function walkObject(schema: Schema, value: unknown, place: Place): unknown {
     if (Object.hasOwn(properties, key)) continue;
     if (typeof schema.additionalProperties === 'object') {
       result[key] = walk(schema.additionalProperties, given[key], { ...place, path: join(place.path, key) });
-    } else if (schema.additionalProperties === false && place.problems.length < MAXIMUM_PROBLEMS) {
+    } else if (schema.additionalProperties === false && place.problems.length < MAX_PROBLEMS) {
       place.problems.push({
         path: join(place.path, shownKey(key)),
         value: new Unshown(' is an unknown key'),

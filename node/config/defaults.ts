@@ -56,7 +56,7 @@ export const LOG_BUCKET_PATTERN = '^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/[!-~]{0,51
 export const MINIMUM_CAPACITY_BYTES = 64 * 1024 * 1024;
 
 /** Quorum size and repair cost grow with the set, and storage efficiency improves little beyond 16 drives. */
-export const MAXIMUM_SET_SIZE = 16;
+export const MAX_SET_SIZE = 16;
 
 const OCTET = '(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])';
 /** A range of IPv4 or IPv6 addresses in CIDR notation, or one address. */

@@ -13,7 +13,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { readTextFile } from '../text/text-file.ts';
 import { LATER_FILE } from './later-keys.ts';
-import { appendFile, appendLaterKeys, MAXIMUM_CONFIG_BYTES, parseToml } from './toml.ts';
+import { appendFile, appendLaterKeys, MAX_CONFIG_BYTES, parseToml } from './toml.ts';
 
 /** Of the shared part; no node can have this name. */
 export const SHARED_FILE = '_cluster.toml';
@@ -47,7 +47,7 @@ export function joinParts(own: string, shared: string): string {
 
 function readPart(file: string): string {
   // A running node reads it again and again.
-  return readTextFile(file, { maximumBytes: MAXIMUM_CONFIG_BYTES, onlyFiles: true });
+  return readTextFile(file, { maximumBytes: MAX_CONFIG_BYTES, onlyFiles: true });
 }
 
 function includedFile(text: string): string | undefined {

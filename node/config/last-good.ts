@@ -10,7 +10,7 @@ import type { NodeFiles } from './node-files.ts';
 import { stateFile } from './state-file.ts';
 
 /** A configuration, three files of certificates, and what JSON adds. */
-const MAXIMUM_BYTES = 16 * 1024 * 1024;
+const MAX_BYTES = 16 * 1024 * 1024;
 
 export function lastGoodPath(configFile: string): string {
   return stateFile(configFile, 'last-good');
@@ -20,7 +20,7 @@ export function lastGoodPath(configFile: string): string {
 export function readLastGood(configFile: string): NodeFiles | undefined {
   const place = lastGoodPath(configFile);
   if (!existsSync(place)) return undefined;
-  const found: unknown = JSON.parse(readTextFile(place, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true }));
+  const found: unknown = JSON.parse(readTextFile(place, { maximumBytes: MAX_BYTES, onlyFiles: true }));
   if (!isNodeFiles(found)) throw new Error(`${place} has unexpected content`);
   return found;
 }

@@ -14,7 +14,7 @@ import type { NodeConfig } from './schema.ts';
 /** A release that knows no moves would misread the weights of a record that has a placement epoch. */
 const FORMATS = { plain: 1, moved: 2 } as const;
 /** Far above the 8,192 slots of the largest configuration. */
-const MAXIMUM_JSON_BYTES = 16 * 1024 * 1024;
+const MAX_JSON_BYTES = 16 * 1024 * 1024;
 
 const Count = Type.Integer({ minimum: 0, maximum: 4294967295 });
 const Text = Type.String({ maxLength: 4096 });
@@ -99,7 +99,7 @@ export function encodeLayoutRecord(record: LayoutRecord): Buffer {
 
 /** Throws if the bytes are not a record that this release understands. */
 export function decodeLayoutRecord(bytes: Uint8Array): LayoutRecord {
-  return checkLayoutRecord(JSON.parse(gunzipSync(bytes, { maxOutputLength: MAXIMUM_JSON_BYTES }).toString()));
+  return checkLayoutRecord(JSON.parse(gunzipSync(bytes, { maxOutputLength: MAX_JSON_BYTES }).toString()));
 }
 
 /** Validates a record that was read as JSON. Throws with the field that is wrong. */

@@ -7,7 +7,7 @@ export type NamedFile = { readonly text: string } | { readonly problem: string }
 export type NamedFiles = Readonly<Record<string, NamedFile>>;
 
 /** Far more than the longest chain, or the CA bundle of an operating system. */
-const MAXIMUM_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 
 export function readNamedFiles(paths: readonly string[]): NamedFiles {
   return Object.fromEntries(paths.map((file) => [file, readNamedFile(file)]));
@@ -15,7 +15,7 @@ export function readNamedFiles(paths: readonly string[]): NamedFiles {
 
 function readNamedFile(file: string): NamedFile {
   try {
-    return { text: readTextLossily(file, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true }) };
+    return { text: readTextLossily(file, { maximumBytes: MAX_BYTES, onlyFiles: true }) };
   } catch (error) {
     return { problem: messageOf(error) };
   }

@@ -5,11 +5,11 @@
  */
 
 /** Longer ones are no misspelt keys of ours, and comparing them would take long. */
-const MAXIMUM_KEY_CHARACTERS = 31;
+const MAX_KEY_CHARACTERS = 31;
 
 /** The key as a message may name it. */
 export function shownKey(key: string): string {
-  return key.length <= MAXIMUM_KEY_CHARACTERS && /^[A-Za-z][-\w ./]*$/.test(key) ? key : `(a key of ${key.length} characters)`;
+  return key.length <= MAX_KEY_CHARACTERS && /^[A-Za-z][-\w ./]*$/.test(key) ? key : `(a key of ${key.length} characters)`;
 }
 
 /** The nearest of the known keys, else where this one belongs, else all known ones. */
@@ -21,7 +21,7 @@ export function expectedKey(key: string, options: { readonly known: readonly str
 
 /** The known key with the smallest edit distance, if it is near enough to be what was meant. */
 export function nearestKey(key: string, known: readonly string[]): string | undefined {
-  if (key.length > 2 * MAXIMUM_KEY_CHARACTERS) return undefined;
+  if (key.length > 2 * MAX_KEY_CHARACTERS) return undefined;
   let best: { readonly name: string; readonly distance: number } | undefined;
   for (const name of known) {
     const distance = editDistance(key.toLowerCase(), name.toLowerCase());

@@ -8,7 +8,7 @@
  *     fallback   the default of an optional key. Unlike `default` it is never rendered, because older nodes reject keys they do not know
  */
 import { Type } from 'typebox';
-import { MOST_MOVES } from '../layout/moves.ts';
+import { MAX_MOVES } from '../layout/moves.ts';
 import { Console } from './console.ts';
 import {
   DEFAULT_ADMIN_PORT,
@@ -16,7 +16,7 @@ import {
   DEFAULT_REGION,
   DEFAULT_S3_PORT,
   DEFAULT_WEIGHT,
-  MAXIMUM_SET_SIZE,
+  MAX_SET_SIZE,
   MINIMUM_CAPACITY_BYTES,
 } from './defaults.ts';
 import { closed, Io, Limits, Log, live, Name, Network, S3 } from './settings.ts';
@@ -309,13 +309,13 @@ const ErasureSet = Type.Object(
     /** The pool of the resource that the set belongs to. */
     pool: Name,
     /** k, the number of data shards. */
-    data: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
+    data: Type.Integer({ minimum: 1, maximum: MAX_SET_SIZE - 1 }),
     /** m, the number of parity shards. k + m is at most 16. */
-    parity: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
+    parity: Type.Integer({ minimum: 1, maximum: MAX_SET_SIZE - 1 }),
     /** The set's share in object placement. A set with weight 0 holds no objects. Only a move changes it. */
     weight: Type.Integer({ minimum: 0, maximum: 1_000_000, default: DEFAULT_WEIGHT }),
     /** The `{ node, drive }` of each slot, data slots first. */
-    slots: Type.Array(Slot, { minItems: 2, maxItems: MAXIMUM_SET_SIZE }),
+    slots: Type.Array(Slot, { minItems: 2, maxItems: MAX_SET_SIZE }),
   },
   live,
 );
@@ -336,7 +336,7 @@ export const NodeConfigSchema = Type.Object(
     drives: Type.Array(Drive, { minItems: 1, maxItems: 72 }),
     nodes: Type.Array(Member, { minItems: 1, maxItems: 256 }),
     sets: Type.Array(ErasureSet, { minItems: 1, maxItems: 4096 }),
-    moves: Type.Optional(Type.Array(Move, { minItems: 1, maxItems: MOST_MOVES })),
+    moves: Type.Optional(Type.Array(Move, { minItems: 1, maxItems: MAX_MOVES })),
     rebalance: Type.Optional(Rebalance),
     io: Io,
     network: Type.Optional(Network),

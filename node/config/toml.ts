@@ -8,9 +8,9 @@ import { parse, TomlError } from 'smol-toml';
 import { type Problem, Unshown } from './check.ts';
 
 /** Twice the largest cluster (128 nodes with 64 drives in 4096 sets); the slowest text of this length takes under a second. */
-export const MAXIMUM_CONFIG_BYTES: number = 2 * 1024 * 1024;
+export const MAX_CONFIG_BYTES: number = 2 * 1024 * 1024;
 /** Our deepest value, a slot in a list of slots, has two. */
-const MAXIMUM_DEPTH = 16;
+const MAX_DEPTH = 16;
 
 /** Before the text of an included file, so that a message can name it. */
 const FILE_MARK = '#: file ';
@@ -45,7 +45,7 @@ export function parseToml(text: string): TomlResult {
 }
 
 function parseUncached(text: string): TomlResult {
-  if (text.length > MAXIMUM_CONFIG_BYTES) return invalid('', ` has ${text.length} characters`, `at most ${MAXIMUM_CONFIG_BYTES}`);
+  if (text.length > MAX_CONFIG_BYTES) return invalid('', ` has ${text.length} characters`, `at most ${MAX_CONFIG_BYTES}`);
   const [own = '', later] = text.split(LATER_MARK, 2);
   const parsed = parsePart(own);
   if (parsed.kind === 'invalid' || later === undefined) return parsed;
@@ -55,7 +55,7 @@ function parseUncached(text: string): TomlResult {
 
 function parsePart(text: string): TomlResult {
   try {
-    return { kind: 'ok', document: parse(text, { maxDepth: MAXIMUM_DEPTH }) };
+    return { kind: 'ok', document: parse(text, { maxDepth: MAX_DEPTH }) };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     return invalid(placeOf(text, error), '', `TOML (${reasonOf(text, error)})`);

@@ -17,7 +17,7 @@ const CALLBACK_PATH = '/oidc/callback';
 /** For all requests to the provider that one route makes. */
 const PROVIDER_TIMEOUT_MS = 10_000;
 /** The routes need no authentication, so they must not tie up the node's sockets. */
-const MAXIMUM_PENDING = 32;
+const MAX_PENDING = 32;
 
 const Text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
 const Authorization = Type.Object({ redirectUri: Text(512), state: Text(512), nonce: Text(512), codeChallenge: Text(128) });
@@ -42,7 +42,7 @@ export function addOidcRoutes(server: TypedServer, source: OidcSource, originOf:
     if (redirectUri !== expected && !isForwarded) {
       throw new Refusal(400, `redirectUri is ${JSON.stringify(redirectUri)}, expected ${expected}. Behind a proxy, set console.url.`);
     }
-    if (pending >= MAXIMUM_PENDING) throw new Refusal(429, 'Too many sign-ins are in progress. Try again.');
+    if (pending >= MAX_PENDING) throw new Refusal(429, 'Too many sign-ins are in progress. Try again.');
     pending += 1;
     try {
       const provider = await source.provider(oidc.issuer);

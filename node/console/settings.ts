@@ -7,7 +7,7 @@ import { INLINE_SCRIPT_SOURCE } from './page.ts';
 import type { PublicSettings } from './public-settings.ts';
 
 /** More nodes than this rarely fail together. */
-const MAXIMUM_FALLBACKS = 4;
+const MAX_FALLBACKS = 4;
 
 /** Nothing that could end a directive of the policy. */
 const HOST = /^([\w.-]{1,253}|\[[0-9a-f:.]{2,45}\])(:\d{1,5})?$/i;
@@ -34,7 +34,7 @@ export function s3Endpoints(config: NodeConfig, page: URL): S3Endpoints {
     return member === page.hostname || (isLoopback(member) && isLoopback(page.hostname));
   });
   const own = config.nodes.findIndex(({ id }) => id === config.node.id);
-  const others = isDirect ? [...config.nodes.slice(own + 1), ...config.nodes.slice(0, own)].slice(0, MAXIMUM_FALLBACKS) : [];
+  const others = isDirect ? [...config.nodes.slice(own + 1), ...config.nodes.slice(0, own)].slice(0, MAX_FALLBACKS) : [];
   const fallbackUrls = others.map(({ address, s3_port }) => new URL(`${page.protocol}//${joinEndpoint(address, s3_port)}`).origin);
   return { s3Url: null, s3Port, fallbackUrls };
 }

@@ -23,7 +23,7 @@ const PARAMETERS = [
   'ClientID',
 ] as const;
 /** No value that is valid is longer by much. */
-const MAXIMUM_CHARACTERS = 256;
+const MAX_CHARACTERS = 256;
 
 /** One line per field. The ID of a new access key links later requests to the caller who received it. */
 export function aboutLines(form: Form, result: XmlContent = {}): string {
@@ -35,7 +35,7 @@ export function aboutLines(form: Form, result: XmlContent = {}): string {
     Subject: result['SubjectFromWebIdentityToken'],
   };
   const lines = Object.entries(about).map(([name, value]) =>
-    typeof value === 'string' ? escapedLines.encode([name, value.slice(0, MAXIMUM_CHARACTERS)]) : '',
+    typeof value === 'string' ? escapedLines.encode([name, value.slice(0, MAX_CHARACTERS)]) : '',
   );
   return lines.join('');
 }

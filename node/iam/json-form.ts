@@ -4,7 +4,7 @@ import { IamError } from './errors.ts';
 import type { Form } from './parameters.ts';
 
 /** `Tags.member.1.Key` is the longest name. */
-const MAXIMUM_DEPTH = 3;
+const MAX_DEPTH = 3;
 
 /** `{"Tags": [{"Key": "a"}]}` becomes `Tags.member.1.Key`. A policy may be given as an object or as a string. */
 export function formOfJson(parameters: Readonly<Record<string, unknown>>): Form {
@@ -16,7 +16,7 @@ function pairsOf(name: string, value: unknown, depth: number): (readonly [string
   if (typeof value === 'string') return [[name, value]];
   if (typeof value !== 'object' || name.endsWith('Document')) return [[name, JSON.stringify(value)]];
   const isList = Array.isArray(value);
-  if (depth >= MAXIMUM_DEPTH || (depth === 1 && !isList)) {
+  if (depth >= MAX_DEPTH || (depth === 1 && !isList)) {
     throw new IamError('ValidationError', `${name} is ${JSON.stringify(value).slice(0, 100)}, expected a string, a number or a list.`);
   }
   const members = Object.entries(value);

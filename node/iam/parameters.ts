@@ -188,7 +188,7 @@ export function numberFrom(least: number, most: number, value: number): Paramete
   };
 }
 
-const MAXIMUM_TAGS = 50;
+const MAX_TAGS = 50;
 const LETTERS = '[\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]';
 
 const tagText =
@@ -204,7 +204,7 @@ const tagText =
 export const tags: Parameter<readonly Tag[]> = (form) => {
   const found: Tag[] = [];
   for (let number = 1; form.has(`Tags.member.${number}.Key`) || form.has(`Tags.member.${number}.Value`); number += 1) {
-    if (number > MAXIMUM_TAGS) throw invalidValue('tags', `Member must have length less than or equal to ${MAXIMUM_TAGS}`);
+    if (number > MAX_TAGS) throw invalidValue('tags', `Member must have length less than or equal to ${MAX_TAGS}`);
     const read = (part: 'Key' | 'Value', check: Check): string => {
       const value = form.get(`Tags.member.${number}.${part}`);
       const field = `tags.${number}.member.${part.toLowerCase()}`;
@@ -231,7 +231,7 @@ export const tagKeys: Parameter<readonly string[]> = (form) => {
   for (let value = form.get('TagKeys.member.1'); value !== undefined; value = form.get(`TagKeys.member.${found.length + 1}`))
     found.push(value);
   if (found.length === 0) throw invalidValue('tagKeys', 'Member must not be null');
-  if (found.length > MAXIMUM_TAGS) throw invalidValue('tagKeys', `Member must have length less than or equal to ${MAXIMUM_TAGS}`);
+  if (found.length > MAX_TAGS) throw invalidValue('tagKeys', `Member must have length less than or equal to ${MAX_TAGS}`);
   if (found.every((key) => key.length <= 128 && new RegExp(`^${LETTERS}+$`, 'u').test(key))) return found;
   const constraints = [
     'Member must have length less than or equal to 128',

@@ -7,7 +7,7 @@ import { findPinned, isUnknownCa } from './pinned-certificate.ts';
 import type { FetchKeys } from './web-tokens.ts';
 
 /** Some hundred keys. */
-const MAXIMUM_BYTES = 256 * 1024;
+const MAX_BYTES = 256 * 1024;
 
 /**
  * `apiServer`: that of the Kubernetes cluster in which this node runs. It serves the keys for ServiceAccount tokens at a fixed path,
@@ -78,7 +78,7 @@ export function readObject(text: string, place: string): Readonly<Record<string,
 
 function send(url: string, request: HttpRequest): Promise<HttpResponse> {
   const headers = { accept: 'application/json, application/jwk-set+json', ...request.headers };
-  return httpRequest(url, { ...request, headers, maximumBytes: MAXIMUM_BYTES, connection: 'pooled' });
+  return httpRequest(url, { ...request, headers, maximumBytes: MAX_BYTES, connection: 'pooled' });
 }
 
 /** The body of a response with status 200. */

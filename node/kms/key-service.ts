@@ -20,7 +20,7 @@ export type ServiceKey = {
 /** How long a key stays in memory. */
 export const CACHE_TTL_MS: number = 5 * 60_000;
 /** Each for one key of the last minutes; many nodes times many names. */
-const MAXIMUM_CACHED = 10_000;
+const MAX_CACHED = 10_000;
 /** As Vault's own routes have it. */
 const NAME = /^\w([\w.-]{0,126}\w)?$/;
 
@@ -73,8 +73,7 @@ export class KeyService {
     const nowMs = this.#nowMs();
     const known = this.#cached.get(id);
     if (known !== undefined && known.untilMs > nowMs) return known.key;
-    for (const [other, { untilMs }] of this.#cached)
-      if (untilMs <= nowMs || this.#cached.size >= MAXIMUM_CACHED) this.#cached.delete(other);
+    for (const [other, { untilMs }] of this.#cached) if (untilMs <= nowMs || this.#cached.size >= MAX_CACHED) this.#cached.delete(other);
     const key = ask();
     const entry = { key, untilMs: nowMs + CACHE_TTL_MS };
     this.#cached.set(id, entry);

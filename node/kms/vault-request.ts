@@ -8,9 +8,9 @@ import { KmsError } from './kms-error.ts';
 /** For the request with all its redirects. */
 const TIMEOUT_MS = 5_000;
 /** An answer with one key has some hundred bytes. */
-const MAXIMUM_BYTES = 64 * 1024;
+const MAX_BYTES = 64 * 1024;
 /** One is the rule. A second one follows if the active server changes meanwhile. */
-const MAXIMUM_REDIRECTS = 2;
+const MAX_REDIRECTS = 2;
 
 export type VaultReply = {
   readonly status: number;
@@ -32,8 +32,8 @@ export async function postToVault(
     // A URL resolves these segments, which would send the token to another endpoint.
     if (path.split('/').some((segment) => segment === '.' || segment === '..')) throw new Error('the path has a segment "." or ".."');
     const certificates = caFile === undefined ? ca : readTextLossily(caFile);
-    for (let redirects = 0; redirects <= MAXIMUM_REDIRECTS; redirects += 1) {
-      const response = await httpRequest(url, { ...request, ca: certificates, maximumBytes: MAXIMUM_BYTES });
+    for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
+      const response = await httpRequest(url, { ...request, ca: certificates, maximumBytes: MAX_BYTES });
       const { status } = response;
       const { location } = response.headers;
       if ((status !== 307 && status !== 308) || location === undefined) {
@@ -42,7 +42,7 @@ export async function postToVault(
       }
       url = redirectTarget(url, location);
     }
-    throw new Error(`more than ${MAXIMUM_REDIRECTS} redirects`);
+    throw new Error(`more than ${MAX_REDIRECTS} redirects`);
   } catch (error) {
     throw new KmsError('ServiceUnavailable', 'The key management service is unreachable', `${url}: ${messageOf(error)}`);
   }

@@ -5,8 +5,8 @@ import type { DriveReport } from './progress.ts';
 import type { Layout } from './succession.ts';
 
 /** The mover stops at 90 %. The difference is for what clients write meanwhile. */
-export const MOST_FULL_PERCENT = 85;
-const MAXIMUM_WEIGHT = 1_000_000;
+export const MAX_FULL_PERCENT = 85;
+const MAX_WEIGHT = 1_000_000;
 
 /** Of one drive of a set: every object takes the same space on each, so the smallest and the fullest count. */
 export type SetSpace = Required<Pick<DriveReport, 'capacityBytes' | 'usedBytes' | 'liveBytes' | 'recordBytes'>>;
@@ -72,7 +72,7 @@ export function weightsOfAdded(
   };
   const perByte = reference.weight / sizeOf(reference.pool, layout.sets);
   const weights = [...Map.groupBy(added, ({ pool }) => pool)].flatMap(([pool, sets]) => {
-    const weight = Math.min(MAXIMUM_WEIGHT, Math.max(1, Math.round(perByte * sizeOf(pool, sets))));
+    const weight = Math.min(MAX_WEIGHT, Math.max(1, Math.round(perByte * sizeOf(pool, sets))));
     return sets.map(({ id }) => [id, weight] as const);
   });
   return new Map(weights);
@@ -98,6 +98,6 @@ export function fullestTarget(
 
 /** Why a move with this fullest target is refused; undefined if it fits. */
 export function whyNoRoom({ pool, percent }: ReturnType<typeof fullestTarget>): string | undefined {
-  if (percent <= MOST_FULL_PERCENT) return undefined;
-  return `the drives of pool ${pool} would be ${percent}% full: expected at most ${MOST_FULL_PERCENT}%. Add another pool, or delete objects`;
+  if (percent <= MAX_FULL_PERCENT) return undefined;
+  return `the drives of pool ${pool} would be ${percent}% full: expected at most ${MAX_FULL_PERCENT}%. Add another pool, or delete objects`;
 }

@@ -4,7 +4,7 @@ import type { ErasureSet } from './layout.ts';
 import { setsWithKeys } from './placement.ts';
 
 /** A set's handoff record has room for this many. */
-export const MOST_MOVES = 4;
+export const MAX_MOVES = 4;
 
 /** Weights by set ID, without the sets of weight 0. */
 export type Weights = ReadonlyMap<number, number>;

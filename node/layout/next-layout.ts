@@ -8,7 +8,7 @@
  */
 import { fullestTarget, type Space, spaceOf, storedIn, weightsOfAdded, whyNoRoom } from './capacity.ts';
 import type { ErasureSet } from './layout.ts';
-import { MOST_MOVES, newSets, nextSetId, placementsOf, setsInUse, sourcesOf, withMove, withoutMoves, withSets } from './moves.ts';
+import { MAX_MOVES, newSets, nextSetId, placementsOf, setsInUse, sourcesOf, withMove, withoutMoves, withSets } from './moves.ts';
 import { isComplete, type NodeReport, newestProgress } from './progress.ts';
 import type { Layout } from './succession.ts';
 
@@ -138,7 +138,7 @@ function grow(situation: Situation): Step {
     const missing = waitingPools[0] && whyNotServing(situation, waitingPools[0]);
     return { pools: waitingPools, ...(missing && { outcome: missing }) };
   }
-  if ((layout.moves?.length ?? 0) >= MOST_MOVES) return { pools, outcome: waiting(`${MOST_MOVES} earlier moves must finish first`) };
+  if ((layout.moves?.length ?? 0) >= MAX_MOVES) return { pools, outcome: waiting(`${MAX_MOVES} earlier moves must finish first`) };
   const unknown = whySpaceIsUnknown(situation);
   if (unknown !== undefined) return { pools, outcome: unknown };
   const added = empty.filter(({ pool }) => pools.some(({ name }) => name === pool));

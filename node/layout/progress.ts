@@ -75,7 +75,7 @@ export type RebalanceSummary = {
   readonly stuck: readonly StuckObject[];
 };
 
-const MOST_STUCK = 10;
+const MAX_STUCK = 10;
 
 /** The newest report of each set, by its ID. Two nodes may both believe that they lead a set. */
 export function newestProgress(reports: readonly NodeReport[]): ReadonlyMap<number, SetProgress> {
@@ -95,7 +95,7 @@ export function summarizeRebalance(layout: Layout, reports: readonly NodeReport[
   if (layout.moves === undefined) {
     const purging = used.filter(({ needsPurge }) => needsPurge).map(({ id }) => id);
     if (purging.length === 0) return undefined;
-    const message = `sets that still hold copies of moved objects: ${purging.slice(0, MOST_STUCK).join(', ')}`;
+    const message = `sets that still hold copies of moved objects: ${purging.slice(0, MAX_STUCK).join(', ')}`;
     return { state: 'Purging', message, movedBytes: 0, plannedBytes: 0, bytesPerSecond: 0, stuck: [] };
   }
   const sourceIds = sourcesOf(layout);
@@ -117,7 +117,7 @@ export function summarizeRebalance(layout: Layout, reports: readonly NodeReport[
     plannedBytes,
     bytesPerSecond,
     ...(isMoving && { secondsLeft: Math.ceil((plannedBytes - movedBytes) / bytesPerSecond) }),
-    stuck: sources.flatMap(({ stuck }) => stuck).slice(0, MOST_STUCK),
+    stuck: sources.flatMap(({ stuck }) => stuck).slice(0, MAX_STUCK),
   };
 }
 

@@ -51,7 +51,7 @@ export function tolerance(coding: Coding, drivesPerNode: number): Tolerance {
 }
 
 /** Largest set that the default choice considers. */
-const MAXIMUM_DEFAULT_SIZE = 16;
+const MAX_DEFAULT_SIZE = 16;
 
 /** From this many nodes on, a second node is likely to be down while the first is replaced. */
 const LARGE_POOL_NODES = 16;
@@ -78,7 +78,7 @@ export function defaultCoding(nodes: number, drivesPerNode: number): Coding | un
 export function minimalCoding(nodes: number, drivesPerNode: number): Coding | undefined {
   const drives = nodes * drivesPerNode;
   let best: Coding | undefined;
-  for (let size = 3; size <= Math.min(MAXIMUM_DEFAULT_SIZE, drives); size += 1) {
+  for (let size = 3; size <= Math.min(MAX_DEFAULT_SIZE, drives); size += 1) {
     if (drives % size !== 0) continue;
     const coding = smallestParity(size, Math.ceil(size / nodes));
     if (coding !== undefined && (best === undefined || isBetter(coding, best))) best = coding;

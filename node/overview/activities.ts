@@ -9,7 +9,7 @@ import { sum } from './traffic.ts';
 import { driveName, sentence } from './wording.ts';
 
 /** With more nodes than this, one activity stands for all. */
-const MOST_NODES = 3;
+const MAX_NODES = 3;
 
 export function activitiesOf({ members, rebalance }: Facts): Activity[] {
   const ofKind = (kind: 'healing' | 'replacement', verb: string): Activity[] => {
@@ -17,7 +17,7 @@ export function activitiesOf({ members, rebalance }: Facts): Activity[] {
       .map(({ status: host, drives }) => ({ host, drives: drives.filter((drive) => kindOf(drive) === kind) }))
       .filter(({ drives }) => drives.length > 0);
     const all = busy.flatMap(({ drives }) => drives);
-    if (busy.length > MOST_NODES)
+    if (busy.length > MAX_NODES)
       return [{ kind, title: `${verb} ${count(all.length, 'drive')} of ${count(busy.length, 'node')}`, ...progressOf(all) }];
     return busy.map(({ host, drives }) => {
       const only = drives.length === 1 ? drives[0] : undefined;

@@ -1,6 +1,6 @@
 /** The problems of erasure sets, drives and moves. They follow docs/operating/troubleshooting.md. Pure. */
 import type { NodeStatus, Problem } from '../cluster-api/contract.ts';
-import { MOST_FULL_PERCENT } from '../layout/capacity.ts';
+import { MAX_FULL_PERCENT } from '../layout/capacity.ts';
 import { stuckName, type WaitingReason } from '../layout/progress.ts';
 import { isRebuildable } from '../layout/safety.ts';
 import { count } from '../text/count.ts';
@@ -124,7 +124,7 @@ function faultProblems(facts: Facts): Problem[] {
 }
 
 const isNearlyFull = ({ report }: Drive): boolean =>
-  report !== undefined && !report.isFull && 100 * report.usedBytes > MOST_FULL_PERCENT * report.capacityBytes;
+  report !== undefined && !report.isFull && 100 * report.usedBytes > MAX_FULL_PERCENT * report.capacityBytes;
 
 function spaceProblems(facts: Facts): Problem[] {
   const common = { severity: 'warning', nextStep: FREE_SPACE, command: statusCommand(facts.site) } as const;
@@ -137,7 +137,7 @@ function spaceProblems(facts: Facts): Problem[] {
     ...driveProblem(facts, isNearlyFull, () => ({
       ...common,
       verbs: ['is nearly full', 'are nearly full'],
-      cause: `More than ${MOST_FULL_PERCENT}% of the space is used.`,
+      cause: `More than ${MAX_FULL_PERCENT}% of the space is used.`,
     })),
   ];
 }

@@ -3,12 +3,12 @@ import type { DriveStatus, NodeStatus } from '../cluster-api/contract.ts';
 
 export type Site = { readonly platform: 'kubernetes' | 'hosts' | 'local'; readonly namespace: string; readonly cluster: string };
 
-const MOST_LISTED = 3;
+const MAX_LISTED = 3;
 
 /** As in "a, b, c and 4 more". */
 export function list(items: readonly (string | number)[]): string {
-  const more = items.length - MOST_LISTED;
-  const shown = more > 1 ? [...items.slice(0, MOST_LISTED), `${more} more`] : items;
+  const more = items.length - MAX_LISTED;
+  const shown = more > 1 ? [...items.slice(0, MAX_LISTED), `${more} more`] : items;
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
 }
 

@@ -9,7 +9,7 @@ import { type People, readPrincipals } from './principals.ts';
 import type { Choice, Condition, Statement } from './statement.ts';
 import { readVariables } from './variables.ts';
 
-const MAXIMUM_BYTES = 20_480;
+const MAX_BYTES = 20_480;
 
 type Place = { readonly bucket: string; readonly people: People };
 
@@ -17,8 +17,8 @@ type Place = { readonly bucket: string; readonly people: People };
 export function readBucketPolicy(text: string, place: Place): readonly Statement[] {
   const { statements, hasVariables } = readDocument(text);
   const bytes = compactBytes(text);
-  if (bytes > MAXIMUM_BYTES) {
-    const message = `Normalized policy document exceeds the maximum allowed size of ${MAXIMUM_BYTES} bytes`;
+  if (bytes > MAX_BYTES) {
+    const message = `Normalized policy document exceeds the maximum allowed size of ${MAX_BYTES} bytes`;
     throw new PolicyError(message, `The policy has ${bytes} bytes without its white space.`);
   }
   return statements.map((statement) => readStatement(statement, hasVariables, place));

@@ -5,7 +5,7 @@ export type Json = string | number | boolean | null | readonly Json[] | JsonObje
 export type JsonObject = { readonly [name: string]: Json };
 
 /** The values of a condition are nested five levels deep. */
-const MAXIMUM_DEPTH = 10;
+const MAX_DEPTH = 10;
 
 /** Texts, with the colon behind those that are names; brackets; white space between them. */
 const TOKENS = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}[\]]|\s+/g;
@@ -34,7 +34,7 @@ function checkTexts(document: string): void {
   for (const [token, string, colon] of document.matchAll(TOKENS)) {
     if (token === '{' || token === '[') around.push(new Set());
     else if (token === '}' || token === ']') around.pop();
-    if (around.length > MAXIMUM_DEPTH) throw invalidJson(`The policy has more than ${MAXIMUM_DEPTH} levels of nesting.`);
+    if (around.length > MAX_DEPTH) throw invalidJson(`The policy has more than ${MAX_DEPTH} levels of nesting.`);
     if (string === undefined) continue;
     const text = JSON.parse(string) as string;
     if (/\p{Surrogate}/u.test(text)) throw invalidJson(`${string} has an unpaired surrogate, expected both \\u escapes of the pair.`);

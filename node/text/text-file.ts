@@ -8,7 +8,7 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 
 /** Far more than any file that a person or the operator writes. */
-export const MAXIMUM_TEXT_BYTES: number = 64 * 1024 * 1024;
+export const MAX_TEXT_BYTES: number = 64 * 1024 * 1024;
 const PIECE_BYTES = 64 * 1024;
 
 export type TextLimits = {
@@ -18,7 +18,7 @@ export type TextLimits = {
 };
 
 /** The text of a file or open descriptor, lines ending with LF. Throws what reading throws, and an Error for what is too long or no text. */
-export function readTextFile(file: string | number, limits: TextLimits = { maximumBytes: MAXIMUM_TEXT_BYTES }): string {
+export function readTextFile(file: string | number, limits: TextLimits = { maximumBytes: MAX_TEXT_BYTES }): string {
   return decodeText(readBytes(file, limits));
 }
 
@@ -26,7 +26,7 @@ export function readTextFile(file: string | number, limits: TextLimits = { maxim
  * The same, but invalid UTF-8 becomes U+FFFD. Only for formats whose parsers detect corruption: PEM, which may have text in any encoding
  * between its blocks, and state files, which are rebuilt.
  */
-export function readTextLossily(file: string, limits: TextLimits = { maximumBytes: MAXIMUM_TEXT_BYTES }): string {
+export function readTextLossily(file: string, limits: TextLimits = { maximumBytes: MAX_TEXT_BYTES }): string {
   return decodeLossily(readBytes(file, limits));
 }
 

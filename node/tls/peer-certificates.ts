@@ -38,7 +38,7 @@ type Rule = (parts: PeerCertificates, options: ValidationOptions) => Certificate
 
 const LABELS = ['CERTIFICATE', 'X509 CERTIFICATE'];
 /** Both are sent in a handshake, which has room for 64 KiB of each. */
-const MAXIMUM_BYTES = 48 * 1024;
+const MAX_BYTES = 48 * 1024;
 
 /** Certificates first, because the rules for key and issuer depend on them. */
 const rules: readonly (readonly Rule[])[] = [
@@ -142,7 +142,7 @@ function certificateIsUnderstood({ certificate }: PeerCertificates): Certificate
       `a certificate with an Ed25519, P-256, P-384 or RSA key in standard encoding; this one has ${describeKey(own)}`,
     );
   const bytes = certificates.reduce((sum, { raw }) => sum + raw.length, 0);
-  return bytes > MAXIMUM_BYTES ? problem('certificate', `at most ${MAXIMUM_BYTES} bytes of certificates; there are ${bytes}`) : [];
+  return bytes > MAX_BYTES ? problem('certificate', `at most ${MAX_BYTES} bytes of certificates; there are ${bytes}`) : [];
 }
 
 function casAreSupported({ ca }: PeerCertificates): CertificateProblem[] {
@@ -155,7 +155,7 @@ function casAreSupported({ ca }: PeerCertificates): CertificateProblem[] {
       return problem('ca', `supported CA certificates; that of ${subject} ${messageOf(error)}`);
     }
   }
-  return subjectBytes > MAXIMUM_BYTES ? problem('ca', 'fewer CA certificates: only those of this cluster') : [];
+  return subjectBytes > MAX_BYTES ? problem('ca', 'fewer CA certificates: only those of this cluster') : [];
 }
 
 function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: ValidationOptions): CertificateProblem[] {

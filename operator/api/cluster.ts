@@ -103,7 +103,7 @@ const Io = Type.Object(
 const RESOURCE_NAME = '[a-z0-9][-a-z0-9.]{0,126}/[A-Za-z0-9][-._A-Za-z0-9]{0,126}';
 
 /** The number of RDMA resources that one pod can request. */
-export const MAXIMUM_RAILS = 16;
+export const MAX_RAILS = 16;
 
 const Transport = Type.Object(
   {
@@ -124,7 +124,7 @@ const Transport = Type.Object(
             Type.String({ pattern: `^${RESOURCE_NAME}$`, maxLength: 255, expected: 'the name of a resource such as rdma/rail0' }),
             {
               minItems: 1,
-              maxItems: MAXIMUM_RAILS,
+              maxItems: MAX_RAILS,
               'x-kubernetes-list-type': 'set',
               description: 'Several device plugin resources that pods request, such as one per rail. Cannot be combined with `resource`.',
             },

@@ -9,7 +9,7 @@ import { LabelSelector } from './label-selector.ts';
 const closed = { additionalProperties: false } as const;
 
 /** In all pools of a cluster together. */
-export const MAXIMUM_NODES = 256;
+export const MAX_NODES = 256;
 
 export const NodeName = Type.String({
   pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$',
@@ -19,7 +19,7 @@ export const NodeName = Type.String({
 
 const PoolNodes = Type.Object(
   {
-    count: Type.Integer({ minimum: 1, maximum: MAXIMUM_NODES, description: 'Number of nodes in the pool. Immutable.' }),
+    count: Type.Integer({ minimum: 1, maximum: MAX_NODES, description: 'Number of nodes in the pool. Immutable.' }),
     gpu: Type.Enum(['Require', 'Ignore'], {
       default: 'Require',
       description: '`Require`: only nodes with a GPU are eligible. `Ignore`: GPUs are not considered.',
@@ -32,7 +32,7 @@ const PoolNodes = Type.Object(
     names: Type.Optional(
       Type.Array(NodeName, {
         minItems: 1,
-        maxItems: MAXIMUM_NODES,
+        maxItems: MAX_NODES,
         // The list type enforces unique entries. A CEL rule over this many names would exceed the API server's cost budget.
         'x-kubernetes-list-type': 'set',
         description: 'Explicit node names. Overrides `gpu` and `rdma`. Cannot be combined with `selector`.',

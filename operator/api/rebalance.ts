@@ -33,7 +33,7 @@ export const PoolStatus = Type.Object({
   capacityBytes: Type.Optional(Type.Integer({ description: 'Usable capacity, rounded to two significant digits.' })),
 });
 
-const MAXIMUM_STUCK_OBJECTS = 10;
+const MAX_STUCK_OBJECTS = 10;
 
 export const RebalanceStatus = Type.Object(
   {
@@ -52,7 +52,7 @@ export const RebalanceStatus = Type.Object(
         kind: Type.String({ maxLength: 16 }),
         reason: Type.String({ maxLength: 512 }),
       }),
-      { maxItems: MAXIMUM_STUCK_OBJECTS, description: 'The first objects that cannot be moved.' },
+      { maxItems: MAX_STUCK_OBJECTS, description: 'The first objects that cannot be moved.' },
     ),
   },
   { description: 'Progress of the current move between pools. Absent if there is none.' },

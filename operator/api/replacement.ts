@@ -1,7 +1,7 @@
 /** Node replacement: which member moves to which node, and when the operator decides that without an administrator. */
 import { Type } from 'typebox';
 import { LabelSelector } from './label-selector.ts';
-import { MAXIMUM_NODES, NodeName } from './pool.ts';
+import { MAX_NODES, NodeName } from './pool.ts';
 
 const closed = { additionalProperties: false } as const;
 
@@ -35,7 +35,7 @@ const Automatic = Type.Object(
     }),
     maxUnavailableNodes: Type.Integer({
       minimum: 1,
-      maximum: MAXIMUM_NODES,
+      maximum: MAX_NODES,
       default: 2,
       description: 'Automatic replacement is suspended while more members than this are down or being backfilled after a replacement.',
     }),
@@ -50,7 +50,7 @@ export const Replacement = Type.Object(
   {
     members: Type.Optional(
       Type.Array(MemberReplacement, {
-        maxItems: MAXIMUM_NODES,
+        maxItems: MAX_NODES,
         'x-kubernetes-list-type': 'map',
         'x-kubernetes-list-map-keys': ['id'],
         description:

@@ -7,7 +7,7 @@
 import { MINIMUM_MEMORY_BYTES } from '../../node/config/defaults.ts';
 import type { PoolState } from '../../node/layout/next-layout.ts';
 import type { ClusterSpec, OpenLakeCluster } from './cluster.ts';
-import { MAXIMUM_NODES, type PoolSpec } from './pool.ts';
+import { MAX_NODES, type PoolSpec } from './pool.ts';
 import { celQuantity, parseBytes } from './quantity.ts';
 import type { RebalanceSpec } from './rebalance.ts';
 import type { PeerTlsSpec, S3TlsSpec } from './tls.ts';
@@ -32,11 +32,11 @@ export type Transition<Self> = {
 
 export const poolsRules: readonly Rule<readonly PoolSpec[]>[] = [
   {
-    cel: `self.map(p, p.nodes.count).sum() <= ${MAXIMUM_NODES}`,
-    expected: `at most ${MAXIMUM_NODES} nodes in all pools together`,
+    cel: `self.map(p, p.nodes.count).sum() <= ${MAX_NODES}`,
+    expected: `at most ${MAX_NODES} nodes in all pools together`,
     broken: (pools) => {
       const sum = pools.reduce((total, pool) => total + pool.nodes.count, 0);
-      return sum > MAXIMUM_NODES ? { field: '', value: `${sum} nodes` } : undefined;
+      return sum > MAX_NODES ? { field: '', value: `${sum} nodes` } : undefined;
     },
   },
   {

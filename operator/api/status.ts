@@ -2,13 +2,13 @@
  * The status of an OpenLakeCluster: permanent decisions (ID, members, layout, bootstrap) and the latest observations (sets, conditions).
  */
 import { Type } from 'typebox';
-import { MOST_MOVES } from '../../node/layout/moves.ts';
+import { MAX_MOVES } from '../../node/layout/moves.ts';
 import { PoolStatus, RebalanceStatus } from './rebalance.ts';
 
 const Losses = Type.Object({ drives: Type.Integer(), nodes: Type.Integer() });
 
-export const MAXIMUM_PREVIOUS_NODES = 4;
-export const MAXIMUM_SETS = 4096;
+export const MAX_PREVIOUS_NODES = 4;
+export const MAX_SETS = 4096;
 
 const PreviousNode = Type.Object({
   nodeName: Type.String({ maxLength: 253 }),
@@ -26,7 +26,7 @@ const Member = Type.Object({
   joining: Type.Optional(Type.Boolean({ description: 'True until all drives of an added pool serve. Lets it format blank drives.' })),
   incarnation: Type.Optional(Type.Integer({ minimum: 0, description: 'How often the member has moved to another node. Unset means 0.' })),
   previousNodes: Type.Optional(
-    Type.Array(PreviousNode, { maxItems: MAXIMUM_PREVIOUS_NODES, description: 'The last nodes that were replaced, newest first.' }),
+    Type.Array(PreviousNode, { maxItems: MAX_PREVIOUS_NODES, description: 'The last nodes that were replaced, newest first.' }),
   ),
   backfillPending: Type.Optional(Type.Boolean({ description: 'True from a replacement until the new drives are fully redundant.' })),
   downSince: Type.Optional(Type.String({ maxLength: 40, description: 'Start of the delay before an automatic replacement.' })),
@@ -93,7 +93,7 @@ const PoolTolerance = Type.Object({
 export const LayoutSchema = Type.Object({
   epoch: Type.Integer({ minimum: 1, maximum: 4294967295 }),
   hash: Type.String({ maxLength: 64 }),
-  sets: Type.Array(SetAssignment, { maxItems: MAXIMUM_SETS }),
+  sets: Type.Array(SetAssignment, { maxItems: MAX_SETS }),
   pools: Type.Array(PoolTolerance, { maxItems: 16 }),
   writeOffs: Type.Optional(
     Type.Array(Type.Object({ epoch: Type.Integer(), sets: Type.Array(Type.Integer(), { maxItems: 4096 }) }), {
@@ -103,8 +103,8 @@ export const LayoutSchema = Type.Object({
   ),
   placementEpoch: Type.Optional(Type.Integer({ description: 'Epoch in which weights or moves last changed. Unset until the first move.' })),
   moves: Type.Optional(
-    Type.Array(Type.Object({ epoch: Type.Integer(), weights: Type.Array(Type.Integer(), { maxItems: MAXIMUM_SETS }) }), {
-      maxItems: MOST_MOVES,
+    Type.Array(Type.Object({ epoch: Type.Integer(), weights: Type.Array(Type.Integer(), { maxItems: MAX_SETS }) }), {
+      maxItems: MAX_MOVES,
       description: 'The unfinished moves, oldest first, each with the weights of all sets before it.',
     }),
   ),

@@ -15,7 +15,7 @@ export const CERT_MANAGER = 'cert-manager.io';
 export const REQUEST_LABEL: string = `${GROUP}/certificate-request`;
 
 /** The maximum length of a common name. */
-const MAXIMUM_COMMON_NAME = 64;
+const MAX_COMMON_NAME = 64;
 /** Clients keep a copy of the CA certificate, so it must be long-lived. */
 const CA_LIFETIME = '87600h';
 const KEY = { algorithm: 'ECDSA', size: 256 } as const;
@@ -38,7 +38,7 @@ export function certificateRequest(cluster: OpenLakeCluster, members: readonly M
     make('Issuer', 's3-self-signed', { selfSigned: {} }),
     make('Certificate', 's3-ca', {
       isCA: true,
-      commonName: `${name}.${cluster.metadata.namespace}`.slice(0, MAXIMUM_COMMON_NAME),
+      commonName: `${name}.${cluster.metadata.namespace}`.slice(0, MAX_COMMON_NAME),
       secretName: `${name}-s3-ca`,
       duration: CA_LIFETIME,
       // With the same key, clients that trust the old CA certificate keep working after it is renewed.

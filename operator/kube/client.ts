@@ -40,7 +40,7 @@ const REQUEST_TIMEOUT_MS = 30_000;
 /** The server's time has a resolution of one second, and the response adds latency. */
 const CLOCK_TOLERANCE_MS = 3_000;
 /** Far above any real response: a page of 500 objects has a few MiB, a watch event at most 3 MiB. */
-const MAXIMUM_BODY_BYTES = 256 * 1024 * 1024;
+const MAX_BODY_BYTES = 256 * 1024 * 1024;
 
 /** A client for the current cluster of the kubeconfig. */
 export function createClient(config: KubeConfig, nowMs: () => number = Date.now): KubeClient {
@@ -153,7 +153,7 @@ async function readBody(response: http.IncomingMessage, request: ApiRequest): Pr
     for await (const chunk of response) {
       chunks.push(chunk as Buffer);
       length += (chunk as Buffer).length;
-      if (length > MAXIMUM_BODY_BYTES) throw new Error(`the response is longer than ${MAXIMUM_BODY_BYTES} bytes`);
+      if (length > MAX_BODY_BYTES) throw new Error(`the response is longer than ${MAX_BODY_BYTES} bytes`);
     }
   } catch (error) {
     throw new ConnectionError(describe(request), error);

@@ -12,7 +12,7 @@ export type OperatorEvent = { readonly type: 'Normal' | 'Warning'; readonly reas
 
 const REPEAT_MS = 600_000;
 /** More than all clusters produce in ten minutes. */
-const MAXIMUM_CACHED = 1024;
+const MAX_CACHED = 1024;
 
 export type EventRecorder = { readonly record: (about: KubernetesObject, event: OperatorEvent) => Promise<void> };
 
@@ -29,7 +29,7 @@ export function createEventRecorder(
       sent.delete(key);
       sent.set(key, now);
       const oldest = sent.keys().next().value;
-      if (sent.size > MAXIMUM_CACHED && oldest !== undefined) sent.delete(oldest);
+      if (sent.size > MAX_CACHED && oldest !== undefined) sent.delete(oldest);
       const { apiVersion, kind, metadata } = about;
       const at = new Date(now).toISOString().replace(/\.\d+Z$/, 'Z');
       const body = {

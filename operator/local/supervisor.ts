@@ -37,7 +37,7 @@ export type RunOptions = PrepareOptions & {
 };
 
 /** A node that exits this many times without ever becoming ready is not restarted. */
-const MAXIMUM_EARLY_EXITS = 3;
+const MAX_EARLY_EXITS = 3;
 /** Exit code of a node that rejects its configuration. Restarting it would not help. */
 const REFUSED_CONFIGURATION = 2;
 /** Startup stops waiting if no further node becomes ready for this long. */
@@ -134,7 +134,7 @@ class Supervisor {
     while (!this.#options.stop.aborted) {
       const waiting = this.#pods.filter((pod) => !pod.state.ready && !pod.state.stoppedOnPurpose);
       if (waiting.length === 0) return 'ready';
-      const givenUp = waiting.filter((pod) => (this.#earlyExits.get(pod.pod.name) ?? 0) >= MAXIMUM_EARLY_EXITS);
+      const givenUp = waiting.filter((pod) => (this.#earlyExits.get(pod.pod.name) ?? 0) >= MAX_EARLY_EXITS);
       if (givenUp.length > 0 && (!this.#state.bootstrapped || givenUp.length === this.#pods.length)) {
         throw new LocalError(
           `Cannot start: ${givenUp.map((pod) => `node ${pod.pod.name} exited before it was ready, its log is ${pod.pod.logFile}`).join('; ')}`,
@@ -343,7 +343,7 @@ class Supervisor {
   #countEarlyExit(pod: SupervisedPod, code: number | null): void {
     const { name, logFile } = pod.pod;
     const before = this.#earlyExits.get(name) ?? 0;
-    this.#earlyExits.set(name, code === REFUSED_CONFIGURATION ? MAXIMUM_EARLY_EXITS : before + 1);
+    this.#earlyExits.set(name, code === REFUSED_CONFIGURATION ? MAX_EARLY_EXITS : before + 1);
     if (before > 0) return;
     for (const line of logTail(logFile, pod.logOffset)) this.#options.print(`  ${name}: ${line}`);
   }

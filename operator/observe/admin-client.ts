@@ -139,7 +139,7 @@ async function withDriveDetails(sets: SetsView['sets'], member: MemberStatus, ac
 }
 
 /** Far above any real response, which has a few KiB for each set. */
-const MAXIMUM_BODY_BYTES = 16 * 1024 * 1024;
+const MAX_BODY_BYTES = 16 * 1024 * 1024;
 
 async function getJson(member: MemberStatus, path: string, access: AdminAccess): Promise<unknown> {
   const { timeoutMs, token } = access;
@@ -147,7 +147,7 @@ async function getJson(member: MemberStatus, path: string, access: AdminAccess):
   const connection = access.tls === undefined ? undefined : await connectPinned({ address: member.address, port, timeoutMs }, access.tls);
   const url = `http://${joinEndpoint(member.address, port)}${path}`;
   const headers = { authorization: `Bearer ${token}` };
-  const { status, body } = await httpRequest(url, { headers, connection, idleTimeoutMs: timeoutMs, maximumBytes: MAXIMUM_BODY_BYTES });
+  const { status, body } = await httpRequest(url, { headers, connection, idleTimeoutMs: timeoutMs, maximumBytes: MAX_BODY_BYTES });
   if (status !== 200) throw new Error(`${url} returned status ${status}`);
   try {
     return JSON.parse(body);

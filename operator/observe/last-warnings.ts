@@ -12,7 +12,7 @@ import type { ObservedPod } from '../plan/snapshot.ts';
 
 const PAGE = 500;
 /** The status limits messages to 512 characters. */
-const MAXIMUM_LENGTH = 400;
+const MAX_LENGTH = 400;
 
 type EventQuery = { readonly namespace: string; readonly kind: 'DaemonSet' | 'Pod' };
 
@@ -43,7 +43,7 @@ export async function lastWarnings(client: KubeClient, { namespace, kind }: Even
   return new Map(
     [...last]
       .filter(([, { type }]) => type === 'Warning')
-      .map(([uid, { reason, message }]) => [uid, `${reason}: ${message}`.slice(0, MAXIMUM_LENGTH)]),
+      .map(([uid, { reason, message }]) => [uid, `${reason}: ${message}`.slice(0, MAX_LENGTH)]),
   );
 }
 

@@ -6,7 +6,7 @@ import type { ObservedPod } from '../plan/snapshot.ts';
 
 const DEFAULT_ADMIN_PORT = 9002;
 /** The length of the log tail that is kept. The status limits messages to 512 characters. */
-const MAXIMUM_TERMINATION_MESSAGE = 300;
+const MAX_TERMINATION_MESSAGE = 300;
 
 export function observePod(pod: V1Pod): ObservedPod {
   const { metadata, spec } = pod;
@@ -76,7 +76,7 @@ function troubleOf(pod: V1Pod): string {
 function terminationMessageOf({ status }: V1Pod): string {
   const { message = '', reason } = status?.containerStatuses?.[0]?.lastState?.terminated ?? {};
   // A process that was killed for lack of memory leaves no message.
-  return message.trim().slice(-MAXIMUM_TERMINATION_MESSAGE) || (reason === 'OOMKilled' ? reason : '');
+  return message.trim().slice(-MAX_TERMINATION_MESSAGE) || (reason === 'OOMKilled' ? reason : '');
 }
 
 /** The target node of a DaemonSet pod that is not scheduled yet, from the pod's node affinity. */

@@ -17,7 +17,7 @@ export const yes = (reason: Reason, message = ''): Finding => ({ status: true, r
 export const no = (reason: Reason, message = ''): Finding => ({ status: false, reason, message });
 
 /** The maximum message length in the schema. */
-const MAXIMUM_MESSAGE = 1024;
+const MAX_MESSAGE = 1024;
 
 type ConditionBase = { readonly previous: readonly Condition[]; readonly generation: number; readonly nowMs: number };
 
@@ -34,7 +34,7 @@ export function writeCondition(type: ConditionType, { status, reason, message }:
     type,
     status: text,
     reason,
-    message: message.length > MAXIMUM_MESSAGE ? `${message.slice(0, MAXIMUM_MESSAGE - 3)}...` : message,
+    message: message.length > MAX_MESSAGE ? `${message.slice(0, MAX_MESSAGE - 3)}...` : message,
     observedGeneration: from.generation,
     lastTransitionTime: before?.status === text ? before.lastTransitionTime : now,
   };

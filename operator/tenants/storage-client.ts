@@ -34,7 +34,7 @@ export class NoAnswer extends Error {
 const TIMEOUT_MS = 20_000;
 /** How many nodes are tried. More than one is rarely down at a time. */
 const TRIES = 3;
-const MAXIMUM_BODY_BYTES = 16 * 1024 * 1024;
+const MAX_BODY_BYTES = 16 * 1024 * 1024;
 
 export function createStorageClient(access: StorageAccess): StorageClient {
   const send = async (request: AwsRequest): Promise<string> => {
@@ -54,6 +54,6 @@ export function createStorageClient(access: StorageAccess): StorageClient {
 
 async function sendTo(address: string, request: AwsRequest, { port, signer, tls, nowMs }: StorageAccess): Promise<string> {
   const connection = tls === undefined ? undefined : await connectPinned({ address, port, timeoutMs: TIMEOUT_MS }, tls);
-  const transport = { connection, idleTimeoutMs: TIMEOUT_MS, maximumBytes: MAXIMUM_BODY_BYTES };
+  const transport = { connection, idleTimeoutMs: TIMEOUT_MS, maximumBytes: MAX_BODY_BYTES };
   return (await sendSigned(request, { origin: `http://${joinEndpoint(address, port)}`, signer, nowMs: nowMs(), ...transport })).body;
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { readSource, sourceFiles } from './sources.ts';
 
 /** At this length a file holds more than one concept. */
-const MAXIMUM_LINES = 400;
+const MAX_LINES = 400;
 
 const code = sourceFiles(/\.(tsx?|mjs|rs)$/).filter((path) => !/\/fixtures\/|\.generated\.ts$/.test(path));
 
@@ -21,8 +21,8 @@ test('every source file opens with what it is for', () => {
   assert.deepEqual(bare, []);
 });
 
-test(`no source file is longer than ${MAXIMUM_LINES} lines`, () => {
-  const long = code.map((path) => [path, readSource(path).split('\n').length] as const).filter(([, lines]) => lines > MAXIMUM_LINES);
+test(`no source file is longer than ${MAX_LINES} lines`, () => {
+  const long = code.map((path) => [path, readSource(path).split('\n').length] as const).filter(([, lines]) => lines > MAX_LINES);
   assert.deepEqual(long, []);
 });
 

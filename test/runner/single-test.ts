@@ -5,7 +5,7 @@ import { readSource, root, sourceFiles } from '../architecture/sources.ts';
 import type { Job } from './job.ts';
 
 /** The maximum number of candidates that an error lists. */
-const MOST_LISTED = 12;
+const MAX_LISTED = 12;
 
 type Found = {
   readonly path: string;
@@ -74,8 +74,8 @@ export function singleTest(name: string, jobs: readonly Job[]): readonly Job[] |
   const [first] = found;
   if (first === undefined) return [];
   if (found.length > 1) {
-    const more = found.length > MOST_LISTED ? [`and ${found.length - MOST_LISTED} more`] : [];
-    const listed = [...found.slice(0, MOST_LISTED).map(({ path }) => path), ...more];
+    const more = found.length > MAX_LISTED ? [`and ${found.length - MAX_LISTED} more`] : [];
+    const listed = [...found.slice(0, MAX_LISTED).map(({ path }) => path), ...more];
     return { problem: [`'${name}' matches ${found.length} test files, name one of them:`, ...listed].join('\n  ') };
   }
   if (first.path.endsWith('.ts')) {

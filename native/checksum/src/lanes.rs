@@ -14,7 +14,7 @@ use crate::lanes::offload::{DigestWorker, Offloaded, Shared};
 use crate::lanes::stream::{LaneDigests, Stream};
 use crate::simd::digest_kernels;
 use crate::simd::md5::Lane;
-use crate::simd::side_by_side::MOST_MESSAGES;
+use crate::simd::side_by_side::MAX_MESSAGES;
 use bytes::Bytes;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -220,7 +220,7 @@ impl Streams {
     fn pass(&mut self) {
         self.waiting
             .sort_unstable_by_key(|id| (!self.open[id].has_md5(), !self.open[id].has_sha256()));
-        let mut all = [Lane::default(); MOST_MESSAGES];
+        let mut all = [Lane::default(); MAX_MESSAGES];
         let lanes = &mut all[..self.waiting.len()];
         for (lane, stream) in lanes.iter_mut().zip(self.waiting()) {
             *lane = stream.lane();

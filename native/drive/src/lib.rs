@@ -81,12 +81,12 @@ pub use health::state::{Concern, DriveState, OpenError};
 pub use offline::verify::Verification;
 pub use parts::memory::DriveMemory;
 pub use parts::status::Over;
-pub use protocol::cache::{CacheRoute, CacheUsage, MOST_LOOKUPS, cache_key, cache_slot};
-pub use protocol::handoff::{Cursors, HandoffState, HandoffStatus, MOST_MOVES, Position, Residence, Route, Seal, handoff_key, is_pinned};
+pub use protocol::cache::{CacheRoute, CacheUsage, MAX_LOOKUPS, cache_key, cache_slot};
+pub use protocol::handoff::{Cursors, HandoffState, HandoffStatus, MAX_MOVES, Position, Residence, Route, Seal, handoff_key, is_pinned};
 pub use protocol::placement::{Move, Placement, Placements, place_among};
 pub use protocol::state_codec;
 pub use protocol::{
-    ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, MOST_INLINE_SHARDS,
+    ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, MAX_INLINE_SHARDS,
     RESERVED_BUCKET, RESTORED_MARK, Record, Request, RowView, ScanRow, ScanRows, SetView, Shard, ShardBytes, ShardName, SlotOwner, Space,
     Step, Want, WriteId, behind_prefix, common_prefix_bytes, may_be_delete_marker,
 };

@@ -17,14 +17,14 @@ pub mod state_codec;
 pub mod usage;
 
 pub use ballot::{Ballot, WriteId};
-pub use cache::{CacheRoute, CacheUsage, MOST_LOOKUPS};
+pub use cache::{CacheRoute, CacheUsage, MAX_LOOKUPS};
 pub use chunk::{Block, Chunk};
 pub(crate) use common_prefix::put_behind_prefix;
 pub use common_prefix::{behind_prefix, common_prefix_bytes};
 pub use handoff::{HandoffState, HandoffStatus, Residence, Route};
 pub use key::{Key, LOCAL_BUCKET, RESERVED_BUCKET, Space};
 pub use key_state::{Head, KeyState, ScanRow};
-pub use message::{Answer, Covers, MOST_INLINE_SHARDS, Request, ShardBytes, ShardName, Want};
+pub use message::{Answer, Covers, MAX_INLINE_SHARDS, Request, ShardBytes, ShardName, Want};
 pub use record::{ADDITION_MARK, Coding, Kind, Record, Shard, may_be_delete_marker};
 pub(crate) use scan_rows::RowPacker;
 pub use scan_rows::{RowView, ScanRows};

@@ -25,7 +25,7 @@ const VERIFIED_BYTES: u64 = 64 << 20;
 const FIRST_READ_BYTES: u64 = 16 << 20;
 const PIECE_BYTES: u64 = 1 << 20;
 /// Some 10 MB.
-const MOST_RESULTS: usize = 100_000;
+const MAX_RESULTS: usize = 100_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Content {
@@ -97,7 +97,7 @@ impl VerifiedLabels {
     }
     fn record(&self, status: &EntryStatus, content: Content) {
         let mut results = self.results();
-        if results.len() >= MOST_RESULTS {
+        if results.len() >= MAX_RESULTS {
             results.clear();
         }
         results.insert((status.device, status.inode), content);

@@ -57,7 +57,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Longest object key, in bytes.
-const MOST_KEY_BYTES: usize = 1024;
+const MAX_KEY_BYTES: usize = 1024;
 
 /// What a store needs to begin.
 #[derive(Clone)]
@@ -265,11 +265,11 @@ fn object_key(bucket: BucketView, key: &Bytes) -> Key {
 }
 
 fn check_key(key: &Bytes) -> Result<(), StoreError> {
-    if (1..=MOST_KEY_BYTES).contains(&key.len()) {
+    if (1..=MAX_KEY_BYTES).contains(&key.len()) {
         return Ok(());
     }
     Err(StoreError::Invalid(format!(
-        "key of {} bytes: must have 1 to {MOST_KEY_BYTES}",
+        "key of {} bytes: must have 1 to {MAX_KEY_BYTES}",
         key.len()
     )))
 }

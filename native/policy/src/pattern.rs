@@ -29,7 +29,7 @@ impl Piece {
 }
 
 /// The values of a pattern's variables together. Twice the longest key; it keeps a long header from multiplying the size of a policy.
-const MOST_SUBSTITUTED_CHARACTERS: usize = 2048;
+const MAX_SUBSTITUTED_CHARACTERS: usize = 2048;
 
 /// A text to compare with. Most patterns end with their first wildcard, and most texts differ before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,7 +105,7 @@ impl Pattern {
     /// `rest` with the values of its variables. `None`: it cannot match, as a variable has no value or the values are too long.
     fn with_values(&self, context: &dyn ConditionContext, text_bytes: usize) -> Option<Vec<Piece>> {
         let mut pieces = Vec::with_capacity(self.rest.len());
-        let mut room = text_bytes.min(MOST_SUBSTITUTED_CHARACTERS);
+        let mut room = text_bytes.min(MAX_SUBSTITUTED_CHARACTERS);
         for piece in &self.rest {
             let Piece::Variable { key, default } = piece else {
                 pieces.push(piece.clone());

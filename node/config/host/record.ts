@@ -18,7 +18,7 @@ import { stateFile } from '../state-file.ts';
 import { membersOf } from './pools.ts';
 import { compareSettings, fixedSettings, hostSettings } from './settings.ts';
 
-const MAXIMUM_BYTES = 8 * 1024 * 1024;
+const MAX_BYTES = 8 * 1024 * 1024;
 
 const Member = Type.Object({
   id: Type.Integer(),
@@ -59,7 +59,7 @@ export function hostRecordPath(file: string): string {
 export function readHostRecord(file: string): HostRecord | undefined {
   const place = hostRecordPath(file);
   if (!existsSync(place)) return undefined;
-  const { value, problems } = check(HostRecordSchema, JSON.parse(readTextFile(place, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true })));
+  const { value, problems } = check(HostRecordSchema, JSON.parse(readTextFile(place, { maximumBytes: MAX_BYTES, onlyFiles: true })));
   if (problems.length > 0) throw new Error(problems.map(describeProblem).join('; '));
   return value as HostRecord;
 }

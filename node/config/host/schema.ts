@@ -8,7 +8,7 @@
  * that a warning can name them.
  */
 import { Type } from 'typebox';
-import { MAXIMUM_SET_SIZE, MINIMUM_CAPACITY_BYTES } from '../defaults.ts';
+import { MAX_SET_SIZE, MINIMUM_CAPACITY_BYTES } from '../defaults.ts';
 import { Credential, Endpoint, Incarnation, Port, Rebalance, Region } from '../schema.ts';
 import { Name } from '../settings.ts';
 
@@ -38,8 +38,8 @@ const HostNode = Type.Object(
   closed,
 );
 
-const SetSize = Type.Integer({ minimum: 2, maximum: MAXIMUM_SET_SIZE });
-const Parity = Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 });
+const SetSize = Type.Integer({ minimum: 2, maximum: MAX_SET_SIZE });
+const Parity = Type.Integer({ minimum: 1, maximum: MAX_SET_SIZE - 1 });
 
 const HostPool = Type.Object(
   {

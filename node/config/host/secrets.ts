@@ -15,7 +15,7 @@ export type HostSecrets = { readonly peerSecret: string; readonly adminToken: st
 
 const PART_BYTES = 32;
 /** More than any file has; what was taken out of them long ago need not stay in memory. */
-const MAXIMUM_KNOWN = 32;
+const MAX_KNOWN = 32;
 const known = new Map<string, HostSecrets>();
 
 /** The same for the same credential on every host and in every version. */
@@ -28,7 +28,7 @@ export function deriveSecrets({ access_key, secret_key }: HostCredential): HostS
     peerSecret: bytes.subarray(0, PART_BYTES).toString('hex'),
     adminToken: bytes.subarray(PART_BYTES).toString('hex'),
   };
-  if (known.size >= MAXIMUM_KNOWN) known.clear();
+  if (known.size >= MAX_KNOWN) known.clear();
   known.set(name, derived);
   return derived;
 }

@@ -14,7 +14,7 @@ import { pageOf, pageParameters } from '../pages.ts';
 import { accessKeyId, anyName, demanded, oneOf, type Parameter, unlessAbsent } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
-const MAXIMUM_KEYS = QUOTAS.AccessKeysPerUserQuota;
+const MAX_KEYS = QUOTAS.AccessKeysPerUserQuota;
 
 const owner = { UserName: unlessAbsent(anyName) } as const;
 const key = { ...owner, AccessKeyId: demanded(accessKeyId) } as const;
@@ -71,7 +71,7 @@ export const accessKeys = [
     run: ({ UserName, Expiration }, context) => {
       const { identities, nowMs, fresh } = context;
       const user = keyOwner(context, UserName);
-      if (user.keys.length >= MAXIMUM_KEYS) throw limitExceeded('AccessKeysPerUser', MAXIMUM_KEYS);
+      if (user.keys.length >= MAX_KEYS) throw limitExceeded('AccessKeysPerUser', MAX_KEYS);
       const made = withExpiration({ id: fresh.accessKey, secret: fresh.secretKey, isActive: true, createdMs: nowMs }, Expiration, nowMs);
       const result = { AccessKey: { ...keyContent(user, made, nowMs), SecretAccessKey: made.secret } };
       return { identities: withKeys(identities, user, [...user.keys, made]), result };

@@ -8,7 +8,7 @@ import { pageFrom, pageOf, pageParameters } from '../pages.ts';
 import { anyName, optional, path, pathPrefix, required, withDefault } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
-const MAXIMUM_GROUPS_OF_A_USER = QUOTAS.GroupsPerUserQuota;
+const MAX_GROUPS_OF_A_USER = QUOTAS.GroupsPerUserQuota;
 
 const group = { GroupName: required(anyName) } as const;
 const member = { ...group, UserName: required(anyName) } as const;
@@ -76,7 +76,7 @@ export const groups = [
     run: ({ GroupName, UserName }, { identities }) => {
       const [{ id }, user] = [findGroup(identities, GroupName), findUser(identities, UserName)];
       if (user.groups.includes(id)) return {};
-      if (user.groups.length >= MAXIMUM_GROUPS_OF_A_USER) throw limitExceeded('GroupsPerUser', MAXIMUM_GROUPS_OF_A_USER);
+      if (user.groups.length >= MAX_GROUPS_OF_A_USER) throw limitExceeded('GroupsPerUser', MAX_GROUPS_OF_A_USER);
       return { identities: withEntity(identities, 'users', { ...user, groups: [...user.groups, id] }) };
     },
   }),

@@ -12,7 +12,7 @@ import { anyName, document, holderName, required } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
 /** The total size of an entity's inline policies. */
-const MAXIMUM_BYTES = {
+const MAX_BYTES = {
   users: QUOTAS.UserPolicySizeQuota,
   groups: QUOTAS.GroupPolicySizeQuota,
   roles: QUOTAS.RolePolicySizeQuota,
@@ -91,7 +91,7 @@ function requireRoom(kind: HolderKind, holder: Holder & Partial<Pick<User, 'tags
   if (isOfResource && ofResource.length > OF_RESOURCE.maximumPolicies)
     throw limitExceeded('ResourcePoliciesPerUser', OF_RESOURCE.maximumPolicies);
   const counted = isOfResource ? [policy] : holder.inline.filter((one) => !ofResource.includes(one));
-  const maximumBytes = isOfResource ? OF_RESOURCE.maximumBytes : MAXIMUM_BYTES[kind];
+  const maximumBytes = isOfResource ? OF_RESOURCE.maximumBytes : MAX_BYTES[kind];
   if (lengthOf(counted.map((one) => one.document)) <= maximumBytes) return;
   throw new IamError(
     'LimitExceeded',

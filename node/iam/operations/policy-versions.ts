@@ -9,14 +9,14 @@ import { pageOf, pageParameters } from '../pages.ts';
 import { arn, document, flag, required, versionId } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
-const MAXIMUM_VERSIONS = QUOTAS.VersionsPerPolicyQuota;
-const MAXIMUM_BYTES = QUOTAS.PolicySizeQuota;
+const MAX_VERSIONS = QUOTAS.VersionsPerPolicyQuota;
+const MAX_BYTES = QUOTAS.PolicySizeQuota;
 
 const policy = { PolicyArn: required(arn) } as const;
 const version = { ...policy, VersionId: required(versionId) } as const;
 
 export function requireShort(text: string): void {
-  if (lengthOf([text]) > MAXIMUM_BYTES) throw limitExceeded('PolicySize', MAXIMUM_BYTES);
+  if (lengthOf([text]) > MAX_BYTES) throw limitExceeded('PolicySize', MAX_BYTES);
 }
 
 function findVersion({ versions }: Policy, id: string): PolicyVersion {
@@ -35,9 +35,9 @@ export const policyVersions = [
     parameters: { ...policy, PolicyDocument: required(document), SetAsDefault: flag },
     run: ({ PolicyArn, PolicyDocument, SetAsDefault }, context) => {
       const found = findOwnPolicy(context, PolicyArn);
-      if (found.versions.length >= MAXIMUM_VERSIONS) {
+      if (found.versions.length >= MAX_VERSIONS) {
         const rest = 'Before you create a new version, you must delete an existing version.';
-        throw new IamError('LimitExceeded', `A managed policy can have up to ${MAXIMUM_VERSIONS} versions. ${rest}`);
+        throw new IamError('LimitExceeded', `A managed policy can have up to ${MAX_VERSIONS} versions. ${rest}`);
       }
       const number = found.newest + 1;
       const made: PolicyVersion = { ...readPolicy(PolicyDocument), number, createdMs: context.nowMs };

@@ -7,8 +7,8 @@ import { findProvider } from '../find.ts';
 import { operation } from '../operation.ts';
 import { arn, clientId, listOf, providerUrl, required, tags, thumbprint } from '../parameters.ts';
 
-const MAXIMUM_PROVIDERS = 100;
-const MAXIMUM_CLIENTS = 100;
+const MAX_PROVIDERS = 100;
+const MAX_CLIENTS = 100;
 
 const named = { OpenIDConnectProviderArn: required(arn) } as const;
 const thumbprints = listOf(thumbprint, { most: 5 });
@@ -19,7 +19,7 @@ export const providers = [
     subject: 'provider',
     parameters: {
       Url: required(providerUrl),
-      ClientIDList: listOf(clientId, { most: MAXIMUM_CLIENTS }),
+      ClientIDList: listOf(clientId, { most: MAX_CLIENTS }),
       ThumbprintList: thumbprints,
       Tags: tags,
     },
@@ -28,7 +28,7 @@ export const providers = [
       if (findNamed(identities.providers, name) !== undefined) {
         throw new IamError('EntityAlreadyExists', `Provider with url ${Url} already exists.`);
       }
-      if (identities.providers.byId.size >= MAXIMUM_PROVIDERS) throw limitExceeded('OpenIdConnectProvidersPerAccount', MAXIMUM_PROVIDERS);
+      if (identities.providers.byId.size >= MAX_PROVIDERS) throw limitExceeded('OpenIdConnectProvidersPerAccount', MAX_PROVIDERS);
       const entity = { id: fresh.letters, name, path: '/', createdMs: nowMs };
       const provider: Provider = { ...entity, tags: Tags, clientIds: [...new Set(ClientIDList)], thumbprints: ThumbprintList };
       const result = { OpenIDConnectProviderArn: arnOf(account, 'providers', provider), ...tagsContent(Tags) };
@@ -61,7 +61,7 @@ export const providers = [
     run: ({ OpenIDConnectProviderArn, ClientID }, context) => {
       const provider = findProvider(context, OpenIDConnectProviderArn);
       const clientIds = [...new Set([...provider.clientIds, ClientID])];
-      if (clientIds.length > MAXIMUM_CLIENTS) throw limitExceeded('ClientIdsPerOpenIdConnectProvider', MAXIMUM_CLIENTS);
+      if (clientIds.length > MAX_CLIENTS) throw limitExceeded('ClientIdsPerOpenIdConnectProvider', MAX_CLIENTS);
       return { identities: withEntity(context.identities, 'providers', { ...provider, clientIds }) };
     },
   }),

@@ -26,7 +26,7 @@ import {
 import { QUOTAS } from '../quotas.ts';
 
 /** Of a trust policy. */
-const MAXIMUM_BYTES = QUOTAS.AssumeRolePolicySizeQuota;
+const MAX_BYTES = QUOTAS.AssumeRolePolicySizeQuota;
 const HOUR = 3600;
 
 export const roles = [
@@ -123,7 +123,7 @@ export const roles = [
 function readTrust(trust: string, context: Context): Pick<Role, 'trust' | 'trustBindings'> {
   const { account } = context;
   const statements = readDocument(() => readTrustPolicy(trust));
-  if (lengthOf([trust]) > MAXIMUM_BYTES) throw limitExceeded('ACLSizePerRole', MAXIMUM_BYTES);
+  if (lengthOf([trust]) > MAX_BYTES) throw limitExceeded('ACLSizePerRole', MAX_BYTES);
   const tagKey = statements.flatMap(({ conditions }) => conditions).find(({ key }) => /^(aws|iam):ResourceTag\//i.test(key))?.key;
   if (tagKey !== undefined && context.clusterVersion < 3) {
     throw new IamError('MalformedPolicyDocument', `The condition key ${tagKey} is not available until all nodes are upgraded.`);

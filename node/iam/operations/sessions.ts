@@ -14,9 +14,9 @@ import { mayAssume, roleOfArn } from '../trust.ts';
 const HOUR = 3600;
 const QUARTER = 900;
 /** Of a policy for one session. */
-const MAXIMUM_CHARACTERS = 2048;
+const MAX_CHARACTERS = 2048;
 /** Clients send the token with each request, whose head has 16 KiB. */
-const MAXIMUM_TOKEN_BYTES = 8192;
+const MAX_TOKEN_BYTES = 8192;
 
 const common = {
   RoleArn: required(arn),
@@ -99,7 +99,7 @@ function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, P
   if (DurationSeconds > role.sessionSeconds) throw tooLong('the MaxSessionDuration set for this role.');
   const limits = limitsOf(Policy, PolicyArns, context);
   const keys = credentials(context, { record: `role.${role.name}`, id: role.id, seconds: DurationSeconds, name, limits });
-  const size = Math.ceil((100 * keys.SessionToken.length) / MAXIMUM_TOKEN_BYTES);
+  const size = Math.ceil((100 * keys.SessionToken.length) / MAX_TOKEN_BYTES);
   if (size > 100) {
     throw new IamError('PackedPolicyTooLarge', `Packed policy consumes ${size}% of allotted space, please use smaller policy.`);
   }
@@ -113,8 +113,8 @@ function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, P
 /** The statements of the session policies, which only limit the session's permissions. */
 function limitsOf(policy: string | undefined, arns: readonly string[], context: Context): string | undefined {
   if (policy === undefined && arns.length === 0) return undefined;
-  if (policy !== undefined && policy.length > MAXIMUM_CHARACTERS) {
-    throw new IamError('ValidationError', `The session policy has ${policy.length} characters, expected at most ${MAXIMUM_CHARACTERS}.`);
+  if (policy !== undefined && policy.length > MAX_CHARACTERS) {
+    throw new IamError('ValidationError', `The session policy has ${policy.length} characters, expected at most ${MAX_CHARACTERS}.`);
   }
   const named = arns.map((one) => {
     const { versions, current } = findPolicy(context, one);

@@ -6,7 +6,7 @@ import { type Context, type Operation, operation } from '../operation.ts';
 import { pageOf, pageParameters } from '../pages.ts';
 import { arn, holderName, type Parameter, required, someTags, tagKeys } from '../parameters.ts';
 
-const MAXIMUM_TAGS = 50;
+const MAX_TAGS = 50;
 
 /** Something with tags, and the identities with others in their place. */
 type Tagged = { readonly tags: readonly Tag[]; readonly withTags: (tags: readonly Tag[]) => Identities };
@@ -69,7 +69,7 @@ function operationsOn({ word, subject, name, find }: Kind): readonly Operation[]
         const { tags: known, withTags } = find(context, input.name);
         const changed = known.map((tag) => input.Tags.find(({ key }) => isSame(key, tag.key)) ?? tag);
         const next = [...changed, ...input.Tags.filter((tag) => !changed.includes(tag))];
-        if (next.length > MAXIMUM_TAGS) throw new IamError('LimitExceeded', 'The number of tags has reached the maximum limit.');
+        if (next.length > MAX_TAGS) throw new IamError('LimitExceeded', 'The number of tags has reached the maximum limit.');
         return { identities: withTags(next) };
       },
     }),

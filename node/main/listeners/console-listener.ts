@@ -12,7 +12,7 @@ import { loopbackOf } from './loopback.ts';
 
 const RETRY_MS = 2_000;
 /** For each address. Browsers open six each, and the data plane needs the remaining descriptors. */
-const MAXIMUM_CONNECTIONS = 512;
+const MAX_CONNECTIONS = 512;
 
 type Port = { readonly server: Server; readonly sockets: Set<Socket> };
 type Options = { readonly loopback: boolean; readonly log: Log; readonly bundleFile?: string };
@@ -72,7 +72,7 @@ export class ConsoleListener {
       sockets.add(socket.on('close', () => sockets.delete(socket)).on('error', () => socket.destroy()));
       void this.#serve(socket);
     });
-    server.maxConnections = MAXIMUM_CONNECTIONS;
+    server.maxConnections = MAX_CONNECTIONS;
     server.on('error', (error) => {
       if (!server.listening && this.#ports.get(endpoint)?.server === server) this.#ports.delete(endpoint);
       this.#fail(endpoint, messageOf(error));

@@ -1,7 +1,7 @@
 /** In which order DeleteObjects deletes the entries of one key, and which of them concurrently. */
 
 /** More deletions of one key's versions only wait for each other: each one prepares the object's key. */
-const MAXIMUM_CONCURRENCY = 8;
+const MAX_CONCURRENCY = 8;
 
 /**
  * Batches that run one after the other; the entries of a batch run concurrently. Deleting versions by id has the same result in any order, so
@@ -18,7 +18,7 @@ export function deletionBatches<Entry>(
   // Ids sort by age, and `null`, whose age is unknown, behind them.
   const sorted = entries.toSorted((one, other) => ((versionOf(one) ?? '') < (versionOf(other) ?? '') ? -1 : 1));
   const last = sorted.splice(versions.includes('null') ? -2 : -1).toReversed();
-  const size = Math.max(1, Math.min(concurrency, MAXIMUM_CONCURRENCY));
+  const size = Math.max(1, Math.min(concurrency, MAX_CONCURRENCY));
   const batches = Array.from({ length: Math.ceil(sorted.length / size) }, (_, index) => sorted.slice(index * size, (index + 1) * size));
   return [...batches, ...last.map((entry) => [entry])];
 }

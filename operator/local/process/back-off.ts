@@ -2,7 +2,7 @@
 
 /** Long enough for its ports to become free. */
 const FIRST_DELAY_MS = 1_000;
-const MAXIMUM_DELAY_MS = 30_000;
+const MAX_DELAY_MS = 30_000;
 /** The backoff is reset after a process has run for this long. */
 const STEADY_MS = 30_000;
 
@@ -13,5 +13,5 @@ export function countFailure(failures: number, ranMs: number): number {
 
 /** How long to wait after this many consecutive failures: 1, 2, 4, ... 30 s. */
 export function restartDelayMs(failures: number): number {
-  return Math.min(MAXIMUM_DELAY_MS, FIRST_DELAY_MS * 2 ** Math.max(0, failures - 1));
+  return Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** Math.max(0, failures - 1));
 }

@@ -16,7 +16,7 @@ export type ResourceSource = {
 };
 
 /** Three times the size of the largest resource with its status. */
-const MAXIMUM_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 const SHOWN_PROBLEMS = 20;
 
 /**
@@ -30,7 +30,7 @@ export function readDocument(file: string): ResourceSource {
   const name = file === '-' ? 'standard input' : file;
   let text: string;
   try {
-    text = readTextFile(file === '-' ? standardInput : file, { maximumBytes: MAXIMUM_BYTES });
+    text = readTextFile(file === '-' ? standardInput : file, { maximumBytes: MAX_BYTES });
   } catch (error) {
     throw new LocalError(`Cannot read ${name}: ${messageOf(error)}`);
   }

@@ -7,11 +7,11 @@
 import { type Document, isAlias, isMap, isPair, isScalar, isSeq, Lexer, LineCounter, Parser, parseAllDocuments } from 'yaml';
 
 /** Levels of nesting. A resource has about ten. */
-const MAXIMUM_DEPTH = 64;
+const MAX_DEPTH = 64;
 /** Twice as many as the largest resource with its status has. */
-const MAXIMUM_TOKENS = 200_000;
+const MAX_TOKENS = 200_000;
 /** Each alias may expand to a node as deep as the entire document. */
-const MAXIMUM_ALIASES = 64;
+const MAX_ALIASES = 64;
 /** The token before a scalar. A scalar may begin with `*`, as an alias does. */
 const SCALAR_FOLLOWS = '\u001f';
 
@@ -53,9 +53,9 @@ function checkSize(text: string): void {
     if (token.startsWith('*') && before !== SCALAR_FOLLOWS) aliases += 1;
     before = token;
     if (token.includes('\n')) line += token.split('\n').length - 1;
-    if (parser.stack.length > MAXIMUM_DEPTH) throw new Error(`line ${line} is nested more than ${MAXIMUM_DEPTH} levels deep`);
-    if (aliases > MAXIMUM_ALIASES) throw new Error(`there are more than ${MAXIMUM_ALIASES} aliases (*NAME) up to line ${line}`);
-    if (tokens > MAXIMUM_TOKENS) throw new Error(`there are more than ${MAXIMUM_TOKENS} tokens up to line ${line}`);
+    if (parser.stack.length > MAX_DEPTH) throw new Error(`line ${line} is nested more than ${MAX_DEPTH} levels deep`);
+    if (aliases > MAX_ALIASES) throw new Error(`there are more than ${MAX_ALIASES} aliases (*NAME) up to line ${line}`);
+    if (tokens > MAX_TOKENS) throw new Error(`there are more than ${MAX_TOKENS} tokens up to line ${line}`);
   }
 }
 

@@ -6,7 +6,7 @@ import type { ObservedSecret } from '../../plan/snapshot.ts';
 import type { DataPaths } from '../directory/paths.ts';
 
 /** The size limit of a Secret. */
-const MAXIMUM_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 
 /** The files that exist. */
 export function readSecretFolders(paths: DataPaths, names: readonly string[]): ObservedSecret[] {
@@ -39,7 +39,7 @@ function readNames(folder: string): string[] {
 
 function readIfReadable(file: string): string | undefined {
   try {
-    return readTextLossily(file, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true });
+    return readTextLossily(file, { maximumBytes: MAX_BYTES, onlyFiles: true });
   } catch {
     return undefined;
   }

@@ -40,10 +40,10 @@ export type SetHealth = DisputableSet &
     readonly agreeing: readonly number[];
   };
 
-const MAXIMUM_AGE_MS = 10_000;
+const MAX_AGE_MS = 10_000;
 
 export function isRecent(view: NodeView, nowMs: number): boolean {
-  return nowMs - view.atMs <= MAXIMUM_AGE_MS;
+  return nowMs - view.atMs <= MAX_AGE_MS;
 }
 
 /** The health of every set of the layout that is not written off. `nowMs` is of the clock that stamped the views. */

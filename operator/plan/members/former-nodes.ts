@@ -4,7 +4,7 @@
  */
 import { DRIVES_WIPED_LABEL } from '../../api/annotations.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import { MAXIMUM_NODES, type PoolSpec } from '../../api/pool.ts';
+import { MAX_NODES, type PoolSpec } from '../../api/pool.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import type { Candidate } from '../snapshot.ts';
 
@@ -51,7 +51,7 @@ export function retireNodes({ members, layout }: History, remaining: readonly Me
   return [...current, ...replacedNodes(gone), ...(layout.retiredNodes ?? [])]
     .filter(({ nodeName }, index, all) => all.findIndex((other) => other.nodeName === nodeName) === index)
     .filter(({ nodeName }) => remaining.every((member) => member.nodeName !== nodeName))
-    .slice(0, MAXIMUM_NODES);
+    .slice(0, MAX_NODES);
 }
 
 /** The member without these nodes among its predecessors, because they are members again. */

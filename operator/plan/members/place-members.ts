@@ -4,7 +4,7 @@
  * Member IDs and layout are decided once, because data placement depends on them. They come from the status or, if that was lost, from the
  * identity Secret. For a new cluster they are selected now and written to the status; pods follow in the next pass, after it was read back.
  */
-import { MOST_MOVES } from '../../../node/layout/moves.ts';
+import { MAX_MOVES } from '../../../node/layout/moves.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import type { Children } from '../../desired/desired.ts';
@@ -86,7 +86,7 @@ export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster |
       );
     if (uncertified !== undefined) return uncertified;
     const plan = planChildren(draft, { ...input, known: { ...known, members: grown.members, layout: grown.layout }, devices });
-    return plan.kind === 'blocked' ? plan.message : whyTooLarge(plan, grown.layout.sets.length * MOST_MOVES * WEIGHT_BYTES);
+    return plan.kind === 'blocked' ? plan.message : whyTooLarge(plan, grown.layout.sets.length * MAX_MOVES * WEIGHT_BYTES);
   };
   if (isRecorded) return { resource, identity, members, layout, children, devices, whyImpossible };
   reportChosen(draft, { resource, identity, plan: result });

@@ -5,7 +5,7 @@
  */
 import type { SetFacts } from '../../../node/layout/health.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import { type LayoutStatus, MAXIMUM_SETS, type MemberStatus } from '../../api/status.ts';
+import { type LayoutStatus, MAX_SETS, type MemberStatus } from '../../api/status.ts';
 import { bytesOf, type ClusterSecrets, type PortOffsets, type ResourcesByPool } from '../../desired/config.ts';
 import { type Children, desiredChildren } from '../../desired/desired.ts';
 import { desiredLayout, withPlacedPools } from '../../desired/layout.ts';
@@ -103,9 +103,7 @@ export function whyTooLarge({ members, layout, children }: Extract<ClusterPlan, 
   const advice = 'use larger sets (erasure.setSize) or fewer drives per node';
   if (bytes > limit)
     return `the configuration of ${members.length} nodes and ${layout.sets.length} sets has ${bytes} bytes, but the limit for a Secret is ${limit}: ${advice}`;
-  return layout.sets.length > MAXIMUM_SETS
-    ? `the layout has ${layout.sets.length} sets, but the limit is ${MAXIMUM_SETS}: ${advice}`
-    : undefined;
+  return layout.sets.length > MAX_SETS ? `the layout has ${layout.sets.length} sets, but the limit is ${MAX_SETS}: ${advice}` : undefined;
 }
 
 export function describeShortage({ pool, found, wanted, rejected }: Extract<Membership, { kind: 'short' }>): string {

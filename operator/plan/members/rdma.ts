@@ -2,7 +2,7 @@
  * Selects the RDMA device resources that a pool's pods request. They are recorded with the members, because a device plugin may temporarily
  * advertise no devices, and that must not trigger a rolling restart.
  */
-import { type ClusterSpec, MAXIMUM_RAILS } from '../../api/cluster.ts';
+import { type ClusterSpec, MAX_RAILS } from '../../api/cluster.ts';
 import type { ClusterStatus, MemberStatus } from '../../api/status.ts';
 import type { ResourcesByPool } from '../../desired/config.ts';
 import type { Candidate } from '../snapshot.ts';
@@ -48,5 +48,5 @@ export function resourcesByPool(choices: Choices): ResourcesByPool {
 function automaticChoice(common: readonly string[]): readonly string[] {
   const ofSharedPlugin = common.filter((name) => name.startsWith('rdma/'));
   const chosen = ofSharedPlugin.length > 0 ? ofSharedPlugin : common.filter((name) => isRdmaResource(name) && !EXCLUSIVE_WORD.test(name));
-  return chosen.toSorted().slice(0, MAXIMUM_RAILS);
+  return chosen.toSorted().slice(0, MAX_RAILS);
 }

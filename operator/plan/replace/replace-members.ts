@@ -11,14 +11,14 @@
  * A pass that does not reach this step drops claims and outage timers, so neither rests on observations with gaps.
  */
 import type { Reason } from '../../api/reasons.ts';
-import { MAXIMUM_PREVIOUS_NODES, type MemberStatus } from '../../api/status.ts';
+import { MAX_PREVIOUS_NODES, type MemberStatus } from '../../api/status.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { gatherMembers, type ObservedMember } from '../health/members.ts';
 import { zoneOf } from '../members/choose-members.ts';
 import { withoutPrevious } from '../members/former-nodes.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
-import { MAXIMUM_LEASE_AGE_MS } from '../restart/gates.ts';
+import { MAX_LEASE_AGE_MS } from '../restart/gates.ts';
 import { findOutages, type Outages } from './outages.ts';
 import { followReplacement } from './progress.ts';
 import { checkRequests, type Move, nameOf } from './requests.ts';
@@ -71,7 +71,7 @@ function moveNext(draft: Draft, cluster: PlacedCluster): readonly Finding[] {
   const message = `${nameOf(move.member)} moves to node ${move.nodeName}`;
   draft.findings.Reconciling ??= yes('Progressing', message);
   // Another operator may lead by now, and this one's reports may be old.
-  const isLeader = leaseAgeMs <= MAXIMUM_LEASE_AGE_MS;
+  const isLeader = leaseAgeMs <= MAX_LEASE_AGE_MS;
   if (move.member.claimedNode === move.nodeName && isLeader) moveMember(draft, { cluster, move });
   else change(draft, { id: move.member.id, pending: { claimedNode: move.nodeName } });
   draft.requeueAfterMs = isLeader ? 0 : BUSY_MS;
@@ -103,7 +103,7 @@ function moveMember({ snapshot, status, events }: Draft, of: { readonly cluster:
     zone: zoneOf(node, poolOf(member, of.cluster)),
     incarnation: incarnation + 1,
     backfillPending: true,
-    previousNodes: [previous, ...(withoutPrevious(member, [nodeName]).previousNodes ?? [])].slice(0, MAXIMUM_PREVIOUS_NODES),
+    previousNodes: [previous, ...(withoutPrevious(member, [nodeName]).previousNodes ?? [])].slice(0, MAX_PREVIOUS_NODES),
   };
   // Without answers, because those of this pass came from the old node.
   const successor = gatherMembers([moved], { ...snapshot, answers: new Map() });

@@ -49,7 +49,7 @@ export type GateResult = { readonly allowed: true } | { readonly allowed: false;
 type Gate = (target: ObservedMember, input: GateInput) => GateResult;
 
 /** Above the Lease's renewal period (2 s), and below the time after which another replica could acquire it. */
-export const MAXIMUM_LEASE_AGE_MS = 5_000;
+export const MAX_LEASE_AGE_MS = 5_000;
 
 const open: GateResult = { allowed: true };
 const shut = (reason: Reason, message: string): GateResult => ({ allowed: false, reason, message });
@@ -67,8 +67,7 @@ export function mayRestart(target: ObservedMember, input: GateInput): GateResult
 function mayAct(_target: ObservedMember, input: GateInput): GateResult {
   if (input.paused) return shut('RolloutPaused', 'spec.paused is true');
   if (input.deleting) return shut('RolloutPaused', 'the resource is being deleted');
-  if (input.leaseAgeMs > MAXIMUM_LEASE_AGE_MS)
-    return shut('LeaseTooOld', `the Lease was renewed ${Math.round(input.leaseAgeMs / 1000)} s ago`);
+  if (input.leaseAgeMs > MAX_LEASE_AGE_MS) return shut('LeaseTooOld', `the Lease was renewed ${Math.round(input.leaseAgeMs / 1000)} s ago`);
   return open;
 }
 

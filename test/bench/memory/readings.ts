@@ -6,8 +6,8 @@ import { median } from '../median.ts';
 export const MIB = 2 ** 20;
 /** What a pod requests in addition to `io.memory` (docs/operating/sizing.md, "Memory"). */
 const POD_OVERHEAD_BYTES = 512 * MIB;
-const MOST_UNEXPLAINED = 0.1;
-const MOST_GROWTH = 0.1;
+const MAX_UNEXPLAINED = 0.1;
+const MAX_GROWTH = 0.1;
 /** Below this, the load did not test the limits of the index and the cache. */
 const LEAST_FILL = 0.9;
 
@@ -53,7 +53,7 @@ async function scrape(node: NodeProcess, progress: number): Promise<Reading> {
 /** A node that is preempted during a scrape reads the parts and the total at different times, so a large difference is read twice. */
 export async function readMemory(node: NodeProcess, progress: number): Promise<Reading> {
   const first = await scrape(node, progress);
-  return first.unexplained <= MOST_UNEXPLAINED ? first : { ...first, unexplained: (await scrape(node, progress)).unexplained };
+  return first.unexplained <= MAX_UNEXPLAINED ? first : { ...first, unexplained: (await scrape(node, progress)).unexplained };
 }
 
 export function largest(readings: readonly Reading[], value: (reading: Reading) => number): number {
@@ -88,8 +88,8 @@ export function evaluate(readings: readonly Reading[], memoryBytes: number): rea
   return [
     atMost('Peak data plane memory, of io.memory', peak('dataPlaneBytes') / memoryBytes, 1),
     atMost('Peak resident memory', peak('peakResidentBytes'), memoryBytes + POD_OVERHEAD_BYTES, mebibytes),
-    atMost('Growth, last third over second third', Math.max(...growths), MOST_GROWTH),
-    atMost('Resident memory that metrics do not explain', peak('unexplained'), MOST_UNEXPLAINED),
+    atMost('Growth, last third over second third', Math.max(...growths), MAX_GROWTH),
+    atMost('Resident memory that metrics do not explain', peak('unexplained'), MAX_UNEXPLAINED),
     { name: 'Peak fill of index and cache', value: percent(fill), bound: `at least ${percent(LEAST_FILL)}`, holds: fill >= LEAST_FILL },
   ];
 }

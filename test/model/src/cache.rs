@@ -62,9 +62,9 @@ pub struct Scenario<'a> {
     pub moves: u8,
 }
 
-const MOST_OPERATIONS: usize = 4;
+const MAX_OPERATIONS: usize = 4;
 /// Every other value is the number of the operation that writes it.
-const INITIAL: u8 = MOST_OPERATIONS as u8;
+const INITIAL: u8 = MAX_OPERATIONS as u8;
 
 /// How far the moves have come. Each has two phases: its layout is entered, and then the key is handed off.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -144,7 +144,7 @@ struct Operation {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct State {
-    operations: [Operation; MOST_OPERATIONS],
+    operations: [Operation; MAX_OPERATIONS],
     records: [Record; 2],
     homes: [Home; 2],
     phase: Phase,

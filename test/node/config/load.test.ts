@@ -8,7 +8,7 @@ import { ConfigError, loadNodeConfig, parseNodeConfig } from '../../../node/conf
 import { compareConfigs } from '../../../node/config/reload.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
-import { MAXIMUM_CONFIG_BYTES } from '../../../node/config/toml.ts';
+import { MAX_CONFIG_BYTES } from '../../../node/config/toml.ts';
 import { anyConfig, sampleConfig } from './sample-config.ts';
 
 function problemsOf(text: string): string[] {
@@ -103,7 +103,7 @@ test('what came along with pasted text is named', () => {
 });
 
 test('text that would take long to parse is refused by its length or depth', () => {
-  assert.deepEqual(problemsOf('#'.repeat(MAXIMUM_CONFIG_BYTES + 1)), ['the whole file has 2097153 characters: expected at most 2097152']);
+  assert.deepEqual(problemsOf('#'.repeat(MAX_CONFIG_BYTES + 1)), ['the whole file has 2097153 characters: expected at most 2097152']);
   assert.match(problemsOf(`a = ${'['.repeat(17)}`).join(), /^line 1, column 21: expected TOML \(document contains excessively nested/);
 });
 

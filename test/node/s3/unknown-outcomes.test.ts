@@ -166,7 +166,7 @@ const isWrite: Readonly<Record<keyof Primitives, boolean>> = {
 };
 
 function plainRequest({ method, target, selector }: Operation): ControlRequest {
-  const path = { service: '/', bucket: '/bucket', object: '/bucket/key' , form: '/bucket/key' }[target];
+  const path = { service: '/', bucket: '/bucket', object: '/bucket/key', form: '/bucket/key' }[target];
   return controlRequest(method, selector === undefined ? path : `${path}?${selector.name}=${selector.value ?? ''}`);
 }
 

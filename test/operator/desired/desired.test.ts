@@ -261,7 +261,7 @@ test('quantities are bytes', () => {
 
 test('the largest cluster fits into one Secret, and each node reads all of it', () => {
   // The API server counts the bytes of all values.
-  const MAXIMUM_SECRET_BYTES = 1_048_576;
+  const MAX_SECRET_BYTES = 1_048_576;
   const cluster = sampleCluster(({ pool }) => {
     const names = Array.from({ length: 64 }, (_, index) => `nvme-${index}`);
     Object.assign(pool, {
@@ -272,7 +272,7 @@ test('the largest cluster fits into one Secret, and each node reads all of it', 
   });
   const { children } = applied(planCluster(samplePlanInput(cluster, sampleCandidates(128))));
   const bytes = Object.values(children.config.stringData).reduce((sum, text) => sum + Buffer.byteLength(text), 0);
-  assert.ok(bytes < MAXIMUM_SECRET_BYTES, `${bytes} bytes`);
+  assert.ok(bytes < MAX_SECRET_BYTES, `${bytes} bytes`);
   const [name, text = ''] = [...wholeConfigs(children.config.stringData)].at(-1) ?? [];
   const parsed = parseNodeConfig(text);
   assert.ok(parsed.kind === 'ok');

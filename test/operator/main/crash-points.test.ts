@@ -9,7 +9,7 @@ import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 import { children, createResource, EXPECTED, isDone, place, startOperator, status } from './running-operator.ts';
 
 const secrets = '/api/v1/namespaces/ns/secrets';
-const MAXIMUM_WRITES = 100;
+const MAX_WRITES = 100;
 
 /** Creates a cluster, deletes it, and creates it again with `adopt`. Returns the cluster ids. */
 async function live(kube: FakeKube): Promise<string[]> {
@@ -31,7 +31,7 @@ async function live(kube: FakeKube): Promise<string[]> {
 
 test('after an operator crashes at any write, the next one resumes from there', async () => {
   let points = 0;
-  for (let cut = 1; cut <= MAXIMUM_WRITES; cut += 1) {
+  for (let cut = 1; cut <= MAX_WRITES; cut += 1) {
     await using kube = await startFakeKube();
     kube.cutAfter(cut);
     let isOver = false;
@@ -51,5 +51,5 @@ test('after an operator crashes at any write, the next one resumes from there', 
     if (second === undefined) break;
     points += 1;
   }
-  assert.ok(points > 15 && points < MAXIMUM_WRITES, `${points} writes were tried`);
+  assert.ok(points > 15 && points < MAX_WRITES, `${points} writes were tried`);
 });

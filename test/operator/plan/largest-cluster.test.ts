@@ -9,7 +9,7 @@ import { createAdminServer } from '../../../node/admin/server.ts';
 import { check } from '../../../node/config/check.ts';
 import type { Survey } from '../../../node/config/layout-recovery.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
-import { MAXIMUM_NODES } from '../../../operator/api/pool.ts';
+import { MAX_NODES } from '../../../operator/api/pool.ts';
 import { type LayoutStatus, StatusSchema } from '../../../operator/api/status.ts';
 import { bytesOf } from '../../../operator/desired/config.ts';
 import { decodeSets } from '../../../operator/desired/layout.ts';
@@ -38,7 +38,7 @@ const shape =
 
 /** After the passes that create the children, on nodes with names and addresses of the length that clouds use. */
 function largest(drives: number): Snapshot {
-  const fresh = freshSnapshot(shape(MAXIMUM_NODES, drives), MAXIMUM_NODES + 1);
+  const fresh = freshSnapshot(shape(MAX_NODES, drives), MAX_NODES + 1);
   const nodes = fresh.nodes.map((node, index) => {
     const address = `10.128.${100 + (index >> 7)}.${100 + (index & 127)}`;
     return { ...node, address, name: `ip-${address.replaceAll('.', '-')}.ap-southeast-2.compute.internal` };
@@ -153,7 +153,7 @@ test('a pass at 256 nodes reads only their own sets, and concludes the same as f
   const own = await queryLargest({ isLinked, isEarlier: false });
   const all = await queryLargest({ isLinked, isEarlier: true });
   context.diagnostic(`${own.counts.requests} requests, ${own.counts.bytes} bytes; with every set ${all.counts.bytes} bytes`);
-  assert.equal(own.counts.requests, 4 * MAXIMUM_NODES);
+  assert.equal(own.counts.requests, 4 * MAX_NODES);
   assert.ok(own.counts.bytes < 12 * 2 ** 20 && all.counts.bytes > 64 * 2 ** 20);
   assert.deepEqual(own.sets, all.sets);
   assert.ok(['Healthy', 'Degraded', 'Offline'].every((state) => own.sets.some((set) => set.state === state)));

@@ -44,7 +44,7 @@ test('users of a closed namespace can use no bucket, not even one whose policy n
 });
 
 /** As many buckets as a user can have, with the longest names and all kinds of access. */
-const MOST_BUCKETS = Array.from({ length: 32 }, (_, index) => ({
+const MAX_BUCKETS = Array.from({ length: 32 }, (_, index) => ({
   name: `b${index}-`.padEnd(63, 'x'),
   access: ['WriteOnly', 'ReadOnly'][index] ?? 'ReadWrite',
 }));
@@ -60,24 +60,24 @@ test('a user gets all the buckets and policies that a resource can have', async 
   await using tenants = await runTenants([]);
   const job = user(HOME, 'job');
   const others = Array.from({ length: 10 }, (_, index) => `other-${index}`);
-  const names = [...MOST_BUCKETS.map(({ name }) => name), ...others];
+  const names = [...MAX_BUCKETS.map(({ name }) => name), ...others];
   for (const name of names) await tenants.apply(bucket(HOME, name), {});
-  await tenants.apply(job, { buckets: MOST_BUCKETS, policies: others.map((name) => policyOf(name, 20_480)) });
+  await tenants.apply(job, { buckets: MAX_BUCKETS, policies: others.map((name) => policyOf(name, 20_480)) });
   const client = tenants.clientOf(job);
   for (const [index, name] of names.entries()) assert.equal(await mayList(client, name), index > 0, name);
 
   // A policy that is too long does not affect the other permissions.
   const policies = [policyOf('other-0', 20_481), policyOf('other-1', 200)];
-  const { conditions } = await tenants.apply(job, { buckets: MOST_BUCKETS, policies }, 'PolicyRefused');
+  const { conditions } = await tenants.apply(job, { buckets: MAX_BUCKETS, policies }, 'PolicyRefused');
   assert.match(conditions?.[0]?.message ?? '', /^spec\.policies\[0\]: LimitExceeded: Maximum policy size of 20480 bytes/);
-  const rights = await Promise.all([MOST_BUCKETS[31]?.name ?? '', 'other-0', 'other-1'].map((name) => mayList(client, name)));
+  const rights = await Promise.all([MAX_BUCKETS[31]?.name ?? '', 'other-0', 'other-1'].map((name) => mayList(client, name)));
   assert.deepEqual(rights, [true, false, true]);
 });
 
 test('if the cluster has no room for more buckets, a user keeps the existing grants that are still allowed', async () => {
   await using tenants = await runTenants([]);
   const { storage } = tenants;
-  const buckets = MOST_BUCKETS.slice(2, 16).map(({ name }) => ({ name, access: 'ReadWrite' as const }));
+  const buckets = MAX_BUCKETS.slice(2, 16).map(({ name }) => ({ name, access: 'ReadWrite' as const }));
   // Without the tag of a namespace the user has AWS's limit, as every user has on older nodes.
   const [name, PolicyName] = ['job', 'openlake.buckets'];
   await storage.iam('CreateUser', { UserName: name });

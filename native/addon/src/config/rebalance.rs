@@ -2,7 +2,7 @@
 
 use crate::config::layout::LayoutConfig;
 use napi_derive::napi;
-use openlake_drive::{MOST_MOVES, Move, Placement, Placements};
+use openlake_drive::{MAX_MOVES, Move, Placement, Placements};
 use openlake_object::RebalanceOptions;
 
 /// The pace of rebalancing.
@@ -38,8 +38,8 @@ pub fn plan_placements(layout: &LayoutConfig) -> Result<Placements, String> {
             layout.epoch
         ));
     }
-    if moves.len() > MOST_MOVES {
-        return Err(format!("layout.moves has {} entries: expected at most {MOST_MOVES}", moves.len()));
+    if moves.len() > MAX_MOVES {
+        return Err(format!("layout.moves has {} entries: expected at most {MAX_MOVES}", moves.len()));
     }
     let mut planned: Vec<Move> = Vec::new();
     for (index, config) in moves.iter().enumerate() {

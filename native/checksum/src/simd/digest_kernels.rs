@@ -248,7 +248,7 @@ fn compress_sha256s(lanes: &mut [Lane<'_>]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simd::side_by_side::MOST_MESSAGES;
+    use crate::simd::side_by_side::MAX_MESSAGES;
     use crate::simd::words::BLOCK_BYTES;
     use proptest::prelude::*;
 
@@ -304,8 +304,8 @@ mod tests {
     proptest! {
         #[test]
         fn every_kernel_agrees_with_rust_crypto(
-            starts: [([u32; 4], [u32; 8]); MOST_MESSAGES],
-            used in 0..MOST_MESSAGES,
+            starts: [([u32; 4], [u32; 8]); MAX_MESSAGES],
+            used in 0..MAX_MESSAGES,
             sha256s in 0..8usize,
             bytes in proptest::collection::vec(any::<u8>(), 0..2000),
             shift in 0..70usize,
@@ -325,8 +325,8 @@ mod tests {
 
         #[test]
         fn any_mix_of_messages_agrees_with_rust_crypto(
-            starts in proptest::collection::vec(any::<([u32; 4], [u32; 8])>(), 0..=MOST_MESSAGES),
-            sha256s in 0..=MOST_MESSAGES,
+            starts in proptest::collection::vec(any::<([u32; 4], [u32; 8])>(), 0..=MAX_MESSAGES),
+            sha256s in 0..=MAX_MESSAGES,
             bytes in proptest::collection::vec(any::<u8>(), 0..3000),
             shift in 0..70usize,
         ) {

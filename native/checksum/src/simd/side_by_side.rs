@@ -11,7 +11,7 @@ use super::words_x86::{Eight, Four, Sixteen};
 use crate::cpu::{Instructions, allows};
 
 /// Most messages at once.
-pub(crate) const MOST_MESSAGES: usize = 16;
+pub(crate) const MAX_MESSAGES: usize = 16;
 
 /// Words of the state.
 const STATE: usize = 8;
@@ -79,9 +79,9 @@ pub(super) fn compress(lanes: &mut [Lane<'_>]) -> bool {
         return false;
     }
     let count = lanes[0].blocks.len();
-    let mut states = [[0; MOST_MESSAGES]; STATE];
+    let mut states = [[0; MAX_MESSAGES]; STATE];
     // Unused lanes compute the first message again.
-    let mut messages: [Blocks<'_>; MOST_MESSAGES] = [lanes[0].blocks; MOST_MESSAGES];
+    let mut messages: [Blocks<'_>; MAX_MESSAGES] = [lanes[0].blocks; MAX_MESSAGES];
     for (lane, Lane { sha256, blocks, .. }) in lanes.iter().enumerate() {
         for (words, word) in states.iter_mut().zip(sha256.unwrap_or_default()) {
             words[lane] = word;
@@ -119,8 +119,8 @@ macro_rules! compiled_for {
     ($($name:ident $features:literal),*) => {$(
         #[target_feature(enable = $features)]
         fn $name<W: Words>(
-            states: &mut [[u32; MOST_MESSAGES]; STATE],
-            messages: &[Blocks<'_>; MOST_MESSAGES],
+            states: &mut [[u32; MAX_MESSAGES]; STATE],
+            messages: &[Blocks<'_>; MAX_MESSAGES],
             count: usize,
         ) {
             // SAFETY: the instructions of this function are those of all widths that it is called for.
@@ -136,7 +136,7 @@ compiled_for!(ssse3 "ssse3", avx2 "avx2", avx512 "avx512f,avx512bw,avx512vl");
 /// # Safety
 /// The CPU must have the instructions of `W`.
 #[inline(always)]
-unsafe fn compress_with<W: Words>(states: &mut [[u32; MOST_MESSAGES]; STATE], messages: &[Blocks<'_>; MOST_MESSAGES], count: usize) {
+unsafe fn compress_with<W: Words>(states: &mut [[u32; MAX_MESSAGES]; STATE], messages: &[Blocks<'_>; MAX_MESSAGES], count: usize) {
     // SAFETY: as the caller promises.
     let mut state = [unsafe { W::load(&states[0]) }; STATE];
     for (word, words) in state.iter_mut().zip(&*states) {

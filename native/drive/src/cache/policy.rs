@@ -8,9 +8,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// Second chances that one eviction grants. Then it takes the first item that got one.
-const MOST_CHANCES: usize = 1024;
+const MAX_CHANCES: usize = 1024;
 /// Items that one eviction passes. It exceeds what one `exists` request can pin, which is often a run of neighbors.
-const MOST_STEPS: usize = 32 << 10;
+const MAX_STEPS: usize = 32 << 10;
 
 /// An item in a [`Queue`]. Readers mark it without a search.
 pub(super) struct Queued<T> {
@@ -96,7 +96,7 @@ impl<T> Queue<T> {
     pub fn victim(&mut self, now: Duration) -> Option<Rc<Queued<T>>> {
         self.release(now);
         let (mut first_spared, mut chances) = (None, 0);
-        for _ in 0..self.items.len().min(MOST_STEPS) {
+        for _ in 0..self.items.len().min(MAX_STEPS) {
             let first = self.items.first_key_value()?.1.clone();
             if first.is_pinned(now) {
                 self.park(first);
@@ -108,7 +108,7 @@ impl<T> Queue<T> {
             first_spared.get_or_insert_with(|| first.clone());
             self.move_to_end(first);
             chances += 1;
-            if chances == MOST_CHANCES {
+            if chances == MAX_CHANCES {
                 break;
             }
         }
@@ -121,7 +121,7 @@ impl<T> Queue<T> {
     }
     /// Returns parked items to their positions. One whose pin was extended is parked again when its turn comes.
     fn release(&mut self, now: Duration) {
-        for _ in 0..MOST_STEPS {
+        for _ in 0..MAX_STEPS {
             let Some(&Reverse((_, position))) = self.releases.peek().filter(|Reverse((at, _))| *at <= now) else {
                 return;
             };

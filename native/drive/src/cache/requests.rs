@@ -2,13 +2,13 @@
 
 use crate::cache::{CacheBuckets, Refusal};
 use crate::handoff::gate::PageRequest;
-use crate::protocol::{Answer, CacheUsage, MOST_LOOKUPS, Request, Route};
+use crate::protocol::{Answer, CacheUsage, MAX_LOOKUPS, Request, Route};
 use crate::volume::staged::StagePart;
 use std::rc::Rc;
 
 fn at_most_lookups(what: &str, count: usize) -> Result<(), Refusal> {
-    if count > MOST_LOOKUPS {
-        return Err(Answer::Failed(format!("the request names {count} {what}: expected at most {MOST_LOOKUPS}")).into());
+    if count > MAX_LOOKUPS {
+        return Err(Answer::Failed(format!("the request names {count} {what}: expected at most {MAX_LOOKUPS}")).into());
     }
     Ok(())
 }

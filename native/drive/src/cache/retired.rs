@@ -9,7 +9,7 @@ use std::time::Duration;
 /// A retired version stays for this long after the last read of its unit.
 pub(super) const GRACE: Duration = Duration::from_secs(10);
 /// Versions examined in one search for an idle one.
-const MOST_STEPS: usize = 256;
+const MAX_STEPS: usize = 256;
 
 #[derive(Default)]
 pub(super) struct Retired {
@@ -43,7 +43,7 @@ impl Retired {
     }
     /// Removes a version that has not been read for `idle`.
     pub fn pop(&mut self, idle: Duration, now: Duration) -> Option<Row> {
-        for _ in 0..self.order.len().min(MOST_STEPS) {
+        for _ in 0..self.order.len().min(MAX_STEPS) {
             let name = self.order.pop_front()?;
             match self.rows.get(&name) {
                 Some(row) if is_idle(row, idle, now) => return self.rows.remove(&name),

@@ -17,7 +17,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Rows handled before other tasks get a turn.
 const STEP_ROWS: usize = 1024;
 /// Steps for each bucket in one interval.
-const MOST_STEPS: usize = 16;
+const MAX_STEPS: usize = 16;
 /// A staged write expires after this long without a chunk.
 const STAGED_LIFETIME: Duration = Duration::from_secs(15 * 60);
 /// The counters of an empty bucket are dropped after this long without a request: it has probably been deleted.
@@ -114,7 +114,7 @@ impl CacheBuckets {
     }
     /// Repeats a step until it returns false, or this interval's steps are used up.
     async fn in_steps(&self, step: impl Fn(&mut Contents, Moment) -> bool) {
-        for _ in 0..MOST_STEPS {
+        for _ in 0..MAX_STEPS {
             if !step(&mut self.contents.borrow_mut(), self.moment()) {
                 return;
             }

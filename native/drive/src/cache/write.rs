@@ -17,7 +17,7 @@ use std::time::Duration;
 /// An object up to this size stays in memory, where it takes less than a granule of the device.
 const RESIDENT_BYTES: usize = 1024;
 /// Rounds of eviction for one chunk. Each frees its size, but the space may be fragmented, or go to another write.
-const MOST_ROUNDS: usize = 16;
+const MAX_ROUNDS: usize = 16;
 const STAGED: Answer = Answer::Staged { min_ballot: Ballot::ZERO };
 
 impl Contents {
@@ -169,7 +169,7 @@ impl CacheBuckets {
         if !self.write_limit.borrow_mut().take(bucket, buckets, bytes, self.moment().now) {
             return None;
         }
-        for _ in 0..MOST_ROUNDS {
+        for _ in 0..MAX_ROUNDS {
             match self.loans.store(&chunk.blocks).await {
                 Ok(loan) => return Some(loan),
                 Err(NotStored::Failed) => return None,

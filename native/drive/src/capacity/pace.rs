@@ -12,7 +12,7 @@ pub(crate) const STEP_BYTES: usize = 256 << 10;
 const REST_AT_FIRST: f64 = 9.0;
 const LEAST_REST: f64 = 3.0;
 /// A hundredth of the drive is left: a 99th percentile does not see more.
-const MOST_REST: f64 = 99.0;
+const MAX_REST: f64 = 99.0;
 /// Of a multiple, what remains after a step that slowed no request.
 const EASING: f64 = 0.9;
 /// Fewer waits since the last step are not significant.
@@ -103,7 +103,7 @@ impl Pace {
             return if self.work == Work::Clean { 1.0 } else { 0.0 };
         }
         self.multiple = if self.capacity.health.impact.is_high() {
-            (self.multiple * 2.0).min(MOST_REST)
+            (self.multiple * 2.0).min(MAX_REST)
         } else {
             (self.multiple * EASING).max(LEAST_REST)
         };

@@ -23,7 +23,7 @@ const LONG_BYTES: u64 = if cfg!(any(test, feature = "mutations")) {
     256 << 20
 };
 /// A rebuild merges only above this many runs, or for memory: it has little space, and no client waits for its lookups.
-const MOST_SPILLED_RUNS: usize = 64;
+const MAX_SPILLED_RUNS: usize = 64;
 
 /// A merge to be made.
 struct Merge {
@@ -94,7 +94,7 @@ impl Cleaner {
     pub async fn merge_spilled(self: &Rc<Cleaner>) {
         let is_due = || {
             let index = self.index.borrow();
-            index.runs().len() > MOST_SPILLED_RUNS || index.pinned_bytes() as u64 > index.runs_budget().most_bytes()
+            index.runs().len() > MAX_SPILLED_RUNS || index.pinned_bytes() as u64 > index.runs_budget().most_bytes()
         };
         while is_due() {
             let Some(merge) = self.next_merge(None) else { return };

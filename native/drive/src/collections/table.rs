@@ -18,7 +18,7 @@ use std::hash::{BuildHasher, Hash};
 /// Rows of one part, about: moving this many takes some 50 microseconds.
 const PART_ROWS: usize = 1024;
 /// Parts at most: a hash has no more bits to spare.
-const MOST_PARTS: usize = 1 << 13;
+const MAX_PARTS: usize = 1 << 13;
 /// Where the bits of a hash begin that choose a part.
 const PART_SHIFT: u32 = 40;
 
@@ -40,7 +40,7 @@ impl<K, V> Default for Table<K, V> {
 impl<K, V> Table<K, V> {
     /// An empty table that is expected to get `rows` at most; more of them only make its steps longer.
     pub fn for_rows(rows: usize) -> Table<K, V> {
-        let parts = (rows / PART_ROWS).clamp(1, MOST_PARTS).next_power_of_two();
+        let parts = (rows / PART_ROWS).clamp(1, MAX_PARTS).next_power_of_two();
         Table {
             parts: (0..parts).map(|_| HashTable::new()).collect(),
             seed: RandomState::default(),

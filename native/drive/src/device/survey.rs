@@ -5,7 +5,7 @@ use openlake_io::File;
 use std::io;
 
 /// This many unreadable pages indicate a broken device, not torn writes.
-const MOST_UNREADABLE: usize = 64;
+const MAX_UNREADABLE: usize = 64;
 
 /// Bytes of a device.
 pub(super) struct Survey {
@@ -35,7 +35,7 @@ impl Survey {
         for page in 0..length.div_ceil(PAGE_BYTES) {
             match file.read(offset + (page * PAGE_BYTES) as u64, PAGE_BYTES).await {
                 Ok(read) => bytes.extend_from_slice(read.as_slice()),
-                Err(_) if unreadable.len() < MOST_UNREADABLE => {
+                Err(_) if unreadable.len() < MAX_UNREADABLE => {
                     unreadable.push(page);
                     bytes.resize(bytes.len() + PAGE_BYTES, 0);
                 }

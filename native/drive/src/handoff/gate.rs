@@ -10,7 +10,7 @@ use bytes::Bytes;
 use std::cell::RefCell;
 
 /// After this many scans that a new state has overtaken, the coordinator is told to resend.
-const MOST_SCANS: usize = 8;
+const MAX_SCANS: usize = 8;
 
 /// The range of a `Scan` or a `List`.
 pub(crate) struct PageRequest {
@@ -134,7 +134,7 @@ impl Handoff {
     /// A page without the families that have moved, all of it read under one state.
     pub async fn page(&self, queries: &Queries, route: Route, request: PageRequest) -> Answer {
         let PageRequest { space, limit, .. } = request;
-        for _ in 0..MOST_SCANS {
+        for _ in 0..MAX_SCANS {
             if let Some(answer) = self.why_misrouted(route) {
                 return answer;
             }

@@ -12,7 +12,7 @@ use std::hint;
 use std::ops::Bound;
 
 /// Keys that are looked at together, after a few times of fewer: a list may need no more before it jumps.
-const MOST_AHEAD: usize = 32;
+const MAX_AHEAD: usize = 32;
 const FIRST_AHEAD: usize = 2;
 
 /// Positioned at a changed row, or past some keys that have none.
@@ -40,7 +40,7 @@ impl Index {
             keys: self.keys_from((bucket, space), from),
             seen: None,
             is_over: self.dirty_rows == 0 && self.frozen_rows == 0,
-            rows: VecDeque::with_capacity(MOST_AHEAD),
+            rows: VecDeque::with_capacity(MAX_AHEAD),
             ahead: FIRST_AHEAD,
         }
     }
@@ -93,6 +93,6 @@ impl<'index> ChangedRows<'index> {
         for (_, row) in &self.rows {
             hint::black_box(row.newest().map(|entry| entry.head.ballot));
         }
-        self.ahead = (self.ahead * 4).min(MOST_AHEAD);
+        self.ahead = (self.ahead * 4).min(MAX_AHEAD);
     }
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 /// Beyond this many ranges, the half that was used least recently is dropped.
-const MOST_RANGES: usize = 512;
+const MAX_RANGES: usize = 512;
 
 struct RangeEnd {
     /// Exclusive.
@@ -80,9 +80,9 @@ impl DeletedRanges {
         self.ranges.range(..=key).next_back().filter(|(from, _)| is_in_space_of(from, key))
     }
     fn trim(&mut self) {
-        if self.ranges.len() > MOST_RANGES {
+        if self.ranges.len() > MAX_RANGES {
             let mut uses: Vec<u64> = self.ranges.values().map(|end| end.used).collect();
-            let median = *uses.select_nth_unstable(MOST_RANGES / 2).1;
+            let median = *uses.select_nth_unstable(MAX_RANGES / 2).1;
             self.ranges.retain(|_, end| end.used > median);
         }
     }
@@ -128,7 +128,7 @@ mod tests {
         let mut ranges = DeletedRanges::default();
         for name in (0..10_000).step_by(2) {
             ranges.insert((1, Space::Object), key(1, name).name, key(1, name + 1).name);
-            assert!(ranges.skip(&key(1, 0)).is_some() && ranges.ranges.len() <= MOST_RANGES);
+            assert!(ranges.skip(&key(1, 0)).is_some() && ranges.ranges.len() <= MAX_RANGES);
         }
     }
 }

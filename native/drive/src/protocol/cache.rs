@@ -6,7 +6,7 @@ use bytes::Bytes;
 use openlake_checksum::crc64;
 
 /// The most names in one `CacheLookup`, and the most buckets in one `CacheUsage`.
-pub const MOST_LOOKUPS: usize = 1024;
+pub const MAX_LOOKUPS: usize = 1024;
 pub(super) const CACHE_PREFIX: &str = "cache/";
 
 /// Marks a request as one for the drive's cache, and carries the bucket's limits, which drives do not store.

@@ -6,7 +6,7 @@ use crate::protocol::placement::Placements;
 use bytes::Bytes;
 
 /// The most unfinished moves in a layout.
-pub const MOST_MOVES: usize = 4;
+pub const MAX_MOVES: usize = 4;
 /// The longest name of a position: an object key and one more byte.
 pub(crate) const POSITION_LIMIT_BYTES: usize = 1025;
 const HANDOFF_PREFIX: &str = "handoff/";

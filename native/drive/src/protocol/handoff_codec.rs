@@ -11,7 +11,7 @@
 //! cursors     sequence 8, placement epoch 4, epoch of the first move 4, count 1, positions. Only sent, never stored
 //! ```
 
-use crate::protocol::handoff::{Cursors, HandoffState, MOST_MOVES, POSITION_LIMIT_BYTES, Position, Seal};
+use crate::protocol::handoff::{Cursors, HandoffState, MAX_MOVES, POSITION_LIMIT_BYTES, Position, Seal};
 use crate::protocol::placement::{Move, Placement, Placements};
 use bytes::{Buf, BufMut, Bytes};
 
@@ -21,7 +21,7 @@ const SEALED: u8 = 2;
 /// In hex, a state fits into the metadata of a record.
 const STATE_LIMIT_BYTES: usize = 7680;
 /// Bounds the memory that a run of twelve bytes can claim.
-const MOST_SETS: usize = 1 << 16;
+const MAX_SETS: usize = 1 << 16;
 
 impl HandoffState {
     pub fn encode(&self) -> Bytes {
@@ -104,7 +104,7 @@ impl Cursors {
 }
 
 fn take_move_count(rest: &mut &[u8]) -> Option<u8> {
-    rest.try_get_u8().ok().filter(|count| usize::from(*count) <= MOST_MOVES)
+    rest.try_get_u8().ok().filter(|count| usize::from(*count) <= MAX_MOVES)
 }
 
 fn put_placement(out: &mut Vec<u8>, placement: &Placement) {
@@ -124,7 +124,7 @@ fn take_placement(rest: &mut &[u8]) -> Option<Placement> {
     for _ in 0..rest.try_get_u16().ok()? {
         let (first, count, weight) = (rest.try_get_u32().ok()?, rest.try_get_u32().ok()?, rest.try_get_u32().ok()?);
         let last = first.checked_add(count.checked_sub(1)?)?;
-        if weight == 0 || sets.len() + count as usize > MOST_SETS || sets.last().is_some_and(|(id, _)| *id >= first) {
+        if weight == 0 || sets.len() + count as usize > MAX_SETS || sets.last().is_some_and(|(id, _)| *id >= first) {
             return None;
         }
         sets.extend((first..=last).map(|id| (id, weight)));

@@ -32,7 +32,7 @@ pub struct ShardName {
 }
 
 /// The most shards in one `InlineShards` request.
-pub const MOST_INLINE_SHARDS: usize = 64;
+pub const MAX_INLINE_SHARDS: usize = 64;
 
 /// A request to one drive.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -134,7 +134,7 @@ pub enum Request {
         limit: u32,
         barrier: Ballot,
     },
-    /// The inline shards of up to [`MOST_INLINE_SHARDS`] versions, for healing.
+    /// The inline shards of up to [`MAX_INLINE_SHARDS`] versions, for healing.
     InlineShards {
         names: Vec<ShardName>,
     },
@@ -163,12 +163,12 @@ pub enum Request {
     Handoff {
         state: Option<Box<HandoffState>>,
     },
-    /// Which of up to [`crate::MOST_LOOKUPS`] objects the drive's cache holds. It needs a cache route.
+    /// Which of up to [`crate::MAX_LOOKUPS`] objects the drive's cache holds. It needs a cache route.
     CacheLookup {
         bucket: u64,
         names: Vec<Bytes>,
     },
-    /// The usage of up to [`crate::MOST_LOOKUPS`] cache buckets; without any, a probe. It has no cache route.
+    /// The usage of up to [`crate::MAX_LOOKUPS`] cache buckets; without any, a probe. It has no cache route.
     CacheUsage {
         buckets: Vec<u64>,
     },

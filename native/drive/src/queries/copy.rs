@@ -9,7 +9,7 @@ use crate::volume::staged::StagePart;
 use bytes::Bytes;
 
 /// Most bytes that one request copies: they are in memory meanwhile.
-const MOST_BYTES: u64 = 8 << 20;
+const MAX_BYTES: u64 = 8 << 20;
 
 /// Blocks of a shard that the drive holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,8 +31,8 @@ impl Queries {
         };
         let block_shift = entry.head.coding.block_shift;
         let bytes = u64::from(source.count) << block_shift.min(32);
-        if bytes > MOST_BYTES {
-            return Answer::Failed(format!("{bytes} bytes exceed the limit of {MOST_BYTES} for one copy request"));
+        if bytes > MAX_BYTES {
+            return Answer::Failed(format!("{bytes} bytes exceed the limit of {MAX_BYTES} for one copy request"));
         }
         let shard = self.reader.read_blocks(&entry, source.first, source.count).await;
         let Some(blocks) = shard.blocks.into_iter().collect() else {

@@ -10,7 +10,7 @@ const ROW_BYTES: usize = 208;
 /// Room for rows that is made at first.
 const FIRST_ROWS: usize = 1024;
 /// Maximum deleted or omitted keys that one page skips, which bounds its latency.
-const MOST_PASSED: usize = 16 << 10;
+const MAX_PASSED: usize = 16 << 10;
 
 /// Selects names that a page treats as if the drive did not hold them.
 pub(crate) type Omits<'filter> = Option<&'filter dyn Fn(&[u8]) -> bool>;
@@ -146,7 +146,7 @@ impl<'filter> Page<'filter> {
     /// Counts a key that is left out, and ends the page if they are too many.
     pub fn pass(&mut self, name: &[u8]) {
         self.passed += 1;
-        if self.passed == MOST_PASSED {
+        if self.passed == MAX_PASSED {
             self.stopped_at = Some(Bytes::copy_from_slice(name));
             self.is_full = true;
         }

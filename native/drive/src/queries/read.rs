@@ -1,7 +1,7 @@
 //! Reading one key: what the drive knows of it, and blocks of a version.
 
 use crate::format::{PAGE_BYTES, Place};
-use crate::protocol::{Answer, Key, KeyState, Kind, MOST_INLINE_SHARDS, ShardBytes, ShardName, Want, WriteId};
+use crate::protocol::{Answer, Key, KeyState, Kind, MAX_INLINE_SHARDS, ShardBytes, ShardName, Want, WriteId};
 use crate::queries::Queries;
 use crate::versions::Entry;
 use futures_util::future::join_all;
@@ -96,9 +96,9 @@ impl Queries {
     }
     /// The inline shards of several versions.
     pub async fn inline_shards(&self, names: Vec<ShardName>) -> Answer {
-        if names.len() > MOST_INLINE_SHARDS {
+        if names.len() > MAX_INLINE_SHARDS {
             let count = names.len();
-            return Answer::Failed(format!("the request names {count} shards: expected at most {MOST_INLINE_SHARDS}"));
+            return Answer::Failed(format!("the request names {count} shards: expected at most {MAX_INLINE_SHARDS}"));
         }
         let reads = names.iter().map(|name| async move {
             let entry = self.held(&name.key, name.write_id).await.ok()??;

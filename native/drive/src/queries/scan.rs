@@ -16,7 +16,7 @@ use crate::versions::Row;
 use bytes::Bytes;
 
 /// Maximum reads for an answer that has any rows: the caller continues where it ends, and may have a deadline.
-const MOST_PIECES: usize = 64;
+const MAX_PIECES: usize = 64;
 
 /// What is asked for.
 struct Span {
@@ -108,7 +108,7 @@ impl Queries {
             };
             read_rows += piece.rows;
             pieces += 1;
-            if pieces >= MOST_PIECES {
+            if pieces >= MAX_PIECES {
                 page.end_early();
             }
             if page.is_full() {

@@ -5,7 +5,7 @@ use crate::queries::Queries;
 use std::ops::Bound;
 
 /// Buckets in one answer at most.
-const MOST_BUCKETS: usize = 4096;
+const MAX_BUCKETS: usize = 4096;
 
 impl Queries {
     /// Usage by bucket id, from `from` on, at most `limit` buckets.
@@ -18,7 +18,7 @@ impl Queries {
                 is_complete: false,
             };
         };
-        let limit = (limit as usize).clamp(1, MOST_BUCKETS);
+        let limit = (limit as usize).clamp(1, MAX_BUCKETS);
         let mut rest = usage.range((Bound::Included(from), Bound::Unbounded));
         Answer::Usage {
             buckets: rest

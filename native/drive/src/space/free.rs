@@ -2,7 +2,7 @@
 //!
 //! A borrowed segment stays free for every rule and in every checkpoint. Durable data takes it like any other, after the untouched ones,
 //! and that revokes its loans. The exception is a segment with a cache write in flight, which could land on top of the durable bytes.
-//! There are at most [`MOST_WRITTEN_SEGMENTS`] of those, and data, log and merges take a segment only while more than that are free.
+//! There are at most [`MAX_WRITTEN_SEGMENTS`] of those, and data, log and merges take a segment only while more than that are free.
 
 use crate::format::Extent;
 use crate::mutation::{Mutation, is_on};
@@ -14,7 +14,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 /// Segments that may have cache writes in flight at the same time.
-pub(crate) const MOST_WRITTEN_SEGMENTS: u32 = 4;
+pub(crate) const MAX_WRITTEN_SEGMENTS: u32 = 4;
 /// A loan never includes a segment's first granule. It may hold the page that tells a rebuild that the log has released the segment.
 const KEPT_GRANULES: u32 = 1;
 /// A chunk is not split into pieces below this fraction of it: each piece costs a device operation for every read.
@@ -150,7 +150,7 @@ impl FreeSegments {
                 return Some(false);
             }
             let writes = &mut self.table.borrow_mut().writes;
-            let has_room = writes.contains_key(&segment) || writes.len() < MOST_WRITTEN_SEGMENTS as usize;
+            let has_room = writes.contains_key(&segment) || writes.len() < MAX_WRITTEN_SEGMENTS as usize;
             (has_room && self.draining.get() == 0).then(|| {
                 *writes.entry(segment).or_default() += 1;
                 true

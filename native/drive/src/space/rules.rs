@@ -37,7 +37,7 @@
 use crate::format::Geometry;
 use crate::space::allocator::Space;
 use crate::space::claim::{Claim, Supply};
-use crate::space::free::MOST_WRITTEN_SEGMENTS;
+use crate::space::free::MAX_WRITTEN_SEGMENTS;
 use crate::space::segment::{Segment, SegmentClass};
 
 /// Above this share of live bytes a segment of the log is not worth cleaning.
@@ -84,7 +84,7 @@ pub(crate) const WITHHELD_FROM_INDEX: u32 = START;
 const LOAN_MARGIN: u32 = 2;
 
 // Otherwise data, log or merges could find a cache write in flight in every free segment.
-const _: () = assert!(MOST_WRITTEN_SEGMENTS <= WITHHELD_FROM_LOG && MOST_WRITTEN_SEGMENTS <= WITHHELD_FROM_MERGES);
+const _: () = assert!(MAX_WRITTEN_SEGMENTS <= WITHHELD_FROM_LOG && MAX_WRITTEN_SEGMENTS <= WITHHELD_FROM_MERGES);
 
 /// Segments that data never takes.
 pub(crate) fn reserve_segments(geometry: &Geometry) -> u32 {

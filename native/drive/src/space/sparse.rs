@@ -11,7 +11,7 @@ const SPARSE_PERCENT_WHEN_SHORT: u64 = 80;
 /// Unless a request waits, this fraction of the reserve must become free at once, because finding the affected keys reads the entire index.
 const LEAST_SHARE: usize = 8;
 /// Granules moved at once: the affected keys are held in memory meanwhile.
-const MOST_GRANULES: u64 = 1 << 20;
+const MAX_GRANULES: u64 = 1 << 20;
 
 impl Space {
     /// The bulk segments that are best emptied together, none of them `pinned`; their data fits into the others. No more than the reserve
@@ -40,7 +40,7 @@ impl Space {
         for (used, number) in sparse.into_iter().take(most) {
             moved += used;
             room -= granules - used;
-            if moved > room.min(MOST_GRANULES) {
+            if moved > room.min(MAX_GRANULES) {
                 break;
             }
             chosen.insert(number);

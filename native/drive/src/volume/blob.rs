@@ -16,7 +16,7 @@ const WRITE_BYTES: usize = 256 << 10;
 /// From this length on, a blob allocates a sixteenth of it ahead. In small steps its extents would alternate with those of shards, and
 /// every read and every checkpoint goes through their list.
 const AHEAD_FROM_BYTES: u64 = 16 << 20;
-const MOST_AHEAD_BYTES: u64 = 64 << 20;
+const MAX_AHEAD_BYTES: u64 = 64 << 20;
 
 /// Bytes in bulk space. The last holder of `extents` gives the space back.
 #[derive(Clone)]
@@ -130,7 +130,7 @@ impl BlobWriter {
     }
     /// Space for `bytes` more, or for more than that.
     async fn allocate(&self, bytes: u64) -> Result<Vec<Extent>, Answer> {
-        let ahead = (self.written / 16).min(MOST_AHEAD_BYTES).max(bytes);
+        let ahead = (self.written / 16).min(MAX_AHEAD_BYTES).max(bytes);
         if self.written >= AHEAD_FROM_BYTES
             && let Ok(extents) = self.volume.allocate_own(ahead, self.withheld_segments).await
         {

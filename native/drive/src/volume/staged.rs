@@ -22,7 +22,7 @@ const STAGED_LIFETIME: Duration = Duration::from_secs(15 * 60);
 /// A part that arrives within this time after its shard was unstaged was overtaken by the unstage.
 const UNSTAGED_MEMORY: Duration = Duration::from_secs(10);
 /// This many unstaged shards are recorded.
-const MOST_UNSTAGED: usize = 4096;
+const MAX_UNSTAGED: usize = 4096;
 /// Overhead per shard: table slot, extents.
 const SHARD_OVERHEAD_BYTES: usize = 256;
 
@@ -196,7 +196,7 @@ impl StagedShards {
     pub fn unstage(&mut self, write_id: WriteId, now: Instant) {
         self.remove(write_id);
         let past = |since: Instant| now.0.saturating_sub(since.0) >= UNSTAGED_MEMORY.as_nanos() as u64;
-        while self.unstaged.len() >= MOST_UNSTAGED || self.unstaged.front().is_some_and(|(since, _)| past(*since)) {
+        while self.unstaged.len() >= MAX_UNSTAGED || self.unstaged.front().is_some_and(|(since, _)| past(*since)) {
             self.unstaged.pop_front();
         }
         self.unstaged.push_back((now, write_id));

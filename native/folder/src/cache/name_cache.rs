@@ -17,7 +17,7 @@ const WORTH_CACHING: usize = 2_000;
 /// Names that a list copies from the cache at once.
 const BATCH_NAMES: usize = 1_024;
 /// Of all folders together.
-const MOST_NAMES: usize = 2 * NAMES_HELD;
+const MAX_NAMES: usize = 2 * NAMES_HELD;
 /// How long names are used that another program may have changed.
 const MAX_AGE: Duration = Duration::from_secs(10);
 
@@ -177,7 +177,7 @@ impl NameCache {
         let mut folders = self.folders.write().unwrap_or_else(PoisonError::into_inner);
         let added = folders.entry(id).or_default().clone();
         let weight = |cached: &Arc<CachedFolder>| cached.count.load(Ordering::Relaxed).max(WORTH_CACHING);
-        while folders.values().map(weight).sum::<usize>() > MOST_NAMES {
+        while folders.values().map(weight).sum::<usize>() > MAX_NAMES {
             // One that a list uses right now must keep receiving the changes.
             let unused = folders.iter().filter(|(_, cached)| Arc::strong_count(cached) == 1);
             let Some((&oldest, _)) = unused.min_by_key(|(_, cached)| cached.used_ms.load(Ordering::Relaxed)) else {
@@ -244,7 +244,7 @@ impl CachedFolder {
     /// Drops the oldest snapshots until the rest fits.
     fn trim(&self, State { snapshots, .. }: &mut State) {
         let count = |snapshots: &[Snapshot]| -> usize { snapshots.iter().map(|one| one.names.count().max(WORTH_CACHING)).sum() };
-        while count(snapshots) > MOST_NAMES {
+        while count(snapshots) > MAX_NAMES {
             snapshots.pop();
         }
         self.count.store(count(snapshots), Ordering::Relaxed);

@@ -35,7 +35,7 @@ use std::rc::Rc;
 const PURPOSE: &[u8] = b"openlake session";
 const SECRET_DIGITS: usize = 40;
 /// The maximum number of cached tokens. Each has up to 8 KiB.
-const MOST_TOKENS: usize = 1024;
+const MAX_TOKENS: usize = 1024;
 
 /// The record name in sessions of the root user. No such record exists, because every node has the root keys.
 pub(crate) const OF_OWNER: &str = "root";
@@ -67,7 +67,7 @@ impl KnownTokens {
             return Ok(session.clone());
         }
         let session = Rc::new(read(token, access_key, owner, now_seconds)?);
-        if known.len() >= MOST_TOKENS {
+        if known.len() >= MAX_TOKENS {
             known.clear();
         }
         known.insert(token.to_owned(), session.clone());

@@ -9,7 +9,7 @@ use std::time::Duration;
 /// A batch of this size for one destination is delivered immediately.
 const FULL_BYTES: usize = 4 << 20;
 /// If deliveries fail, or are slower than requests, lines are dropped and counted.
-const MOST_BYTES: usize = 64 << 20;
+const MAX_BYTES: usize = 64 << 20;
 
 /// Lines for one object.
 struct Batch {
@@ -29,7 +29,7 @@ impl Waiting {
     /// Makes room for a destination by dropping records of destinations with longer queues, so that one full target bucket cannot block
     /// other logs. Returns false if there is no room.
     fn make_room(&mut self, place: &LogPlace, bytes: usize) -> bool {
-        while self.bytes + bytes > MOST_BYTES {
+        while self.bytes + bytes > MAX_BYTES {
             let own_bytes = bytes + self.batches.get(place).map_or(0, |batch| batch.lines.len());
             let largest = self.batches.iter().max_by_key(|(_, batch)| batch.lines.len());
             let larger = largest

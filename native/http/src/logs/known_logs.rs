@@ -18,9 +18,9 @@ use std::time::Duration;
 /// The name of the setting.
 const SETTING: &str = "logging";
 /// The maximum number of cached buckets.
-const MOST_BUCKETS: usize = 4096;
+const MAX_BUCKETS: usize = 4096;
 /// More lines of a bucket don't wait for its setting.
-const MOST_LINES: usize = 10_000;
+const MAX_LINES: usize = 10_000;
 /// After a lookup failed, the bucket counts as one without a log for this long.
 const PAUSE: Duration = Duration::from_secs(5);
 
@@ -77,7 +77,7 @@ impl KnownLogs {
                 known: Known::Asked(waiting),
                 ..
             }) => {
-                let room = MOST_LINES.saturating_sub(waiting.len());
+                let room = MAX_LINES.saturating_sub(waiting.len());
                 return waiting.extend(lines.into_iter().take(room));
             }
             Some(Entry {
@@ -86,7 +86,7 @@ impl KnownLogs {
             }) if *then == changes => return to.add(log, lines, runtime.now()),
             _ => {}
         }
-        if buckets.len() >= MOST_BUCKETS {
+        if buckets.len() >= MAX_BUCKETS {
             buckets.retain(|_, entry| matches!(entry.known, Known::Asked(_)));
         }
         let known = Known::Asked(lines);

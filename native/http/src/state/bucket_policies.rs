@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 /// The size of the cache.
-const MOST_BUCKETS: usize = 4096;
+const MAX_BUCKETS: usize = 4096;
 
 /// A bucket's policy, ACL and public access block.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ impl KnownPolicies {
         let decoded = ResourcePolicies::decode(encoded.each_ref().map(|text| &**text)).unwrap_or_else(|_| ResourcePolicies::deny_all());
         let policies = Rc::new(BucketPolicies { encoded, decoded });
         let mut known = self.0.borrow_mut();
-        if known.len() >= MOST_BUCKETS {
+        if known.len() >= MAX_BUCKETS {
             known.clear();
         }
         known.insert(bucket.to_owned(), (view, policies.clone()));

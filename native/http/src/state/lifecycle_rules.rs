@@ -14,7 +14,7 @@ use std::time::Duration;
 
 const SETTING: &str = "lifecycle";
 /// More buckets are not cached at a time.
-const MOST_BUCKETS: usize = 4096;
+const MAX_BUCKETS: usize = 4096;
 /// How long requests wait for a lookup, from its start.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The retry delay of a failed lookup, from its start.
@@ -68,7 +68,7 @@ impl KnownLifecycleRules {
         };
         let outcome = read.boxed_local().shared();
         runtime.spawn(outcome.clone().map(drop));
-        if known.len() >= MOST_BUCKETS {
+        if known.len() >= MAX_BUCKETS {
             known.clear();
         }
         let lookup = Lookup {

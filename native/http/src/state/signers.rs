@@ -29,7 +29,7 @@ use std::rc::Rc;
 /// The name prefix of a record's hidden bucket. `key.` and an access key follow, or `role.` and a role name.
 const PREFIX: &str = ".openlake.";
 /// The maximum number of cached keys.
-const MOST_KEYS: usize = 65_536;
+const MAX_KEYS: usize = 65_536;
 /// No valid access key or name is longer.
 const NAME_CHARACTERS: usize = 160;
 
@@ -179,7 +179,7 @@ impl KnownSigners {
         };
         let signer = text.and_then(|text| KnownSigner::new(key, record, &text)).map(Rc::new);
         let mut known = self.0.borrow_mut();
-        if known.len() >= MOST_KEYS {
+        if known.len() >= MAX_KEYS {
             known.clear();
         }
         let read = Known {

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
 /// Above this backlog, further lines are dropped and counted.
-const MOST_BYTES: usize = 8 << 20;
+const MAX_BYTES: usize = 8 << 20;
 
 #[derive(Default)]
 struct Waiting {
@@ -47,7 +47,7 @@ impl LineOutput {
     /// Adds a line, without its end.
     pub fn put(&self, line: &str) {
         let mut waiting = self.waiting();
-        if waiting.lines.len() + line.len() >= MOST_BYTES {
+        if waiting.lines.len() + line.len() >= MAX_BYTES {
             waiting.dropped += 1;
             return;
         }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 /// programs look like volumes here.
 const POOLS: [&str; 2] = ["-tpool", "-vpool"];
 /// Devices are never stacked as deeply as this.
-const MAXIMUM_DEPTH: u32 = 16;
+const MAX_DEPTH: u32 = 16;
 /// `st_blocks` counts blocks of this size on every filesystem.
 const STAT_BLOCK_BYTES: u64 = 512;
 
@@ -24,7 +24,7 @@ pub(crate) fn describe(sysfs: &Path, number: u64, info: &mut StorageInfo) {
     info.disk = Some(name_of(&disk));
     info.volatile_cache = read("write_cache").map(|text| text != "write through");
     info.force_unit_access = read("fua").map(|text| text == "1");
-    descend(disk, MAXIMUM_DEPTH, info);
+    descend(disk, MAX_DEPTH, info);
     info.disks.sort_unstable();
     info.disks.dedup();
 }

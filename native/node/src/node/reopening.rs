@@ -7,7 +7,7 @@ use std::time::Duration;
 /// without it meanwhile.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
 /// The longest pause is about three hours.
-const MOST_DOUBLINGS: u32 = 10;
+const MAX_DOUBLINGS: u32 = 10;
 
 /// How a drive's failures were dealt with so far.
 #[derive(Clone, Copy, Default)]
@@ -24,7 +24,7 @@ pub(crate) struct Reopening {
 impl Reopening {
     /// Whether to probe the device of a failed drive now.
     pub(crate) fn begin(&mut self, now: Instant) -> bool {
-        let pause = FIRST_PAUSE * (1 << self.times.min(MOST_DOUBLINGS));
+        let pause = FIRST_PAUSE * (1 << self.times.min(MAX_DOUBLINGS));
         let is_due = !self.is_asked && *self.ask_at.get_or_insert(now.after(pause)) <= now;
         self.is_asked |= is_due;
         is_due

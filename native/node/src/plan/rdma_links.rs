@@ -13,7 +13,7 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 /// Consecutive failures of peers to reach a NIC before the next one is tried.
-const MAXIMUM_FAILURES: u32 = 3;
+const MAX_FAILURES: u32 = 3;
 
 /// Smaller messages use TCP.
 const LEAST_BYTES: usize = 64 << 10;
@@ -169,7 +169,7 @@ impl LocalRegions for CoreOffers {
             return self.failures.set(0);
         }
         self.failures.set(self.failures.get() + 1);
-        if self.failures.get() >= MAXIMUM_FAILURES && self.offers.take().is_some() {
+        if self.failures.get() >= MAX_FAILURES && self.offers.take().is_some() {
             self.next.set(self.next.get() + 1);
             self.number.set(self.number.get() + 1);
         }

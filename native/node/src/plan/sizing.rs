@@ -9,15 +9,15 @@ const CORES_PER_DRIVE: usize = 2;
 /// Requests that are served from memory need cores too.
 const FEWEST_CORES: usize = 4;
 /// With more than this the network is the limit.
-const MOST_CORES: usize = 32;
+const MAX_CORES: usize = 32;
 /// More memory for a core's buffer pool, arena and zero-copy sends gains nothing.
-const MOST_BUFFER_BYTES: u64 = 64 << 20;
+const MAX_BUFFER_BYTES: u64 = 64 << 20;
 
 /// The number of cores if none is configured. A node takes no more of a large machine than it can use: the other CPUs are for jobs, and
 /// each core needs its own links to all nodes and its share of the memory.
 pub fn choose_cores(available: usize, drives: usize) -> usize {
     let own = if available >= CORES_TO_SHARE { available - 1 } else { available };
-    own.min((drives * CORES_PER_DRIVE).clamp(FEWEST_CORES, MOST_CORES))
+    own.min((drives * CORES_PER_DRIVE).clamp(FEWEST_CORES, MAX_CORES))
 }
 
 /// The parts of a node's memory budget, in bytes.
@@ -54,7 +54,7 @@ impl MemoryShares {
             drive_index: (budget / 4 + lent) / drives,
             core_peers: (budget / 4 - ceded) / cores,
             core_bodies: budget / 10 / cores,
-            core_kept_buffers: (budget / 16 / cores).min(MOST_BUFFER_BYTES),
+            core_kept_buffers: (budget / 16 / cores).min(MAX_BUFFER_BYTES),
             queue_pairs: budget / 8,
             rdma_endpoints,
         }

@@ -18,7 +18,7 @@ pub const KMS_KEY_NOT_FOUND: &str = "KMS.NotFoundException";
 
 const CACHE_TTL: Duration = Duration::from_secs(60);
 /// Each node makes a few keys an hour, so these are the ones of many objects.
-const MOST_CACHED: usize = 10_000;
+const MAX_CACHED: usize = 10_000;
 
 /// A key, and its form that only the service can open.
 #[derive(Clone, PartialEq, Eq)]
@@ -89,7 +89,7 @@ impl WrappingKeys {
         let key = service.ask(wanted.clone()).await?;
         let now = self.runtime.now();
         let mut cached = self.cached.borrow_mut();
-        if cached.len() >= MOST_CACHED {
+        if cached.len() >= MAX_CACHED {
             cached.clear();
         }
         cached.retain(|_, (_, until)| now < *until);

@@ -61,7 +61,7 @@ pub(crate) const PREFIX: &str = "bucket/";
 const IDENTITIES: &str = ".openlake.identities";
 
 /// How often a change of a bucket's record begins again because another one was first.
-pub(crate) const MOST_RACES: u32 = 16;
+pub(crate) const MAX_RACES: u32 = 16;
 
 /// The name of a bucket's record in the reserved bucket.
 pub(crate) fn record_name(bucket: &str) -> String {

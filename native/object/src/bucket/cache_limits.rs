@@ -1,6 +1,6 @@
 //! Creates and resizes cache buckets, and refuses the features that they cannot have. The limits are part of the bucket's record.
 
-use crate::bucket::buckets::{Buckets, MOST_RACES, create_as, read_record, record_name, replace_as};
+use crate::bucket::buckets::{Buckets, MAX_RACES, create_as, read_record, record_name, replace_as};
 use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::check_change;
 use crate::bucket::record::BucketState;
@@ -38,7 +38,7 @@ pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str, limits: CacheLimit
 
 /// Replaces the limits. When this returns, no request uses the previous ones, nor does any drive that answers.
 pub(crate) async fn resize(buckets: &Rc<Buckets>, name: &str, limits: CacheLimits) -> Result<(), StoreError> {
-    for _ in 0..MOST_RACES {
+    for _ in 0..MAX_RACES {
         let old = live_record(buckets, name).await?;
         if old.view.cache.is_none() {
             return Err(invalid_state(format!(

@@ -2,7 +2,7 @@
 
 use crate::set::coordinator::Coordinator;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, CacheUsage, MOST_LOOKUPS, Request, Route};
+use openlake_drive::{Answer, CacheUsage, MAX_LOOKUPS, Request, Route};
 use openlake_peer::SlotId;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -42,7 +42,7 @@ async fn usage_by(coordinator: &Coordinator, slot: SlotId, ids: &[u64]) -> Optio
         return None;
     }
     let mut found = Vec::with_capacity(ids.len());
-    for some in ids.chunks(MOST_LOOKUPS) {
+    for some in ids.chunks(MAX_LOOKUPS) {
         let request = Request::CacheUsage { buckets: some.to_vec() };
         match coordinator.slots.call(slot, None, Route::default(), request, TIMEOUT).await {
             Ok(Answer::CacheUsage { buckets, .. }) if buckets.len() == some.len() => found.extend(buckets),

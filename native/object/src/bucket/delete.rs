@@ -1,6 +1,6 @@
 //! Deletes a bucket if it is empty, excluding concurrent writes (protocol.md, "Buckets").
 
-use crate::bucket::buckets::{Buckets, MOST_RACES, raced, read_record, record_name, replace};
+use crate::bucket::buckets::{Buckets, MAX_RACES, raced, read_record, record_name, replace};
 use crate::bucket::copies::write::update_copies;
 use crate::bucket::deleted;
 use crate::bucket::preflight::check_change;
@@ -36,7 +36,7 @@ pub(crate) async fn delete(buckets: &Rc<Buckets>, name: &str) -> Result<bool, St
                 Ok(record) if record.state == BucketState::Deleting => record,
                 Err(StoreError::NoSuchBucket) => return Err(StoreError::NoSuchBucket),
                 // Or a setting was written: begin again.
-                Ok(record) if error == StoreError::ConditionalConflict && races < MOST_RACES => record,
+                Ok(record) if error == StoreError::ConditionalConflict && races < MAX_RACES => record,
                 _ => return Err(error),
             },
             Err(error) => return Err(error),

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 use std::rc::Rc;
 
 /// No bucket has a longer name.
-const MOST_NAME_BYTES: usize = 255;
+const MAX_NAME_BYTES: usize = 255;
 
 /// Which buckets to list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,13 +39,13 @@ impl BucketQuery {
 
 /// The live buckets that a query names, in order. Fills the table.
 pub(crate) async fn list_live(buckets: &Rc<Buckets>, query: &BucketQuery) -> Result<Vec<(String, BucketRecord)>, StoreError> {
-    let after = &query.after[..query.after.floor_char_boundary(MOST_NAME_BYTES)];
+    let after = &query.after[..query.after.floor_char_boundary(MAX_NAME_BYTES)];
     let (prefix, after) = match query.is_hidden {
         true if HIDDEN.starts_with(&query.prefix) => (HIDDEN, after.to_owned()),
         true => (query.prefix.as_str(), after.to_owned()),
         false => (query.prefix.as_str(), after.to_owned().max(format!("{HIDDEN}\x7f"))),
     };
-    let mut next = (prefix.len() <= MOST_NAME_BYTES).then(|| format!("{PREFIX}{after}"));
+    let mut next = (prefix.len() <= MAX_NAME_BYTES).then(|| format!("{PREFIX}{after}"));
     let (prefix, mut records) = (format!("{PREFIX}{prefix}"), Vec::new());
     while let Some(after) = next.filter(|_| records.len() < query.limit) {
         let page = read_page(&buckets.coordinator, &prefix, &after, PAGE_ROWS.min(query.limit - records.len())).await?;

@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// After a timeout, the previous quota applies for this long.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
 /// Capacity of the cache, in buckets.
-const MOST_BUCKETS: usize = 65_536;
+const MAX_BUCKETS: usize = 65_536;
 /// Counting open uploads reads the record of every multipart object, so it is left out while this many more objects fit.
 const AMPLE_ROOM_OBJECTS: u64 = 100_000;
 
@@ -89,7 +89,7 @@ impl Quotas {
             self.ledger.expire_sample(bucket.id);
         }
         let mut all = self.known.borrow_mut();
-        if all.len() >= MOST_BUCKETS {
+        if all.len() >= MAX_BUCKETS {
             all.clear();
         }
         let revision = bucket.revision;

@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// Rows of a page, where all records are wanted.
 pub(crate) const PAGE_ROWS: usize = 1000;
 /// How often a record is read again because it was replaced meanwhile.
-const MOST_READS: u32 = 16;
+const MAX_READS: u32 = 16;
 
 /// The newest version of a record, which may be a tombstone.
 pub(crate) struct StoredRecord {
@@ -66,7 +66,7 @@ pub(crate) async fn at_home<T>(
 
 /// The record under the operation's key, with its payload.
 pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<StoredRecord>, StoreError> {
-    for _ in 0..MOST_READS {
+    for _ in 0..MAX_READS {
         operation.deadline.restart();
         // Records of some KiB come with their head.
         let Some(located) = locate(operation, Need::Data { first: 0, count: 0 }).await? else {
@@ -90,7 +90,7 @@ pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<Stor
             Err(ReadError::Failed(error)) => return Err(error),
         }
     }
-    Err(operation.unavailable(&format!("read: the record was replaced {MOST_READS} times meanwhile")))
+    Err(operation.unavailable(&format!("read: the record was replaced {MAX_READS} times meanwhile")))
 }
 
 /// At most `limit` of the records whose names begin with `prefix` and follow `after`.

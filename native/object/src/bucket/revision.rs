@@ -1,7 +1,7 @@
 //! Applies a bucket's revision on all nodes (protocol.md, "Buckets").
 
 use crate::bucket::access;
-use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
+use crate::bucket::buckets::{Buckets, MAX_RACES, record_name, replace_as};
 use crate::bucket::copies::write::update_copies;
 use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::fence_shortfall;
@@ -23,7 +23,7 @@ const PASSING_POLL: Duration = Duration::from_millis(2);
 pub(crate) async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_access: bool) -> Result<(), StoreError> {
     let earlier = revision_in_home_set(buckets, name).await?;
     let mut old = live_record(buckets, name).await?;
-    for _ in 0..MOST_RACES {
+    for _ in 0..MAX_RACES {
         if old.view.id != id {
             return Err(StoreError::NoSuchBucket);
         }

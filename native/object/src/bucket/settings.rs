@@ -5,7 +5,7 @@
 //! (`sealed_text.rs`).
 
 use crate::bucket::access;
-use crate::bucket::buckets::{Buckets, MOST_RACES, record_name};
+use crate::bucket::buckets::{Buckets, MAX_RACES, record_name};
 use crate::bucket::cache_limits::check_setting;
 use crate::bucket::copies::read::read_after_failure;
 use crate::bucket::copies::write::update_copies;
@@ -31,8 +31,8 @@ use std::time::Duration;
 
 const PREFIX: &str = "setting/";
 /// Lifecycle rules are the longest settings of S3: a thousand of them have some hundred KiB.
-const MOST_BYTES: usize = 1 << 20;
-const MOST_NAME_BYTES: usize = 64;
+const MAX_BYTES: usize = 1 << 20;
+const MAX_NAME_BYTES: usize = 64;
 /// A reader that meets a write in flight pauses this many times before it completes the write itself.
 const PAUSES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
@@ -161,15 +161,15 @@ pub(crate) async fn sweep(buckets: &Rc<Buckets>, is_ours: &dyn Fn(u32) -> bool) 
 }
 
 fn check(name: &str, text: Option<&Bytes>) -> Result<(), StoreError> {
-    let is_name = (1..=MOST_NAME_BYTES).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+    let is_name = (1..=MAX_NAME_BYTES).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
     if !is_name {
         return Err(StoreError::Invalid(format!(
-            "the setting's name is `{name}`, expected 1 to {MOST_NAME_BYTES} lower-case letters and hyphens"
+            "the setting's name is `{name}`, expected 1 to {MAX_NAME_BYTES} lower-case letters and hyphens"
         )));
     }
     match text.map_or(0, Bytes::len) {
-        bytes if bytes > MOST_BYTES => Err(StoreError::Invalid(format!(
-            "setting {name}: it has {bytes} bytes, expected at most {MOST_BYTES}"
+        bytes if bytes > MAX_BYTES => Err(StoreError::Invalid(format!(
+            "setting {name}: it has {bytes} bytes, expected at most {MAX_BYTES}"
         ))),
         _ => Ok(()),
     }
@@ -299,7 +299,7 @@ impl<'a> Setting<'a> {
         if *condition == Condition::None {
             return self.store(record, condition).await;
         }
-        for _ in 0..MOST_RACES {
+        for _ in 0..MAX_RACES {
             let found = self.read_applied().await?;
             if !condition.holds(found.as_ref().map(|found| (found.etag, 0))) {
                 return Err(StoreError::PreconditionFailed);

@@ -1,6 +1,6 @@
 //! A bucket's versioning state. It is part of the bucket's record, so every request honors it (protocol.md, "Object versioning").
 
-use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
+use crate::bucket::buckets::{Buckets, MAX_RACES, record_name, replace_as};
 use crate::bucket::cache_limits::require_durable;
 use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::check_change;
@@ -25,7 +25,7 @@ pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versionin
         return Err(StoreError::Unavailable(reason.to_owned()));
     }
     check_change(&buckets.coordinator, &[&record_name(name)]).await?;
-    for _ in 0..MOST_RACES {
+    for _ in 0..MAX_RACES {
         let wanted = match (old.view.versioning, versioning) {
             (Versioning::Enabled | Versioning::Suspended, Versioning::Off) => Versioning::Suspended,
             (_, versioning) => versioning,

@@ -1,4 +1,4 @@
-//! Looks up many keys of a cache bucket with one admission for each set, and one request for up to [`MOST_LOOKUPS`] keys of a drive.
+//! Looks up many keys of a cache bucket with one admission for each set, and one request for up to [`MAX_LOOKUPS`] keys of a drive.
 
 use crate::cache::admit::admit_set;
 use crate::error::StoreError;
@@ -8,7 +8,7 @@ use crate::set::destination::Destination;
 use crate::set::operation::Operation;
 use bytes::Bytes;
 use futures_util::future::{join_all, try_join_all};
-use openlake_drive::{Answer, Key, MOST_LOOKUPS, Request, Space, cache_slot};
+use openlake_drive::{Answer, Key, MAX_LOOKUPS, Request, Space, cache_slot};
 use openlake_peer::{ClusterLayout, SlotId};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -43,7 +43,7 @@ pub(crate) async fn look_up(
         let mut requests = Vec::new();
         for (home, indexes) in homes.iter().zip(by_slot) {
             let Some(home) = home else { continue };
-            requests.extend(indexes.chunks(MOST_LOOKUPS).map(|some| ask(coordinator, terms, home, keys, some)));
+            requests.extend(indexes.chunks(MAX_LOOKUPS).map(|some| ask(coordinator, terms, home, keys, some)));
         }
         try_join_all(requests).await
     });

@@ -13,14 +13,14 @@ use crate::heal::walk::KeyStates;
 use crate::heal::walk::{key_range, next_space};
 use crate::heal::window::{Ticket, Window};
 use crate::pacing::latency::follow_latency;
-use crate::pacing::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MAX_AT_ONCE;
 use crate::pacing::throttle::Tolerance;
 use bytes::Bytes;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Ballot, Key, MOST_INLINE_SHARDS, Space, Step};
+use openlake_drive::{Ballot, Key, MAX_INLINE_SHARDS, Space, Step};
 use std::convert::Infallible;
 use std::pin::pin;
 
@@ -131,8 +131,8 @@ async fn pass(healer: &Healer, min_ballot: Ballot, most_shards: Option<usize>) -
             events.push(list_range(healer, from, min_ballot, most_shards).map(Event::Listed).boxed_local());
         }
         while let Some((ticket, task)) = window.start_task(
-            healer.context.pace.at_once(MOST_AT_ONCE),
-            healer.context.pace.scaled(MOST_INLINE_SHARDS),
+            healer.context.pace.at_once(MAX_AT_ONCE),
+            healer.context.pace.scaled(MAX_INLINE_SHARDS),
         ) {
             events.push(
                 healer

@@ -9,7 +9,7 @@ use crate::heal::walk::KeyRange;
 use crate::set::slot_mask::bit;
 use crate::set::slot_order::likeliest_first;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Filling, Key, MOST_INLINE_SHARDS, Request, ShardBytes, ShardName};
+use openlake_drive::{Answer, Ballot, Filling, Key, MAX_INLINE_SHARDS, Request, ShardBytes, ShardName};
 use std::collections::BTreeMap;
 
 impl Healer {
@@ -26,7 +26,7 @@ impl Healer {
     /// Heals the keys of one range, those with the fewest shards first.
     pub async fn heal_keys(&self, key_range: KeyRange, drive_min_ballot: Ballot) -> Result<Failures, HealError> {
         let mut plan = self.plan(key_range, drive_min_ballot, None)?;
-        let tasks = std::iter::from_fn(|| plan.take_task(self.context.pace.scaled(MOST_INLINE_SHARDS)));
+        let tasks = std::iter::from_fn(|| plan.take_task(self.context.pace.scaled(MAX_INLINE_SHARDS)));
         let failures = self.heal_each(tasks, |task| async move {
             let failures = self.run_task(task).await;
             if failures.is_empty() { Ok(()) } else { Err(failures) }

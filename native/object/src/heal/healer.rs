@@ -1,7 +1,7 @@
 //! Heals the keys of one drive, on behalf of its backfill, its comparisons, and the hints that it receives.
 
 use crate::heal::context::DriveContext;
-use crate::pacing::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MAX_AT_ONCE;
 use crate::write::duplicates::Duplicates;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -78,7 +78,7 @@ impl Healer {
         let mut keys = keys.into_iter();
         let (mut running, mut failed) = (FuturesUnordered::new(), Vec::new());
         loop {
-            while running.len() < self.context.pace.at_once(MOST_AT_ONCE)
+            while running.len() < self.context.pace.at_once(MAX_AT_ONCE)
                 && let Some(key) = keys.next()
             {
                 running.push(heal(key));

@@ -25,9 +25,9 @@ use std::rc::Rc;
 /// The cluster version from which the list may have several pages: older releases read only the first.
 const PAGED_LIST_SINCE: u8 = 4;
 /// Of 16 KiB each.
-const MOST_PAGES: usize = 64;
+const MAX_PAGES: usize = 64;
 /// The most marked records that a drive lists. Each is looked up in every step of its healer.
-const MOST_MARKED: usize = 4096;
+const MAX_MARKED: usize = 4096;
 
 impl Healer {
     /// The drive's unrecoverable keys as clients name them: bucket, key, and the ID of a noncurrent version or of a part's upload.
@@ -52,7 +52,7 @@ impl Healer {
 
     /// Lists a key if this record of it is marked as lost.
     pub fn note_if_marked(&self, head: &Head, key: impl FnOnce() -> Key) {
-        if loss_mark(&head.metadata).is_some() && self.marked.borrow().len() < MOST_MARKED {
+        if loss_mark(&head.metadata).is_some() && self.marked.borrow().len() < MAX_MARKED {
             self.marked.borrow_mut().insert(key().to_own());
         }
     }
@@ -81,7 +81,7 @@ impl Healer {
         let noted = self
             .context
             .drive
-            .note_unrecoverable(found.clone(), if is_paged { MOST_PAGES } else { 1 })
+            .note_unrecoverable(found.clone(), if is_paged { MAX_PAGES } else { 1 })
             .await;
         // A backfill may take hours.
         let names = self.unrecoverable_names();
@@ -103,14 +103,14 @@ impl Healer {
     /// Forgets unrecoverable keys that were deleted, written again or moved. `tries`: also tries to heal the others.
     pub async fn review_unrecoverable(&self, tries: bool) -> Result<(), HealError> {
         let marked = self.marked.borrow().clone();
-        let was_full = marked.len() == MOST_MARKED;
+        let was_full = marked.len() == MAX_MARKED;
         for key in marked {
             let is_unmarked = |own: KeyState| own.records.iter().all(|head| loss_mark(&head.metadata).is_none());
             if self.context.has_left(&key) || self.context.state_of(&key).await.is_ok_and(is_unmarked) {
                 self.marked.borrow_mut().remove(&key);
             }
         }
-        if was_full && self.marked.borrow().len() < MOST_MARKED {
+        if was_full && self.marked.borrow().len() < MAX_MARKED {
             // A comparison finds those for which there was no room.
             self.context.drive.note_lost();
         }

@@ -2,7 +2,7 @@
 //!
 //! Each core handles the sets that one of its drives leads. Progress is not persisted: a restart repeats the pass.
 
-use crate::bucket::buckets::{Buckets, MOST_RACES};
+use crate::bucket::buckets::{Buckets, MAX_RACES};
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::settings_cache::SettingsCache;
 use crate::cluster::handoff_record::refreshed_routing;
@@ -183,7 +183,7 @@ impl Lifecycle {
 
     /// The text of a bucket's rules, and the bucket as it was when they were read.
     async fn rules_of(&self, bucket: &str) -> Result<Option<(BucketView, Rc<str>)>, StoreError> {
-        for _ in 0..MOST_RACES {
+        for _ in 0..MAX_RACES {
             let view = self.buckets.find(bucket).await?;
             let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;
             // Rules that were changed meanwhile must not pass for those of the later revision.

@@ -10,7 +10,7 @@ use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::part::upload_of;
 use crate::multipart::record::{Upload, UploadState};
-use crate::pacing::pace::{MOST_AT_ONCE, Pace};
+use crate::pacing::pace::{MAX_AT_ONCE, Pace};
 use crate::set::bucket_view::Versioning;
 use crate::set::clocks::earliest_clock;
 use crate::set::operation::Operation;
@@ -27,7 +27,7 @@ const PAGE: usize = 1000;
 /// Noncurrent versions read at once to find out whether there are any.
 const FEW_ROWS: usize = 8;
 /// Versions of one object that are removed before the walk continues.
-const MOST_DOOMED: usize = 1000;
+const MAX_DOOMED: usize = 1000;
 /// After each run of this many failures, a pass checks whether its set has lost the write quorum.
 const FAILURES_PER_CHECK: u64 = 100;
 /// Requests to the set's first drive for each removal, about.
@@ -143,7 +143,7 @@ impl Pass<'_> {
                 });
             }
             (since_ms, newer) = (last_modified_ms(&head), newer + 1);
-            if doomed.len() >= MOST_DOOMED {
+            if doomed.len() >= MAX_DOOMED {
                 let doomed = std::mem::take(&mut doomed);
                 let object = object.clone();
                 self.remove(vec![Found { object, doomed }]).await?;
@@ -211,7 +211,7 @@ impl Pass<'_> {
     async fn remove(&self, found: Vec<Found>) -> Result<(), StoreError> {
         let mut found = found.into_iter().peekable();
         while found.peek().is_some() {
-            let at_once = self.pace.map_or(MOST_AT_ONCE, |pace| pace.at_once(MOST_AT_ONCE));
+            let at_once = self.pace.map_or(MAX_AT_ONCE, |pace| pace.at_once(MAX_AT_ONCE));
             let some: Vec<Found> = found.by_ref().take(at_once).collect();
             let requests = some.iter().map(|found| found.doomed.len() as u64).sum::<u64>() * REQUESTS_EACH;
             let removals = some.iter().map(|found| self.remove_of_object(found));

@@ -6,7 +6,7 @@
 use crate::body::checksum_kind::ChecksumKind;
 use crate::error::StoreError;
 use crate::list::merge::Merge;
-use crate::list::set_cursor::{MOST_ROWS, SetCursor, after};
+use crate::list::set_cursor::{MAX_ROWS, SetCursor, after};
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::{STORAGE_CLASS, value_of};
 use crate::set::bucket_view::BucketView;
@@ -108,7 +108,7 @@ pub(crate) struct Walk<'walk> {
 }
 
 /// Most rows skipped in one page, and most deleted keys that a set passes for it.
-const MOST_PASSED: usize = 20_000;
+const MAX_PASSED: usize = 20_000;
 
 /// A page of the records that `of` names. Common prefixes are those of object keys, also for their uploads, parts and versions.
 pub(crate) async fn walk(
@@ -143,8 +143,8 @@ pub(crate) async fn walk(
         let missing = listing.limit.saturating_sub(count) + 1;
         let share = (missing / merge.cursors.len().max(1) * 5 / 4 + LEAST_ROWS)
             .min(missing.max(LEAST_ROWS))
-            .min(MOST_ROWS);
-        match merge.fill(share, MOST_PASSED).await {
+            .min(MAX_ROWS);
+        match merge.fill(share, MAX_PASSED).await {
             Ok(()) => {}
             // A set does not answer, but what comes before is known: the page ends there.
             Err(error) if error.is_outage() && last.is_some() => {
@@ -189,7 +189,7 @@ pub(crate) async fn walk(
         if of.wanted.is_some_and(|is_wanted| !is_wanted(&head)) {
             passed += 1;
             last = Some(name);
-            if passed == MOST_PASSED {
+            if passed == MAX_PASSED {
                 page.next = last;
                 return Ok(page);
             }

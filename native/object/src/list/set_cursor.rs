@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 /// Most rows to ask a drive for: a full page, and one more to know whether there is another.
-pub(crate) const MOST_ROWS: usize = 1001;
+pub(crate) const MAX_ROWS: usize = 1001;
 /// Rows that are evaluated from full states after one was in doubt; more each time.
 const FEW_ROWS: usize = 16;
 
@@ -173,7 +173,7 @@ impl SetCursor {
         while self.is_hungry() && (&self.from[..] < prefix || self.from.starts_with(prefix)) {
             self.operation.deadline.restart();
             self.step(limit).await?;
-            limit = (limit * 2).min(MOST_ROWS);
+            limit = (limit * 2).min(MAX_ROWS);
         }
         Ok(())
     }
@@ -190,7 +190,7 @@ impl SetCursor {
             self.step(limit).await?;
             asked += limit;
             // Where many keys were deleted, more probably follow.
-            limit = (limit * 2).min(MOST_ROWS);
+            limit = (limit * 2).min(MAX_ROWS);
         }
         Ok(())
     }
@@ -199,7 +199,7 @@ impl SetCursor {
         if self.is_in_doubt {
             self.is_in_doubt = false;
             let limit = self.doubt_rows;
-            self.doubt_rows = (limit * 4).min(MOST_ROWS);
+            self.doubt_rows = (limit * 4).min(MAX_ROWS);
             self.evaluate_all(limit).await
         } else {
             self.take_shown(limit).await

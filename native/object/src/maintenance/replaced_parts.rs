@@ -16,7 +16,7 @@ use std::time::Duration;
 
 const PAUSE: Duration = Duration::from_secs(1);
 /// Objects that wait for their removal. If there are more, a sweep is due.
-const MOST_WAITING: usize = 16_384;
+const MAX_WAITING: usize = 16_384;
 /// Objects in one round, and at the same time.
 const BATCH: usize = 256;
 const PARALLEL: usize = 8;
@@ -48,7 +48,7 @@ pub(crate) async fn run(healing: Rc<Healing>, drive: Drive, grace: Duration) {
         // If another drive leads the set, its node has heard of them, too.
         let replaced = if leads(coordinator, &drive) { replaced } else { Vec::new() };
         for manifest in replaced {
-            if waiting.len() >= MOST_WAITING {
+            if waiting.len() >= MAX_WAITING {
                 is_lost = true;
                 break;
             }

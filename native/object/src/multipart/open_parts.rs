@@ -14,23 +14,23 @@ use openlake_drive::{Key, Space};
 use std::rc::Rc;
 
 /// A write waits for the count, so counting stops beyond this many pages of upload records, or this many open uploads.
-const MOST_PAGES: usize = 3;
-const MOST_UPLOADS: usize = 1000;
+const MAX_PAGES: usize = 3;
+const MAX_UPLOADS: usize = 1000;
 /// Uploads whose parts are listed at once.
 const AT_ONCE: usize = 16;
 
 /// The sum of their parts, the newest copy of each. `None`: there are too many uploads, or drives do not answer.
 pub(crate) async fn open_part_bytes(coordinator: &Rc<Coordinator>, bucket: BucketView) -> Option<u64> {
     let (prefix, mut after, mut open) = (Bytes::new(), Some(Bytes::new()), Vec::new());
-    for _ in 0..MOST_PAGES {
-        let Some(start) = after.as_ref().filter(|_| open.len() < MOST_UPLOADS) else {
+    for _ in 0..MAX_PAGES {
+        let Some(start) = after.as_ref().filter(|_| open.len() < MAX_UPLOADS) else {
             break;
         };
         let listing = Listing {
             prefix: &prefix,
             delimiter: b"",
             after: start,
-            limit: MOST_UPLOADS,
+            limit: MAX_UPLOADS,
         };
         let page = list_uploads(coordinator, bucket, &listing).await.ok()?;
         open.extend(page.rows);

@@ -22,7 +22,7 @@ use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, Head, WriteId};
 use std::rc::Rc;
 
-const MOST_PARTS: u16 = 10_000;
+const MAX_PARTS: u16 = 10_000;
 /// How often to try again if others change the upload's record meanwhile.
 const RACES: u32 = 16;
 /// Nodes that speak an older version of the protocol let Complete take any copy of a part, not only the last one.
@@ -31,8 +31,8 @@ const LAST_COPY_COUNTS_SINCE: u8 = 2;
 impl UploadId<'_> {
     /// Stores a part in the home of its object, while the upload is open.
     pub async fn put_part(&self, number: u16, body: &mut dyn Body) -> Result<(Ballot, Label), StoreError> {
-        if number == 0 || number > MOST_PARTS {
-            return Err(StoreError::Invalid(format!("part number {number}: must be 1 to {MOST_PARTS}")));
+        if number == 0 || number > MAX_PARTS {
+            return Err(StoreError::Invalid(format!("part number {number}: must be 1 to {MAX_PARTS}")));
         }
         // This also confirms the home before the body is consumed.
         let opened = following(async || {

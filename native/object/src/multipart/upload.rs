@@ -5,7 +5,7 @@
 use crate::body::checksum_kind::ChecksumKind;
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
-use crate::list::set_cursor::{MOST_ROWS, SetCursor};
+use crate::list::set_cursor::{MAX_ROWS, SetCursor};
 use crate::metadata::{Metadata, STORAGE_CLASS};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::manifest::{Manifest, read_manifest};
@@ -162,7 +162,7 @@ impl UploadId<'_> {
     }
     /// The same for some numbers.
     pub(crate) async fn parts_in(&self, range: PartRange) -> Result<Vec<(PartInfo, Head)>, StoreError> {
-        let rows = range.limit.saturating_add(1).min(MOST_ROWS);
+        let rows = range.limit.saturating_add(1).min(MAX_ROWS);
         self.scan_parts(upload_name(self.object, self.upload).freeze(), range, rows).await
     }
     /// Those whose names begin so. `limit`: rows of the first request.
@@ -288,7 +288,7 @@ impl UploadId<'_> {
         let mut cursor = SetCursor::new(self.operation(Space::Part, prefix.clone())?, prefix.clone(), prefix.clone());
         let mut parts = Vec::new();
         loop {
-            cursor.fill(MOST_ROWS).await?;
+            cursor.fill(MAX_ROWS).await?;
             let blocked = cursor.skip_blocked().map(|(name, _)| name);
             let Some(name) = blocked.or_else(|| cursor.pop().map(|(name, _)| name)) else {
                 return Ok(parts);

@@ -13,7 +13,7 @@ const BUSY_REQUESTS: u64 = 20;
 /// The load is measured over this time.
 const INTERVAL: Duration = Duration::from_millis(200);
 /// More at once gains nothing.
-pub(crate) const MOST_AT_ONCE: usize = 16;
+pub(crate) const MAX_AT_ONCE: usize = 16;
 /// No single rest is longer.
 const LONGEST_REST: Duration = Duration::from_secs(1);
 
@@ -30,7 +30,7 @@ pub(crate) struct Pace {
     busy: Cell<bool>,
     /// Keys at once while clients are busy.
     crowd: Cell<usize>,
-    /// What the latency of clients allows, from 1 to `MOST_AT_ONCE`. `None`: it is not measured.
+    /// What the latency of clients allows, from 1 to `MAX_AT_ONCE`. `None`: it is not measured.
     level: Cell<Option<usize>>,
     paused_until: Cell<Instant>,
 }
@@ -57,10 +57,10 @@ impl Pace {
     }
     /// The part of `most` that corresponds to the present concurrency, at least 1.
     pub fn scaled(&self, most: usize) -> usize {
-        (most * self.limits().0 / MOST_AT_ONCE).max(1)
+        (most * self.limits().0 / MAX_AT_ONCE).max(1)
     }
     pub fn is_throttled(&self) -> bool {
-        self.limits() != (MOST_AT_ONCE, 100)
+        self.limits() != (MAX_AT_ONCE, 100)
     }
     pub fn set_level(&self, level: Option<usize>) {
         self.level.set(level);
@@ -83,11 +83,11 @@ impl Pace {
     fn limits(&self) -> (usize, u32) {
         match self.level.get() {
             Some(level) => {
-                let extra = (100 - self.busy_share) * (level as u32 - 1) / (MOST_AT_ONCE as u32 - 1);
+                let extra = (100 - self.busy_share) * (level as u32 - 1) / (MAX_AT_ONCE as u32 - 1);
                 (level, self.busy_share + extra)
             }
             None if self.busy.get() => (self.crowd.get(), self.busy_share),
-            None => (MOST_AT_ONCE, 100),
+            None => (MAX_AT_ONCE, 100),
         }
     }
     /// Records healing's own requests to the drive, which do not count as client load.
@@ -126,7 +126,7 @@ impl Pace {
         self.busy.set(foreign * 1000 > BUSY_REQUESTS * elapsed.as_millis() as u64);
         let crowd = self.crowd.get();
         self.crowd.set(match (self.busy.get(), self.drive.is_strained()) {
-            (true, false) => (crowd + 1).min(MOST_AT_ONCE),
+            (true, false) => (crowd + 1).min(MAX_AT_ONCE),
             (true, true) => (crowd / 2).max(1),
             (false, _) => 1,
         });

@@ -2,7 +2,7 @@
 //!
 //! The level rises by one while the 99th percentile stays close enough to that of the pauses, and is halved when it does not.
 
-use crate::pacing::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MAX_AT_ONCE;
 use crate::set::client_latency::{BUCKETS, BUCKETS_PER_DOUBLING};
 
 /// With more requests in an interval, clients count as busy.
@@ -58,7 +58,7 @@ impl Throttle {
             busy_intervals: 0,
         }
     }
-    /// From 1 to `MOST_AT_ONCE`. `None`: there are too few requests to measure.
+    /// From 1 to `MAX_AT_ONCE`. `None`: there are too few requests to measure.
     pub fn level(&self) -> Option<usize> {
         (self.busy_intervals > 0).then_some(self.level)
     }
@@ -87,7 +87,7 @@ impl Throttle {
         } else if let Some(tail) = p99(&recent) {
             let is_tolerable = p99(&self.baseline).is_some_and(|usual| tail < usual + self.tolerance.buckets);
             let level = if is_tolerable { self.level + 1 } else { self.level / 2 };
-            self.level = level.clamp(1, MOST_AT_ONCE);
+            self.level = level.clamp(1, MAX_AT_ONCE);
         }
     }
 }
@@ -126,13 +126,13 @@ mod tests {
         let mut throttle = Throttle::new(Tolerance::HEALING);
         assert_eq!(level_after(&mut throttle, 30, &requests(0, 200)), Some(1), "without a baseline");
         throttle.note_paused(&requests(50, 1_000));
-        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_500)), Some(MOST_AT_ONCE));
-        assert_eq!(level_after(&mut throttle, 1, &requests(5, 90_000)), Some(MOST_AT_ONCE), "outliers");
-        assert_eq!(level_after(&mut throttle, 1, &requests(20, 2_000)), Some(MOST_AT_ONCE / 2));
+        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_500)), Some(MAX_AT_ONCE));
+        assert_eq!(level_after(&mut throttle, 1, &requests(5, 90_000)), Some(MAX_AT_ONCE), "outliers");
+        assert_eq!(level_after(&mut throttle, 1, &requests(20, 2_000)), Some(MAX_AT_ONCE / 2));
         assert_eq!(level_after(&mut throttle, 30, &requests(20, 2_000)), Some(1), "healing never stops");
         // Clients that are slow without healing too gain nothing from throttling it.
         throttle.note_paused(&requests(50, 2_000));
-        assert_eq!(level_after(&mut throttle, 30, &requests(20, 2_000)), Some(MOST_AT_ONCE));
+        assert_eq!(level_after(&mut throttle, 30, &requests(20, 2_000)), Some(MAX_AT_ONCE));
     }
 
     #[test]
@@ -140,11 +140,11 @@ mod tests {
         let mut throttle = Throttle::new(Tolerance::MOVE);
         throttle.note_paused(&requests(50, 1_000));
         assert_eq!(level_after(&mut throttle, 12, &requests(50, 1_100)), Some(4));
-        assert_eq!(level_after(&mut throttle, 48, &requests(50, 1_100)), Some(MOST_AT_ONCE));
+        assert_eq!(level_after(&mut throttle, 48, &requests(50, 1_100)), Some(MAX_AT_ONCE));
         throttle.note_healing(&requests(30, 9_000));
         assert_eq!(
             level_after(&mut throttle, 3, &requests(50, 1_100)),
-            Some(MOST_AT_ONCE),
+            Some(MAX_AT_ONCE),
             "one outlier"
         );
         assert_eq!(level_after(&mut throttle, 16, &requests(50, 1_500)), Some(1));

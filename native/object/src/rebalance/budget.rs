@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// The most leaving keys of a range, unless they are one family.
-pub(super) const MOST_KEYS: usize = 256;
+pub(super) const MAX_KEYS: usize = 256;
 const SEAL_LIMIT: Duration = Duration::from_millis(250);
 /// For a range of one family.
 pub(super) const LONGEST_SEAL_LIMIT: Duration = Duration::from_secs(600);
@@ -18,7 +18,7 @@ pub(super) struct SealBudget {
 impl Default for SealBudget {
     fn default() -> SealBudget {
         SealBudget {
-            keys: MOST_KEYS,
+            keys: MAX_KEYS,
             limit: SEAL_LIMIT,
         }
     }
@@ -27,7 +27,7 @@ impl Default for SealBudget {
 impl SealBudget {
     pub fn after_success(self, elapsed: Duration) -> SealBudget {
         SealBudget {
-            keys: (self.keys + self.keys.div_ceil(4)).min(MOST_KEYS),
+            keys: (self.keys + self.keys.div_ceil(4)).min(MAX_KEYS),
             // Where every seal takes longer than the usual limit, returning to it would fail each time.
             limit: (elapsed * 2).clamp(SEAL_LIMIT, self.limit),
         }

@@ -1,6 +1,6 @@
 //! Keeps the throttle from slowing a move below the rate at which clients add to it (rebalancing.md, "Throttling"). Pure.
 
-use crate::pacing::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MAX_AT_ONCE;
 use openlake_io::Instant;
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ impl CatchUp {
                 let received = |sample: Sample| sample.held_bytes + sample.moved_bytes;
                 let added = received(now).saturating_sub(received(start)) as f64 * leaving_share;
                 match added > now.copied_bytes.saturating_sub(start.copied_bytes) as f64 {
-                    true => (self.doublings + 1).min(MOST_AT_ONCE.ilog2()),
+                    true => (self.doublings + 1).min(MAX_AT_ONCE.ilog2()),
                     false => self.doublings.saturating_sub(1),
                 }
             }

@@ -3,18 +3,18 @@
 
 use crate::error::StoreError;
 use crate::list::set_cursor::after;
-use crate::pacing::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MAX_AT_ONCE;
 use crate::protocol::evaluate::Finding;
 use crate::read::locate::{Need, locate};
 use crate::read::loss::{find_loss, locate_for_copy};
 use crate::read::version::ReadError;
-use crate::rebalance::budget::MOST_KEYS;
+use crate::rebalance::budget::MAX_KEYS;
 use crate::rebalance::duplicates::fingerprint_of;
 use crate::rebalance::mover::Mover;
 use crate::rebalance::pacing::CopyPace;
 use crate::rebalance::range::{PAGE_ROWS, Range, SPACES, is_same_version, next_bucket, read_page, read_target_page, size_of};
 use crate::rebalance::running_move::RunningMove;
-use crate::rebalance::status::{Halt, MOST_STUCK, TARGET_DEGRADED, TARGET_FULL};
+use crate::rebalance::status::{Halt, MAX_STUCK, TARGET_DEGRADED, TARGET_FULL};
 use crate::set::operation::Operation;
 use crate::write::duplicates::Fingerprint;
 use crate::write::transfer::{Transferred, needed_to_transfer, transfer};
@@ -142,7 +142,7 @@ impl<'run> Pass<'run> {
             let compared = try_join_all(leaving.into_iter().map(|(target, rows)| self.differences(target, rows))).await?;
             self.count(|tally| tally.comparison += runtime.now().since(began));
             let differences: Vec<Difference> = compared.into_iter().flatten().collect();
-            for batch in differences.chunks(MOST_KEYS) {
+            for batch in differences.chunks(MAX_KEYS) {
                 self.copy_batch(batch).await?;
             }
             match page.cover.map(|cover| after(&cover)) {
@@ -194,9 +194,9 @@ impl<'run> Pass<'run> {
         // After an error, the copies in flight are still finished, so that they leave no staged bytes.
         loop {
             let at_once = match self.seal {
-                Some(_) => MOST_AT_ONCE,
+                Some(_) => MAX_AT_ONCE,
                 None if mover.is_any_backfilling(running) => 1,
-                None => mover.pace.at_once(MOST_AT_ONCE),
+                None => mover.pace.at_once(MAX_AT_ONCE),
             };
             while result.is_ok()
                 && copies.len() < at_once
@@ -240,7 +240,7 @@ impl<'run> Pass<'run> {
             Err(ReadError::Failed(error)) => error.to_string(),
         };
         let mut failed = self.failed.borrow_mut();
-        if failed.len() >= MOST_STUCK {
+        if failed.len() >= MAX_STUCK {
             return Err(Halt::Failed(failed.clone()));
         }
         failed.push((difference.key.clone(), reason));

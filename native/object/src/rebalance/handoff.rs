@@ -1,7 +1,7 @@
 //! Hands off one range after another: copy, seal, compare, advance (rebalancing.md, "Moving a range").
 
 use crate::cluster::handoff_record::{StoredHandoff, read_handoff};
-use crate::rebalance::budget::{LONGEST_SEAL_LIMIT, MOST_KEYS, SealBudget};
+use crate::rebalance::budget::{LONGEST_SEAL_LIMIT, MAX_KEYS, SealBudget};
 use crate::rebalance::compare::{Pass, Tally};
 use crate::rebalance::mover::{Mover, is_complete};
 use crate::rebalance::range::Range;
@@ -15,7 +15,7 @@ use std::time::Duration;
 
 /// A pass that copied more than this gave clients time to change much, so another one precedes the seal.
 const REPEAT_ABOVE_BYTES: u64 = 8 << 20;
-const MOST_UNSEALED_PASSES: usize = 4;
+const MAX_UNSEALED_PASSES: usize = 4;
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Mover {
@@ -58,9 +58,9 @@ impl Mover {
         let runtime = &self.coordinator.runtime;
         let usual = self.budget.get();
         let mut budget = usual;
-        for _ in 0..MOST_UNSEALED_PASSES {
+        for _ in 0..MAX_UNSEALED_PASSES {
             let tally = Pass::new(self, running, range, None).run().await?;
-            let has_large_family = tally.keys > MOST_KEYS as u64;
+            let has_large_family = tally.keys > MAX_KEYS as u64;
             if has_large_family {
                 budget = usual.allowing(tally.comparison);
             }

@@ -1,6 +1,6 @@
 //! Applies the pause, the rate limit and the throttle to a copy outside a seal, before it begins and after each slice.
 
-use crate::pacing::pace::MOST_AT_ONCE;
+use crate::pacing::pace::MAX_AT_ONCE;
 use crate::rebalance::mover::Mover;
 use crate::rebalance::rate::Rate;
 use crate::rebalance::running_move::RunningMove;
@@ -89,7 +89,7 @@ impl<'run> CopyPace<'run> {
         let until = mover.coordinator.after(LONGEST_SLICE_WAIT);
         while self.sleep_for(&mover.slice_rate).await? && mover.coordinator.runtime.now() < until {}
         // Otherwise the copies that began at a higher level would keep it until they end.
-        while mover.copying.get() - mover.parked.get() > mover.pace.at_once(MOST_AT_ONCE) && mover.coordinator.runtime.now() < until {
+        while mover.copying.get() - mover.parked.get() > mover.pace.at_once(MAX_AT_ONCE) && mover.coordinator.runtime.now() < until {
             self.check_may_continue()?;
             let _parked = Counted::new(&mover.parked);
             mover.coordinator.runtime.sleep(OPTIONS_INTERVAL).await;

@@ -18,7 +18,7 @@ pub(super) const SPACES: [Space; 4] = [Space::Object, Space::Upload, Space::Part
 
 /// A range may have this many rows for each leaving key that it may have. A bucket counts as that many rows.
 const ROWS_PER_KEY: usize = 16;
-const MOST_BYTES: u64 = 1 << 30;
+const MAX_BYTES: u64 = 1 << 30;
 /// A seal covers at most one in this many keys of its set, so that it delays few requests.
 const SEALED_SHARE: u64 = 256;
 /// In small sets, that share would make every key cost two writes of the record.
@@ -144,7 +144,7 @@ impl Mover {
                 if running.target_of(key).is_some() {
                     (keys, bytes) = (keys + 1, bytes + size_of(finding));
                 }
-                if keys >= most_keys || rows >= most_rows || bytes >= MOST_BYTES {
+                if keys >= most_keys || rows >= most_rows || bytes >= MAX_BYTES {
                     end = Position::after_family(key);
                     break 'choosing;
                 }

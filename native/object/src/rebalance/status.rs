@@ -11,7 +11,7 @@ pub(super) const SOURCE_UNAVAILABLE: &str = "SourceUnavailable";
 pub(super) const STUCK: &str = "Stuck";
 
 /// The most keys that a status names.
-pub(super) const MOST_STUCK: usize = 100;
+pub(super) const MAX_STUCK: usize = 100;
 
 /// How the whole cluster rebalances.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]

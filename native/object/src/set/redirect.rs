@@ -2,7 +2,7 @@
 
 use crate::error::StoreError;
 use crate::set::coordinator::Coordinator;
-use openlake_drive::MOST_MOVES;
+use openlake_drive::MAX_MOVES;
 
 /// Runs `attempt` again while it ends with [`StoreError::Moved`]: once for each move, and once for a change of the layout. Each attempt
 /// must route again, and reread all that it relies on.
@@ -10,7 +10,7 @@ pub(crate) async fn following<T>(mut attempt: impl AsyncFnMut() -> Result<T, Sto
     let mut repetitions = 0;
     loop {
         match attempt().await {
-            Err(StoreError::Moved) if repetitions <= MOST_MOVES => repetitions += 1,
+            Err(StoreError::Moved) if repetitions <= MAX_MOVES => repetitions += 1,
             result => return result,
         }
     }

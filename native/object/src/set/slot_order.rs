@@ -32,7 +32,7 @@ fn by_rank(slots: impl Iterator<Item = u8>, rank: impl Fn(u8) -> u8) -> SlotOrde
 }
 
 /// Reconstruction reads all k blocks of a stripe to save the transfer of one, so it does not pay in wider sets.
-const MOST_DATA_SHARDS: u8 = 4;
+const MAX_DATA_SHARDS: u8 = 4;
 
 /// A local parity slot, and the remote data slot that it replaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ pub(crate) fn substitution(operation: &Operation) -> Option<Substitution> {
 
 /// Different parity slots replace different data slots, which spreads the load.
 fn choose(slots: &[SlotPlace], data_shards: u8, node: u32) -> Option<Substitution> {
-    if data_shards > MOST_DATA_SHARDS {
+    if data_shards > MAX_DATA_SHARDS {
         return None;
     }
     let is_local = |slot: &u8| slots.get(usize::from(*slot)).is_some_and(|place| place.node == node);

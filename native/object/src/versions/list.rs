@@ -45,7 +45,7 @@ pub struct VersionPage {
 }
 
 /// Maximum noncurrent versions per request.
-const MOST_ROWS: usize = 1000;
+const MAX_ROWS: usize = 1000;
 
 /// A page of the versions of a bucket. `behind`: the version of `listing.after` that the last page ended with.
 pub(crate) async fn list(
@@ -244,7 +244,7 @@ impl Pages<'_> {
         let position = layout.sets.iter().position(|set| set.id == object.set().id).unwrap_or(usize::MAX);
         let key = Key::new(self.bucket.id, Space::Version, Bytes::new());
         let noncurrent = Operation::in_set(self.coordinator, key, Some(self.bucket.terms()), layout, position)?;
-        let rows = (self.limit + 1).min(MOST_ROWS);
+        let rows = (self.limit + 1).min(MAX_ROWS);
         Ok(NoncurrentVersions::of_set(noncurrent, rows, &self.coordinator.routing.borrow()))
     }
 

@@ -96,7 +96,7 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
         }),
     );
     let coordinator = &source.coordinator;
-    let bytes = usize::try_from(head.payload_size).unwrap_or(usize::MAX).min(MOST_BYTES);
+    let bytes = usize::try_from(head.payload_size).unwrap_or(usize::MAX).min(MAX_BYTES);
     let hold = coordinator
         .preserve_budget
         .admit(&coordinator.runtime, 2 * bytes, coordinator.deadline)
@@ -109,7 +109,7 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
 }
 
 /// What copying one version takes at most, as large ones go piece by piece.
-const MOST_BYTES: usize = 4 << 20;
+const MAX_BYTES: usize = 4 << 20;
 
 /// Whether the same version is already preserved, as after an interrupted write.
 async fn is_preserved(noncurrent: &Rc<Operation>, head: &Head, metadata: &Bytes) -> Result<bool, StoreError> {

@@ -10,11 +10,11 @@ use openlake_drive::{
 use std::collections::{BTreeMap, HashMap};
 
 /// Unstable records of a key that a drive holds at most.
-const MOST_UNCOMMITTED: usize = 8;
+const MAX_UNCOMMITTED: usize = 8;
 /// The same where one more stands on a prepare.
-const MOST_PREPARED: usize = 64;
+const MAX_PREPARED: usize = 64;
 /// Deleted keys that one page of a list passes.
-const MOST_PASSED: usize = 500;
+const MAX_PASSED: usize = 500;
 
 #[derive(Clone)]
 struct Version {
@@ -291,7 +291,7 @@ impl Acceptor {
             .iter()
             .filter(|v| versions.committed.is_none_or(|committed| v.record.ballot > committed))
             .count();
-        let most = if record.base.is_some() { MOST_PREPARED } else { MOST_UNCOMMITTED };
+        let most = if record.base.is_some() { MAX_PREPARED } else { MAX_UNCOMMITTED };
         if uncommitted >= most && !record.settles() {
             return Answer::ResolveFirst;
         }
@@ -344,7 +344,7 @@ impl Acceptor {
             let is_hidden = listing.is_some_and(|(_, shows_markers)| !(shows_markers && may_be_delete_marker(&newest.metadata)));
             if is_hidden && newest.kind == Kind::Tombstone && versions.committed == Some(newest.ballot) {
                 passed += 1;
-                if passed == MOST_PASSED {
+                if passed == MAX_PASSED {
                     return Answer::Page {
                         rows: rows.into_iter().collect(),
                         covers: Covers::UpTo(key.name.clone()),

@@ -7,7 +7,7 @@
 
 use super::{Cursor, DecodeError, Wire, Writer};
 use bytes::Bytes;
-use openlake_drive::{CacheRoute, CacheUsage, MOST_LOOKUPS, Request};
+use openlake_drive::{CacheRoute, CacheUsage, MAX_LOOKUPS, Request};
 
 /// The protocol version that added cache buckets.
 pub const CACHES_SINCE: u8 = 3;
@@ -77,7 +77,7 @@ fn decode_list<'a, T>(
     item: fn(&mut Cursor<'a>) -> Result<T, DecodeError>,
 ) -> Result<Vec<T>, DecodeError> {
     match cursor.u32()? {
-        count if count as usize > MOST_LOOKUPS => Err(DecodeError::Unknown {
+        count if count as usize > MAX_LOOKUPS => Err(DecodeError::Unknown {
             field,
             value: count.into(),
         }),

@@ -2,7 +2,7 @@
 //!
 //! While the port has no queue, an active sender gets speculative grants, so that it never stalls to request one.
 
-use super::granting::{MOST_BYTES, PIECE_BYTES};
+use super::granting::{MAX_BYTES, PIECE_BYTES};
 use super::session::Session;
 use crate::Urgency;
 use crate::codec::frame::FrameKind;
@@ -23,7 +23,7 @@ impl Session {
         self.granting.arrive(bulk_bytes as u64);
         if self.granting.left() < LOW_BYTES {
             let port = &self.home.port;
-            let ahead = [MOST_BYTES - LOW_BYTES, PIECE_BYTES].into_iter();
+            let ahead = [MAX_BYTES - LOW_BYTES, PIECE_BYTES].into_iter();
             let mut grants = ahead.filter_map(|bytes| Some((port.grant_ahead(self.peer.node, Urgency::Upload, bytes)?, bytes)));
             if let Some((grant, bytes)) = grants.next() {
                 self.grant(grant, bytes);

@@ -9,9 +9,9 @@ use std::collections::VecDeque;
 /// The size of a grant under contention, unless one frame is larger.
 pub const PIECE_BYTES: u64 = 256 << 10;
 /// Granted and not here yet, at most.
-pub const MOST_BYTES: u64 = 1 << 20;
+pub const MAX_BYTES: u64 = 1 << 20;
 /// The ends of this many queued frames are recorded: as many large frames as a link queues.
-const MOST_FRAME_ENDS: usize = 1024;
+const MAX_FRAME_ENDS: usize = 1024;
 
 /// The receiver's book of one session. All positions are bytes of bulk in large frames since the link began.
 #[derive(Default)]
@@ -32,7 +32,7 @@ impl Granting {
         self.queued.set(queued.bytes);
         let mut ends = self.frame_ends.borrow_mut();
         while ends.pop_front_if(|end| *end <= self.covered()).is_some() {}
-        if ends.len() < MOST_FRAME_ENDS {
+        if ends.len() < MAX_FRAME_ENDS {
             ends.push_back(queued.bytes);
         }
         drop(ends);
@@ -66,7 +66,7 @@ impl Granting {
         let mut sizes = ends.iter().map(|end| end.saturating_sub(covered)).filter(|bytes| *bytes > 0);
         let first = sizes.next().unwrap_or(PIECE_BYTES);
         let bytes = sizes.take_while(|bytes| *bytes <= PIECE_BYTES).last().unwrap_or(first).min(queued);
-        let has_room = self.left() == 0 || self.left() + bytes <= MOST_BYTES;
+        let has_room = self.left() == 0 || self.left() + bytes <= MAX_BYTES;
         if has_room { bytes } else { 0 }
     }
 
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn frames_beyond_the_recorded_ones_are_granted_in_pieces() {
-        let sizes = grants(&[512; MOST_FRAME_ENDS + 1]);
-        assert_eq!(sizes[MOST_FRAME_ENDS - 1..], [512, 256, 256]);
+        let sizes = grants(&[512; MAX_FRAME_ENDS + 1]);
+        assert_eq!(sizes[MAX_FRAME_ENDS - 1..], [512, 256, 256]);
     }
 }

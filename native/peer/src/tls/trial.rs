@@ -9,7 +9,7 @@ use rustls::{CertificateError, ClientConnection, Connection, Error, ServerConnec
 use std::net::IpAddr;
 
 /// Certificates of a chain, each of which may become valid later than the one before.
-const MOST_STEPS: usize = 16;
+const MAX_STEPS: usize = 16;
 
 impl PeerTls {
     /// Fails if other nodes would always reject this certificate for `node` at `address`. The current time is ignored, because the
@@ -17,7 +17,7 @@ impl PeerTls {
     pub fn try_out(&self, node: u32, address: IpAddr) -> Result<(), String> {
         let name = self.name_of(node, address)?;
         let mut at_ms = 0;
-        for _ in 0..MOST_STEPS {
+        for _ in 0..MAX_STEPS {
             self.inner.wall.set_ms(at_ms);
             match self.meet_itself(&name) {
                 Ok(()) => return Ok(()),

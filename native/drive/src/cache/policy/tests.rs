@@ -77,10 +77,10 @@ fn a_parked_item_is_still_walked_removed_renewed_and_pinned() {
 
 #[test]
 fn an_eviction_grants_a_bounded_number_of_second_chances() {
-    let (mut queue, items) = filled(MOST_CHANCES + 2);
-    items[..=MOST_CHANCES].iter().for_each(|item| item.mark_read());
+    let (mut queue, items) = filled(MAX_CHANCES + 2);
+    items[..=MAX_CHANCES].iter().for_each(|item| item.mark_read());
     assert_eq!(evict(&mut queue, NOW), Some(0));
-    assert_eq!(evict(&mut queue, NOW), Some(MOST_CHANCES + 1));
+    assert_eq!(evict(&mut queue, NOW), Some(MAX_CHANCES + 1));
 }
 
 /// SplitMix64.

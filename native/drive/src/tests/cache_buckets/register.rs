@@ -1,7 +1,7 @@
 //! What reads return after writes: sizes, conditions, generations, damage, lists and bad requests.
 
 use super::*;
-use crate::protocol::{Covers, MOST_LOOKUPS};
+use crate::protocol::{Covers, MAX_LOOKUPS};
 use futures_util::future::join;
 
 #[test]
@@ -191,7 +191,7 @@ fn bad_requests_fail_and_so_does_a_failed_drive() {
             key: key("a"),
             ballot: ballot(1, 1),
         };
-        for request in [lookup(5, MOST_LOOKUPS + 1), lookup(0, 1), prepare] {
+        for request in [lookup(5, MAX_LOOKUPS + 1), lookup(0, 1), prepare] {
             assert!(matches!(client.ask(request).await, Answer::Failed(_)));
         }
         assert!(matches!(client.drive.handle(lookup(5, 1)).await, Answer::Failed(_)));

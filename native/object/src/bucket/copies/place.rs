@@ -19,7 +19,7 @@ pub(crate) const COPIES_PREFIX: &str = "copy/";
 /// With two copies, a change does not depend on either of their sets.
 const COPIES: usize = 2;
 /// Enough for a set with a 50,000th of the total weight.
-const MOST_SALTS: u32 = 1 << 20;
+const MAX_SALTS: u32 = 1 << 20;
 
 /// Position of the set that is a record's home once all moves are complete.
 pub(crate) fn home_of(layout: &ClusterLayout, name: &str) -> usize {
@@ -83,7 +83,7 @@ pub(super) fn copies_of(
 ) -> Result<Vec<Rc<Operation>>, StoreError> {
     let prefix = copy_prefix(layout, home);
     let copy_in = |position: usize| {
-        let mut keys = (0..MOST_SALTS).map(|salt| format!("{prefix}{name} {salt}"));
+        let mut keys = (0..MAX_SALTS).map(|salt| format!("{prefix}{name} {salt}"));
         let key = keys.find(|key| home_of(layout, key) == position);
         let key = key.ok_or_else(|| StoreError::Unavailable(format!("no copy of {name} can be placed in set number {position}")))?;
         Operation::in_set(coordinator, reserved_key(key), None, layout.clone(), position)

@@ -14,7 +14,7 @@ use openlake_drive::{Ballot, Head};
 use std::rc::Rc;
 
 /// How often a copy is read again because another writer was first.
-const MOST_RACES: u32 = 16;
+const MAX_RACES: u32 = 16;
 
 /// Returns once at least one copy is as new as the record was when this was called.
 pub(crate) async fn update_copies(coordinator: &Rc<Coordinator>, name: &str) -> Result<(), StoreError> {
@@ -64,7 +64,7 @@ async fn update(copy: &Operation, mut found: Option<Head>, record: Option<&Store
     };
     let label = source.label(live.map(|record| &record.head));
     let payload = live.map(|record| record.payload.clone()).unwrap_or_default();
-    for _ in 0..MOST_RACES {
+    for _ in 0..MAX_RACES {
         if found.as_ref().is_some_and(|head| Source::of(head) >= source) {
             return Ok(());
         }

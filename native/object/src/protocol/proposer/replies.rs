@@ -12,7 +12,7 @@ use std::time::Duration;
 /// First wait before an unanswered accept is sent again. Doubles with each try.
 const RESEND_AFTER: Duration = Duration::from_millis(10);
 /// One ballot is sent to a slot at most so often.
-const MOST_TRIES: u8 = 8;
+const MAX_TRIES: u8 = 8;
 
 impl Proposer {
     /// Up to which ballot a slot may lack what it had: its drive is being backfilled, or replaced another one.
@@ -79,7 +79,7 @@ impl Proposer {
         };
         if round.note_silence(slot, hopeless) && current {
             let tries = self.rounds[index].tries(slot);
-            if tries < MOST_TRIES {
+            if tries < MAX_TRIES {
                 self.send_accept(index, slot, RESEND_AFTER * (1 << tries.min(6)) / 2);
             } else {
                 self.rounds[index].note_silence(slot, true);

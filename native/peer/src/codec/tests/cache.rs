@@ -1,7 +1,7 @@
 //! The messages of cache buckets.
 
 use super::*;
-use openlake_drive::{CacheRoute, CacheUsage, MOST_LOOKUPS};
+use openlake_drive::{CacheRoute, CacheUsage, MAX_LOOKUPS};
 
 pub fn route() -> impl Strategy<Value = CacheRoute> {
     any::<(u64, u64, u64, u32)>().prop_map(|(generation, share_bytes, max_bytes, max_age_seconds)| CacheRoute {
@@ -35,10 +35,10 @@ fn the_longest_lookup_fits_in_a_frame_and_a_longer_one_is_refused() {
         names: vec![Bytes::from(vec![b'k'; 1024]); count],
     };
     let usage = |count| Request::CacheUsage { buckets: vec![1; count] };
-    survives(&lookup(MOST_LOOKUPS));
-    survives(&usage(MOST_LOOKUPS));
-    assert!(written(&lookup(MOST_LOOKUPS)).0.len() < frame::MAX_HEAD_BYTES - 1024);
-    for request in [lookup(MOST_LOOKUPS + 1), usage(MOST_LOOKUPS + 1)] {
+    survives(&lookup(MAX_LOOKUPS));
+    survives(&usage(MAX_LOOKUPS));
+    assert!(written(&lookup(MAX_LOOKUPS)).0.len() < frame::MAX_HEAD_BYTES - 1024);
+    for request in [lookup(MAX_LOOKUPS + 1), usage(MAX_LOOKUPS + 1)] {
         let (head, bulk) = written(&request);
         let decoded = decode_all::<Request>(&head, bulk);
         assert!(matches!(decoded, Err(DecodeError::Unknown { value: 1025, .. })));
