@@ -1,7 +1,7 @@
 //! The requests, call results and arguments that are exchanged with JavaScript, and their conversions.
 
 use crate::hex::{hex16, to_hex};
-use crate::message::{RawMessage, message_object};
+use crate::message::{RawMessage, flatten, message_object};
 use crate::primitives::{CompleteTerms, ListQuery};
 use crate::queue::{Batch, Completed, Found, Notice, Payload, RawDeletion};
 use crate::status::EngineStatus;
@@ -321,10 +321,6 @@ pub fn condition(object: &RawCondition) -> Condition {
         (None, None) if object.exists == Some(true) => Condition::Exists,
         (None, None) => Condition::None,
     }
-}
-
-pub fn flatten(pairs: Vec<(String, String)>) -> Vec<String> {
-    pairs.into_iter().flat_map(|(name, value)| [name, value]).collect()
 }
 
 /// Pairs up alternating names and values.

@@ -1,7 +1,6 @@
 //! The data plane's messages for the control plane, as JavaScript objects.
 
 use crate::access::{AccessTerms, terms_object};
-use crate::convert::flatten;
 use crate::queue::Asked;
 use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
@@ -107,4 +106,8 @@ fn request_object(request: ControlRequest) -> RawRequest {
         session: request.session,
         terms: request.terms.map(terms_object),
     }
+}
+
+pub fn flatten(pairs: Vec<(String, String)>) -> Vec<String> {
+    pairs.into_iter().flat_map(|(name, value)| [name, value]).collect()
 }

@@ -10,7 +10,8 @@
 //! multipart    |                                         | manifest.rs -> part_reader.rs, only for multipart objects
 //!              v                                         |                        |
 //! write       put.rs ---------> stage.rs: large bodies   |                        |
-//!              | unconditional.rs or conditional.rs      v                        |
+//!              v                                         |                        |
+//! commit      unconditional.rs or conditional.rs         v                        |
 //! read         |                                        locate.rs ---> version.rs -> stripe_reader.rs
 //!              v                                         | in doubt: resolve.rs
 //! protocol    proposer.rs: prepare, accept               | evaluate.rs: what do the answers prove?
@@ -18,8 +19,8 @@
 //! set         operation.rs: asks each slot of the key's erasure set, within the deadline
 //! ```
 //!
-//! `cache`, `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the drives of this node, `rebalance` moves objects
-//! between sets, and `lifecycle` applies lifecycle rules.
+//! `admission` chooses where a client's request goes. `cache`, `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the
+//! drives of this node, `rebalance` moves objects between sets, `lifecycle` applies lifecycle rules, and `maintenance` runs these three.
 
 #![forbid(unsafe_code)]
 

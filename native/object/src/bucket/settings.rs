@@ -4,7 +4,6 @@
 //! until a new revision of the bucket is applied, then `in force`; a removed one ends as a tombstone. Those of hidden buckets are encrypted
 //! (`sealed_text.rs`).
 
-use crate::bucket::access;
 use crate::bucket::buckets::{Buckets, MAX_RACES, record_name};
 use crate::bucket::cache_limits::check_setting;
 use crate::bucket::copies::read::read_after_failure;
@@ -14,7 +13,7 @@ use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::check_change;
 use crate::bucket::reserved::{StoredRecord, at_home, list_in_set, read_stored};
 use crate::bucket::revision::renew;
-use crate::bucket::sealed_text;
+use crate::bucket::{access, sealed_text};
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::error::StoreError;

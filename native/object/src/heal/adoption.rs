@@ -5,14 +5,11 @@ use crate::error::StoreError;
 use crate::heal::barrier::raise_barrier;
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
-use crate::heal::slot_ownership::SetViews;
-use crate::heal::slot_ownership::ask_set;
-use crate::heal::walk::read_all;
-use crate::heal::walk::{KeyStates, ask_others};
+use crate::heal::slot_ownership::{SetViews, ask_set};
+use crate::heal::walk::{KeyStates, ask_others, read_all};
 use crate::protocol::evaluate::{Finding, evaluate};
-use openlake_drive::handoff_key;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Ballot, Identity, SlotOwner, Step};
+use openlake_drive::{Ballot, Identity, SlotOwner, Step, handoff_key};
 use openlake_peer::MAX_SKEW_MS;
 
 /// Sets the drive's minimum ballot, backfill ballot and generation. Only a mutation fills `early`.

@@ -3,14 +3,12 @@
 //! Listing the next range, filling several ranges and storing the cursor overlap, so that none of them waits for a round trip or a flush of
 //! another.
 
-use crate::heal::barrier::Answered;
-use crate::heal::barrier::{barrier_of, raise_barrier};
+use crate::heal::barrier::{Answered, barrier_of, raise_barrier};
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::heal::plan::{Failures, Plan};
 use crate::heal::slot_ownership::ask_set;
-use crate::heal::walk::KeyStates;
-use crate::heal::walk::{key_range, next_space};
+use crate::heal::walk::{KeyStates, key_range, next_space};
 use crate::heal::window::{Ticket, Window};
 use crate::pacing::latency::follow_latency;
 use crate::pacing::pace::MAX_AT_ONCE;

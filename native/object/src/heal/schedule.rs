@@ -49,30 +49,26 @@ impl Schedule {
         self.healer.context.report_progress(0);
         wait_for_admission(&self.healer.context).await;
         loop {
-            self.healer
-                .context
-                .coordinator
-                .runtime
-                .sleep(self.healer.context.options.pause)
-                .await;
-            if self.healer.context.drive.is_closed() {
+            let context = &self.healer.context;
+            context.coordinator.runtime.sleep(context.options.pause).await;
+            if context.drive.is_closed() {
                 return;
             }
-            let status = self.healer.context.drive.status();
-            let unfit = match status.state {
+            let unfit = match context.drive.status().state {
                 DriveState::Failed(_) => Some("the drive failed".to_owned()),
                 DriveState::Rebuilding(reason) => Some(reason),
                 DriveState::Healthy | DriveState::Suspect(_) => None,
             };
             if let Some(reason) = unfit {
-                self.healer.context.report(|status| status.reason = reason);
+                context.report(|status| status.reason = reason);
                 continue;
             }
             let result = self.step().await;
-            self.healer.context.report_progress(0);
-            let slots = self.healer.context.slots() as u64;
+            let context = &self.healer.context;
+            context.report_progress(0);
+            let slots = context.slots() as u64;
             let unrecoverable = self.healer.unrecoverable_names();
-            self.healer.context.report(|status| {
+            context.report(|status| {
                 status.reason = result.err().map_or(String::new(), |error| error.to_string());
                 status.shards_all = slots;
                 status.unrecoverable = unrecoverable;

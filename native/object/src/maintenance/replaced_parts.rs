@@ -3,8 +3,7 @@
 //! A write does not read what it replaces. But drives notice when a committed version replaces a manifest, and notify their node. The node
 //! of the set's first reachable drive removes the parts. The sweep finds any that it misses.
 
-use crate::heal::healing::Healing;
-use crate::heal::healing::leads;
+use crate::heal::healing::{Healing, leads};
 use crate::multipart::replaced::remove_replaced;
 use crate::set::coordinator::Coordinator;
 use futures_util::{StreamExt, stream};

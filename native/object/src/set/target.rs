@@ -23,7 +23,7 @@ pub(crate) enum Target {
 pub(crate) struct Properties {
     /// Other slots can replace a shard, so a version can be degraded or unrecoverable.
     pub has_redundancy: bool,
-    /// Drives drop objects by themselves, and so are never full. Their objects do not move to other sets.
+    /// Drives evict objects, and so are never full. Their objects do not move to other sets.
     pub evicts: bool,
     /// A slot's answers depend on its device, so they show its health.
     pub shows_health: bool,

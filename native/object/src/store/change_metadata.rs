@@ -5,8 +5,7 @@
 use crate::admission::Intent;
 use crate::commit::condition::Condition;
 use crate::commit::rules::WriteRules;
-use crate::error::Pending;
-use crate::error::{BodyError, StoreError};
+use crate::error::{BodyError, Pending, StoreError};
 use crate::metadata::info::{ObjectInfo, last_modified_ms};
 use crate::metadata::lost::loss_mark;
 use crate::metadata::version_id::{VERSION, VersionId, as_same_version};

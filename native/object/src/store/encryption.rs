@@ -5,8 +5,7 @@
 
 use crate::body::encryption::{AskedEncryption, CustomerKey, Sealing, place_of, seal_new};
 use crate::body::wrapping_keys::{KeyService, ServiceKey, WantedKey};
-use crate::error::Pending;
-use crate::error::{BodyError, StoreError};
+use crate::error::{BodyError, Pending, StoreError};
 use crate::metadata::Metadata;
 use crate::metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, SEALED, SERVICE_KEY};
 use crate::set::bucket_view::BucketView;

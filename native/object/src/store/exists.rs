@@ -1,8 +1,7 @@
 //! Checks many keys of a cache bucket for existence.
 
 use crate::cache::lookup::look_up;
-use crate::error::Pending;
-use crate::error::StoreError;
+use crate::error::{Pending, StoreError};
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
 use crate::store::{Store, check_key};

@@ -15,8 +15,7 @@ use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::upload::{UploadInfo, new_upload_id};
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::{across_layouts, following};
-use crate::store::object_key;
-use crate::store::{PutTarget, Store, check_key, info_of_label};
+use crate::store::{PutTarget, Store, check_key, info_of_label, object_key};
 use bytes::Bytes;
 
 impl Store {

@@ -1,8 +1,7 @@
 //! Lists the parts of a multipart object.
 
 use crate::admission::Intent;
-use crate::error::Pending;
-use crate::error::StoreError;
+use crate::error::{Pending, StoreError};
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest::read_manifest;

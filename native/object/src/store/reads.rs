@@ -1,7 +1,6 @@
 //! Opens the body of an object: for a response, for a client's memory region, or for a copy.
 
-use crate::error::Pending;
-use crate::error::StoreError;
+use crate::error::{Pending, StoreError};
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::BucketView;

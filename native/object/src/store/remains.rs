@@ -1,8 +1,7 @@
 //! Names what is stored in a set that has lost its quorum. Every drive has all keys of its set, so one that answers is enough. Without a
 //! quorum the result may be out of date. In doubt a version is named, because the list is the record of what has to be restored.
 
-use crate::error::Pending;
-use crate::error::StoreError;
+use crate::error::{Pending, StoreError};
 use crate::list::page::ListRow;
 use crate::list::set_cursor;
 use crate::metadata::version_id::{VersionId, VersionPlace, is_delete_marker, removed_below};

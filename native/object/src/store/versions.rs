@@ -2,8 +2,7 @@
 
 use crate::admission::Intent;
 use crate::commit::condition::Condition;
-use crate::error::Pending;
-use crate::error::StoreError;
+use crate::error::{Pending, StoreError};
 use crate::list::page::Listing;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::VersionId;
