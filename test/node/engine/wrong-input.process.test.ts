@@ -72,6 +72,7 @@ test('a node with another peer secret is refused by all others, and every side s
   await until(async () => (await readiness()).startsWith('503 joining: '), 'the stranger to say that it joins');
   await until(async () => /secret|authenticat|proof/i.test(await reasonOf(members[0], 0)), 'a reason at a member');
   await until(async () => /secret|authenticat|proof/i.test(await reasonOf(stranger, 1)), 'a reason at the stranger');
+  await until(async () => [stranger, ...members].some((node) => node?.log.includes('wrong secret')), 'the reason in a log');
 });
 
 /** Why `node` reports the slot of another node as unavailable; empty while it is available. */
