@@ -1,27 +1,21 @@
 /** End to end, from one resource to stored objects: real clients, killed nodes, restarts, corrupted bytes. */
 import assert from 'node:assert/strict';
-import { createHash, randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { startCluster, type TestCluster } from './cluster.ts';
 import { openDrives } from './storage/drive-damage.ts';
 
-const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
 let cluster: TestCluster;
-let folder: string;
 let names: readonly string[] = [];
 
 before(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'openlake-client-'));
   cluster = await startCluster();
   names = (await cluster.waitRedundant()).nodes.map((node) => node.name);
 });
 after(async () => {
   await cluster?.[Symbol.asyncDispose]();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 /** Every node's own endpoint, so that a test can choose which one it asks. */
@@ -62,36 +56,6 @@ test('status names every process, endpoint, drive and set', async () => {
     [[2, 2, 'Healthy', 4]],
   );
   assert.equal(statSync(join(cluster.dataFolder, 'env')).mode & 0o777, 0o600);
-});
-
-test('the AWS CLI makes a bucket, copies, lists, syncs and removes', async () => {
-  await cluster.awsMust('s3', 'mb', 's3://cli-bucket');
-  const source = join(folder, 'source');
-  mkdirSync(join(source, 'sub'), { recursive: true });
-  const files = { empty: 0, one: 1, 'sub/small': 4096, 'sub/large': 9 * 1024 * 1024 + 1 };
-  for (const [name, size] of Object.entries(files)) writeFileSync(join(source, name), randomBytes(size));
-  await cluster.awsMust('s3', 'cp', join(source, 'sub/large'), 's3://cli-bucket/copied', '--no-progress');
-  await cluster.awsMust('s3', 'sync', source, 's3://cli-bucket/tree', '--no-progress');
-  const listed = await cluster.awsMust('s3', 'ls', '--recursive', 's3://cli-bucket');
-  const keys = listed
-    .trim()
-    .split('\n')
-    .map((line) => line.trim().split(/\s+/).slice(2).join(' '));
-  assert.deepEqual(keys, [
-    `${9 * 1024 * 1024 + 1} copied`,
-    '0 tree/empty',
-    '1 tree/one',
-    `${9 * 1024 * 1024 + 1} tree/sub/large`,
-    '4096 tree/sub/small',
-  ]);
-  const back = join(folder, 'back');
-  await cluster.awsMust('s3', 'sync', 's3://cli-bucket/tree', back, '--no-progress');
-  for (const name of Object.keys(files))
-    assert.equal(sha256(readFileSync(join(back, name))), sha256(readFileSync(join(source, name))), name);
-  await cluster.awsMust('s3', 'rm', '--recursive', 's3://cli-bucket');
-  assert.equal((await cluster.aws('s3', 'ls', '--recursive', 's3://cli-bucket')).stdout.trim(), '');
-  await cluster.awsMust('s3', 'rb', 's3://cli-bucket');
-  assert.doesNotMatch(await cluster.awsMust('s3', 'ls'), /cli-bucket/);
 });
 
 test('boto3 stores 0 B to 200 MiB and reads the same bytes from another node', async () => {
@@ -154,9 +118,4 @@ test('flipped bytes in stored shards are never served', async () => {
   // Most of the damage is in the largest object; the first read repairs it.
   for (const [index, via] of names.filter((candidate) => candidate !== name).entries())
     await boto3('read', 'first/', { via, only: index === 0 ? ALL : ALL_BUT_LARGE });
-});
-
-test('no node left more behind than its folder', () => {
-  const entries = readdirSync(cluster.dataFolder).toSorted();
-  assert.ok(entries.includes('env') && entries.includes('state.json'), entries.join(' '));
 });

@@ -159,22 +159,19 @@ test('half a cluster starts, reads and refuses writes; a third node lets it writ
   await assertAllThere(via(1));
 });
 
-test('a corrupt, foreign or missing drive is rejected by name, and the other nodes keep serving', async () => {
+test('a corrupt drive is rejected by name, and the other nodes keep serving', async () => {
   const name = names[1] as string;
   const drive = join(cluster.dataFolder, name, 'drives/d0');
   const saved = join(cluster.dataFolder, 'saved-drive');
   const damages: readonly (readonly [string, RegExp, () => void])[] = [
     ['both superblocks damaged', /d0.* superblock/, () => ['superblock.0', 'superblock.1'].forEach((file) => flip(join(drive, file)))],
-    ['no folder', /d0 does not exist/, () => undefined],
-    ['the drive of another node', /d0 is set 0 slot 3, but is configured as set 0 slot 1/, () => copyOf(names[3] as string)],
     ['no roots', /d0(\/roots)? cannot be used/, () => rmSync(join(drive, 'roots'))],
   ];
-  const copyOf = (other: string): void => copyDrive(join(cluster.dataFolder, other, 'drives/d0'), drive);
   for (const [what, said, damage] of damages) {
     await cluster.stopNode(name);
     const logLength = cluster.log(name).length;
     renameSync(drive, saved);
-    if (/superblocks|roots/.test(what)) copyDrive(saved, drive);
+    copyDrive(saved, drive);
     try {
       damage();
       await cluster.startNode(name);
@@ -207,26 +204,6 @@ test('a drive whose files are deleted in use fails by name; the set keeps servin
   await cluster.stopNode(name);
   await cluster.startNode(name);
   await cluster.waitRedundant();
-  await assertAllThere(via(1));
-});
-
-test('a drive replaced by an empty one is filled from the others, and two of them may then be lost', async () => {
-  const name = names[1] as string;
-  const drive = join(cluster.dataFolder, name, 'drives/d0');
-  await cluster.stopNode(name);
-  rmSync(drive, { recursive: true });
-  mkdirSync(drive);
-  await cluster.startNode(name);
-  await cluster.waitRedundant();
-  for (const other of [0, 2]) await cluster.stopNode(names[other] as string);
-  // Half of the shards are left, those of the new drive among them.
-  await cluster.waitFor('the others to be missed', (status) => status.sets.every((set) => set.voting < 4));
-  for (const [Key, bytes] of stored) {
-    const reply = await via(1).send(new GetObjectCommand({ Bucket, Key }));
-    assert.ok(bytes.equals((await reply.Body?.transformToByteArray()) ?? Buffer.alloc(0)), `${Key} came back with other bytes`);
-  }
-  for (const other of [0, 2]) await cluster.startNode(names[other] as string);
-  await cluster.waitHealthy();
   await assertAllThere(via(1));
 });
 

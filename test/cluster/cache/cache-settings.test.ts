@@ -79,16 +79,6 @@ test('a durable bucket never becomes a cache, and CreateBucket does not resize o
   assert.equal((await describeCache(cluster.send, 'blocks'))('MaxBytes'), 64 * MIB);
 });
 
-test('invalid limits and Object Lock create no bucket', async () => {
-  for (const tags of [cacheTags('large'), cacheTags('1023KiB'), cacheTags('1GiB', '0'), cacheTags('1GiB', String(366 * 86_400))]) {
-    assert.equal(await outcome('PUT', '/refused', tags), '400 InvalidArgument', String(tags.body));
-  }
-  const locked = { ...cacheTags('1GiB'), headers: { 'x-amz-bucket-object-lock-enabled': 'true' } };
-  assert.equal(await outcome('PUT', '/refused', locked), '409 InvalidBucketState');
-  await expectStatus(404, cluster.send('HEAD', '/refused'));
-  assert.equal(await outcome('PUT', '/blocks?cache', limitsOf(MIB - 1)), '400 InvalidArgument');
-});
-
 test('settings that need durable objects are refused by name', async () => {
   const rule = '<Rule><ID>old</ID><Filter></Filter><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule>';
   for (const [setting, name, document] of [

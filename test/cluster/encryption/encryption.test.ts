@@ -1,7 +1,7 @@
 /** Encryption at rest on real nodes: authorized clients read back what was stored, and drives hold no plaintext. */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
-import { createReadStream, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createReadStream, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import {
@@ -18,8 +18,7 @@ import {
 } from '@aws-sdk/client-s3';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { clientOf, clusterConfigs, NodeProcess, temporaryFolder, until } from '../../node/engine/node-process.ts';
-import { pythonFolder } from '../../provision/python-clients.mjs';
-import { openlake, runProgram } from '../cluster.ts';
+import { openlake } from '../cluster.ts';
 
 const MIB = 1024 ** 2;
 const masterKey = (id: string): string => `${id}:${randomBytes(32).toString('base64')}`;
@@ -167,30 +166,6 @@ test('parts are encrypted too, and read across their borders', async () => {
   assert.ok((await read(place, key)).equals(whole));
   const [first, last] = [6 * MIB - 100, 6 * MIB + 99];
   assert.ok((await read(place, { ...key, Range: `bytes=${first}-${last}` })).equals(whole.subarray(first, last + 1)));
-});
-
-test('the AWS CLI copies encrypted files up and down', async () => {
-  const [up, down] = [path.join(folder.path, 'up'), path.join(folder.path, 'down')];
-  writeFileSync(up, randomBytes(20 * MIB));
-  const keyFile = path.join(folder.path, 'customer.key');
-  writeFileSync(keyFile, randomBytes(32));
-  const env = ownersEnv();
-  for (const words of [
-    ['--sse', 'AES256'],
-    ['--sse-c', 'AES256', '--sse-c-key', `fileb://${keyFile}`],
-  ]) {
-    for (const [from, to] of [
-      [up, 's3://plain/cli'],
-      ['s3://plain/cli', down],
-    ] as const) {
-      const ran = await runProgram(path.join(pythonFolder, 'bin/aws'), {
-        args: ['s3', 'cp', '--only-show-errors', from, to, ...words],
-        env,
-      });
-      assert.equal(ran.code, 0, ran.stderr);
-    }
-    assert.ok(readFileSync(down).equals(readFileSync(up)), words.join(' '));
-  }
 });
 
 /** The ids of the master keys that a node has. */

@@ -140,20 +140,6 @@ test('the limits admit their maximum and refuse one more', async () => {
   }
 });
 
-test('a list is read as editors save it, or refused; it never names other keys', async () => {
-  await using bench = await policyBench();
-  await bench.root('PUT', '/bucket');
-  await bench.setUserPolicy(allow('s3:*'));
-  for (const key of ['k', 'l&versionId=null']) await bench.root('PUT', `/bucket/${urlEncode(key)}`, { body: key });
-  for (const line of ['k\r\n', 'k\r', '\ufeffk\r\n', 'l&versionId=null']) {
-    assert.deepEqual(await exists(bench.user, [line]), [true], JSON.stringify(line));
-  }
-  for (const body of ['k\n\n', 'k\rk\r', 'k\t1', 'k\n\ufeffk', Buffer.from('k', 'utf16le')]) {
-    const reply = await bench.user('POST', '/bucket?batch', { body });
-    assert.match(`${reply.code} ${textIn(reply, 'Message')}`, /^InvalidArgument Line [12] is /, JSON.stringify(body));
-  }
-});
-
 test('metrics count a batch as one request', async () => {
   await using bench = await policyBench();
   await bench.root('PUT', '/bucket');

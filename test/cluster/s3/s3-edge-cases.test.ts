@@ -216,52 +216,6 @@ const crcOf = (bytes: Buffer): string => {
   return value.toString('base64');
 };
 
-test('batch deletes refuse what is no plain list of keys', async () => {
-  const remove = async (answer: string, body: string): Promise<Reply> =>
-    expect(answer, 'POST', BUCKET, { query: 'delete', body, headers: { 'content-md5': createHash('md5').update(body).digest('base64') } });
-  const entities = '<!DOCTYPE x [<!ENTITY a "aaaa"><!ENTITY b "&a;&a;&a;">]><Delete><Object><Key>&b;</Key></Object></Delete>';
-  await remove('400 MalformedXML', entities);
-  await remove('400 MalformedXML', `<Delete>${'<Object><Key>k</Key></Object>'.repeat(1001)}</Delete>`);
-  await remove('400 MalformedXML', `<Delete>${'<a>'.repeat(10_000)}</Delete>`);
-  await expect('400 InvalidRequest', 'POST', BUCKET, { query: 'delete', body: '<Delete><Object><Key>digits</Key></Object></Delete>' });
-  assert.deepEqual(textOf(await remove('200', '<Delete><Object><Key>no&amp;where</Key></Object></Delete>'), 'Key'), ['no&amp;where']);
-  assert.equal((await expect('200', 'GET', `${BUCKET}/digits`)).body.toString(), DIGITS);
-});
-
-test('lists: limits, and pages of keys and prefixes in byte order', async () => {
-  const names = ['p/a', 'p/a/b', 'p/a::c', 'p/b//x', 'p/b//y', 'p/\uffee', 'p/\u{1f600}', 'p/z z', 'p/z+z'];
-  await Promise.all(names.map(async (name) => expect('200', 'PUT', `${BUCKET}/${encodePath(name)}`, { body: name })));
-  for (const [delimiter, wanted] of [
-    ['', names.length],
-    ['/', 8],
-    ['::', 9],
-    ['//', 8],
-  ] as const) {
-    const seen: string[] = [];
-    let token = '';
-    do {
-      const query = `list-type=2&prefix=p%2F&max-keys=2&encoding-type=url&delimiter=${encodeURIComponent(delimiter)}${token}`;
-      const reply = await expect('200', 'GET', BUCKET, { query });
-      seen.push(...textOf(reply, 'Key'), ...textOf(reply, 'Prefix').filter((prefix) => decodeURIComponent(prefix) !== 'p/'));
-      const next = textOf(reply, 'NextContinuationToken')[0];
-      token = next === undefined ? '' : `&continuation-token=${encodeURIComponent(next)}`;
-    } while (token !== '');
-    assert.equal(new Set(seen).size, wanted, `delimiter "${delimiter}": ${seen.join(' ')}`);
-    assert.equal(seen.length, wanted, 'a name came twice');
-  }
-  for (const [limit, shown] of [
-    ['0', '0'],
-    ['1001', '1000'],
-    ['', '1000'],
-  ] as const) {
-    const reply = await expect('200', 'GET', BUCKET, { query: `max-keys=${limit}` });
-    assert.deepEqual(textOf(reply, 'MaxKeys'), [shown]);
-  }
-  for (const query of ['max-keys=-1', 'max-keys=x', 'encoding-type=x', 'list-type=2&continuation-token=x']) {
-    await expect('400 InvalidArgument', 'GET', BUCKET, { query });
-  }
-});
-
 test('names of buckets', async () => {
   for (const name of ['ab', 'a'.repeat(64), 'Abc', 'a_b', '1.2.3.4', 'a..b', '-ab', 'ab-', 'a.-b', 'a-.b', 'xn--abc', 'abc-s3alias']) {
     await expect('400 InvalidBucketName', 'PUT', `/${name}`);

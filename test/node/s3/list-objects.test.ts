@@ -101,8 +101,10 @@ test('max-keys of 0 is an empty page, more than 1000 is 1000, anything else is r
   const { send } = routerOver(['a']);
   const empty = documentOf(await send(controlRequest('GET', target({ 'list-type': '2', 'max-keys': '0' }))));
   assert.deepEqual([empty['KeyCount'], empty['IsTruncated'], empty['MaxKeys']], ['0', 'false', '0']);
-  const large = documentOf(await send(controlRequest('GET', target({ 'list-type': '2', 'max-keys': '5000' }))));
-  assert.equal(large['MaxKeys'], '1000');
+  for (const value of ['1001', '5000', '']) {
+    const large = documentOf(await send(controlRequest('GET', target({ 'list-type': '2', 'max-keys': value }))));
+    assert.equal(large['MaxKeys'], '1000', value);
+  }
   for (const value of ['-1', 'x', '1.5', '2147483648']) {
     const reply = await send(controlRequest('GET', target({ 'max-keys': value })));
     assert.equal(documentOf(reply)['Code'], 'InvalidArgument', value);

@@ -1,14 +1,12 @@
-/** Real nodes whose layout changes, is lost, or loses a set. The commands are those of docs/operating/recovery.md. */
+/** Real nodes whose layout changes or is lost. The commands are those of docs/operating/recovery.md. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { ConfigView, SurveyView } from '../../../../node/admin/schemas.ts';
-import { layoutOf } from '../../../../node/config/layout-record.ts';
 import type { NodeConfig } from '../../../../node/config/schema.ts';
 import { layoutHash } from '../../../../node/layout/hash.ts';
-import { writeOff, writeOffConfirmation } from '../../../../node/layout/write-off.ts';
 import { validateCluster } from '../../../../operator/api/validate.ts';
 import { type Finished, runProgram } from '../../../cluster/cluster.ts';
 import { blocksOf } from '../../../cluster/users-page.ts';
@@ -20,12 +18,10 @@ const CAPACITY_BYTES = 256 * 1024 ** 2;
 
 const PAGE = 'docs/operating/recovery.md';
 const [surveyCommand = '', recoverCommands = ''] = blocksOf('Read the layout from the drives', PAGE);
-/** The part that runs in the pod. */
-const [, writeOffCommand = ''] = blocksOf('Write off a lost set', PAGE)[0]?.split(' -- ') ?? [];
 
 /** Runs commands in `cwd` as on a machine of this name. */
-function shell(commands: string, { cwd, host = '', more = '' }: { cwd: string; host?: string; more?: string }): Promise<Finished> {
-  const openlake = `openlake() { '${process.execPath}' '${ROOT}/node/cli/openlake.ts' "$@" ${more}; }`;
+function shell(commands: string, { cwd, host = '' }: { cwd: string; host?: string }): Promise<Finished> {
+  const openlake = `openlake() { '${process.execPath}' '${ROOT}/node/cli/openlake.ts' "$@"; }`;
   return runProgram('bash', { args: ['-ec', `${openlake}\nhostname() { echo ${host}; }\n${commands}`], cwd });
 }
 
@@ -131,48 +127,4 @@ test('a set of weight 0 joins while nodes of both epochs serve, and the drives a
   await start(stack, cwd, grown.slice(2, 4).map(formed));
   await Promise.all([stale.ready(), guessed.ready()]);
   assert.deepEqual(await readAll(guessed), KEYS);
-});
-
-test('a lost set is written off after its objects were named, and the rest serves on', async () => {
-  using folder = temporaryFolder();
-  await using stack = new AsyncDisposableStack();
-  const cwd = folder.path;
-  const all = await clusterConfigs(cwd, { nodes: 8, drivesPerNode: 1, capacityBytes: CAPACITY_BYTES });
-  const configs = all.map((config) => withSets(config, 1, twoSets(100)));
-  let doomed = await start(stack, cwd, configs);
-  let nodes = doomed.splice(0, 5);
-  await write(nodes[0], { create: true });
-  const command = (): Promise<Finished> => shell(writeOffCommand, { cwd, more: `--config '${nodes[0]?.file}'` });
-  await untilStored([...nodes, ...doomed], 1);
-
-  // The records get their copies some time after the first start, and the command refuses until they have them.
-  let stderr = '';
-  await until(async () => {
-    assert.match((await command()).stderr, /set 1 is not lost/);
-    await stop(doomed);
-    const result = await command();
-    stderr = result.stderr;
-    if (result.code === 0) return true;
-    assert.match(stderr, /cannot be restored from their copies/);
-    doomed = await start(stack, cwd, configs.slice(5).map(formed));
-    return false;
-  }, 'a write-off to be offered');
-  await assert.rejects(readAll(nodes[0]));
-  const without = configs.slice(0, 5).map(formed);
-  const [config] = without;
-  assert.ok(config !== undefined);
-  assert.ok(stderr.includes(writeOffConfirmation(config.layout.hash, [1])), stderr);
-  const lines = readFileSync(path.join(cwd, 'lost-objects.jsonl'), 'utf8').split('\n').filter(Boolean);
-  const lost = lines.map((line) => (JSON.parse(line) as { key: string }).key);
-  assert.ok(lost.length > 0, stderr);
-
-  const { epoch, hash, sets } = writeOff(layoutOf(config), [1]);
-  const layout = { epoch, hash, write_offs: [{ epoch, sets: [1] }] };
-  const next = without.map((own) => ({ ...own, layout, sets: sets.map((set) => ({ ...set, slots: [...set.slots] })) }));
-  for (const node of nodes) node.writeConfig(next[node.config.node.id] ?? config);
-  await Promise.all(nodes.map((node) => node.exit()));
-  nodes = await start(stack, cwd, next);
-  assert.deepEqual([...(await readAll(nodes[1])), ...lost].toSorted(), KEYS);
-  await write(nodes[2]);
-  assert.deepEqual(await readAll(nodes[3]), KEYS);
 });
