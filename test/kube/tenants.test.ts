@@ -114,15 +114,6 @@ describe('buckets and users as resources', () => {
     await assert.rejects(apply(place, { cache: { maxBytes: '1Gi' } }), /cache cannot be added or removed/);
   });
 
-  test('a cache bucket is created and resized, and takes no settings of durable buckets', async () => {
-    const place: Place = { kind: 'OpenLakeBucket', namespace: cluster.namespace, name: 'blocks' };
-    await assert.rejects(apply(place, { cache: { maxBytes: '1Gi' }, quota: {} }), /expected no quota/);
-    for (const cache of [{ maxBytes: '1Gi', maxAge: '1h30m' }, { maxBytes: 2_000_000 }]) {
-      await apply(place, { cache });
-      await waitFor(place, 'InForce');
-    }
-  });
-
   test('a cache bucket is created and resized, and a bucket never changes its kind', async () => {
     const place: Place = { kind: 'OpenLakeBucket', namespace: cluster.namespace, name: 'kv-blocks' };
     await apply(place, { cache: { maxBytes: '64Mi', maxAge: '1h' } });
@@ -136,13 +127,14 @@ describe('buckets and users as resources', () => {
     const [bucket, keys] = [new CheckedBucket('kv-blocks'), numberedKeys('block-', 8)];
     await bucket.writeUntilStored(senders, keys, MIB);
 
-    await apply(place, { cache: { maxBytes: '128Mi' } });
+    await apply(place, { cache: { maxBytes: 128 * MIB } });
     await cluster.waitUntil('the new size', async () => (await limits())[0] === 128 * MIB);
     assert.deepEqual(await limits(), [128 * MIB, Number.NaN]);
     assert.deepEqual(await bucket.read(senders, keys), keys);
 
     await assert.rejects(apply(place, {}), /cache/);
     await assert.rejects(apply(place, { cache: { maxBytes: '128Mi' }, versioning: 'Enabled' }), /versioning/);
+    await assert.rejects(apply(place, { cache: { maxBytes: '128Mi' }, quota: {} }), /expected no quota/);
     await assert.rejects(apply({ ...place, name: 'models' }, { cache: { maxBytes: '64Mi' } }), /cache/);
   });
 

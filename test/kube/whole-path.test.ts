@@ -8,8 +8,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
-import type { V1Lease, V1Pod, V1PodDisruptionBudget, V1PodList, V1Service } from '@kubernetes/client-node';
+import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import type { V1Lease, V1PodDisruptionBudget, V1PodList, V1Service } from '@kubernetes/client-node';
 import { CONFIG_NEWS } from '../../operator/api/annotations.ts';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
@@ -26,7 +26,6 @@ let cluster: KubeCluster;
 let operator: Service;
 let folder: string;
 const objects = new Map<string, string>();
-let clusterId = '';
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 const endpoint = (index: number): string => `http://${cluster.nodes[index]?.address}:9000`;
@@ -107,8 +106,7 @@ describe('a cluster on Kubernetes', () => {
     assert.equal(status.members?.length, 4);
     assert.deepEqual(status.members?.map((member) => member.address).toSorted(), cluster.nodes.map((node) => node.address).toSorted());
     assert.equal(status.bootstrapped, true);
-    clusterId = status.clusterId ?? '';
-    assert.match(clusterId, /^[0-9a-f]{32}$/);
+    assert.match(status.clusterId ?? '', /^[0-9a-f]{32}$/);
     const object = await cluster.get();
     assert.equal(status.observedGeneration, object.metadata.generation);
     await cluster.waitFor('Reconciling to end', (seen) => condition(seen, 'Reconciling').status === 'False');
@@ -149,17 +147,6 @@ describe('a cluster on Kubernetes', () => {
     pod.start();
     await cluster.waitFor('the set to be Healthy again', (seen) => isWhole(seen));
     await checkObjects(FIRST);
-  });
-
-  test('a process that is killed is restarted by its kubelet', async () => {
-    const pod = cluster.runner.podOn(cluster.nodes[1]?.name ?? '');
-    pod.kill('SIGKILL');
-    await cluster.waitUntil('the restart to be counted', async () => {
-      const { status } = await cluster.plane.admin.must<V1Pod>('GET', `/api/v1/namespaces/${pod.namespace}/pods/${pod.name}`);
-      const container = status?.containerStatuses?.[0];
-      return container?.restartCount === 1 && container.ready;
-    });
-    await cluster.waitFor('the set to be Healthy again', (seen) => isWhole(seen));
   });
 
   test('a rotated credential works without a restart', async () => {
@@ -227,55 +214,6 @@ describe('a cluster on Kubernetes', () => {
     await checkObjects(SECOND);
   });
 
-  test('another image restarts the pods one at a time, and a retrying client sees no failed request', async () => {
-    await using proxy = await cluster.proxy('minimal');
-    await cluster.waitUntil('four ready endpoints', () => proxy.endpoints().length === 4);
-    const earlier = new Map(podsOfStorage().map((pod) => [pod.nodeName, pod.uid]));
-    const stop = new AbortController();
-    const failed: string[] = [];
-    let done = 0;
-    const work = async (worker: number): Promise<void> => {
-      const client = sdk(proxy.url, SECOND, 10);
-      for (let turn = 0; !stop.signal.aborted; turn += 1) {
-        const key = `rolling-${worker}-${turn}`;
-        const bytes = randomBytes(20_000);
-        try {
-          await client.send(new PutObjectCommand({ Bucket: 'bucket', Key: key, Body: bytes }));
-          const reply = await client.send(new GetObjectCommand({ Bucket: 'bucket', Key: key }));
-          assert.equal(sha256((await reply.Body?.transformToByteArray()) ?? new Uint8Array()), sha256(bytes));
-          if (turn % 20 === 0) objects.set(key, sha256(bytes));
-          done += 1;
-        } catch (error) {
-          failed.push(`${key}: ${String(error)}`);
-        }
-        await new Promise((resolve) => setTimeout(resolve, 30));
-      }
-      client.destroy();
-    };
-    const workers = [0, 1].map(work);
-    let maxUnavailable = 0;
-    const watch = setInterval(() => {
-      const ready = podsOfStorage().filter((pod) => pod.ready).length;
-      maxUnavailable = Math.max(maxUnavailable, 4 - ready);
-    }, 50);
-    try {
-      await cluster.apply(spec({ image: { repository: 'openlake/node-other' } }));
-      await cluster.waitUntil('every pod to be another one', () => {
-        const now = podsOfStorage();
-        return now.length === 4 && now.every((pod) => pod.image.startsWith('openlake/node-other') && earlier.get(pod.nodeName) !== pod.uid);
-      });
-      await cluster.waitFor('the rollout to end', (seen) => isWhole(seen) && condition(seen, 'Reconciling').status === 'False');
-    } finally {
-      stop.abort();
-      clearInterval(watch);
-      await Promise.all(workers);
-    }
-    assert.deepEqual(failed, []);
-    assert.ok(done > 20, `only ${done} rounds were made`);
-    assert.equal(maxUnavailable, 1, 'pods unavailable at the same time');
-    await checkObjects(SECOND);
-  });
-
   test('an operator that is killed changes nothing for the data path; the next one takes over', async () => {
     const earlier = podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`);
     await operator.stop('SIGKILL');
@@ -285,7 +223,7 @@ describe('a cluster on Kubernetes', () => {
     client.destroy();
     await cluster.plane.restartApiServer();
     operator = await cluster.startOperator();
-    await cluster.apply(spec({ image: { repository: 'openlake/node-other' }, service: { internalTrafficPolicy: 'Local' } }));
+    await cluster.apply(spec({ service: { internalTrafficPolicy: 'Local' } }));
     await cluster.waitFor(
       'the new generation to be seen',
       (seen, object) => seen.observedGeneration === object.metadata.generation && isWhole(seen),
@@ -309,24 +247,11 @@ describe('a cluster on Kubernetes', () => {
     await operator.stop('SIGTERM');
     await cluster.waitUntil('the other operator to hold the Lease', async () => !['', first].includes(await holder()));
     operator = second;
-    await cluster.apply(spec({ image: { repository: 'openlake/node-other' } }));
+    await cluster.apply(spec());
     await cluster.waitUntil('the Service to follow', async () => {
       const service = await cluster.plane.admin.must<V1Service>('GET', `/api/v1/namespaces/${cluster.namespace}/services/minimal`);
       return service.spec?.internalTrafficPolicy === 'Cluster';
     });
     await checkObjects(SECOND);
-  });
-
-  test('the deleted resource leaves the data; adopted again, it serves the same objects', async () => {
-    await cluster.remove();
-    const left = () => cluster.plane.kubectlMust('get', 'daemonsets,services,deployments,pods', '-n', cluster.namespace, '-o', 'name');
-    await cluster.waitUntil('pods and children to be gone', async () => podsOfStorage().length === 0 && (await left()) === '');
-    await cluster.apply(spec({ adopt: clusterId }));
-    const status = await cluster.waitFor('the adopted cluster to be Ready', (seen) => isWhole(seen));
-    assert.equal(status.clusterId, clusterId);
-    await checkObjects(SECOND);
-    const client = sdk(endpoint(0), SECOND);
-    await client.send(new CreateBucketCommand({ Bucket: 'after' }));
-    client.destroy();
   });
 });

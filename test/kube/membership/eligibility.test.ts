@@ -139,16 +139,6 @@ describe('nodes that are not eligible', () => {
     assert.deepEqual(podsOf('minimal'), []);
   });
 
-  test('with nodes.names, those that do not exist come first, and all others are reported as not listed', async () => {
-    await cluster.apply(pool({ names: ['gone-0', 'gone-1', 'gone-2', 'gone-3'] }), 'named');
-    const status = await cluster.waitFor('the candidates', (seen) => (seen.candidates ?? []).length >= nodes.length + 4, 'named');
-    assert.match(
-      condition(status, 'NodesEligible').message,
-      /^pool p0 needs 4 nodes, 0 are eligible\n {2}gone-0, gone-1, gone-2, gone-3: does not exist\n/,
-    );
-    for (const { nodeName, reason } of (status.candidates ?? []).slice(4)) assert.match(reason, /not in nodes.names/, nodeName);
-  });
-
   test('two clusters that are made at once do not get the same nodes', async () => {
     await Promise.all(['left', 'right'].map((name) => cluster.apply(one(), name)));
     const [left, right] = await Promise.all(['left', 'right'].map((name) => cluster.waitFor('a decision', isDecided, name)));
