@@ -6,7 +6,6 @@ import { after, before, test } from 'node:test';
 import { startCluster, type TestCluster } from './cluster.ts';
 import { openDrives } from './storage/drive-damage.ts';
 
-
 let cluster: TestCluster;
 let names: readonly string[] = [];
 

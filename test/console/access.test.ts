@@ -20,12 +20,12 @@ import {
   UpdateAssumeRolePolicyCommand,
 } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
-import type { Locator, Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { BUCKETS_POLICY, NAMESPACE_TAG } from '../../node/names/namespace-protocol.ts';
 import { root } from '../architecture/sources.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { waitUntil } from '../support/wait.ts';
-import { assertAccessible, type ConsoleRig, type Keys, needsChromium, startConsole } from './browser.ts';
+import { assertAccessible, button, type ConsoleRig, type Keys, needsChromium, startConsole } from './browser.ts';
 
 /** Continues the cluster's `spec`. */
 const AUDIT_LOG_AND_BUCKET = `  service: { accessLog: Changes }
@@ -47,7 +47,6 @@ before(async () => {
 });
 after(() => started?.[Symbol.asyncDispose]());
 
-const button = (parent: Page | Locator, name: string): Locator => parent.getByRole('button', { name, exact: true });
 const policy = (Action: string): string =>
   JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, Resource: '*' }] });
 

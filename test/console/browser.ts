@@ -5,7 +5,7 @@ import { after, before } from 'node:test';
 import { CreateAccessKeyCommand, CreateUserCommand, IAMClient, PutUserPolicyCommand } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { AxeBuilder } from '@axe-core/playwright';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
 import { startCluster, startClusterIn, type TestCluster } from '../cluster/cluster.ts';
 import { eventually } from '../support/wait.ts';
 
@@ -80,6 +80,8 @@ export async function openTab(browser: Browser, url: string, options: BrowserCon
   };
   return { page, expectErrors: (pattern) => void expected.push(pattern), [Symbol.asyncDispose]: close };
 }
+
+export const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
 
 export async function submitKeys(page: Page, { accessKeyId, secretAccessKey }: Keys): Promise<void> {
   await page.getByLabel('Access key', { exact: true }).fill(accessKeyId);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { S3 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { parse } from 'yaml';
-import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
+import { assertAccessible, button, needsChromium, sharedConsole } from './browser.ts';
 import { replay } from './replay.ts';
 
 const HTML = '<img src=x onerror=alert(1)>';
@@ -20,7 +20,6 @@ function rootClient(): S3 {
   });
 }
 
-const button = (scope: Page | Locator, name: string): Locator => scope.getByRole('button', { name, exact: true });
 const textbox = (scope: Page | Locator, name: string): Locator => scope.getByRole('textbox', { name, exact: true });
 const setting = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
 

@@ -11,13 +11,12 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { eventually } from '../support/wait.ts';
-import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
+import { assertAccessible, button, needsChromium, sharedConsole } from './browser.ts';
 
 const rig = sharedConsole();
 const MIB = 1024 ** 2;
 const READING = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:GetObject', Resource: '*' }] });
 
-const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
 const dialog = (page: Page, name: string): Locator => page.getByRole('dialog', { name, exact: true });
 const row = (page: Page, name: string): Locator => page.getByRole('row').filter({ has: page.getByTitle(name, { exact: true }) });
 const fileOf = (name: string, bytes: number) => ({ name, mimeType: 'text/plain', buffer: Buffer.alloc(bytes, 'x') });

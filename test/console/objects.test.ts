@@ -18,13 +18,12 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { eventually } from '../support/wait.ts';
-import { assertAccessible, needsChromium, sharedConsole } from './browser.ts';
+import { assertAccessible, button, needsChromium, sharedConsole } from './browser.ts';
 import { png } from './sample-data.ts';
 
 const rig = sharedConsole();
 const MIB = 1024 ** 2;
 
-const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
 const link = (page: Page, name: string): Locator => page.getByRole('table', { name: 'Objects' }).getByRole('link', { name, exact: true });
 const dialog = (page: Page, name: string): Locator => page.getByRole('dialog', { name, exact: true });
 const fileOf = (name: string, contents: string | Buffer) => ({ name, mimeType: 'text/plain', buffer: Buffer.from(contents) });

@@ -8,7 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1PodList } from '@kubernetes/client-node';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
-import { condition, type KubeCluster } from './kube-cluster.ts';
+import { condition, type KubeCluster, storagePods, storagePodUids } from './kube-cluster.ts';
 
 const USER = 1000;
 
@@ -32,16 +32,9 @@ describe('a cluster among jobs', () => {
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  const storage = (): readonly string[] =>
-    cluster.runner
-      .pods()
-      .filter((pod) => pod.labels['app.kubernetes.io/name'] === 'openlake')
-      .map(({ uid }) => uid)
-      .toSorted();
-
   test('pods of another user than root read their configuration and serve', async () => {
     await cluster.waitFor('the cluster to be Ready', (status) => condition(status, 'Ready').status === 'True');
-    const [{ pid } = { pid: undefined }] = cluster.runner.pods().filter((pod) => pod.labels['app.kubernetes.io/name'] === 'openlake');
+    const [{ pid } = { pid: undefined }] = storagePods(cluster);
     const { stdout } = await cluster.plane.kubectl('get', 'pods', '-n', cluster.namespace, '-o', 'name');
     assert.ok(pid !== undefined, stdout);
   });
@@ -63,7 +56,7 @@ describe('a cluster among jobs', () => {
   });
 
   test('a job with a priority that requests entire nodes does not preempt storage pods', async () => {
-    const pods = storage();
+    const pods = storagePodUids(cluster);
     assert.equal(pods.length, 4);
     const name = `${cluster.namespace}-training`;
     const labels = { job: 'training' };
@@ -93,6 +86,6 @@ describe('a cluster among jobs', () => {
       return unscheduled.length === 4;
     });
     await sleep(1000);
-    assert.deepEqual(storage(), pods);
+    assert.deepEqual(storagePodUids(cluster), pods);
   });
 });

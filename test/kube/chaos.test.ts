@@ -19,7 +19,7 @@ import { CertificateAuthority } from '../certificates.ts';
 import { random, seed } from '../support/random.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
-import { type Credentials, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
+import { type Credentials, condition, type KubeCluster, startKubeCluster, storagePods } from './kube-cluster.ts';
 import type { ServiceProxy } from './kubelet/service-proxy.ts';
 import type { Service } from './service.ts';
 import { sharedControlPlane } from './shared.ts';
@@ -114,8 +114,6 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  const podsOfStorage = () => cluster.runner.pods().filter((pod) => pod.labels['app.kubernetes.io/name'] === 'openlake');
-
   /** Kills the operator after random times, some of them before its first request. The last one keeps running. */
   async function killOperators(times: number): Promise<void> {
     for (let count = 0; count < times; count += 1) {
@@ -176,7 +174,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
     if (first !== undefined) assert.deepEqual(decided(status), decided(first));
     assert.deepEqual([...(await children()).keys()].toSorted(), CHILDREN);
     assert.deepEqual(
-      podsOfStorage()
+      storagePods(cluster)
         .map(({ nodeName }) => nodeName)
         .toSorted(),
       cluster.nodes.map(({ name }) => name).toSorted(),
@@ -203,7 +201,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
   });
 
   test('its keys are rotated, in two steps as a client needs them that must not fail', async () => {
-    const earlier = podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`);
+    const earlier = storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`);
     await cluster.apply(spec({ roots: ['new', 'old'] }));
     await killOperators(2);
     await cluster.waitUntil('the new keys to work everywhere', async () => (await answers(KEYS.new)).every((answer) => answer === 'yes'));
@@ -215,13 +213,13 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
     );
     await checkEnd();
     assert.deepEqual(
-      podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`),
+      storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`),
       earlier,
     );
   });
 
   test('TLS comes between its nodes, step by step', async () => {
-    const earlier = podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`);
+    const earlier = storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`);
     const folder = mkdtempSync(join(tmpdir(), 'openlake-chaos-tls-'));
     const ca = new CertificateAuthority(folder, 'ours');
     const { certificate, key } = ca.issue({ names: `DNS:minimal-nodes.${cluster.namespace}.svc` });
@@ -235,7 +233,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
     const status = await checkEnd();
     assert.equal(condition(status, 'PeersEncrypted').message, 'nodes require TLS');
     assert.deepEqual(
-      podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`),
+      storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`),
       earlier,
     );
   });
@@ -243,7 +241,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
   test('it rolls to another image, with the API server restarted on the way', async () => {
     let maxUnavailable = 0;
     const watch = setInterval(() => {
-      maxUnavailable = Math.max(maxUnavailable, 4 - podsOfStorage().filter((pod) => pod.ready).length);
+      maxUnavailable = Math.max(maxUnavailable, 4 - storagePods(cluster).filter((pod) => pod.ready).length);
     }, 30);
     try {
       await cluster.apply(spec({ roots: ['new'], repository: 'openlake/node-later', tls: true }));
@@ -251,7 +249,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
       await cluster.plane.restartApiServer();
       await killOperators(3);
       await cluster.waitUntil('every pod to be of the new image', () =>
-        podsOfStorage().every((pod) => pod.image.startsWith('openlake/node-later')),
+        storagePods(cluster).every((pod) => pod.image.startsWith('openlake/node-later')),
       );
       await checkEnd();
     } finally {

@@ -12,7 +12,7 @@ import { waitUntil as poll } from '../support/wait.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { createNode, type FakeNode, type NodeOptions } from './fake-node.ts';
 import { type PodNetwork, startPodNetwork } from './kubelet/pod-network.ts';
-import { type PodRunner, startPodRunner } from './kubelet/pod-runner.ts';
+import { type PodRunner, type RunningPod, startPodRunner } from './kubelet/pod-runner.ts';
 import { proxyService, type ServiceProxy } from './kubelet/service-proxy.ts';
 import { logTail, type Service, startService } from './service.ts';
 import { createNamespace, root } from './shared.ts';
@@ -49,6 +49,16 @@ export type KubeCluster = AsyncDisposable & {
   /** The Service as a client on this node reaches it, or, without a node, as one on a node without storage does. */
   readonly proxy: (service: string, nodeName?: string) => Promise<ServiceProxy>;
 };
+
+export function storagePods({ runner }: KubeCluster): readonly RunningPod[] {
+  return runner.pods().filter((pod) => pod.labels['app.kubernetes.io/name'] === 'openlake');
+}
+
+export function storagePodUids(cluster: KubeCluster): string[] {
+  return storagePods(cluster)
+    .map(({ uid }) => uid)
+    .toSorted();
+}
 
 /** The condition of this type. */
 export function condition(

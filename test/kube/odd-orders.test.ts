@@ -10,7 +10,7 @@ import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import type { V1Service } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { createNode, type FakeNode, GPU_AND_RDMA } from './fake-node.ts';
-import { condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
+import { condition, type KubeCluster, startKubeCluster, storagePods } from './kube-cluster.ts';
 import type { ServiceProxy } from './kubelet/service-proxy.ts';
 import { sharedControlPlane } from './shared.ts';
 import { createLoad, type VerifiedLoad } from './verified-load.ts';
@@ -59,8 +59,7 @@ describe('odd orders', () => {
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  const pods = () => cluster.runner.pods().filter((pod) => pod.labels['app.kubernetes.io/name'] === 'openlake');
-  const identities = (): string[] => pods().map(({ uid, pid }) => `${uid} ${pid}`);
+  const identities = (): string[] => storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`);
   const writeKeys = async (secretKey: string): Promise<void> => {
     const metadata = { name: 'root-keys', namespace: cluster.namespace };
     await cluster.plane.apply({ apiVersion: 'v1', kind: 'Secret', metadata, stringData: { accessKey: KEYS.accessKey, secretKey } });
@@ -110,16 +109,16 @@ describe('odd orders', () => {
   test('an edit in the middle of a rollout retargets it, one node at a time and without approval', async () => {
     let maxUnavailable = 0;
     const watch = setInterval(() => {
-      maxUnavailable = Math.max(maxUnavailable, 4 - pods().filter((pod) => pod.ready).length);
+      maxUnavailable = Math.max(maxUnavailable, 4 - storagePods(cluster).filter((pod) => pod.ready).length);
     }, 30);
     try {
       await cluster.apply(spec('openlake/node-first'));
       await cluster.waitFor('the second pod to go', (seen) => seen.rollout?.done === 1);
       await cluster.apply(spec('openlake/no-such-image'));
-      await cluster.waitUntil('one pod to miss its image', () => pods().some((pod) => pod.image.includes('no-such-image')));
+      await cluster.waitUntil('one pod to miss its image', () => storagePods(cluster).some((pod) => pod.image.includes('no-such-image')));
       await cluster.apply(spec('openlake/node-second'));
       await cluster.waitUntil('every pod to be of the last image', () =>
-        pods().every((pod) => pod.image.startsWith('openlake/node-second')),
+        storagePods(cluster).every((pod) => pod.image.startsWith('openlake/node-second')),
       );
       await settle();
     } finally {

@@ -14,7 +14,7 @@ import { CONFIG_NEWS } from '../../operator/api/annotations.ts';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
-import { type Credentials, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
+import { type Credentials, condition, type KubeCluster, startKubeCluster, storagePods } from './kube-cluster.ts';
 import type { Service } from './service.ts';
 import { sharedControlPlane } from './shared.ts';
 
@@ -29,7 +29,6 @@ const objects = new Map<string, string>();
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 const endpoint = (index: number): string => `http://${cluster.nodes[index]?.address}:9000`;
-const podsOfStorage = () => cluster.runner.pods().filter((pod) => pod.labels['app.kubernetes.io/name'] === 'openlake');
 
 function spec(change: object = {}): object {
   return {
@@ -97,7 +96,7 @@ describe('a cluster on Kubernetes', () => {
     const status = await cluster.waitFor('NodesEligible to be False', (seen) => condition(seen, 'NodesEligible').status === 'False');
     const text = `${condition(status, 'NodesEligible').message} ${JSON.stringify(status.candidates ?? [])}`;
     assert.match(text, new RegExp(`${cluster.nodes[3]?.name}.*RDMA`));
-    assert.deepEqual(podsOfStorage(), []);
+    assert.deepEqual(storagePods(cluster), []);
   });
 
   test('with four labelled nodes the pods run and the cluster is Ready', async () => {
@@ -150,7 +149,7 @@ describe('a cluster on Kubernetes', () => {
   });
 
   test('a rotated credential works without a restart', async () => {
-    const earlier = podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`);
+    const earlier = storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`);
     await writeRootKeys(SECOND);
     for (const [index] of cluster.nodes.entries()) {
       const client = sdk(endpoint(index), SECOND, 1);
@@ -164,7 +163,7 @@ describe('a cluster on Kubernetes', () => {
     }
     await checkObjects(SECOND);
     assert.deepEqual(
-      podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`),
+      storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`),
       earlier,
     );
     // Kubelets would have updated the files automatically a minute later.
@@ -174,7 +173,7 @@ describe('a cluster on Kubernetes', () => {
   });
 
   test('a node that loses its labels stays a member: nothing moves', async () => {
-    const earlier = podsOfStorage().map(({ uid, pid, nodeName }) => `${uid} ${pid} ${nodeName}`);
+    const earlier = storagePods(cluster).map(({ uid, pid, nodeName }) => `${uid} ${pid} ${nodeName}`);
     const members = (await cluster.get()).status;
     await cluster.nodes[0]?.label({ 'nvidia.com/gpu.present': null, 'feature.node.kubernetes.io/rdma.available': null });
     const status = await cluster.waitFor('MembershipStable to be False', (seen) => condition(seen, 'MembershipStable').status === 'False');
@@ -185,7 +184,7 @@ describe('a cluster on Kubernetes', () => {
       (seen) => condition(seen, 'MembershipStable').status === 'True',
     );
     assert.deepEqual(
-      podsOfStorage().map(({ uid, pid, nodeName }) => `${uid} ${pid} ${nodeName}`),
+      storagePods(cluster).map(({ uid, pid, nodeName }) => `${uid} ${pid} ${nodeName}`),
       earlier,
     );
     assert.deepEqual(places(later), places(members));
@@ -210,12 +209,12 @@ describe('a cluster on Kubernetes', () => {
     await cluster.plane.kubectlMust('uncordon', second ?? '');
     await cluster.plane.kubectlMust('uncordon', first ?? '');
     await cluster.waitUntil('all guards to be back', async () => (await ready()) === 4 && (await spare()) === 1);
-    assert.equal(podsOfStorage().length, 4);
+    assert.equal(storagePods(cluster).length, 4);
     await checkObjects(SECOND);
   });
 
   test('an operator that is killed changes nothing for the data path; the next one takes over', async () => {
-    const earlier = podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`);
+    const earlier = storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`);
     await operator.stop('SIGKILL');
     const client = sdk(endpoint(0), SECOND);
     await client.send(new PutObjectCommand({ Bucket: 'bucket', Key: 'alone', Body: 'alone' }));
@@ -233,7 +232,7 @@ describe('a cluster on Kubernetes', () => {
       return service.spec?.internalTrafficPolicy === 'Local';
     });
     assert.deepEqual(
-      podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`),
+      storagePods(cluster).map(({ uid, pid }) => `${uid} ${pid}`),
       earlier,
     );
   });

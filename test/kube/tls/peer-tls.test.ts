@@ -13,7 +13,7 @@ import type { SetsView } from '../../../node/admin/schemas.ts';
 import type { ClusterStatus } from '../../../operator/api/status.ts';
 import { defineCertificates, forgetCertificates, renewCertificate, startCertManager } from '../cert-manager.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from '../four-nodes.ts';
-import { allMembersServe, type Credentials, condition, type KubeCluster } from '../kube-cluster.ts';
+import { allMembersServe, type Credentials, condition, type KubeCluster, storagePodUids } from '../kube-cluster.ts';
 import type { Service } from '../service.ts';
 import { root } from '../shared.ts';
 import { createLoad, type VerifiedLoad } from '../verified-load.ts';
@@ -31,11 +31,6 @@ let token = '';
 let uids: string[];
 
 const endpoint = (index: number): string => `http://${cluster.nodes[index]?.address}:9000`;
-const podUids = (): string[] =>
-  cluster.runner
-    .pods()
-    .flatMap((pod) => (pod.labels['app.kubernetes.io/name'] === 'openlake' ? [pod.uid] : []))
-    .toSorted();
 
 function spec(mode: Mode): object {
   return {
@@ -101,7 +96,7 @@ describe('TLS between nodes', () => {
     });
     await client.send(new CreateBucketCommand({ Bucket: 'bucket' }));
     client.destroy();
-    uids = podUids();
+    uids = storagePodUids(cluster);
     load = createLoad('bucket', keys, { attempts: 1 });
     load.start(endpoint(1));
     await defineCertificates(cluster.plane);
@@ -195,7 +190,7 @@ describe('TLS between nodes', () => {
     await cluster.waitFor('TLS to be gone', (seen) => isSteady(seen) && condition(seen, 'PeersEncrypted').reason === 'TlsDisabled');
     await cluster.waitUntil('links without TLS', async () => (await links()).every((encrypted) => !encrypted));
     await load.pause();
-    assert.deepEqual(podUids(), uids);
+    assert.deepEqual(storagePodUids(cluster), uids);
     assert.deepEqual(load.failures, []);
     assert.ok(load.requests() > 100, `${load.requests()} requests`);
     assert.deepEqual(await load.verify(endpoint(2)), []);

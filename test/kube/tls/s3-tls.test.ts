@@ -12,7 +12,7 @@ import tls from 'node:tls';
 import type { ClusterStatus } from '../../../operator/api/status.ts';
 import { CertificateAuthority, type CertificateWish } from '../../certificates.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from '../four-nodes.ts';
-import { allMembersServe, condition, type KubeCluster } from '../kube-cluster.ts';
+import { allMembersServe, condition, type KubeCluster, storagePodUids } from '../kube-cluster.ts';
 import type { ServiceProxy } from '../kubelet/service-proxy.ts';
 import { createLoad, type VerifiedLoad } from '../verified-load.ts';
 
@@ -22,12 +22,6 @@ let ca: CertificateAuthority;
 let service: ServiceProxy;
 let load: VerifiedLoad;
 let uids: string[];
-
-const podUids = (): string[] =>
-  cluster.runner
-    .pods()
-    .flatMap((pod) => (pod.labels['app.kubernetes.io/name'] === 'openlake' ? [pod.uid] : []))
-    .toSorted();
 
 /** Writes the Secret as cert-manager does when it issues or renews a certificate. Returns the certificate. */
 async function certify(wish: Partial<CertificateWish> = {}, key?: string): Promise<string> {
@@ -85,12 +79,12 @@ describe('TLS with S3 clients', () => {
     });
     const waiting = await cluster.waitFor('the missing Secret to be reported', (seen) => !isValid(seen) && seen.conditions !== undefined);
     assert.equal(condition(waiting, 'CertificatesValid').message, `Secret ${cluster.namespace}/lake-s3 does not exist`);
-    assert.deepEqual(podUids(), []);
+    assert.deepEqual(storagePodUids(cluster), []);
     const certificate = await certify();
     const status = await cluster.waitFor('all members to serve', allMembersServe);
     await cluster.waitUntil('the certificate to be shown', () => isShown(certificate));
     assert.deepEqual(status.certificates, [{ name: 'lake-s3', notAfter: '2099-01-01T00:00:00Z' }]);
-    uids = podUids();
+    uids = storagePodUids(cluster);
   });
 
   test('clients reach the Service over TLS', async () => {
@@ -145,6 +139,6 @@ describe('TLS with S3 clients', () => {
     assert.deepEqual(load.failures, []);
     assert.ok(load.requests() > 100, `${load.requests()} requests`);
     assert.deepEqual(await load.verify(service.url.replace('http:', 'https:')), []);
-    assert.deepEqual(podUids(), uids);
+    assert.deepEqual(storagePodUids(cluster), uids);
   });
 });

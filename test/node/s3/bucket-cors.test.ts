@@ -2,21 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ControlReply } from '../../../node/engine/requests.ts';
-import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
-import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
-
-type Send = ReturnType<typeof memoryRouter>['send'];
+import { controlRequest, documentOf, oneBucket, type Send } from './s3-fixture.ts';
 
 const CHECKSUM = { 'x-amz-checksum-crc32': 'AAAAAA==' };
 const GET_FOR_ALL = '<AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod>';
 const bodyOf = (...rules: readonly string[]): string =>
   `<CORSConfiguration>${rules.map((rule) => `<CORSRule>${rule}</CORSRule>`).join('')}</CORSConfiguration>`;
 const put = (send: Send, body: string): Promise<ControlReply> => send(controlRequest('PUT', '/bucket?cors', { body, headers: CHECKSUM }));
-
-function oneBucket(): { readonly send: Send; readonly bucket: MemoryBucket } {
-  const bucket = emptyBucket();
-  return { send: memoryRouter(new Map([['bucket', bucket]])).send, bucket };
-}
 
 test('rules are put, read as they were, stored in the words of the data plane, and deleted', async () => {
   const { send, bucket } = oneBucket();

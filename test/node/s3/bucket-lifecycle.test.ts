@@ -3,16 +3,9 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import type { ControlReply } from '../../../node/engine/requests.ts';
-import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
-import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
+import { controlRequest, documentOf, oneBucket, type Send } from './s3-fixture.ts';
 
-type Send = (request: ReturnType<typeof controlRequest>) => Promise<ControlReply>;
 const MINIMUM = 'x-amz-transition-default-minimum-object-size';
-
-function oneBucket(): { readonly send: Send; readonly bucket: MemoryBucket } {
-  const bucket = emptyBucket();
-  return { send: memoryRouter(new Map([['bucket', bucket]])).send, bucket };
-}
 
 const documentWith = (rules: string): string =>
   `<LifecycleConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${rules}</LifecycleConfiguration>`;

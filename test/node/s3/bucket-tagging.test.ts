@@ -5,10 +5,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
 import { parseXml } from '../../../node/xml/reader.ts';
-import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
-import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
+import { controlRequest, documentOf, memoryRouter, oneBucket, type Send } from './s3-fixture.ts';
 
-type Send = ReturnType<typeof memoryRouter>['send'];
 type Pair = readonly [key: string, value: string];
 
 const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
@@ -26,11 +24,6 @@ async function tagsOf(send: Send): Promise<readonly Pair[]> {
   assert.equal(reply.status, 200, reply.body);
   const tags = parseXml(Buffer.from(reply.body), 'Tagging').only('TagSet').all('Tag');
   return tags.map((tag) => [tag.only('Key').ownText(), tag.only('Value').ownText()]);
-}
-
-function oneBucket(): { readonly send: Send; readonly bucket: MemoryBucket } {
-  const bucket = emptyBucket();
-  return { send: memoryRouter(new Map([['bucket', bucket]])).send, bucket };
 }
 
 test('tags are put, replaced as a whole and deleted', async () => {

@@ -6,10 +6,7 @@ import type { ControlReply } from '../../../node/engine/requests.ts';
 import { websiteDocument, websiteText } from '../../../node/s3/settings/website.ts';
 import { parseXml } from '../../../node/xml/reader.ts';
 import { buildXml } from '../../../node/xml/writer.ts';
-import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
-import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
-
-type Send = ReturnType<typeof memoryRouter>['send'];
+import { controlRequest, documentOf, oneBucket, type Send } from './s3-fixture.ts';
 
 const INDEX = '<IndexDocument><Suffix>index.html</Suffix></IndexDocument>';
 const rules = (...inside: readonly string[]): string =>
@@ -21,11 +18,6 @@ const all = (inside: string): string => `<RedirectAllRequestsTo>${inside}</Redir
 const put = (send: Send, inside: string): Promise<ControlReply> =>
   send(controlRequest('PUT', '/bucket?website', { body: `<WebsiteConfiguration>${inside}</WebsiteConfiguration>` }));
 const get = (send: Send): Promise<ControlReply> => send(controlRequest('GET', '/bucket?website'));
-
-function oneBucket(): { readonly send: Send; readonly bucket: MemoryBucket } {
-  const bucket = emptyBucket();
-  return { send: memoryRouter(new Map([['bucket', bucket]])).send, bucket };
-}
 
 const DOCS = `${INDEX}<ErrorDocument><Key>errors/404.html</Key></ErrorDocument>${rules(
   '<Condition><HttpErrorCodeReturnedEquals>404</HttpErrorCodeReturnedEquals><KeyPrefixEquals>100%/</KeyPrefixEquals></Condition>' +

@@ -4,7 +4,7 @@ import type { ControlReply, ControlRequest } from '../../../node/engine/requests
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
 import { type Outcome, s3Router } from '../../../node/s3/router.ts';
 import { sampleConfig } from '../config/sample-config.ts';
-import { type MemoryBucket, memoryPrimitives } from './memory-primitives.ts';
+import { emptyBucket, type MemoryBucket, memoryPrimitives } from './memory-primitives.ts';
 
 /** A request as the data plane hands it up. `target` is decoded: `/bucket/key?name=value`. */
 export function controlRequest(
@@ -42,6 +42,14 @@ export function memoryRouter(
   const identities = new IdentityStore(primitives);
   const send = s3Router({ primitives, owner, region, identities }, (outcome) => outcomes.push(outcome));
   return { send, outcomes };
+}
+
+export type Send = (request: ControlRequest) => Promise<ControlReply>;
+
+/** A router over one empty bucket, named `bucket`. */
+export function oneBucket(): { readonly send: Send; readonly bucket: MemoryBucket } {
+  const bucket = emptyBucket();
+  return { send: memoryRouter(new Map([['bucket', bucket]])).send, bucket };
 }
 
 const lists = /\.(Contents|Version|CommonPrefixes|Buckets\.Bucket|Deleted|Error|Part|Upload)$/;

@@ -19,6 +19,17 @@ export function condition(status: ClusterStatus, type: ConditionType): string {
 export const message = (status: ClusterStatus, type: ConditionType): string =>
   status.conditions?.find((candidate) => candidate.type === type)?.message ?? '';
 
+export const conditionText = (status: ClusterStatus, type: ConditionType): string => `${condition(status, type)}: ${message(status, type)}`;
+
+/** The files of the configuration Secret that a pass applies. */
+export function filesOf(pass: Pass): Readonly<Record<string, string>> {
+  for (const action of pass.actions) {
+    if (action.kind !== 'apply' || action.object.metadata?.name !== 'sample-config') continue;
+    return (action.object as { stringData?: Readonly<Record<string, string>> }).stringData ?? {};
+  }
+  throw new Error('the pass applies no configuration');
+}
+
 export function withSpec(snapshot: Snapshot, change: (spec: Record<string, unknown>) => void): Snapshot {
   const spec = structuredClone(snapshot.cluster.spec) as Record<string, unknown>;
   change(spec);

@@ -7,8 +7,6 @@ import { after, test } from 'node:test';
 import { SHARED_FILE } from '../../../../node/config/file.ts';
 import { parseNodeConfig } from '../../../../node/config/load.ts';
 import type { PeerTlsConfig } from '../../../../node/config/schema.ts';
-import type { ConditionType } from '../../../../operator/api/reasons.ts';
-import type { ClusterStatus } from '../../../../operator/api/status.ts';
 import { readAppliedHashes, readAppliedSecrets } from '../../../../operator/observe/applied-config.ts';
 import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
@@ -16,6 +14,7 @@ import type { ObservedSecret, Snapshot } from '../../../../operator/plan/snapsho
 import { CertificateAuthority } from '../../../certificates.ts';
 import { wholeConfigs } from '../../sample-cluster.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
+import { conditionText, filesOf } from '../pass-views.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-passes-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -31,25 +30,12 @@ function withSpec(snapshot: Snapshot, change: object): Snapshot {
   return { ...snapshot, cluster: { ...snapshot.cluster, spec: { ...(snapshot.cluster.spec as object), ...change } } };
 }
 
-function filesOf(pass: Pass): Readonly<Record<string, string>> {
-  for (const action of pass.actions) {
-    if (action.kind !== 'apply' || action.object.metadata?.name !== 'sample-config') continue;
-    return (action.object as { stringData?: Readonly<Record<string, string>> }).stringData ?? {};
-  }
-  throw new Error('the pass applies no configuration');
-}
-
 function tableOf(pass: Pass): PeerTlsConfig | undefined {
   const [text = ''] = wholeConfigs(filesOf(pass)).values();
   const parsed = parseNodeConfig(text);
   assert.ok(parsed.kind === 'ok', JSON.stringify(parsed));
   return parsed.config.peer_tls;
 }
-
-const condition = (status: ClusterStatus, type: ConditionType): string => {
-  const found = status.conditions?.find((candidate) => candidate.type === type);
-  return `${found?.status} ${found?.reason}: ${found?.message}`;
-};
 
 /** The snapshot after a pass was carried out and all nodes use the new configuration. */
 function carried(snapshot: Snapshot, pass: Pass, afterMs = 0): Snapshot {
@@ -75,16 +61,16 @@ test('a running cluster moves to required TLS automatically, and no pod is resta
     const inside = /^\/etc\/openlake\/(tls-[0-9a-f]{16}(-ca)?\.(crt|key))$/.exec(file ?? '')?.[1] ?? '';
     assert.match(filesOf(accept)[inside] ?? '', /^-----BEGIN/, inside);
   }
-  assert.equal(condition(accept.status, 'Reconciling'), 'True SwitchingTls: configuring nodes to accept TLS');
-  assert.equal(condition(accept.status, 'PeersEncrypted').split(':')[0], 'False TlsDisabled');
+  assert.equal(conditionText(accept.status, 'Reconciling'), 'True SwitchingTls: configuring nodes to accept TLS');
+  assert.equal(conditionText(accept.status, 'PeersEncrypted').split(':')[0], 'False TlsDisabled');
   assert.deepEqual(accept.status.certificates, [{ name: 'lake-tls', notAfter: '2099-01-01T00:00:00Z' }]);
   assert.ok(accept.events.some((event) => event.reason === 'PeerTlsChanged'));
 
   snapshot = carried(snapshot, accept);
   const waiting = planPass(snapshot);
   assert.equal(tableOf(waiting)?.mode, 'accept');
-  assert.match(condition(waiting.status, 'Reconciling'), /^True SwitchingTls: waiting to require TLS until all links are encrypted/);
-  assert.match(condition(waiting.status, 'PeersEncrypted'), /^True LinksEncrypted: nodes also accept links without TLS/);
+  assert.match(conditionText(waiting.status, 'Reconciling'), /^True SwitchingTls: waiting to require TLS until all links are encrypted/);
+  assert.match(conditionText(waiting.status, 'PeersEncrypted'), /^True LinksEncrypted: nodes also accept links without TLS/);
   snapshot = carried(snapshot, waiting, 60_000);
 
   const require = planPass(snapshot);
@@ -92,8 +78,8 @@ test('a running cluster moves to required TLS automatically, and no pod is resta
   snapshot = carried(snapshot, require);
   const done = planPass(snapshot);
   assert.equal(tableOf(done)?.mode, 'require');
-  assert.equal(condition(done.status, 'PeersEncrypted'), 'True LinksEncrypted: nodes require TLS');
-  assert.equal(condition(done.status, 'Reconciling').split(':')[0], 'False UpToDate');
+  assert.equal(conditionText(done.status, 'PeersEncrypted'), 'True LinksEncrypted: nodes require TLS');
+  assert.equal(conditionText(done.status, 'Reconciling').split(':')[0], 'False UpToDate');
   for (const pass of [accept, waiting, require, done]) {
     assert.deepEqual(revisionsOf(pass), revisions, 'another revision would restart pods');
     assert.ok(!JSON.stringify([pass.status, pass.events]).includes('PRIVATE KEY'));
@@ -116,9 +102,9 @@ test('a Secret that is removed, or holds something else, changes nothing on the 
   const without = snapshot.secrets.filter((secret) => secret.name !== 'lake-tls');
   const missing = planPass({ ...snapshot, secrets: without });
   assert.deepEqual(filesOf(missing), before);
-  assert.equal(condition(missing.status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-tls does not exist');
-  assert.equal(condition(missing.status, 'Stalled').split(':')[0], 'True CertificateMissing');
-  assert.equal(condition(missing.status, 'Ready').split(':')[0], 'True Serving');
+  assert.equal(conditionText(missing.status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-tls does not exist');
+  assert.equal(conditionText(missing.status, 'Stalled').split(':')[0], 'True CertificateMissing');
+  assert.equal(conditionText(missing.status, 'Ready').split(':')[0], 'True Serving');
   assert.deepEqual(
     missing.events.map(({ type, reason }) => `${type} ${reason}`),
     ['Warning CertificateMissing'],
@@ -129,7 +115,7 @@ test('a Secret that is removed, or holds something else, changes nothing on the 
   });
   assert.deepEqual(filesOf(broken), before);
   assert.match(
-    condition(broken.status, 'CertificatesValid'),
+    conditionText(broken.status, 'CertificatesValid'),
     /^False CertificateInvalid: Secret ns\/lake-tls: key tls\.crt: expected a certificate in PEM/,
   );
 });
@@ -138,7 +124,7 @@ test('a new cluster that asks for TLS waits for its Secret, and then requires it
   let snapshot = freshSnapshot(({ spec }) => Object.assign(spec, ask('Require')));
   for (let turn = 0; turn < 3; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
   const { status, actions } = planPass(snapshot);
-  assert.equal(condition(status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-tls does not exist');
+  assert.equal(conditionText(status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-tls does not exist');
   assert.deepEqual([status.members, actions], [undefined, []]);
   snapshot = { ...snapshot, secrets: [...snapshot.secrets, certify()] };
   snapshot = carryOut(snapshot, planPass(snapshot));
@@ -153,7 +139,7 @@ test('if the applied configuration is lost, TLS is never disabled while nodes ma
     assert.equal(tableOf(planPass(lost))?.mode, 'accept');
     const without = planPass({ ...lost, secrets: lost.secrets.filter((secret) => secret.name !== 'lake-tls') });
     assert.deepEqual(without.actions, []);
-    assert.equal(condition(without.status, 'CertificatesValid').split(':')[0], 'False CertificateMissing');
+    assert.equal(conditionText(without.status, 'CertificatesValid').split(':')[0], 'False CertificateMissing');
   }
   const table =
     '[secrets]\npeer_secrets = []\nadmin_token = ""\n[peer_tls]\ncertificate_file = "/a"\nkey_file = "/b"\nca_file = "/c"\n[[credentials]]\n';

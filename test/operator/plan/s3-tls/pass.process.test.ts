@@ -6,14 +6,13 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { hashOfLaterKeys, LATER_FILE } from '../../../../node/config/later-keys.ts';
 import { parseToml } from '../../../../node/config/toml.ts';
-import type { ConditionType } from '../../../../operator/api/reasons.ts';
-import type { ClusterStatus } from '../../../../operator/api/status.ts';
 import { readAppliedHashes, readAppliedSecrets } from '../../../../operator/observe/applied-config.ts';
 import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedAnswer, ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { CertificateAuthority } from '../../../certificates.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
+import { conditionText, filesOf } from '../pass-views.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-s3-passes-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -39,14 +38,6 @@ function withSecret(snapshot: Snapshot, secret: ObservedSecret): Snapshot {
   return { ...snapshot, secrets: [...snapshot.secrets.filter(({ name }) => name !== secret.name), secret] };
 }
 
-function filesOf(pass: Pass): Readonly<Record<string, string>> {
-  for (const action of pass.actions) {
-    if (action.kind !== 'apply' || action.object.metadata?.name !== 'sample-config') continue;
-    return (action.object as { stringData?: Readonly<Record<string, string>> }).stringData ?? {};
-  }
-  throw new Error('the pass applies no configuration');
-}
-
 type Table = { readonly mode: string; readonly certificate_file: string; readonly key_file: string };
 
 function tableOf(pass: Pass): Table | undefined {
@@ -63,11 +54,6 @@ function checkFiles(pass: Pass): void {
     assert.match(filesOf(pass)[inside] ?? '', /^-----BEGIN/, inside);
   }
 }
-
-const condition = (status: ClusterStatus, type: ConditionType): string => {
-  const found = status.conditions?.find((candidate) => candidate.type === type);
-  return `${found?.status} ${found?.reason}: ${found?.message}`;
-};
 
 /** The snapshot after a pass was carried out. `ignored`: keys that the nodes do not know. */
 function carried(snapshot: Snapshot, pass: Pass, nodes: { readonly read: boolean; readonly ignored?: readonly string[] }): Snapshot {
@@ -94,7 +80,10 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
   const accept = planPass(snapshot);
   assert.equal(tableOf(accept)?.mode, 'accept');
   checkFiles(accept);
-  assert.equal(condition(accept.status, 'Reconciling'), 'True SwitchingTls: configuring nodes to serve S3 clients with and without TLS');
+  assert.equal(
+    conditionText(accept.status, 'Reconciling'),
+    'True SwitchingTls: configuring nodes to serve S3 clients with and without TLS',
+  );
   assert.deepEqual(accept.status.certificates, [{ name: 'lake-s3', notAfter: '2099-01-01T00:00:00Z' }]);
   assert.match(accept.status.endpoints?.s3 ?? '', /^http:/);
 
@@ -102,7 +91,7 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
   const waiting = planPass(carried(snapshot, accept, { read: false }));
   assert.equal(tableOf(waiting)?.mode, 'accept');
   assert.match(
-    condition(waiting.status, 'Reconciling'),
+    conditionText(waiting.status, 'Reconciling'),
     /^True SwitchingTls: waiting until all nodes accept S3 clients with and without TLS: .* member 0/,
   );
   const older = planPass(carried(snapshot, accept, { read: true, ignored: ['s3_tls'] }));
@@ -115,7 +104,7 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
   assert.ok(require.events.some(({ reason }) => reason === 'S3TlsChanged'));
   snapshot = carried(snapshot, require, { read: true });
   const done = planPass(snapshot);
-  assert.equal(condition(done.status, 'Reconciling').split(':')[0], 'False UpToDate');
+  assert.equal(conditionText(done.status, 'Reconciling').split(':')[0], 'False UpToDate');
 
   // Nodes show the old certificate until they have read the new one, so it is remembered.
   const before = snapshot.applied?.s3Tls?.certificate ?? '';
@@ -146,13 +135,13 @@ test('a Secret that is removed, or holds something else, changes nothing on the 
   const before = filesOf(planPass(snapshot));
   const missing = planPass({ ...snapshot, secrets: snapshot.secrets.filter(({ name }) => name !== 'lake-s3') });
   assert.deepEqual(filesOf(missing), before);
-  assert.equal(condition(missing.status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-s3 does not exist');
-  assert.equal(condition(missing.status, 'Ready').split(':')[0], 'True Serving');
+  assert.equal(conditionText(missing.status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-s3 does not exist');
+  assert.equal(conditionText(missing.status, 'Ready').split(':')[0], 'True Serving');
   const mixed = { ...certify(), data: { ...certify().data, 'tls.key': certify().data['tls.key'] ?? '' } };
   const broken = planPass(withSecret(snapshot, mixed));
   assert.deepEqual(filesOf(broken), before);
   assert.match(
-    condition(broken.status, 'CertificatesValid'),
+    conditionText(broken.status, 'CertificatesValid'),
     /^False CertificateInvalid: Secret ns\/lake-s3: key tls\.key: expected the key of the first certificate in tls\.crt; replace both/,
   );
 });
@@ -176,7 +165,7 @@ test('a new cluster that asks for TLS waits for its Secret', () => {
   let snapshot = freshSnapshot(({ spec }) => Object.assign(spec, ask('Require')));
   for (let turn = 0; turn < 3; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
   const waiting = planPass(snapshot);
-  assert.equal(condition(waiting.status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-s3 does not exist');
+  assert.equal(conditionText(waiting.status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-s3 does not exist');
   assert.ok(waiting.actions.every((action) => action.kind !== 'apply'));
   snapshot = withSecret(snapshot, certify());
   for (let turn = 0; turn < 3; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
