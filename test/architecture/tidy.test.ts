@@ -66,7 +66,10 @@ test('only native/io reaches files, sockets, threads and clocks', () => {
 test('what other crates await of a drive or a store comes in a box, so that it is compiled once', () => {
   const rust = code.filter((path) => /^native\/(drive|object)\/src\/.*\.rs$/.test(path));
   const faces = rust.flatMap((path) =>
-    [...readSource(path).matchAll(/^impl (Drive|Store) \{$.*?^\}$/gms)].map(([text]) => ({ path, text })),
+    [...readSource(path).matchAll(/^impl (Drive|Store|Catalog|LocalDrives|Reconciler|Lifecycle) \{$.*?^\}$/gms)].map(([text]) => ({
+      path,
+      text,
+    })),
   );
   assert.ok(faces.length > 4);
   const unboxed = faces.flatMap(({ path, text }) => [...text.matchAll(/\bpub async fn \w+/g)].map(([match]) => `${path}: ${match}`));

@@ -57,7 +57,18 @@ test('a TypeScript test is found by its path, its name or a part of it, and runs
 test('Rust tests run by their file, a module or their own name', () => {
   const cargo = ['test', '--manifest-path', 'native/Cargo.toml', '--package'];
   const found = 'success_before_the_write_quorum_is_found';
-  assert.deepEqual(wordsOf('object/tests/lists.rs'), [...cargo, 'openlake-object', '--test', 'main', 'lists::']);
+  assert.deepEqual(wordsOf('object/tests/lists.rs'), [
+    ...cargo,
+    'openlake-object',
+    '--test',
+    'main',
+    'lists::',
+    '--',
+    '--skip',
+    '_lists::',
+    '--skip',
+    '::lists::',
+  ]);
   assert.deepEqual(select('native/object/tests/lists.rs')[0]?.needs, ['rust tests']);
   assert.deepEqual(wordsOf('native/http/tests/server/heads.rs'), [...cargo, 'openlake-http', '--test', 'server', 'heads::']);
   assert.deepEqual(wordsOf('native/drive/src/tests/crash.rs'), [...cargo, 'openlake-drive', '--lib', 'tests::crash::']);

@@ -65,7 +65,17 @@ function cargoTest({ path, only }: Found): readonly string[] {
   const within = modules.filter((module) => !['main', 'lib'].includes(module)).map((module) => `${module}::`);
   const crateWords = crate === undefined ? [] : ['--package', `openlake-${crate}`];
   const filter = only ?? within.join('');
-  return ['cargo', 'test', '--manifest-path', `${workspace}/Cargo.toml`, ...crateWords, ...target, ...(filter === '' ? [] : [filter])];
+  // A filter matches any part of a name, so `mutations::` would also select `drive_mutations::`.
+  const others = hasOneExecutable && kind === 'tests' && only === undefined ? ['--', '--skip', `_${filter}`, '--skip', `::${filter}`] : [];
+  return [
+    'cargo',
+    'test',
+    '--manifest-path',
+    `${workspace}/Cargo.toml`,
+    ...crateWords,
+    ...target,
+    ...(filter === '' ? [] : [filter, ...others]),
+  ];
 }
 
 /** The job of the one test that a name means; none if nothing matches. A Rust test compiles only its own target. */

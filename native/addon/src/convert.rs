@@ -135,7 +135,7 @@ pub struct RawCondition {
 /// Converts a batch.
 pub fn batch_object(batch: Batch) -> RawBatch {
     RawBatch {
-        messages: batch.requests.into_iter().map(message_object).collect(),
+        messages: batch.messages.into_iter().map(message_object).collect(),
         completions: batch.completions.into_iter().map(completion_object).collect(),
         notices: batch.notices,
     }

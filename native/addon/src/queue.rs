@@ -112,7 +112,7 @@ pub struct Notice {
 /// All that JavaScript takes at once.
 #[derive(Default)]
 pub struct Batch {
-    pub requests: Vec<Asked>,
+    pub messages: Vec<Asked>,
     pub completions: Vec<Completed>,
     pub notices: Vec<Notice>,
 }
@@ -157,7 +157,7 @@ impl Queue {
 
 impl ControlPlane for Queue {
     fn ask(&self, id: u64, message: ControlMessage) {
-        self.push(|batch| batch.requests.push(Asked { id, message }));
+        self.push(|batch| batch.messages.push(Asked { id, message }));
     }
     fn notice(&self, kind: NoticeKind, message: String) {
         let kind = format!("{kind:?}");
