@@ -6,6 +6,7 @@
  * effect.
  */
 import { createHash } from 'node:crypto';
+import { isObject } from '../text/json.ts';
 import { check } from './check.ts';
 import { NodeConfigSchema } from './schema.ts';
 
@@ -33,7 +34,7 @@ export function addLaterKeys(document: Table, later: Table): { readonly document
   const ignored: string[] = [];
   for (const [name, value] of Object.entries(later)) {
     const schema = propertyOf(NodeConfigSchema, name);
-    if (isTable(value) && schema?.properties !== undefined) {
+    if (isObject(value) && schema?.properties !== undefined) {
       const table: Record<string, unknown> = { ...(merged[name] as Table | undefined) };
       for (const [key, entry] of Object.entries(value)) {
         if (fits(propertyOf(schema, key), entry)) table[key] = entry;
@@ -52,8 +53,4 @@ function propertyOf({ properties = {} }: Schema, name: string): Schema | undefin
 
 function fits(schema: object | undefined, value: unknown): boolean {
   return schema !== undefined && check(schema, value).problems.length === 0;
-}
-
-function isTable(value: unknown): value is Table {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

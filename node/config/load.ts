@@ -4,6 +4,7 @@
  * Every check that can run does run, so the user gets all problems at once. Each names the field, the value and the expectation.
  */
 
+import { isObject } from '../text/json.ts';
 import { messageOf } from '../text/message-of.ts';
 import { check, describeProblem, joinEndpoint, type Problem, Unshown } from './check.ts';
 import { DEFAULT_ADMIN_PORT, DEFAULT_PEER_PORT, DEFAULT_S3_PORT } from './defaults.ts';
@@ -129,18 +130,14 @@ export function loadHostRecord(file: string): HostRecord | undefined {
 
 /** The defaults of `[listen]` depend on node.address, which the schema cannot express. */
 function withListenDefaults(document: unknown): unknown {
-  if (!isTable(document) || !isTable(document['node'])) return document;
+  if (!isObject(document) || !isObject(document['node'])) return document;
   const address = document['node']['address'];
   const listen = document['listen'] ?? {};
-  if (typeof address !== 'string' || !isTable(listen)) return document;
+  if (typeof address !== 'string' || !isObject(listen)) return document;
   const defaults = {
     s3: joinEndpoint(address, DEFAULT_S3_PORT),
     peer: joinEndpoint(address, DEFAULT_PEER_PORT),
     admin: joinEndpoint(address, DEFAULT_ADMIN_PORT),
   };
   return { ...document, listen: { ...defaults, ...listen } };
-}
-
-function isTable(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

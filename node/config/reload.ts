@@ -5,6 +5,7 @@
  * for those only.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { canonicalJson, isObject } from '../text/json.ts';
 import type { Problem } from './check.ts';
 import { type NodeConfig, NodeConfigSchema } from './schema.ts';
 
@@ -71,7 +72,7 @@ export function takeLiveKeys(current: NodeConfig, next: NodeConfig, live: readon
     const [name = '', key] = path.split('.', 2);
     const value: unknown = next[name as keyof NodeConfig];
     const before = taken[name];
-    const table = key !== undefined && isTable(before) && isTable(value) ? withEntry(before, { key, value: value[key] }) : value;
+    const table = key !== undefined && isObject(before) && isObject(value) ? withEntry(before, { key, value: value[key] }) : value;
     if (table === undefined) delete taken[name];
     else taken[name] = table;
   }
@@ -93,22 +94,12 @@ function changedKeys(current: NodeConfig, next: NodeConfig): string[] {
   return names.flatMap((name) => {
     const before: unknown = current[name as keyof NodeConfig];
     const after: unknown = next[name as keyof NodeConfig];
-    if (!isTable(before) || !isTable(after)) return same(before, after) ? [] : [name];
+    if (!isObject(before) || !isObject(after)) return same(before, after) ? [] : [name];
     const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])].toSorted();
     return keys.filter((key) => !same(before[key], after[key])).map((key) => `${name}.${key}`);
   });
 }
 
 function same(left: unknown, right: unknown): boolean {
-  return canonical(left) === canonical(right);
-}
-
-function canonical(value: unknown): string {
-  return JSON.stringify(value, (_key, child: unknown) =>
-    isTable(child) ? Object.fromEntries(Object.entries(child).toSorted(([left], [right]) => (left < right ? -1 : 1))) : child,
-  );
-}
-
-function isTable(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return canonicalJson(left) === canonicalJson(right);
 }

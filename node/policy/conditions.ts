@@ -1,7 +1,8 @@
 /** The conditions of a statement: operators, keys and values. */
 
+import { isObject } from '../text/json.ts';
 import { readDateTime } from '../text/time.ts';
-import { invalidSyntax, isObject, shown } from './document.ts';
+import { invalidSyntax, shown } from './document.ts';
 import type { Json, JsonObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Condition } from './statement.ts';

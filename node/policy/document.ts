@@ -1,4 +1,6 @@
 /** Validates the structure that bucket policies and identity-based policies share: their elements and types. */
+
+import { isObject } from '../text/json.ts';
 import { type Json, type JsonObject, parseObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Statement } from './statement.ts';
@@ -77,10 +79,6 @@ function refuseOthers(object: JsonObject, known: readonly string[], place: strin
   const unexpected = Object.keys(object).find((name) => !known.includes(name));
   if (unexpected !== undefined)
     throw new PolicyError(`Unknown field ${unexpected}`, `${place} has a field "${unexpected}", expected ${known.join(', ')}.`);
-}
-
-export function isObject(value: Json | undefined): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** The texts of a value that is one or a list of them; undefined for anything else. */

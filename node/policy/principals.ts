@@ -1,5 +1,7 @@
 /** Resolves the principals of a bucket policy, in all the forms that AWS accepts. */
-import { type Field, isObject, shown, textsOf } from './document.ts';
+
+import { isObject } from '../text/json.ts';
+import { type Field, shown, textsOf } from './document.ts';
 import type { Json, JsonObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Choice, Who } from './statement.ts';

@@ -1,6 +1,8 @@
 /** Validates the trust policy of a role, which defines who may assume it. Uses IAM's error messages, which here resemble S3's. */
+
+import { isObject } from '../text/json.ts';
 import { readConditions } from './conditions.ts';
-import { type Document, type Field, isObject, type RawStatement, readDocument, shown, textsOf } from './document.ts';
+import { type Document, type Field, type RawStatement, readDocument, shown, textsOf } from './document.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Choice, Condition, Statement } from './statement.ts';
 

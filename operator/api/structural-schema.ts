@@ -1,4 +1,5 @@
 /** Converts a schema to a Kubernetes structural schema: drops custom keywords, and maps integer-or-string unions to int-or-string. */
+import { isObject } from '../../node/text/json.ts';
 
 export type Json = { [key: string]: unknown };
 
@@ -13,7 +14,7 @@ export function structural(schema: object): Json {
     else if (typeof value === 'object') result[key] = structural(value as object);
   }
   // The API server validates a default as written, so it must contain the defaults of nested fields.
-  if (isTable(result['default'])) result['default'] = { ...innerDefaults(source), ...result['default'] };
+  if (isObject(result['default'])) result['default'] = { ...innerDefaults(source), ...result['default'] };
   // A field with a default need not be written.
   const written = (required as string[] | undefined)?.filter(
     (key) => ((source['properties'] as Json)[key] as Json)['default'] === undefined,
@@ -26,13 +27,9 @@ export function structural(schema: object): Json {
 function innerDefaults(schema: Json): Json {
   const entries = Object.entries((schema['properties'] as Readonly<Record<string, Json>> | undefined) ?? {}).flatMap(([key, child]) => {
     if (child['default'] === undefined) return [];
-    return [[key, isTable(child['default']) ? { ...innerDefaults(child), ...child['default'] } : child['default']]];
+    return [[key, isObject(child['default']) ? { ...innerDefaults(child), ...child['default'] } : child['default']]];
   });
   return Object.fromEntries(entries) as Json;
-}
-
-function isTable(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** A union of integer and string, the only union that a structural schema can express. Its bounds become a validation rule. */

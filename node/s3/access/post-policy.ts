@@ -3,6 +3,8 @@
  *
  * The texts of its errors are S3's. Source: AWS, "POST Policy" and "HTML forms (AWS signature version 2)".
  */
+
+import { isObject } from '../../text/json.ts';
 import { readDateTime } from '../../text/time.ts';
 import { S3Error } from '../errors.ts';
 
@@ -123,10 +125,6 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['$', '$'],
   ['v', String.raw`\u000b`],
 ]);
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
 
 function spaced(condition: readonly unknown[]): string {
   return `[${condition.map((item) => JSON.stringify(item)).join(', ')}]`;

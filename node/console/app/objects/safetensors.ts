@@ -1,4 +1,5 @@
 /** The header of a safetensors file: its length as a little-endian 64-bit number, and then JSON that describes each tensor. */
+import { isObject } from '../../../text/json.ts';
 
 const LENGTH_BYTES = 8;
 /** The format allows 100 MB, which would block the page. */
@@ -14,7 +15,6 @@ export type Tensor = {
 export type Safetensors = { readonly tensors: readonly Tensor[]; readonly metadata: readonly (readonly [string, string])[] };
 
 const invalid = (reason: string): Error => new Error(`This is not a valid safetensors file: ${reason}.`);
-const isRecord = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null && !Array.isArray(value);
 const isCounts = (value: unknown): value is number[] =>
   Array.isArray(value) && value.every((item) => Number.isSafeInteger(item) && item >= 0);
 
@@ -30,7 +30,7 @@ export async function readSafetensors(sizeBytes: number, read: (start: number, e
   const { __metadata__: metadata, ...entries } = parseHeader(await read(LENGTH_BYTES, dataStart));
   return {
     tensors: Object.entries(entries).map(([name, entry]) => tensorOf(name, entry, sizeBytes - dataStart)),
-    metadata: Object.entries(isRecord(metadata) ? metadata : {}).map(([name, value]) => [
+    metadata: Object.entries(isObject(metadata) ? metadata : {}).map(([name, value]) => [
       name,
       typeof value === 'string' ? value : JSON.stringify(value),
     ]),
@@ -44,12 +44,12 @@ function parseHeader(bytes: Uint8Array): Record<string, unknown> {
   } catch {
     throw invalid('its header is not JSON');
   }
-  if (!isRecord(header)) throw invalid('its header is not a JSON object');
+  if (!isObject(header)) throw invalid('its header is not a JSON object');
   return header;
 }
 
 function tensorOf(name: string, entry: unknown, dataBytes: number): Tensor {
-  const { dtype, shape, data_offsets: offsets } = isRecord(entry) ? entry : {};
+  const { dtype, shape, data_offsets: offsets } = isObject(entry) ? entry : {};
   const subject = `the tensor "${name.slice(0, 200)}"`;
   if (typeof dtype !== 'string' || !isCounts(shape) || !isCounts(offsets) || offsets.length !== 2) {
     throw invalid(`${subject} needs a dtype, a shape and two data_offsets`);

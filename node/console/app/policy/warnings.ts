@@ -3,9 +3,10 @@ import { STATUS_ACTION } from '../../../cluster-api/contract.ts';
 import { bucketNameProblem } from '../../../names/bucket-name.ts';
 import { actionsOf, S3_ACTION_NAMES } from '../../../policy/actions.ts';
 import { findKey } from '../../../policy/condition-keys.ts';
-import { type Field, isObject, type RawStatement, readDocument, textsOf } from '../../../policy/document.ts';
+import { type Field, type RawStatement, readDocument, textsOf } from '../../../policy/document.ts';
 import { IDENTITY_ACTION_NAMES } from '../../../policy/identity-actions.ts';
 import { fits } from '../../../policy/wildcards.ts';
+import { isObject } from '../../../text/json.ts';
 
 export const ACTION_NAMES = [...S3_ACTION_NAMES, ...IDENTITY_ACTION_NAMES, 'kms:Decrypt', 'kms:GenerateDataKey', STATUS_ACTION];
 const S3_ARN = 'arn:aws:s3:::';
