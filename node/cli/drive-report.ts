@@ -1,6 +1,7 @@
 /** Formats the reports of `openlake drive`. */
 
 import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from '../engine/addon.ts';
+import { shellQuote } from '../text/escape.ts';
 import { formatSize } from '../text/size.ts';
 
 /** The identity and state of the drive at `path`, or what else the path contains. */
@@ -10,17 +11,12 @@ export function formatPlace(path: string, place: DrivePlace): string {
   if (place.kind === 'other') return `${path} is not an OpenLake drive: it contains ${place.found}`;
   if (place.kind === 'lost' || identity === undefined || identity === null)
     return `${path} may be an OpenLake drive: it contains drive data, but no superblock`;
-  const command = `openlake drive repair ${quoteWord(path)}`;
+  const command = `openlake drive repair ${shellQuote(path)}`;
   return [
     `${path} is drive ${identity.drive} of cluster ${identity.cluster}`,
     `set ${identity.set}, slot ${identity.slot}, ${identity.generation === 0 ? 'a replacement that was never adopted' : `generation ${identity.generation}`}`,
     place.found === '' ? 'state: both ends are intact' : `state: ${place.found}; '${command}' restores it`,
   ].join('\n');
-}
-
-/** A word as a shell takes it. */
-function quoteWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 /** An inspection, one fact a line. */

@@ -1,4 +1,6 @@
 /** Reads a policy from a file, in the form that IAM accepts. */
+
+import { unicodeEscape } from '../text/escape.ts';
 import { messageOf } from '../text/message-of.ts';
 import { readTextFile } from '../text/text-file.ts';
 
@@ -13,7 +15,5 @@ export function readPolicyFile(file: string): string {
   }
   if (text === '') throw new Error(`${name} is empty: expected a policy in JSON`);
   // IAM accepts characters beyond Latin-1 only as escapes, which JSON has only in strings.
-  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (string) => string.replace(/[\u0100-\uffff]/g, escapeUnit));
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (string) => string.replace(/[\u0100-\uffff]/g, unicodeEscape));
 }
-
-const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;

@@ -13,6 +13,7 @@ import {
   type User,
 } from '../identity/identities.ts';
 import { withCurrentPrincipals } from '../identity/people.ts';
+import { uriEncode } from '../text/escape.ts';
 import type { XmlContent } from '../xml/writer.ts';
 import type { Context } from './operation.ts';
 
@@ -23,7 +24,7 @@ export function time(timeMs: number): string {
 
 /** A policy comes back as it was put, in the characters that a URL may have (RFC 3986). */
 export function encodeDocument(document: string): string {
-  return encodeURIComponent(document).replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
+  return uriEncode(document);
 }
 
 /** Nothing where there are none: only lists of tags have an empty element. */

@@ -1,6 +1,7 @@
 /** Terminal output: escapes control characters, and formats commands that can be pasted into a shell. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { shellQuote, unicodeEscape } from '../../node/text/escape.ts';
 
 /** Control characters except tab and newline, and bidirectional formatting characters. File names may contain them. */
 // oxlint-disable-next-line no-control-regex
@@ -8,15 +9,14 @@ const CONTROL_CHARACTERS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f
 
 /** The text with such characters escaped, as \u001b. */
 export function printable(text: string): string {
-  return text.replace(CONTROL_CHARACTERS, escapeCharacter);
+  return text.replace(CONTROL_CHARACTERS, unicodeEscape);
 }
 
 /** A word quoted for any shell, or, if it has control characters, for bash, zsh and ksh. */
 export function shellWord(word: string): string {
-  if (/^[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word;
-  if (printable(word) === word && !word.includes('\n') && !word.includes('\t')) return `'${word.replaceAll("'", "'\\''")}'`;
+  if (printable(word) === word && !word.includes('\n') && !word.includes('\t')) return shellQuote(word);
   const escaped = word.replace(/[\\']/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\t', '\\t');
-  return `$'${escaped.replace(CONTROL_CHARACTERS, escapeCharacter)}'`;
+  return `$'${escaped.replace(CONTROL_CHARACTERS, unicodeEscape)}'`;
 }
 
 /** A path as a user would type it: relative if it is below the current folder. */
@@ -40,8 +40,4 @@ function isInstalled(): boolean {
   if (process.env['npm_execpath'] !== undefined) return false;
   const folders = (process.env['PATH'] ?? '').split(path.delimiter).filter((folder) => folder !== '');
   return folders.some((folder) => existsSync(path.join(folder, 'openlake')));
-}
-
-function escapeCharacter(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

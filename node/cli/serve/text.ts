@@ -1,5 +1,6 @@
 /** The startup message of `openlake serve`: shell exports to paste, and a command to try. */
 import { joinEndpoint } from '../../config/check.ts';
+import { shellQuote } from '../../text/escape.ts';
 import type { Keys } from './keys.ts';
 import type { ServeOptions } from './options.ts';
 
@@ -22,7 +23,7 @@ export function servingText({ folder, bucket, address, readOnly }: ServeOptions,
     `  export AWS_ENDPOINT_URL=http://${joinEndpoint(host, port)}`,
     ...(areKnown
       ? []
-      : [`  export AWS_ACCESS_KEY_ID=${shellWord(keys.accessKey)}`, `  export AWS_SECRET_ACCESS_KEY=${shellWord(keys.secretKey)}`]),
+      : [`  export AWS_ACCESS_KEY_ID=${shellQuote(keys.accessKey)}`, `  export AWS_SECRET_ACCESS_KEY=${shellQuote(keys.secretKey)}`]),
     `  export AWS_REGION=${region} AWS_DEFAULT_REGION=${region} AWS_ALLOW_HTTP=true`,
     // Clients would send it with these credentials, although it belongs to others.
     ...(environment['AWS_SESSION_TOKEN'] ? ['  unset AWS_SESSION_TOKEN'] : []),
@@ -34,8 +35,4 @@ export function servingText({ folder, bucket, address, readOnly }: ServeOptions,
     'Press Ctrl-C to stop. The files are kept.',
     '',
   ].join('\n');
-}
-
-function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,5 +1,6 @@
 /** Object keys in URLs. */
 import type { ControlRequest } from '../../engine/requests.ts';
+import { uriEncode } from '../../text/escape.ts';
 import type { ObjectRequest } from '../operation.ts';
 
 /** The scheme and host that the client used. A proxy that terminates TLS sets `X-Forwarded-Proto`. */
@@ -15,7 +16,5 @@ export function locationOf(request: ObjectRequest): string {
 
 /** Percent-encoding of all but unreserved characters and `/`: what every client's decoder gives back as it was. */
 export function urlEncode(name: string): string {
-  return encodeURIComponent(name)
-    .replaceAll('%2F', '/')
-    .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
+  return uriEncode(name).replaceAll('%2F', '/');
 }

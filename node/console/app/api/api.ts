@@ -2,8 +2,9 @@
 import { S3Client } from '@aws-sdk/client-s3';
 import { STSClient } from '@aws-sdk/client-sts';
 import { CLUSTER_API_VERSION, type ClusterApi } from '../../../cluster-api/contract.ts';
+import { uriEncode } from '../../../text/escape.ts';
 import type { ApiRequest, Connection } from './connection.ts';
-import { type Query, type Service, type SigningCredentials, uriEncode } from './signature.ts';
+import { type Query, type Service, type SigningCredentials } from './signature.ts';
 
 /** A node that takes longer for its status is frozen, and another one is asked. */
 const STATUS_TIMEOUT_MS = 2500;

@@ -2,6 +2,7 @@
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
+import { uriEncode } from '../../../text/escape.ts';
 
 const SERVICES = ['s3', 'iam', 'sts'] as const;
 const DAY_MS = 86_400_000;
@@ -28,10 +29,6 @@ const scopeOf = (timeMs: number, region: string, service: Service): string =>
 
 export function sha256Hex(data: string | Uint8Array): string {
   return bytesToHex(sha256(typeof data === 'string' ? utf8ToBytes(data) : data));
-}
-
-export function uriEncode(text: string): string {
-  return encodeURIComponent(text).replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
 export function queryString(query: Query): string {

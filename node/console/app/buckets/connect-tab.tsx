@@ -4,6 +4,7 @@ import { Info } from 'lucide-react';
 import type { JSX } from 'react';
 import { Link } from 'react-router';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
+import { shellQuote } from '../../../text/escape.ts';
 import { useConsole } from '../session/context.ts';
 import { bucketArn, objectArn, usePermissions } from '../session/permissions.ts';
 import { CodeBlock } from '../ui/copy.tsx';
@@ -23,15 +24,14 @@ type Target = {
 const SECRET = 'openlake-client';
 const LOOPBACK = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\])(:|$)/;
 
-const shell = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`);
 /** A JSON string is also valid in Python and YAML. */
 const quoted = (text: string): string => JSON.stringify(text);
 
 function awsCli({ bucket, prefix, key, mayWrite, endpoint, region }: Target): string {
-  const object = shell(`s3://${bucket}/${key}`);
-  return `export AWS_ENDPOINT_URL=${shell(endpoint)} AWS_REGION=${shell(region)}
+  const object = shellQuote(`s3://${bucket}/${key}`);
+  return `export AWS_ENDPOINT_URL=${shellQuote(endpoint)} AWS_REGION=${shellQuote(region)}
 ${mayWrite ? `echo hello | aws s3 cp - ${object}` : `aws s3 cp ${object} .`}
-aws s3 ls ${shell(`s3://${bucket}/${prefix}`)}`;
+aws s3 ls ${shellQuote(`s3://${bucket}/${prefix}`)}`;
 }
 
 function boto3({ bucket, key, mayWrite, endpoint, region }: Target): string {
@@ -53,8 +53,8 @@ ${mayWrite ? `client.put_from(${object}, b"hello")\n` : ''}print(client.get(${ob
 const secretCommand = ({ endpoint, region }: Target): string => `kubectl create secret generic ${SECRET} \\
   --from-literal=AWS_ACCESS_KEY_ID="$AWS_ACCESS_KEY_ID" \\
   --from-literal=AWS_SECRET_ACCESS_KEY="$AWS_SECRET_ACCESS_KEY" \\
-  --from-literal=${shell(`AWS_ENDPOINT_URL=${endpoint}`)} \\
-  --from-literal=${shell(`AWS_REGION=${region}`)}`;
+  --from-literal=${shellQuote(`AWS_ENDPOINT_URL=${endpoint}`)} \\
+  --from-literal=${shellQuote(`AWS_REGION=${region}`)}`;
 
 /** Kubernetes expands `$(NAME)` in a container's arguments, and reduces `$$` to `$`. */
 const argument = (text: string): string => quoted(text.replaceAll('$', () => '$$'));

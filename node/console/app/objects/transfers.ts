@@ -13,9 +13,9 @@ import {
   UploadPartCommand,
   UploadPartCopyCommand,
 } from '@aws-sdk/client-s3';
+import { uriEncode } from '../../../text/escape.ts';
 import { messageOf } from '../../../text/message-of.ts';
 import { type Api, objectPath } from '../api/api.ts';
-import { uriEncode } from '../api/signature.ts';
 import { notifyError } from '../ui/dialogs.tsx';
 import { formatBytes } from '../ui/format.ts';
 import { attachmentOf, keyProblem } from './keys.ts';

@@ -1,7 +1,8 @@
 /** The settings that extend S3, and that the SDK therefore lacks: quota, cache limits and ETag algorithm. */
+
+import { uriEncode } from '../../../../text/escape.ts';
 import { buildXml, type XmlContent } from '../../../../xml/writer.ts';
 import type { Api } from '../../api/api.ts';
-import { uriEncode } from '../../api/signature.ts';
 import type { Field, Values } from '../fields.tsx';
 import { CACHE_AGE, CACHE_SIZE, COUNT, SIZE } from '../quantities.ts';
 import { fieldsEditor } from './editors.tsx';
