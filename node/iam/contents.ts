@@ -14,13 +14,9 @@ import {
 } from '../identity/identities.ts';
 import { withCurrentPrincipals } from '../identity/people.ts';
 import { uriEncode } from '../text/escape.ts';
+import { formatTimestamp } from '../text/time.ts';
 import type { XmlContent } from '../xml/writer.ts';
 import type { Context } from './operation.ts';
-
-/** `2026-01-31T12:00:00Z` */
-export function time(timeMs: number): string {
-  return new Date(timeMs).toISOString().replace(/\.\d+Z$/, 'Z');
-}
 
 /** A policy comes back as it was put, in the characters that a URL may have (RFC 3986). */
 export function encodeDocument(document: string): string {
@@ -34,7 +30,13 @@ export function tagsContent(tags: readonly Tag[]): XmlContent {
 
 function common(account: string, kind: Kind, entity: Entity, word: string): XmlContent {
   const { path, name, id, createdMs } = entity;
-  return { Path: path, [`${word}Name`]: name, [`${word}Id`]: id, Arn: arnOf(account, kind, entity), CreateDate: time(createdMs) };
+  return {
+    Path: path,
+    [`${word}Name`]: name,
+    [`${word}Id`]: id,
+    Arn: arnOf(account, kind, entity),
+    CreateDate: formatTimestamp(createdMs),
+  };
 }
 
 export function userContent(account: string, user: User): XmlContent {
@@ -61,10 +63,10 @@ export function policyContent(account: string, policy: Policy, identities: Ident
     AttachmentCount: countHolders(identities, policy.id),
     PermissionsBoundaryUsageCount: 0,
     IsAttachable: true,
-    UpdateDate: time(policy.versions.at(-1)?.createdMs ?? policy.createdMs),
+    UpdateDate: formatTimestamp(policy.versions.at(-1)?.createdMs ?? policy.createdMs),
   };
 }
 
 export function versionContent(version: PolicyVersion, { current }: Policy): XmlContent {
-  return { VersionId: `v${version.number}`, IsDefaultVersion: version.number === current, CreateDate: time(version.createdMs) };
+  return { VersionId: `v${version.number}`, IsDefaultVersion: version.number === current, CreateDate: formatTimestamp(version.createdMs) };
 }

@@ -1,4 +1,4 @@
-/** Parses ISO 8601 and RFC 3339 timestamps strictly. `Date.parse` alone accepts almost any text, including February 31. */
+/** Parses ISO 8601 and RFC 3339 timestamps strictly, and formats them. `Date.parse` alone accepts almost any text, including February 31. */
 
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/;
 
@@ -21,4 +21,9 @@ export function readDateTime(text: string): DateTime | undefined {
 export function readTime(text: string): number | undefined {
   const read = readDateTime(text);
   return read?.form === 'complete' ? Math.floor(read.timeMs / 1000) * 1000 : undefined;
+}
+
+/** In UTC and whole seconds, as IAM and Kubernetes write it: `2026-01-31T12:00:00Z`. */
+export function formatTimestamp(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -4,6 +4,7 @@
  * Identical Events are deduplicated for ten minutes. A failed write does not fail the pass.
  */
 import type { KubernetesObject } from '@kubernetes/client-node';
+import { formatTimestamp } from '../../node/text/time.ts';
 import type { KubeClient } from './client.ts';
 import { FIELD_MANAGER } from './patch.ts';
 import { resourcePath, resources } from './resources.ts';
@@ -31,7 +32,7 @@ export function createEventRecorder(
       const oldest = sent.keys().next().value;
       if (sent.size > MAX_CACHED && oldest !== undefined) sent.delete(oldest);
       const { apiVersion, kind, metadata } = about;
-      const at = new Date(now).toISOString().replace(/\.\d+Z$/, 'Z');
+      const at = formatTimestamp(now);
       const body = {
         apiVersion: 'v1',
         kind: 'Event',

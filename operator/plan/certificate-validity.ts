@@ -1,4 +1,6 @@
 /** Evaluates the validity period of a certificate, for peer and S3 certificates alike. */
+
+import { formatTimestamp } from '../../node/text/time.ts';
 import { firstCertificate } from '../../node/tls/peer-certificates.ts';
 import { type Finding, no, yes } from './conditions.ts';
 
@@ -9,22 +11,18 @@ const EXPIRES_SOON = 1 / 6;
 export function checkValidity(certificate: string, at: { readonly nowMs: number; readonly title: string }): Finding {
   const { validFromDate, validToDate } = firstCertificate(certificate);
   const [fromMs, untilMs] = [validFromDate.getTime(), validToDate.getTime()];
-  if (untilMs <= at.nowMs) return no('CertificateExpired', `${at.title} expired at ${instant(untilMs)}: renew it`);
+  if (untilMs <= at.nowMs) return no('CertificateExpired', `${at.title} expired at ${formatTimestamp(untilMs)}: renew it`);
   if (fromMs > at.nowMs)
     return no(
       'CertificateInvalid',
-      `${at.title} is not valid before ${instant(fromMs)}: check for clock skew between the issuer and this cluster`,
+      `${at.title} is not valid before ${formatTimestamp(fromMs)}: check for clock skew between the issuer and this cluster`,
     );
   const isSoon = untilMs - at.nowMs < (untilMs - fromMs) * EXPIRES_SOON;
-  const until = `it is valid until ${instant(untilMs)}`;
+  const until = `it is valid until ${formatTimestamp(untilMs)}`;
   return isSoon ? yes('CertificateExpiresSoon', `${at.title} was not renewed: ${until}`) : yes('CertificatesFound', until);
 }
 
 /** When a certificate expires. */
 export function certificateEnd(certificate: string): string {
-  return instant(firstCertificate(certificate).validToDate.getTime());
-}
-
-function instant(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
+  return formatTimestamp(firstCertificate(certificate).validToDate.getTime());
 }

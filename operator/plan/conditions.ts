@@ -4,6 +4,8 @@
  *
  * A condition keeps its transition time while its status is unchanged, so the status of an idle cluster is never rewritten.
  */
+
+import { formatTimestamp } from '../../node/text/time.ts';
 import { CONDITION_TYPES, type ConditionType, type Reason } from '../api/reasons.ts';
 import type { Condition } from '../api/status.ts';
 
@@ -29,7 +31,7 @@ export function writeConditions(findings: Readonly<Record<ConditionType, Finding
 export function writeCondition(type: ConditionType, { status, reason, message }: Finding, from: ConditionBase): Condition {
   const text = status === 'Unknown' ? 'Unknown' : status ? 'True' : 'False';
   const before = from.previous.find((condition) => condition.type === type);
-  const now = new Date(from.nowMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  const now = formatTimestamp(from.nowMs);
   return {
     type,
     status: text,

@@ -5,8 +5,7 @@
  */
 
 import { type AccessKey, type Identities, ownerOfKey, type User, withEntity } from '../../identity/identities.ts';
-import { readTime } from '../../text/time.ts';
-import { time } from '../contents.ts';
+import { formatTimestamp, readTime } from '../../text/time.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findKey, userOrCaller } from '../find.ts';
 import { type Context, operation } from '../operation.ts';
@@ -35,7 +34,7 @@ const expiration: Parameter<number | undefined> = (form, name) => {
 function withExpiration(accessKey: AccessKey, expiresMs: number | undefined, nowMs: number): AccessKey {
   if (expiresMs === undefined) return accessKey;
   if (expiresMs > nowMs) return { ...accessKey, expiresMs: Number.isFinite(expiresMs) ? expiresMs : undefined };
-  throw new IamError('ValidationError', `Expiration is ${time(expiresMs)}, expected a time after ${time(nowMs)}.`);
+  throw new IamError('ValidationError', `Expiration is ${formatTimestamp(expiresMs)}, expected a time after ${formatTimestamp(nowMs)}.`);
 }
 
 const hasExpired = ({ expiresMs = Number.POSITIVE_INFINITY }: AccessKey, nowMs: number): boolean => expiresMs <= nowMs;
@@ -47,8 +46,8 @@ export function keyContent(user: User, accessKey: AccessKey, nowMs: number): Rec
     UserName: user.name,
     AccessKeyId: id,
     Status: isActive && !hasExpired(accessKey, nowMs) ? 'Active' : 'Inactive',
-    CreateDate: time(createdMs),
-    ...(expiresMs === undefined ? {} : { Expiration: time(expiresMs) }),
+    CreateDate: formatTimestamp(createdMs),
+    ...(expiresMs === undefined ? {} : { Expiration: formatTimestamp(expiresMs) }),
   };
 }
 
@@ -95,7 +94,7 @@ export const accessKeys = [
       const user = keyOwner(context, UserName);
       const changed = withExpiration({ ...findKey(user, AccessKeyId), isActive: Status === 'Active' }, Expiration, context.nowMs);
       if (changed.isActive && hasExpired(changed, context.nowMs)) {
-        const message = `The access key ${AccessKeyId} expired at ${time(changed.expiresMs ?? 0)}. To be active, it needs a later Expiration.`;
+        const message = `The access key ${AccessKeyId} expired at ${formatTimestamp(changed.expiresMs ?? 0)}. To be active, it needs a later Expiration.`;
         throw new IamError('InvalidInput', message);
       }
       const keys = user.keys.map((one) => (one.id === AccessKeyId ? changed : one));
@@ -122,7 +121,7 @@ export const accessKeys = [
       const user = ownerOfKey(identities, AccessKeyId);
       findKey(user, AccessKeyId);
       const { atSeconds, service = 'N/A', region = 'N/A' } = uses.get(AccessKeyId) ?? {};
-      const date = atSeconds === undefined ? {} : { LastUsedDate: time(atSeconds * 1000) };
+      const date = atSeconds === undefined ? {} : { LastUsedDate: formatTimestamp(atSeconds * 1000) };
       return { result: { UserName: user?.name, AccessKeyLastUsed: { ...date, ServiceName: service, Region: region } } };
     },
   }),

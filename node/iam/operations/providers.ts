@@ -1,7 +1,8 @@
 /** The operations on OpenID Connect providers, whose tokens can be exchanged for the temporary credentials of a role. */
 import { arnOf } from '../../identity/arns.ts';
 import { findNamed, listEntities, type Provider, withEntity, withoutEntity } from '../../identity/identities.ts';
-import { tagsContent, time } from '../contents.ts';
+import { formatTimestamp } from '../../text/time.ts';
+import { tagsContent } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findProvider } from '../find.ts';
 import { operation } from '../operation.ts';
@@ -42,7 +43,7 @@ export const providers = [
     run: (input, context) => {
       const { name, clientIds, thumbprints: prints, createdMs, tags: known } = findProvider(context, input.OpenIDConnectProviderArn);
       const lists = { ClientIDList: { member: clientIds }, ThumbprintList: { member: prints } };
-      return { result: { Url: name, ...lists, CreateDate: time(createdMs), ...tagsContent(known) } };
+      return { result: { Url: name, ...lists, CreateDate: formatTimestamp(createdMs), ...tagsContent(known) } };
     },
   }),
   operation({

@@ -4,7 +4,8 @@ import { listEntities, type Role, withEntity, withoutEntity } from '../../identi
 import { findPrincipal, legacyFields } from '../../identity/people.ts';
 import { parseName } from '../../policy/principals.ts';
 import { readTrustPolicy } from '../../policy/trust-policy.ts';
-import { roleContent, tagsContent, time } from '../contents.ts';
+import { formatTimestamp } from '../../text/time.ts';
+import { roleContent, tagsContent } from '../contents.ts';
 import { lengthOf, readDocument } from '../documents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findRole, requireFree, requireNoPolicies } from '../find.ts';
@@ -72,7 +73,7 @@ export const roles = [
       const { identities, uses } = context;
       const role = findRole(identities, RoleName);
       const use = uses.get(role.id);
-      const RoleLastUsed = use === undefined ? {} : { LastUsedDate: time(use.atSeconds * 1000), Region: use.region };
+      const RoleLastUsed = use === undefined ? {} : { LastUsedDate: formatTimestamp(use.atSeconds * 1000), Region: use.region };
       return { result: { Role: { ...roleContent(context, role), ...tagsContent(role.tags), RoleLastUsed } } };
     },
   }),

@@ -2,8 +2,8 @@
 import { sessionArn } from '../../identity/arns.ts';
 import type { Role } from '../../identity/identities.ts';
 import type { Session } from '../../identity/session-token.ts';
+import { formatTimestamp } from '../../text/time.ts';
 import { callerArn } from '../authorization.ts';
-import { time } from '../contents.ts';
 import { readPolicy } from '../documents.ts';
 import { IamError } from '../errors.ts';
 import { findPolicy } from '../find.ts';
@@ -126,5 +126,5 @@ function limitsOf(policy: string | undefined, arns: readonly string[], context: 
 function credentials({ nowMs, makeKeys }: Context, { seconds, ...claims }: Omit<Session, 'untilSeconds'> & { readonly seconds: number }) {
   const untilSeconds = Math.floor(nowMs / 1000) + seconds;
   const { accessKey, secretKey, token } = makeKeys({ ...claims, untilSeconds });
-  return { AccessKeyId: accessKey, SecretAccessKey: secretKey, SessionToken: token, Expiration: time(untilSeconds * 1000) };
+  return { AccessKeyId: accessKey, SecretAccessKey: secretKey, SessionToken: token, Expiration: formatTimestamp(untilSeconds * 1000) };
 }

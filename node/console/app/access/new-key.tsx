@@ -1,6 +1,7 @@
 /** Creates an access key and shows it once. The secret is only ever in the state of the dialog. */
 import { Alert, Button, Group, NativeSelect, Stack, Text } from '@mantine/core';
 import { type JSX, useState } from 'react';
+import { formatTimestamp } from '../../../text/time.ts';
 import type { Api } from '../api/api.ts';
 import { useConsole } from '../session/context.ts';
 import { CodeBlock } from '../ui/copy.tsx';
@@ -18,7 +19,7 @@ export type Key = { readonly id: string; readonly secret: string; readonly token
 
 /** `lifetime`: from `useLifetime`. */
 export function expirationOf(lifetime: string): string {
-  return lifetime === NEVER ? NEVER : new Date(Date.now() + Number(lifetime) * DAY_MS).toISOString().replace(/\.\d+Z$/, 'Z');
+  return lifetime === NEVER ? NEVER : formatTimestamp(Date.now() + Number(lifetime) * DAY_MS);
 }
 
 export function useLifetime(initial = NEVER): readonly [lifetime: string, select: JSX.Element] {
