@@ -1,10 +1,10 @@
 /** `openlake policy`: lists, writes, deletes, attaches and detaches managed policies, through the IAM API. */
 import { parseArgs } from 'node:util';
+import { textTable } from '../text/table.ts';
 import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
-import { textTable } from './text-table.ts';
 
 const HELP = `Usage: openlake policy [NAME] [OPTIONS]
 

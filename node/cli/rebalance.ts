@@ -13,9 +13,9 @@ import { describeStuck, type RebalanceSummary, summarizeRebalance } from '../lay
 import { askReports, decideLayout } from '../main/hosts/layout-decision.ts';
 import { formatDuration } from '../text/duration.ts';
 import { formatSize, readSize, SIZE_FORMS } from '../text/size.ts';
+import { textTable } from '../text/table.ts';
 import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 import { loadRunningConfig } from './running-config.ts';
-import { textTable } from './text-table.ts';
 
 const HELP = `Usage: openlake rebalance plan [--config FILE] [--drive-size SIZE] [--json]
        openlake rebalance status [--config FILE] [--json]

@@ -1,7 +1,7 @@
 /** The output of `openlake recover`: a description of the recovered cluster, or a resource that adopts it. Pure. */
 import path from 'node:path';
 import { describeLostSets, type RecoveredMember, type Recovery } from '../config/layout-recovery.ts';
-import { textTable } from './text-table.ts';
+import { textTable } from '../text/table.ts';
 
 export function formatRecovery(recovery: Recovery): string {
   const { cluster, epoch, members, sets, foundSlots, replaced, decommissioned } = recovery;

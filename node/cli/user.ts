@@ -1,12 +1,12 @@
 /** `openlake user`: lists, creates, changes and deletes users, through the IAM API. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { textTable } from '../text/table.ts';
 import type { XmlElement } from '../xml/reader.ts';
 import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
-import { textTable } from './text-table.ts';
 
 const HELP = `Usage: openlake user [NAME] [OPTIONS]
 

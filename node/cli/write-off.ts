@@ -17,10 +17,10 @@ import { quorums } from '../layout/quorum.ts';
 import { whyNotLost } from '../layout/safety.ts';
 import { whyNotWrittenOff, writeOffConfirmation } from '../layout/write-off.ts';
 import { messageOf } from '../text/message-of.ts';
+import { textTable } from '../text/table.ts';
 import { listLost } from './lost-objects.ts';
 import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 import { loadRunningConfig } from './running-config.ts';
-import { textTable } from './text-table.ts';
 
 const HELP = `Usage: openlake write-off SET [SET ...] [--config FILE]
 

@@ -72,16 +72,3 @@ export function requireKubernetesClient(): void {
   if (major < 22 || (major === 22 && minor < 19))
     throw new LocalError(`Node ${process.versions.node} is too old: the Kubernetes client requires 22.19 or newer`);
 }
-
-/** Text of rows in aligned columns. */
-export function table(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  return rows
-    .map((row) =>
-      row
-        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-        .join('  ')
-        .trimEnd(),
-    )
-    .join('\n');
-}

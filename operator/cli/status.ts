@@ -1,9 +1,10 @@
 /** `openlake status`: shows processes, endpoints, drives and erasure sets of a local cluster. */
 import { count } from '../../node/text/count.ts';
+import { textTable } from '../../node/text/table.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { type DriveReport, localStatus, type NodeReport, type StatusReport } from '../local/status.ts';
 import { describeRdma } from '../plan/health/rdma.ts';
-import { type Command, DATA_OPTION, parseOptions, print, table } from './command.ts';
+import { type Command, DATA_OPTION, parseOptions, print } from './command.ts';
 import { poolLines } from './pool-lines.ts';
 
 export const status: Command = {
@@ -51,12 +52,12 @@ function describe(report: StatusReport): string {
           `unrecoverable: at least ${count(unrecoverable, 'object')} cannot be read: restore from a backup what GET /v1/heal lists, and delete the listed versions`,
         ]),
     '',
-    table([
+    textTable([
       ['NODE', 'ID', 'STATE', 'PID', 'RESTARTS', 'S3', 'ENGINE', 'DRIVES'],
       ...report.nodes.map((node) => nodeRow(node, report.running)),
     ]),
     '',
-    table([
+    textTable([
       ['SET', 'POOL', 'CODING', 'STATE', 'VOTING', 'SHARDS', 'REASON'],
       ...report.sets.map((set) => [
         String(set.id),

@@ -3,8 +3,8 @@
  * access key and are members of one group. Needs `npm run build`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { textTable } from '../../node/cli/text-table.ts';
 import { Semaphore } from '../../node/engine/semaphore.ts';
+import { textTable } from '../../node/text/table.ts';
 import { fourNodes } from '../cluster/four-nodes.ts';
 import { addEmployee, iamCaller, policyOf, textIn } from '../cluster/iam-requests.ts';
 import { processorTimeUs } from './processor-time.ts';

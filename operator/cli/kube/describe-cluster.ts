@@ -1,9 +1,10 @@
 /** Formats a cluster's status for a terminal: first the problems and their impact, then members and erasure sets. */
+
+import { textTable } from '../../../node/text/table.ts';
 import { type ConditionType, type Reason, reasons } from '../../api/reasons.ts';
 import type { ClusterStatus, Condition, MemberStatus } from '../../api/status.ts';
 import type { RawCluster } from '../../observe/observe.ts';
 import { describeProgress } from '../../plan/health/healing.ts';
-import { table } from '../command.ts';
 import { poolLines } from '../pool-lines.ts';
 
 /** The healthy status of each condition. Conditions that are not listed never need attention. */
@@ -84,7 +85,7 @@ function memberLines(members: readonly MemberStatus[]): readonly string[] {
     const progress = healing === undefined ? '' : ` (${describeProgress(healing)})`;
     return [`member ${id}: ${[reason, message].filter(Boolean).join(': ')}${progress}`];
   });
-  return [...table([['ID', 'NODE', 'POD', 'STATE', 'ENGINE', 'RDMA'], ...rows]).split('\n'), ...troubles];
+  return [...textTable([['ID', 'NODE', 'POD', 'STATE', 'ENGINE', 'RDMA'], ...rows]).split('\n'), ...troubles];
 }
 
 function replacedLines({ id, nodeName, incarnation = 0, previousNodes = [] }: MemberStatus): readonly string[] {
