@@ -47,10 +47,6 @@ type DriveRequest = {
   readonly json: boolean;
 };
 
-function bytes(option: string, text: string): number {
-  return sizeOption(option, text);
-}
-
 function parse(words: readonly string[]): DriveRequest {
   const { values, positionals } = parseArgs({
     args: [...words],
@@ -71,7 +67,7 @@ function parse(words: readonly string[]): DriveRequest {
   if (place === undefined || rest.length > 0) {
     throw new Error(`the drive is '${positionals.join(' ')}': expected one directory or block device`);
   }
-  const sizeBytes = bytes('--size', values.size);
+  const sizeBytes = sizeOption('--size', values.size);
   if (sizeBytes < 1 || sizeBytes > LARGEST_RECORD_BYTES) {
     throw new Error(`--size is '${values.size}': expected 1 B to 64 KiB (larger shards are measured by --bulk)`);
   }
@@ -81,9 +77,9 @@ function parse(words: readonly string[]): DriveRequest {
     sizeBytes,
     concurrency: numberOption('--concurrency', values.concurrency, 1),
     bulkCount: numberOption('--bulk', values.bulk),
-    cacheBytes: bytes('--cache', values.cache),
-    indexBytes: bytes('--index', values.index),
-    capacityBytes: values.capacity === undefined ? undefined : bytes('--capacity', values.capacity),
+    cacheBytes: sizeOption('--cache', values.cache),
+    indexBytes: sizeOption('--index', values.index),
+    capacityBytes: values.capacity === undefined ? undefined : sizeOption('--capacity', values.capacity),
     keep: values.keep,
     json: values.json,
   };

@@ -5,12 +5,12 @@ import { constants } from 'node:os';
 import { rootCertificates } from 'node:tls';
 import { type BenchConfig, type BenchReport, interruptCheckpoints, runBench } from '../engine/bench.ts';
 import { prepareFabricEnvironment } from '../runtime/fabric-environment.ts';
-import { messageOf } from '../text/message-of.ts';
 import { readTextLossily } from '../text/text-file.ts';
 import { awsEnvironment } from './aws-environment.ts';
 import { benchDrive } from './bench-drive.ts';
 import { BENCH_HELP, type BenchRequest, parseBenchArguments } from './bench-options.ts';
 import { formatBenchReport, formatProgress, measuredRate } from './bench-report.ts';
+import { asUsage, runCommand, UsageError } from './run-command.ts';
 
 /** Numeric address and Host header of an endpoint. */
 async function resolveEndpoint(url: URL): Promise<BenchConfig['endpoints'][number]> {
@@ -90,15 +90,9 @@ async function main(): Promise<number> {
   const environment = awsEnvironment(process.env);
   const access = environment['AWS_ACCESS_KEY_ID'];
   const secret = environment['AWS_SECRET_ACCESS_KEY'];
-  let request: BenchRequest;
-  try {
-    request = parseBenchArguments(words, { environment, randomSeed: Math.floor(Math.random() * 2 ** 32) });
-    if (access === undefined || secret === undefined) {
-      throw new Error("no credentials: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
-    }
-  } catch (error) {
-    console.error(`openlake bench: ${messageOf(error)}\nTry 'openlake bench --help'.`);
-    return 2;
+  const request = asUsage(() => parseBenchArguments(words, { environment, randomSeed: Math.floor(Math.random() * 2 ** 32) }));
+  if (access === undefined || secret === undefined) {
+    throw new UsageError("no credentials: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
   }
   const receivedSignal = request.checkpoint === undefined ? undefined : cleanUpOnSignal();
   const report = await measure(request, { access, secret });
@@ -117,9 +111,6 @@ async function main(): Promise<number> {
   return errors === 0 && report.violations === 0 ? 0 : 1;
 }
 
-try {
+await runCommand('bench', async () => {
   process.exitCode = await main();
-} catch (error) {
-  console.error(`openlake bench: ${messageOf(error)}`);
-  process.exitCode = 1;
-}
+});

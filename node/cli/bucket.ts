@@ -7,7 +7,7 @@ import { readInteger } from '../text/number.ts';
 import { formatSize } from '../text/size.ts';
 import { textTable } from '../text/table.ts';
 import { CACHE_COLUMNS, type CacheChange, type CacheSummary, cacheCells, cacheNote, changeCache, readCache } from './cache-bucket.ts';
-import { ENDPOINT_OPTIONS, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
+import { ENDPOINT_OPTIONS, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
 import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from './option-values.ts';
 import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 
@@ -212,4 +212,4 @@ async function run({ access, name, quota, cache, etag, namespace, json }: Invoca
   return json ? JSON.stringify({ buckets }) : describe(buckets);
 }
 
-await runCommand({ name: 'bucket', help: HELP, parse: parseArguments, run });
+await runEndpointCommand({ name: 'bucket', help: HELP, parse: parseArguments, run });

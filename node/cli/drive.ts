@@ -3,7 +3,6 @@
  *
  * Exit codes: 0 success, 1 errors were found or the action failed, 2 usage error.
  */
-import { parseArgs } from 'node:util';
 import {
   identifyPlace,
   inspectDrive,
@@ -13,8 +12,8 @@ import {
   verifyDrive,
   wipePlace,
 } from '../engine/drive-tool.ts';
-import { messageOf } from '../text/message-of.ts';
 import { formatInspection, formatPlace, formatRebuilt, formatVerification } from './drive-report.ts';
+import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 
 const HELP = `Usage: openlake drive ACTION PATH [--json]
 
@@ -43,22 +42,22 @@ type Request = {
   readonly json: boolean;
 };
 
-/** The parsed request, or the usage error. */
-function parseWords(words: readonly string[]): Request | string {
-  try {
-    const options = { 'at-start': { type: 'boolean' }, confirm: { type: 'string' }, json: { type: 'boolean' } } as const;
-    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
-    const [word, path, ...more] = positionals;
-    const action = ACTIONS.find((known) => known === word);
-    if (action === undefined) return `the action is '${word ?? ''}': expected ${ACTIONS.slice(0, -1).join(', ')} or ${ACTIONS.at(-1)}`;
-    if (path === undefined || more.length > 0) return `${positionals.length - 1} paths: expected one directory or device`;
-    const atStart = values['at-start'] === true;
-    if (atStart && action !== 'rebuild-index') return '--at-start applies only to rebuild-index';
-    if (values.confirm !== undefined && action !== 'wipe') return '--confirm applies only to wipe';
-    return { action, path, atStart, confirmed: values.confirm, json: values.json === true };
-  } catch (error) {
-    return messageOf(error);
-  }
+/** Throws UsageError. */
+function parseRequest(): Request {
+  const { values, positionals } = parseCommandLine({
+    'at-start': { type: 'boolean' },
+    confirm: { type: 'string' },
+    json: { type: 'boolean' },
+  });
+  const [word, path, ...more] = positionals;
+  const action = ACTIONS.find((known) => known === word);
+  if (action === undefined)
+    throw new UsageError(`the action is '${word ?? ''}': expected ${ACTIONS.slice(0, -1).join(', ')} or ${ACTIONS.at(-1)}`);
+  if (path === undefined || more.length > 0) throw new UsageError(`${positionals.length - 1} paths: expected one directory or device`);
+  const atStart = values['at-start'] === true;
+  if (atStart && action !== 'rebuild-index') throw new UsageError('--at-start applies only to rebuild-index');
+  if (values.confirm !== undefined && action !== 'wipe') throw new UsageError('--confirm applies only to wipe');
+  return { action, path, atStart, confirmed: values.confirm, json: values.json === true };
 }
 
 /** Prints what was found, as text or as JSON. */
@@ -111,17 +110,10 @@ async function main(): Promise<number> {
     console.log(HELP);
     return words.length === 0 ? 2 : 0;
   }
-  const request = parseWords(words);
-  if (typeof request === 'string') {
-    console.error(`openlake drive: ${request}\nTry 'openlake drive --help'.`);
-    return 2;
-  }
+  const request = parseRequest();
   return await runs[request.action](request);
 }
 
-try {
+await runCommand('drive', async () => {
   process.exitCode = await main();
-} catch (error) {
-  console.error(`openlake drive: ${messageOf(error)}`);
-  process.exitCode = 1;
-}
+});

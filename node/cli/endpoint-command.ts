@@ -1,7 +1,7 @@
-/** Shared options, help, error handling and exit codes of the commands that need only an S3 endpoint and credentials. */
+/** Shared options and help of the commands that need only an S3 endpoint and credentials. */
 
 import { Semaphore } from '../engine/semaphore.ts';
-import { messageOf } from '../text/message-of.ts';
+import { asUsage, runCommand, UsageError } from './run-command.ts';
 
 export const FLAG = { type: 'boolean', default: false } as const;
 export const ENDPOINT_OPTIONS = { endpoint: { type: 'string' }, region: { type: 'string' }, json: FLAG } as const;
@@ -26,26 +26,15 @@ type EndpointCommand<Invocation> = {
 };
 
 /** Runs the command with the arguments of this process, and sets its exit code. */
-export async function runCommand<Invocation>({ name, help, once = [], parse, run }: EndpointCommand<Invocation>): Promise<void> {
+export async function runEndpointCommand<Invocation>({ name, help, once = [], parse, run }: EndpointCommand<Invocation>): Promise<void> {
   const words = process.argv.slice(2);
   if (words.includes('--help') || words.includes('-h')) return console.log(`${help}\n${ENDPOINT_HELP}`);
-  let invocation: Invocation;
-  try {
+  await runCommand(name, async () => {
     const repeated = once.find((option) => words.filter((word) => word.split('=', 1)[0] === `--${option}`).length > 1);
-    if (repeated !== undefined) throw new Error(`--${repeated} can be given only once`);
-    invocation = parse(words);
-  } catch (error) {
-    console.error(`openlake ${name}: ${messageOf(error)}\nTry 'openlake ${name} --help'.`);
-    process.exitCode = 2;
-    return;
-  }
-  try {
-    const text = await run(invocation);
+    if (repeated !== undefined) throw new UsageError(`--${repeated} can be given only once`);
+    const text = await run(asUsage(() => parse(words)));
     if (text !== '') console.log(text);
-  } catch (error) {
-    console.error(`openlake ${name}: ${messageOf(error)}`);
-    process.exitCode = 1;
-  }
+  });
 }
 
 /** Which of some options was given. Throws if several were. */

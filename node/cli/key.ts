@@ -6,7 +6,7 @@ import { readDuration } from '../text/duration.ts';
 import { textTable } from '../text/table.ts';
 import { readDateTime } from '../text/time.ts';
 import type { XmlElement } from '../xml/reader.ts';
-import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
+import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { durationOption } from './option-values.ts';
 import { s3Access } from './s3-request.ts';
@@ -138,4 +138,4 @@ function parse(words: readonly string[]): Invocation {
   };
 }
 
-await runCommand({ name: 'key', help: HELP, once: ['disable', 'enable', 'delete'], parse, run });
+await runEndpointCommand({ name: 'key', help: HELP, once: ['disable', 'enable', 'delete'], parse, run });

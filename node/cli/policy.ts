@@ -1,7 +1,7 @@
 /** `openlake policy`: lists, writes, deletes, attaches and detaches managed policies, through the IAM API. */
 import { parseArgs } from 'node:util';
 import { textTable } from '../text/table.ts';
-import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
+import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
 import { IamClient } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
@@ -135,4 +135,4 @@ function parse(words: readonly string[]): Invocation {
   };
 }
 
-await runCommand({ name: 'policy', help: HELP, once: ['file'], parse, run });
+await runEndpointCommand({ name: 'policy', help: HELP, once: ['file'], parse, run });

@@ -1,4 +1,4 @@
-/** Argument parsing and exit codes of the subcommands that read drives or a node's file: 1 for a failure, 2 for a usage error. */
+/** Argument parsing and exit codes of the subcommands: 1 for a failure, 2 for a usage error. */
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { messageOf } from '../text/message-of.ts';
 
@@ -7,13 +7,18 @@ export class UsageError extends Error {}
 type OptionsConfig = NonNullable<ParseArgsConfig['options']>;
 type Parsed<Options extends OptionsConfig> = ReturnType<typeof parseArgs<{ options: Options; allowPositionals: true }>>;
 
-/** The options and positional arguments of this process. */
-export function parseCommandLine<Options extends OptionsConfig>(options: Options): Parsed<Options> {
+/** Calls `parse`, and turns whatever it throws into a UsageError. */
+export function asUsage<Result>(parse: () => Result): Result {
   try {
-    return parseArgs({ options, allowPositionals: true });
+    return parse();
   } catch (error) {
     throw new UsageError(messageOf(error));
   }
+}
+
+/** The options and positional arguments of this process. */
+export function parseCommandLine<Options extends OptionsConfig>(options: Options): Parsed<Options> {
+  return asUsage(() => parseArgs({ options, allowPositionals: true }));
 }
 
 /** Runs `openlake NAME`, and reports its failure. */

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { textTable } from '../text/table.ts';
 import type { XmlElement } from '../xml/reader.ts';
-import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
+import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
@@ -176,4 +176,4 @@ function parse(words: readonly string[]): Invocation {
   };
 }
 
-await runCommand({ name: 'user', help: HELP, once: ['leave-group', 'delete-key'], parse, run });
+await runEndpointCommand({ name: 'user', help: HELP, once: ['leave-group', 'delete-key'], parse, run });
