@@ -1,7 +1,7 @@
 /** Reads the bucket settings that the cluster API depends on. Each read asks a quorum, so a list of many buckets reuses recent results. */
 import type { ResourcePolicies } from '../engine/addon.ts';
 import { monotonicMs } from '../engine/clock.ts';
-import { EngineError } from '../engine/errors.ts';
+import { unless } from '../engine/errors.ts';
 import type { BucketRow, Primitives } from '../engine/primitives.ts';
 import { Semaphore } from '../engine/semaphore.ts';
 import { ACCESS_SETTING } from '../s3/settings/ownership.ts';
@@ -14,16 +14,7 @@ const CONCURRENT_BUCKETS = 32;
 
 /** Undefined also if the bucket does not exist. */
 export async function settingOf(primitives: Primitives, bucket: string, name: string): Promise<string | undefined> {
-  return (await unlessMissing(primitives.readBucketSettings(bucket, name)))?.text;
-}
-
-export async function unlessMissing<Result>(read: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await read;
-  } catch (error) {
-    if (error instanceof EngineError && error.code === 'NoSuchBucket') return undefined;
-    throw error;
-  }
+  return (await unless(['NoSuchBucket'], primitives.readBucketSettings(bucket, name)))?.text;
 }
 
 /** Undefined if the bucket has neither a policy nor an ACL. */

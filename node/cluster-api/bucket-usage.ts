@@ -1,6 +1,7 @@
 /** ListBucketUsage: the buckets that the caller may use or see, with the sizes of those that they may list. */
 import { evaluate, isAllowed } from '../engine/access.ts';
 import type { AccessTerms, ResourcePolicies, BucketUsage as StoredUsage } from '../engine/addon.ts';
+import { unless } from '../engine/errors.ts';
 import type { BucketRow, Primitives } from '../engine/primitives.ts';
 import { s3Arn } from '../s3/access/authorization.ts';
 import { NAMESPACE_SETTING } from '../s3/namespace/setting-authors.ts';
@@ -10,7 +11,7 @@ import { LOCK_SETTING } from '../s3/settings/object-lock.ts';
 import { ACCESS_SETTING, parseAccess } from '../s3/settings/ownership.ts';
 import { PUBLIC_ACCESS_SETTING } from '../s3/settings/public-access-block.ts';
 import { accessTo, type BucketAccess, foldersIn } from './bucket-access.ts';
-import { BucketCache, policiesOf, settingOf, unlessMissing } from './bucket-settings.ts';
+import { BucketCache, policiesOf, settingOf } from './bucket-settings.ts';
 import { type BucketUsage, type ClusterApi, STATUS_ACTION } from './contract.ts';
 
 type Output = ClusterApi['ListBucketUsage']['output'];
@@ -52,7 +53,7 @@ export class BucketUsages {
     const access = seesAll ? rows.map((): BucketAccess => 'list') : await accessTo(terms, withPolicies);
     const usable = rows.filter((_, index) => access[index] !== 'none');
     const [usage, namespaces] = await Promise.all([
-      usable.length > 0 || seesNames ? unlessMissing(this.#primitives.usage(named)) : undefined,
+      usable.length > 0 || seesNames ? unless(['NoSuchBucket'], this.#primitives.usage(named)) : undefined,
       this.#namespaces.of(usable),
     ]);
     const sizes = new Map(usage?.buckets.map((one) => [one.name, one]));
@@ -106,7 +107,7 @@ export class BucketUsages {
     const settings: string[] = (await Promise.all(reads)).flat();
     if (isCache && isAllowed(terms, permission('s3:GetBucketCacheConfiguration'))) settings.unshift('cache');
     if (!isUsable && !isAllowed(terms, permission('s3:GetBucketVersioning'))) return { settings };
-    return { settings, versioning: (await unlessMissing(this.#primitives.readVersioning(name))) ?? 'Off' };
+    return { settings, versioning: (await unless(['NoSuchBucket'], this.#primitives.readVersioning(name))) ?? 'Off' };
   }
 }
 

@@ -2,6 +2,7 @@
 import { evaluate } from '../engine/access.ts';
 import type { AccessTerms, Permission, ResourcePolicies } from '../engine/addon.ts';
 import { yieldToEventLoop } from '../engine/clock.ts';
+import { unless } from '../engine/errors.ts';
 import { resourceTagContext } from '../iam/authorization.ts';
 import { IamError } from '../iam/errors.ts';
 import { policyOfArn } from '../iam/find.ts';
@@ -11,7 +12,7 @@ import { findNamed, type Identities, type Tag } from '../identity/identities.ts'
 import { hasExistingTags } from '../policy/condition-keys.ts';
 import { s3Arn, storedTags, withObjectTags } from '../s3/access/authorization.ts';
 import { RESERVED_PREFIX } from '../s3/access/reserved-buckets.ts';
-import { policiesOf, unlessMissing } from './bucket-settings.ts';
+import { policiesOf } from './bucket-settings.ts';
 import type { ClusterService, Principal } from './caller.ts';
 import type { ClusterApi, PermissionQuery, PermissionResult } from './contract.ts';
 import { instancesOf } from './examples.ts';
@@ -111,7 +112,7 @@ async function decideS3(asked: Permission, check: Check): Promise<Verdict> {
   const resource = await check.policies(bucket);
   const readsTags = hasExistingTags(asked.action) && evaluate({ ...check.principal.terms, resource }, [permission])[0]?.readsObjectTags;
   if (key === undefined || readsTags !== true) return evaluated(check, permission, resource);
-  const tags = await unlessMissing(storedTags(check.service.primitives, { bucket, key }));
+  const tags = await unless(['NoSuchBucket'], storedTags(check.service.primitives, { bucket, key }));
   return evaluated(check, withObjectTags(permission, tags ?? []), resource);
 }
 

@@ -61,3 +61,16 @@ export class EngineError extends Error {
     this.marker = marker;
   }
 }
+
+/** The codes of a conditional write that another one overtook. */
+export const LOST_RACE: readonly EngineErrorCode[] = ['PreconditionFailed', 'ConditionalRequestConflict'];
+
+/** Undefined if the data plane rejects with one of these codes, or with `any` of its codes. */
+export async function unless<Result>(codes: readonly EngineErrorCode[] | 'any', work: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof EngineError && (codes === 'any' || codes.includes(error.code))) return undefined;
+    throw error;
+  }
+}

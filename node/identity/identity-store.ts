@@ -7,11 +7,11 @@
  */
 import { randomInt } from 'node:crypto';
 import { pause } from '../engine/clock.ts';
-import { EngineError } from '../engine/errors.ts';
+import { EngineError, unless } from '../engine/errors.ts';
 import type { Identities } from './identities.ts';
 import { DEFAULT_LIMIT_BYTES } from './store/capacity.ts';
 import { Committer } from './store/committer.ts';
-import { HiddenSettings, type StorePrimitives, unless } from './store/hidden-settings.ts';
+import { HiddenSettings, type StorePrimitives } from './store/hidden-settings.ts';
 import { type State, WHOLE_DOCUMENT } from './store/legacy-document.ts';
 import { Records } from './store/records.ts';
 import { Replica } from './store/replica.ts';

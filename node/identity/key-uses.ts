@@ -4,8 +4,9 @@
  * costs little however many there are.
  */
 import { createHash } from 'node:crypto';
+import { unless } from '../engine/errors.ts';
 import { Semaphore } from '../engine/semaphore.ts';
-import { HiddenSettings, type Place, pack, type StorePrimitives, unless, unpack } from './store/hidden-settings.ts';
+import { HiddenSettings, type Place, pack, type StorePrimitives, unpack } from './store/hidden-settings.ts';
 
 /** Below cluster version 3, all entries are in one document. Afterwards it still answers for keys that have not been used since. */
 const LEGACY: Place = { bucket: 'uses', setting: 'uses' };

@@ -1,11 +1,11 @@
 /** Commits edits by compare-and-swap on the root. The edits that queue up on a node during one write share the next (group commit). */
 import { isDeepStrictEqual } from 'node:util';
-import { EngineError } from '../../engine/errors.ts';
+import { EngineError, unless } from '../../engine/errors.ts';
 import { type Difference, differences, type Identities } from '../identities.ts';
 import { recordsOf } from '../signers.ts';
 import { IdentitiesFullError, isAddition, isSmall, requireCapacity } from './capacity.ts';
 import { checkpoint, migrate } from './checkpoints.ts';
-import { conflict, type HiddenSettings, unless } from './hidden-settings.ts';
+import { conflict, type HiddenSettings } from './hidden-settings.ts';
 import { encodeDocument, mergeTasks, type State } from './legacy-document.ts';
 import { emptyLayout, logEntries } from './pages.ts';
 import type { Records } from './records.ts';

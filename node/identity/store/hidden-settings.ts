@@ -1,6 +1,6 @@
 /** Compare-and-swap on the settings of hidden buckets, in which everything about identities is stored. */
 import { deflateRawSync, inflateRawSync, type ZlibOptions } from 'node:zlib';
-import { EngineError, type EngineErrorCode } from '../../engine/errors.ts';
+import { EngineError, LOST_RACE, unless } from '../../engine/errors.ts';
 import type { BucketSettings, Primitives } from '../../engine/primitives.ts';
 
 const HIDDEN = '.openlake.';
@@ -36,7 +36,7 @@ export class HiddenSettings {
 
   /** Also succeeds if the bucket exists. */
   async createBucket(bucket: string): Promise<void> {
-    await retried(() => unless(['PreconditionFailed', 'ConditionalRequestConflict'], this.#primitives.createBucket(HIDDEN + bucket)));
+    await retried(() => unless(LOST_RACE, this.#primitives.createBucket(HIDDEN + bucket)));
   }
 
   /** False: the bucket is not empty. */
@@ -54,7 +54,7 @@ export class HiddenSettings {
   async replace({ bucket, setting }: Place, etag: string | undefined, text: string): Promise<boolean> {
     const condition = etag === undefined ? ({ kind: 'absent' } as const) : ({ kind: 'matches', etag } as const);
     const write = this.#primitives.writeBucketSettings(HIDDEN + bucket, setting, text, condition).then(() => true);
-    return (await unless(['PreconditionFailed', 'ConditionalRequestConflict'], write)) ?? false;
+    return (await unless(LOST_RACE, write)) ?? false;
   }
 
   /**
@@ -86,16 +86,6 @@ async function retried<Result>(write: () => Promise<Result>): Promise<Result> {
 
 export function conflict(): EngineError {
   return new EngineError('ConditionalRequestConflict', 'Too many concurrent changes of identities. Try again.');
-}
-
-/** Undefined if the data plane rejects with one of these codes, or with `any` of its codes. */
-export async function unless<Result>(codes: readonly EngineErrorCode[] | 'any', work: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (error instanceof EngineError && (codes === 'any' || codes.includes(error.code))) return undefined;
-    throw error;
-  }
 }
 
 /** JSON, deflated, in Base64. */

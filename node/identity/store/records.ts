@@ -2,9 +2,11 @@
  * Writes signer records (signers.ts). Each names the change from which it derives and is only ever replaced, conditionally, by a later one. So any
  * number of nodes can write a record, and a late writer never restores withdrawn permissions.
  */
+
+import { unless } from '../../engine/errors.ts';
 import { Semaphore } from '../../engine/semaphore.ts';
 import { changeOfSigner, isKey, type Signer, signerOf, signerText } from '../signers.ts';
-import { type HiddenSettings, MAX_SETTING_BYTES, type Place, unless } from './hidden-settings.ts';
+import { type HiddenSettings, MAX_SETTING_BYTES, type Place } from './hidden-settings.ts';
 import type { State } from './legacy-document.ts';
 
 /** Twice the batch of one task, so that a large task leaves room for others. */

@@ -3,8 +3,8 @@
  * writer, and a writer looks up its own instead of failing the call or applying an edit twice.
  */
 import { randomBytes } from 'node:crypto';
-import { EngineError } from '../../engine/errors.ts';
-import { type HiddenSettings, unless } from './hidden-settings.ts';
+import { EngineError, unless } from '../../engine/errors.ts';
+import { type HiddenSettings } from './hidden-settings.ts';
 import { decodeRoot, isRoot, ROOT, type Root } from './root.ts';
 
 const MAX_RECEIPTS = 16;

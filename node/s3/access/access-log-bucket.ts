@@ -7,7 +7,7 @@
  */
 import type { LogTarget } from '../../engine/addon.ts';
 import { pause } from '../../engine/clock.ts';
-import { EngineError } from '../../engine/errors.ts';
+import { EngineError, LOST_RACE } from '../../engine/errors.ts';
 import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
 import type { ControlReply } from '../../engine/requests.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
@@ -33,8 +33,7 @@ export async function answerLogTarget({ bucket, prefix }: LogTarget, cluster: Cl
       return await verify(bucket, `${bucket}/${encodeURI(prefix)}`, cluster);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
-      const isRace = error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict';
-      if (!isRace || attempt === ATTEMPTS) return { status: 503, headers: {}, body: error.message };
+      if (!LOST_RACE.includes(error.code) || attempt === ATTEMPTS) return { status: 503, headers: {}, body: error.message };
     }
   }
 }

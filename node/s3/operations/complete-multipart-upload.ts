@@ -1,5 +1,5 @@
 /** CompleteMultipartUpload: assembles the listed parts, in order, into the object. */
-import { EngineError } from '../../engine/errors.ts';
+import { EngineError, unless } from '../../engine/errors.ts';
 import { CHECKSUM_ALGORITHMS, type ChecksumKind, type ChecksumType } from '../../engine/list-page.ts';
 import { ALL_PARTS, type Checksum, type Condition, type ObjectHead, type PartList, type UploadPlace } from '../../engine/primitives.ts';
 import type { XmlElement } from '../../xml/reader.ts';
@@ -182,10 +182,5 @@ function requireChecksums(parts: readonly Part[], kind: ChecksumKind | undefined
 
 /** Undefined if the upload is no longer in progress. */
 async function findUpload(place: UploadPlace, { primitives }: S3Service): Promise<PartList | undefined> {
-  try {
-    return await primitives.listParts(place, ALL_PARTS);
-  } catch (error) {
-    if (error instanceof EngineError && error.code === 'NoSuchUpload') return undefined;
-    throw error;
-  }
+  return await unless(['NoSuchUpload'], primitives.listParts(place, ALL_PARTS));
 }

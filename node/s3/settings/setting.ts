@@ -1,5 +1,5 @@
 /** What every bucket setting is built from. CONTRIBUTING.md, "Add a bucket setting", has the steps. */
-import { EngineError } from '../../engine/errors.ts';
+import { EngineError, LOST_RACE } from '../../engine/errors.ts';
 import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
 import { S3Error, type S3ErrorCode } from '../errors.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
@@ -64,7 +64,7 @@ export async function writeIfUnchanged(
     await primitives.writeBucketSettings(bucket, setting, text, unchanged);
     return true;
   } catch (error) {
-    if (error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict')) return false;
+    if (error instanceof EngineError && LOST_RACE.includes(error.code)) return false;
     throw error;
   }
 }
