@@ -1,5 +1,6 @@
 /** Requests that a caller's policies suggest. They are only candidates: the evaluator decides each. */
 import type { AccessTerms } from '../engine/addon.ts';
+import { S3_ARN_START } from '../policy/wildcards.ts';
 import { escapedLines } from '../text/lines.ts';
 import type { PermissionQuery } from './contract.ts';
 
@@ -7,8 +8,6 @@ import type { PermissionQuery } from './contract.ts';
 const MAX_EXAMPLES = 32;
 /** What a wildcard is replaced with. */
 const SOME_NAME = 'x';
-/** The region and the account in the ARN of a bucket are empty, which `*` matches too. */
-const ANY_REGION = /^arn:aws:(s3|\*):\**:\**:/;
 const TOKEN = /\$\{([^},]*)(?:,\s*'([^']*)')?[^}]*\}|[*?]|./gs;
 
 type Caller = Pick<AccessTerms, 'principal' | 'contextEntries'>;
@@ -57,7 +56,7 @@ export function resourceExamples(statements: string, caller: Caller): readonly E
   const excepted = escapedLines.values(own, 'resource-not');
   const others = excepted.length === 0 ? [] : ['*', ...excepted];
   return [...escapedLines.values(own, 'resource'), ...others].map((resource) =>
-    exampleOf(resource.replace(ANY_REGION, 'arn:aws:s3:::'), caller),
+    exampleOf(resource.replace(S3_ARN_START, 'arn:aws:s3:::'), caller),
   );
 }
 

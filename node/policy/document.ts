@@ -49,6 +49,13 @@ export function readDocument(text: string): Document {
   };
 }
 
+/** Throws a PolicyError with this message if two statements have the same Sid. */
+export function requireUniqueSids(statements: readonly RawStatement[], message: string): void {
+  const ids = statements.flatMap(({ sid }) => (sid === undefined || sid === '' ? [] : [sid]));
+  const repeated = ids.find((id, index) => ids.indexOf(id) !== index);
+  if (repeated !== undefined) throw new PolicyError(message, `The Sid "${repeated}" appears twice.`);
+}
+
 function readStatement(value: Json, place: string): RawStatement {
   if (!isObject(value)) throw new PolicyError('Invalid policy syntax.', `${place} is ${shown(value)}, expected an object.`);
   refuseOthers(value, STATEMENT_FIELDS, place);

@@ -2,7 +2,7 @@
 
 import { isObject } from '../text/json.ts';
 import { readConditions } from './conditions.ts';
-import { type Document, type Field, type RawStatement, readDocument, shown, textsOf } from './document.ts';
+import { type Document, type Field, type RawStatement, readDocument, requireUniqueSids, shown, textsOf } from './document.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Choice, Condition, Statement } from './statement.ts';
 
@@ -30,10 +30,7 @@ export type TrustStatement = {
 /** The statements of a document. Throws PolicyError for the first thing that is wrong. */
 export function readTrustPolicy(text: string): readonly TrustStatement[] {
   const { statements, hasVariables } = read(text);
-  const ids = statements.flatMap(({ sid }) => (sid === undefined || sid === '' ? [] : [sid]));
-  const repeated = ids.find((id, index) => ids.indexOf(id) !== index);
-  if (repeated !== undefined)
-    throw new PolicyError('The Statement Ids in the policy are not unique', `The Sid "${repeated}" appears twice.`);
+  requireUniqueSids(statements, 'The Statement Ids in the policy are not unique');
   return statements.map((statement) => readStatement(statement, hasVariables));
 }
 

@@ -2,7 +2,7 @@
 import { actionsOf } from './actions.ts';
 import { findKey, requireSupported } from './condition-keys.ts';
 import { readConditions } from './conditions.ts';
-import { type Field, type RawStatement, readDocument, textsOf } from './document.ts';
+import { type Field, type RawStatement, readDocument, requireUniqueSids, textsOf } from './document.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Choice, Statement } from './statement.ts';
 import { readVariables } from './variables.ts';
@@ -10,11 +10,7 @@ import { readVariables } from './variables.ts';
 /** The statements, which have no principal. Throws PolicyError for the first problem. */
 export function readUserPolicy(text: string): readonly Statement[] {
   const { statements, hasVariables } = inWordsOfIam(() => readDocument(text));
-  const ids = statements.flatMap(({ sid }) => (sid === undefined || sid === '' ? [] : [sid]));
-  const repeated = ids.find((id, index) => ids.indexOf(id) !== index);
-  if (repeated !== undefined) {
-    throw new PolicyError('Statement IDs (SID) in a single policy must be unique.', `The Sid "${repeated}" appears twice.`);
-  }
+  requireUniqueSids(statements, 'Statement IDs (SID) in a single policy must be unique.');
   return statements.map((statement) => readStatement(statement, hasVariables));
 }
 

@@ -1,5 +1,8 @@
 /** Wildcard matching for policies: `*` matches any text, `?` one character. */
 
+/** The ARN of a bucket or an object, up to the bucket's name. Its region and account are empty, which `*` matches too. */
+export const S3_ARN_START = /^arn:aws:(s3|\*):\**:\**:/;
+
 /**
  * Whether a text fits a pattern. Not a regular expression, since users write the patterns: after a mismatch only the last `*` takes one more
  * character, which is enough. The texts are names of actions, so the time is linear in the pattern, plus the square of a short name.

@@ -5,7 +5,7 @@ import { actionsOf, S3_ACTION_NAMES } from '../../../policy/actions.ts';
 import { findKey } from '../../../policy/condition-keys.ts';
 import { type Field, type RawStatement, readDocument, textsOf } from '../../../policy/document.ts';
 import { IDENTITY_ACTION_NAMES } from '../../../policy/identity-actions.ts';
-import { fits } from '../../../policy/wildcards.ts';
+import { fits, S3_ARN_START } from '../../../policy/wildcards.ts';
 import { isObject } from '../../../text/json.ts';
 
 export const ACTION_NAMES = [...S3_ACTION_NAMES, ...IDENTITY_ACTION_NAMES, 'kms:Decrypt', 'kms:GenerateDataKey', STATUS_ACTION];
@@ -51,7 +51,7 @@ function resourceWarning(resource: string, account: string): string | undefined 
     return never(`names no service of OpenLake, expected one of ${SERVICES.join(', ')}.`);
   const ofIam = service === 'iam' ? iamArnProblem(resource, account) : undefined;
   if (service !== 's3') return ofIam && never(ofIam);
-  if (!/^arn:aws:s3:\**:\**:/.test(resource)) return never(`has a region or an account, expected ${S3_ARN}BUCKET.`);
+  if (!S3_ARN_START.test(resource)) return never(`has a region or an account, expected ${S3_ARN}BUCKET.`);
   const [bucket = '', ...path] = resource
     .replace(/\$\{[^}]*\}/g, '?')
     .split(':')
