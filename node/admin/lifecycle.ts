@@ -1,11 +1,12 @@
 /** What lifecycle rules removed in the sets that drives of this node lead, from the engine's counters. */
 import type { EngineStatus } from '../engine/addon.ts';
+import { counterOf } from './heal.ts';
 import type { LifecycleView } from './schemas.ts';
 
 /** The response of GET /v1/lifecycle. It omits drives that have not led their set since the start. */
 export function viewLifecycle({ drives }: Pick<EngineStatus, 'drives'>): LifecycleView {
   const views = drives.map((drive) => {
-    const counter = (name: string): number => drive.counters.find((candidate) => candidate.name === `lifecycle_${name}`)?.value ?? 0;
+    const counter = (name: string): number => counterOf(drive, `lifecycle_${name}`);
     const endedMs = counter('ended_ms');
     return {
       index: drive.index,

@@ -88,8 +88,7 @@ export const pathPrefix: Check = (value, field) => {
 
 export const policyPath: Check = (value, field) => {
   checkLength(value, field, { most: 512 });
-  const pattern = '((/[A-Za-z0-9\\.,\\+@=_-]+)*)/';
-  if (!new RegExp(`^${pattern}$`).test(value)) throw invalidValue(field, `Member must satisfy regular expression pattern: ${pattern}`);
+  checkPattern(value, field, '((/[A-Za-z0-9\\.,\\+@=_-]+)*)/');
 };
 
 export const document: Check = (value, field) => {
@@ -101,8 +100,7 @@ export const document: Check = (value, field) => {
 
 export const description: Check = (value, field) => {
   checkLength(value, field, { most: 1000 });
-  const pattern = '[\\u0009\\u000A\\u000D\\u0020-\\u007E\\u00A1-\\u00FF]*';
-  if (!new RegExp(`^${pattern}$`).test(value)) throw invalidValue(field, `Member must satisfy regular expression pattern: ${pattern}`);
+  checkPattern(value, field, '[\\u0009\\u000A\\u000D\\u0020-\\u007E\\u00A1-\\u00FF]*');
 };
 
 export const accessKeyId: Check = (value, field) => {
@@ -116,10 +114,7 @@ export const arn: Check = (value, field) => {
   if (!value.startsWith('arn:')) throw new IamError('ValidationError', `ARN ${value} is not valid.`);
 };
 
-export const versionId: Check = (value, field) => {
-  const pattern = 'v[1-9][0-9]*(\\.[A-Za-z0-9-]*)?';
-  if (!new RegExp(`^${pattern}$`).test(value)) throw invalidValue(field, `Member must satisfy regular expression pattern: ${pattern}`);
-};
+export const versionId: Check = (value, field) => checkPattern(value, field, 'v[1-9][0-9]*(\\.[A-Za-z0-9-]*)?');
 
 /** The name of a role session. */
 export const sessionName: Check = (value, field) => {

@@ -3,6 +3,7 @@
  * flight and one per interval, whether it succeeds or fails.
  */
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
+import { messageOf } from '../text/message-of.ts';
 
 const TIMEOUT_MS = 5_000;
 const MIN_INTERVAL_MS = 10_000;
@@ -65,7 +66,7 @@ export class KeySetCache {
       this.#cached = { keys: parseKeySet(await this.#fetch(AbortSignal.timeout(TIMEOUT_MS))), atMs };
       this.#failure = undefined;
     } catch (error) {
-      this.#failure = error instanceof Error ? error.message : String(error);
+      this.#failure = messageOf(error);
     }
   }
 }

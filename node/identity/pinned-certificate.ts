@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
+import { toPem } from '../tls/pem.ts';
 
 /** Node's error codes for a chain that ends at no trusted CA. */
 const UNKNOWN_CA_CODES = [
@@ -29,7 +30,7 @@ export async function findPinned(url: string, thumbprints: readonly string[], si
     await once(socket, 'secureConnect', { signal });
     const wanted = thumbprints.map((print) => print.toLowerCase());
     const found = chainOf(socket.getPeerCertificate(true)).find(({ raw }) => wanted.includes(thumbprintOf(raw)));
-    return found === undefined ? undefined : pemOf(found.raw);
+    return found === undefined ? undefined : toPem({ label: 'CERTIFICATE', der: found.raw });
   } finally {
     socket.destroy();
   }
@@ -45,9 +46,4 @@ function chainOf(certificate: DetailedPeerCertificate): readonly DetailedPeerCer
   const chain: DetailedPeerCertificate[] = [];
   for (let next = certificate; next?.raw !== undefined && !chain.includes(next); next = next.issuerCertificate) chain.push(next);
   return chain;
-}
-
-function pemOf(certificate: Buffer): string {
-  const lines = certificate.toString('base64').match(/.{1,64}/g) ?? [];
-  return ['-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----', ''].join('\n');
 }

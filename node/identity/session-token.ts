@@ -2,10 +2,10 @@
  * Issues temporary credentials: an access key, a secret key, and a session token that names the principal. The token is self-contained
  * (`native/http/src/auth/session_token.rs` describes and reads it), so no node stores sessions.
  */
-import { createHmac, randomInt } from 'node:crypto';
+import { createHmac } from 'node:crypto';
+import { randomLetters } from '../names/access-keys.ts';
 import { encodeHeader } from '../policy/statement.ts';
 
-const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 const SECRET_DIGITS = 40;
 
 export type Session = {
@@ -24,8 +24,7 @@ export type TemporaryKeys = { readonly accessKey: string; readonly secretKey: st
 
 /** New keys for a session. `ownerSecretKey`: the first secret key of the configuration. */
 export function issueTemporaryCredentials(session: Session, ownerSecretKey: string): TemporaryKeys {
-  const letters = Array.from({ length: 16 }, () => LETTERS.charAt(randomInt(LETTERS.length)));
-  return signSession(session, `ASIA${letters.join('')}`, ownerSecretKey);
+  return signSession(session, `ASIA${randomLetters(16)}`, ownerSecretKey);
 }
 
 /** The keys that belong to an access key. Pure. */

@@ -1,5 +1,6 @@
 /** Validates the tokens of OpenID providers (JSON Web Tokens), with which pods, pipelines and people authenticate. */
 import { decodeJwt, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { messageOf } from '../text/message-of.ts';
 import { findNamed, type Identities, type Provider } from './identities.ts';
 import { type KeySet, KeySetCache, KeySetUnavailableError } from './key-set-cache.ts';
 
@@ -154,7 +155,7 @@ function invalidClaim(name: string, value: unknown, expected: string): WebTokenE
 
 /** Token and keys both come from outside. For a weak or malformed key, the library throws errors of WebCrypto instead of its own. */
 function problemOf(error: unknown, issuer: string): WebTokenError {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   if (error instanceof KeySetUnavailableError) {
     return new WebTokenError('provider does not answer', `The keys of ${issuer} can't be fetched: ${message}`);
   }

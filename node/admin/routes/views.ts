@@ -8,7 +8,7 @@ import { slotOf } from '../../engine/engine-config.ts';
 import { readFrames } from '../../rdma/frames.ts';
 import { BucketNames } from '../bucket-names.ts';
 import { viewCache } from '../caches.ts';
-import { hintsHeld, viewHeal } from '../heal.ts';
+import { counterOf, hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
 import type { NodeState } from '../node-state.ts';
 import { viewRebalance } from '../rebalance.ts';
@@ -165,7 +165,7 @@ function viewDrives(state: NodeState, status: EngineStatus): DriveView[] {
   return config.drives.map((drive, index) => {
     const seen = status.drives.find((candidate) => candidate.index === index);
     const place = slotOf(config, index);
-    const counter = (name: string): number => seen?.counters.find((candidate) => candidate.name === name)?.value ?? 0;
+    const counter = (name: string): number => (seen === undefined ? 0 : counterOf(seen, name));
     return {
       index,
       path: seen?.path ?? drive.path ?? drive.device ?? '',

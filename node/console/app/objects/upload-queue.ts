@@ -1,6 +1,7 @@
 /** The uploads of this tab. They are kept outside React, so that they continue while the user moves between pages. */
 
 import type { S3Client } from '@aws-sdk/client-s3';
+import { Semaphore } from '../../../engine/semaphore.ts';
 import { messageOf } from '../../../text/message-of.ts';
 import { CONCURRENT_REQUESTS, type FileUpload, UncertainOutcome, uploadFile } from './transfers.ts';
 
@@ -26,10 +27,10 @@ class UploadQueue {
   #snapshot: readonly Readonly<Upload>[] = [];
   readonly #waiting = new Set<Upload>();
   readonly #listeners = new Set<() => void>();
-  readonly #turns: (() => void)[] = [];
+  /** Bounds the requests of all files together, and so the parts in memory. */
+  readonly #requests = new Semaphore(CONCURRENT_REQUESTS);
   #nextId = 0;
   #runningFiles = 0;
-  #runningRequests = 0;
   #isRenderDue = false;
 
   readonly subscribe = (listener: () => void): (() => void) => {
@@ -103,7 +104,7 @@ class UploadQueue {
     upload.state = 'running';
     this.#runningFiles += 1;
     try {
-      await uploadFile(upload.s3, upload.request, { signal, onSent, inTurn: (request) => this.#inTurn(request) });
+      await uploadFile(upload.s3, upload.request, { signal, onSent, inTurn: (request) => this.#requests.run(request) });
       upload.state = 'done';
     } catch (error) {
       const isTaken = error instanceof Error && error.name === 'PreconditionFailed';
@@ -115,19 +116,6 @@ class UploadQueue {
     }
     this.#runningFiles -= 1;
     this.#advance();
-  }
-
-  /** Bounds the requests of all files together, and so the parts in memory. */
-  async #inTurn<Result>(request: () => Promise<Result>): Promise<Result> {
-    if (this.#runningRequests < CONCURRENT_REQUESTS) this.#runningRequests += 1;
-    else await new Promise<void>((resolve) => this.#turns.push(resolve));
-    try {
-      return await request();
-    } finally {
-      const next = this.#turns.shift();
-      if (next === undefined) this.#runningRequests -= 1;
-      else next();
-    }
   }
 
   /** With many small files, rendering on every frame would take the CPU from the uploads. */
