@@ -58,8 +58,13 @@ export function serviceAccountName(cluster: OpenLakeCluster): string {
 }
 
 /** Selector labels of pods. They must never change, because selectors are immutable. */
-export function selectorLabels(cluster: OpenLakeCluster): Record<string, string> {
+export function selectorLabels(cluster: { readonly metadata: { readonly name: string } }): Record<string, string> {
   return { 'app.kubernetes.io/name': 'openlake', 'app.kubernetes.io/instance': cluster.metadata.name };
+}
+
+/** Labels of the objects that the operator creates for a cluster. */
+export function clusterLabels(cluster: { readonly name: string }): Record<string, string> {
+  return { ...selectorLabels({ metadata: cluster }), 'app.kubernetes.io/managed-by': MANAGER };
 }
 
 export function poolLabels(cluster: OpenLakeCluster, pool: string): Record<string, string> {
@@ -89,7 +94,7 @@ export function childMetadata(
   return {
     name,
     namespace: cluster.metadata.namespace,
-    labels: { ...selectorLabels(cluster), 'app.kubernetes.io/managed-by': MANAGER },
+    labels: clusterLabels(cluster.metadata),
     ...(uid === undefined ? {} : { ownerReferences: [{ ...owner, uid }] }),
   };
 }

@@ -6,21 +6,16 @@
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
-import { MANAGER, rootSecretName } from '../../desired/names.ts';
+import { rootSecretName } from '../../desired/names.ts';
 import type { Snapshot } from '../snapshot.ts';
+import { type OwnSecret, ownSecret } from './own-secret.ts';
 
 export type CredentialsPlan =
   | { readonly kind: 'known'; readonly credentials: ClusterSecrets['credentials'] }
   | { readonly kind: 'create'; readonly secret: RootSecret }
   | { readonly kind: 'blocked'; readonly reason: Reason; readonly message: string };
 
-type RootSecret = {
-  readonly apiVersion: 'v1';
-  readonly kind: 'Secret';
-  readonly metadata: { readonly name: string; readonly namespace: string; readonly labels: Record<string, string> };
-  readonly type: 'Opaque';
-  readonly stringData: { readonly accessKey: string; readonly secretKey: string };
-};
+type RootSecret = OwnSecret<{ readonly accessKey: string; readonly secretKey: string }>;
 
 /** The node's validation rules. A node rejects its entire configuration for one invalid key, so none may reach it. */
 const ACCESS_KEY = /^[A-Za-z0-9_.-]{3,128}$/;
@@ -67,19 +62,5 @@ function rootSecret(snapshot: Snapshot): RootSecret {
   const { cluster, generated, applied } = snapshot;
   // A Secret that was lost comes back with the keys that clients use.
   const { accessKey = '', secretKey = '' } = (applied ?? generated).credentials[0] ?? {};
-  return {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: {
-      name: rootSecretName(cluster),
-      namespace: cluster.namespace,
-      labels: {
-        'app.kubernetes.io/name': 'openlake',
-        'app.kubernetes.io/instance': cluster.name,
-        'app.kubernetes.io/managed-by': MANAGER,
-      },
-    },
-    type: 'Opaque',
-    stringData: { accessKey, secretKey },
-  };
+  return ownSecret(cluster, { name: rootSecretName(cluster), stringData: { accessKey, secretKey } });
 }

@@ -8,9 +8,10 @@
 import { CLUSTER_ID_LABEL } from '../../api/annotations.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
-import { identitySecretName, MANAGER } from '../../desired/names.ts';
+import { identitySecretName } from '../../desired/names.ts';
 import { placementOf } from '../health/members.ts';
 import type { ObservedCluster, ObservedSecret, Snapshot } from '../snapshot.ts';
+import { type OwnSecret, ownSecret } from './own-secret.ts';
 
 /** The copy of members and layout in the Secret, for the case that the status is lost. */
 export type Recorded = {
@@ -97,33 +98,12 @@ function readIdentity(secret: ObservedSecret): Identity {
   return { clusterId, peerSecrets: peerSecret.split(',').filter((part) => part !== ''), adminToken, recorded };
 }
 
-/** The identity Secret. It has no owner reference, so the garbage collector retains it when the resource is deleted. */
-export function identitySecret(
-  cluster: ObservedCluster,
-  identity: Identity,
-): {
-  readonly apiVersion: 'v1';
-  readonly kind: 'Secret';
-  readonly metadata: { readonly name: string; readonly namespace: string; readonly labels: Record<string, string> };
-  readonly type: 'Opaque';
-  readonly stringData: Record<string, string>;
-} {
+export function identitySecret(cluster: ObservedCluster, identity: Identity): OwnSecret {
   const { clusterId, peerSecrets, adminToken, recorded } = identity;
   const members = recorded.members.map(placementOf);
-  return {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: {
-      name: identitySecretName(cluster),
-      namespace: cluster.namespace,
-      labels: {
-        'app.kubernetes.io/name': 'openlake',
-        'app.kubernetes.io/instance': cluster.name,
-        'app.kubernetes.io/managed-by': MANAGER,
-        [CLUSTER_ID_LABEL]: clusterId,
-      },
-    },
-    type: 'Opaque',
+  return ownSecret(cluster, {
+    name: identitySecretName(cluster),
+    labels: { [CLUSTER_ID_LABEL]: clusterId },
     stringData: {
       clusterId,
       peerSecret: peerSecrets.join(','),
@@ -131,5 +111,5 @@ export function identitySecret(
       ownerUid: cluster.uid,
       ...(members.length === 0 ? {} : { 'cluster.json': JSON.stringify({ ...recorded, members }) }),
     },
-  };
+  });
 }

@@ -7,21 +7,15 @@
 import { type MasterKey, masterKeysOf, readMasterKey, writeMasterKey } from '../../../node/config/master-keys.ts';
 import { MASTER_KEY_LABEL } from '../../api/annotations.ts';
 import type { Reason } from '../../api/reasons.ts';
-import { MANAGER, masterKeySecretName } from '../../desired/names.ts';
+import { masterKeySecretName } from '../../desired/names.ts';
 import type { ObservedCluster, ObservedSecret } from '../snapshot.ts';
+import { type OwnSecret, ownSecret } from './own-secret.ts';
 
 /** The field with `ID:KEY`, and the field with the key's creation time. */
 const KEY_FIELD = 'masterKey';
 const TIME_FIELD = 'createdAt';
 
-export type MasterKeySecret = {
-  readonly apiVersion: 'v1';
-  readonly kind: 'Secret';
-  readonly metadata: { readonly name: string; readonly namespace: string; readonly labels: Record<string, string> };
-  readonly type: 'Opaque';
-  readonly immutable: true;
-  readonly stringData: Record<string, string>;
-};
+export type MasterKeySecret = OwnSecret & { readonly immutable: true };
 
 export type StoredKeys =
   | {
@@ -109,23 +103,12 @@ function masterKeySecret(
   key: MasterKey,
   { cluster, clusterId, nowMs, ending }: Pick<StoredKeysInput, 'cluster' | 'clusterId' | 'nowMs'> & { readonly ending: string | undefined },
 ): MasterKeySecret {
-  return {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: {
-      name: masterKeySecretName(cluster, { clusterId, ending }),
-      namespace: cluster.namespace,
-      labels: {
-        'app.kubernetes.io/name': 'openlake',
-        'app.kubernetes.io/instance': cluster.name,
-        'app.kubernetes.io/managed-by': MANAGER,
-        [MASTER_KEY_LABEL]: clusterId,
-      },
-    },
-    type: 'Opaque',
-    immutable: true,
+  const secret = ownSecret(cluster, {
+    name: masterKeySecretName(cluster, { clusterId, ending }),
+    labels: { [MASTER_KEY_LABEL]: clusterId },
     stringData: { [KEY_FIELD]: writeMasterKey(key), [TIME_FIELD]: new Date(nowMs).toISOString() },
-  };
+  });
+  return { ...secret, immutable: true };
 }
 
 function compare(left: string, right: string): number {
