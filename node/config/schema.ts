@@ -243,20 +243,16 @@ const Encryption = Type.Object(
   live,
 );
 
+/** The forms of root keys. The operator checks its Secrets against them. */
+export const ACCESS_KEY = { pattern: '^[A-Za-z0-9_.-]{3,128}$', expected: '3 to 128 letters, digits, "_", "." or "-"' };
+export const SECRET_KEY = { pattern: '^[\\x21-\\x7e]{8,128}$', expected: '8 to 128 printable characters without spaces' };
+
 export const Credential = Type.Object(
   {
     /** The access key ID. Errors never show it, because an invalid value is often the secret key. */
-    access_key: Type.String({
-      pattern: '^[A-Za-z0-9_.-]{3,128}$',
-      expected: '3 to 128 letters, digits, "_", "." or "-"',
-      sensitive: true,
-    }),
+    access_key: Type.String({ ...ACCESS_KEY, sensitive: true }),
     /** The secret access key. */
-    secret_key: Type.String({
-      pattern: '^[\\x21-\\x7e]{8,128}$',
-      expected: '8 to 128 printable characters without spaces',
-      sensitive: true,
-    }),
+    secret_key: Type.String({ ...SECRET_KEY, sensitive: true }),
   },
   live,
 );

@@ -3,6 +3,8 @@
  *
  * Every pass reads them, so a changed Secret reaches the nodes automatically.
  */
+
+import { ACCESS_KEY, SECRET_KEY } from '../../../node/config/schema.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
@@ -17,10 +19,6 @@ export type CredentialsPlan =
 
 type RootSecret = OwnSecret<{ readonly accessKey: string; readonly secretKey: string }>;
 
-/** The node's validation rules. A node rejects its entire configuration for one invalid key, so none may reach it. */
-const ACCESS_KEY = /^[A-Za-z0-9_.-]{3,128}$/;
-const SECRET_KEY = /^[\x21-\x7e]{8,128}$/;
-
 /** The keys, the Secret to create first, or what is wrong with a Secret. No message shows a value. */
 export function planCredentials(cluster: OpenLakeCluster, snapshot: Snapshot): CredentialsPlan {
   const { namespace } = snapshot.cluster;
@@ -34,9 +32,7 @@ export function planCredentials(cluster: OpenLakeCluster, snapshot: Snapshot): C
       return { kind: 'blocked', reason: 'SecretMissing', message: `Secret ${namespace}/${secretRef.name} does not exist` };
     const accessKey = secret.data[secretRef.accessKeyKey];
     const secretKey = secret.data[secretRef.secretKeyKey];
-    const problem =
-      wrongKey(accessKey, { key: secretRef.accessKeyKey, form: ACCESS_KEY, expected: '3 to 128 letters, digits, "_", "." or "-"' }) ??
-      wrongKey(secretKey, { key: secretRef.secretKeyKey, form: SECRET_KEY, expected: '8 to 128 printable characters without spaces' });
+    const problem = wrongKey(secretRef.accessKeyKey, accessKey, ACCESS_KEY) ?? wrongKey(secretRef.secretKeyKey, secretKey, SECRET_KEY);
     if (problem !== undefined || accessKey === undefined || secretKey === undefined) {
       return { kind: 'blocked', reason: 'SecretInvalid', message: `Secret ${namespace}/${secretRef.name}: ${problem}` };
     }
@@ -49,13 +45,15 @@ export function planCredentials(cluster: OpenLakeCluster, snapshot: Snapshot): C
   return { kind: 'known', credentials };
 }
 
+/** A node rejects its entire configuration for one invalid key, so none may reach it. */
 function wrongKey(
+  key: string,
   value: string | undefined,
-  wanted: { readonly key: string; readonly form: RegExp; readonly expected: string },
+  form: { readonly pattern: string; readonly expected: string },
 ): string | undefined {
-  if (value === undefined) return `key ${wanted.key} is missing`;
-  if (wanted.form.test(value)) return undefined;
-  return `key ${wanted.key} is not ${wanted.expected}${value.endsWith('\n') ? ': it ends with a line break' : ''}`;
+  if (value === undefined) return `key ${key} is missing`;
+  if (new RegExp(form.pattern).test(value)) return undefined;
+  return `key ${key} is not ${form.expected}${value.endsWith('\n') ? ': it ends with a line break' : ''}`;
 }
 
 function rootSecret(snapshot: Snapshot): RootSecret {
