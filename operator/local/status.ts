@@ -93,8 +93,8 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
     layout === undefined ? [] : fetchSetHealth({ members, layout }, access),
     running ? fetchReports(members, access) : [],
   ]);
-  const stopped = nodes.filter(({ pid }) => running && state.bootstrapped && pid === null);
-  const sets = withStoppedNodes(reported, new Set(stopped.map(({ id }) => id)));
+  const stopped = nodes.filter(({ pid }) => running && pid === null).map(({ id }) => id);
+  const sets = withStoppedNodes(reported, { stopped, bootstrapped: state.bootstrapped });
   const pools = layout === undefined ? [] : describePools(state.cluster.spec.pools, { members, layout }, reports);
   const rebalance = layout === undefined || !running ? undefined : describeRebalance(layout, reports);
   return {

@@ -47,7 +47,7 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
 /** The sets of the status. The decisions of the pass rest on the reports of nodes alone. */
 function reportedSets({ status: { bootstrapped, sets, layout, members } }: Draft): readonly SetHealth[] {
   const stopped = members.filter(isStopped).map(({ member }) => member.id);
-  return bootstrapped ? withStoppedNodes(withObjects(sets, layout), new Set(stopped)) : sets;
+  return withStoppedNodes(bootstrapped ? withObjects(sets, layout) : sets, { stopped, bootstrapped });
 }
 
 /** The steps of a pass. A step that must wait, or requires an administrator, returns undefined and ends the pass. */

@@ -134,8 +134,16 @@ function healthOf(set: MergedSet): SetHealth {
   return { ...assessed, state: withoutHealing(assessed.state), serving: byNode(isVoting), whole: byNode(isRedundant) };
 }
 
-/** A set that the nodes do not agree on is Offline if it would be even with all slots in order but those of the `stopped` nodes. */
-export function withStoppedNodes(sets: readonly SetHealth[], stopped: ReadonlySet<number>): SetHealth[] {
+/**
+ * A set that the nodes do not agree on is Offline if it would be even with all slots in order but those of the `stopped` nodes.
+ * Stopped nodes count only after the bootstrap.
+ */
+export function withStoppedNodes(
+  sets: readonly SetHealth[],
+  nodes: { readonly stopped: readonly number[]; readonly bootstrapped: boolean },
+): readonly SetHealth[] {
+  if (!nodes.bootstrapped) return sets;
+  const stopped = new Set(nodes.stopped);
   const atBest = ({ node, drive }: SlotFacts): SlotFacts => ({ node, drive, condition: stopped.has(node) ? 'Unreachable' : 'Redundant' });
   return sets.map((set) => {
     if (set.state !== 'Unknown') return set;
