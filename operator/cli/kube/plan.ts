@@ -18,6 +18,7 @@ import { resourcePath, resources } from '../../kube/resources.ts';
 import { describeProblems, readDocument } from '../../local/resource/read-resource.ts';
 import { observeNode } from '../../observe/nodes.ts';
 import { markTaken, observeOthers, type RawCluster } from '../../observe/observe.ts';
+import { listMembers } from '../../plan/health/member-names.ts';
 import { checkPools } from '../../plan/members/check-members.ts';
 import { candidatesFor } from '../../plan/members/former-nodes.ts';
 import { type ClusterPlan, planCluster } from '../../plan/members/plan-cluster.ts';
@@ -139,7 +140,7 @@ function describeNew(cluster: OpenLakeCluster, nodes: readonly ObservedNode[] | 
   const result = planWith(cluster, { status: { observedGeneration: -1 }, nodes });
   if (result.kind === 'blocked') return [`it would wait: ${result.message}`];
   return [
-    `members would be ${result.members.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ')}`,
+    `members would be ${listMembers(result.members)}`,
     ...result.layout.pools.map(
       ({ name, setSize, parity, writesLose, readsLose }) =>
         `pool ${name}: ${setSize - parity} data and ${parity} parity shards; node failures tolerated: ${writesLose.nodes} for writes, ${readsLose.nodes} for reads`,

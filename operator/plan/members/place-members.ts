@@ -15,6 +15,7 @@ import type { S3TlsSettings } from '../../desired/s3-tls.ts';
 import { no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { planDevices, type RdmaDevices } from '../health/devices.ts';
+import { listMembers } from '../health/member-names.ts';
 import { gatherMembers } from '../health/members.ts';
 import { whyNotCertified } from '../peer-tls/certificates.ts';
 import type { KnownSecrets } from '../secrets/find-secrets.ts';
@@ -178,7 +179,7 @@ function reportChosen(
   const { members, warnings } = chosen.plan;
   const { nodes, cluster } = draft.snapshot;
   draft.status.rdma = chooseRdma(chosen.resource.spec, { members, nodes, recorded: cluster.status.rdma });
-  const names = members.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ');
+  const names = listMembers(members);
   draft.events.push({ type: 'Normal', reason: 'MembersChosen', message: `members of cluster ${chosen.identity.clusterId} are ${names}` });
   for (const message of warnings) draft.events.push({ type: 'Warning', reason: 'LayoutWarning', message });
   draft.findings.Reconciling = yes('Progressing', 'members are selected; creating pods next');

@@ -12,6 +12,7 @@ import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import { desiredLayout, encodeLayout, withPlacedPools } from '../../desired/layout.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
+import { listMembers } from '../health/member-names.ts';
 import { gatherMembers } from '../health/members.ts';
 import type { PlacedCluster } from './place-members.ts';
 
@@ -42,7 +43,7 @@ export function recoverMembers(draft: Draft, cluster: PlacedCluster): boolean {
   const { members, layout, warnings } = result;
   // The answers are those of the provisional members.
   Object.assign(status, { members: gatherMembers(members, { ...snapshot, answers: new Map() }), layout, sets: [] });
-  const names = members.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ');
+  const names = listMembers(members);
   draft.events.push({ type: 'Normal', reason: 'LayoutRecovered', message: `the members of layout epoch ${layout.epoch} are ${names}` });
   for (const message of warnings) draft.events.push({ type: 'Warning', reason: 'LayoutWarning', message });
   findings.Reconciling = yes('Progressing', 'the layout is recovered; starting the nodes next');

@@ -16,6 +16,7 @@ import type { ConditionType } from '../../api/reasons.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import type { PeerTlsSpec } from '../../api/tls.ts';
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
+import { nameMembers } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
 import { sumOfHashes } from '../health/newest-config.ts';
 import type { CertificatesPlan } from './certificates.ts';
@@ -167,10 +168,6 @@ function hasSameIssuer(applied: PeerTlsSettings, wanted: Omit<PeerTlsSettings, '
 /** Certificates by fingerprint. */
 function byFingerprint(text: string): ReadonlyMap<string, string> {
   return new Map(certificatesOf(text).map((certificate) => [certificate.fingerprint256, certificate.toString().trimEnd()]));
-}
-
-function nameMembers(members: readonly ObservedMember[]): string {
-  return members.map(({ member }) => `member ${member.id} (${member.nodeName})`).join(', ');
 }
 
 function change(settings: PeerTlsSettings | undefined, progress: string): PeerTlsPlan {

@@ -6,6 +6,7 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
+import { listMembers } from '../health/member-names.ts';
 import { gatherMembers } from '../health/members.ts';
 import { candidatesFor } from '../members/former-nodes.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
@@ -64,7 +65,7 @@ function record(draft: Draft, { resource, decision }: { readonly resource: OpenL
     ...status.rdma.filter(({ pool }) => members.some((member) => member.pool === pool)),
     ...chooseRdma({ ...resource.spec, pools }, { members, nodes: snapshot.nodes, recorded: undefined }),
   ];
-  const names = added.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ');
+  const names = listMembers(added);
   if (added.length > 0) events.push({ type: 'Normal', reason: 'MembersChosen', message: `the new members are ${names}` });
   for (const message of decision.warnings) events.push({ type: 'Warning', reason: 'LayoutWarning', message });
   draft.requeueAfterMs = 0;

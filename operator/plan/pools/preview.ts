@@ -7,6 +7,7 @@ import { parseBytes } from '../../api/quantity.ts';
 import type { PoolStatus, RebalanceStatus } from '../../api/rebalance.ts';
 import type { LayoutStatus } from '../../api/status.ts';
 import { decodeLayout } from '../../desired/layout.ts';
+import { listMembers } from '../health/member-names.ts';
 import { type PoolsInput, proposePools } from './decide-pools.ts';
 import { isChanging } from './states.ts';
 
@@ -28,9 +29,7 @@ export function previewPools(
   const rate = cluster.spec.rebalance?.ratePerSecond;
   const rateBytesPerSecond = rate === undefined ? undefined : parseBytes(rate);
   const plan = planMoves({ layout: decodeLayout(input.layout), wishes, drives, rateBytesPerSecond });
-  const members = [...Map.groupBy(added, ({ pool }) => pool)].map(
-    ([pool, own]) => `members of pool ${pool} would be ${own.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ')}`,
-  );
+  const members = [...Map.groupBy(added, ({ pool }) => pool)].map(([pool, own]) => `members of pool ${pool} would be ${listMembers(own)}`);
   return {
     lines: [
       ...running,

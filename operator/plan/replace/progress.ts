@@ -4,11 +4,11 @@ import { setsOf } from '../../../node/layout/safety.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import type { PlannedEvent } from '../actions.ts';
 import { type Finding, no } from '../conditions.ts';
+import { nameMember } from '../health/member-names.ts';
 import { describeMember, type ObservedMember } from '../health/members.ts';
 import type { SetHealth } from '../health/sets.ts';
 import { wipedLabel } from '../members/former-nodes.ts';
 import type { ObservedNode } from '../snapshot.ts';
-import { nameOf } from './requests.ts';
 
 export type ProgressInput = {
   readonly nowMs: number;
@@ -33,7 +33,7 @@ export function followReplacement(observed: ObservedMember, input: ProgressInput
   const outcome =
     lossy === undefined ? 'is fully redundant' : `is backfilled, but keep the old drives: set ${lossy.id} has ${lossy.reason}`;
   const type = lossy === undefined ? 'Normal' : 'Warning';
-  const completed: PlannedEvent = { type, reason: 'ReplacementCompleted', message: `${nameOf(member)} ${outcome}` };
+  const completed: PlannedEvent = { type, reason: 'ReplacementCompleted', message: `${nameMember(member)} ${outcome}` };
   return { observed: { ...observed, member: { ...member, backfillPending: false } }, finding: undefined, events: [...events, completed] };
 }
 
@@ -60,10 +60,11 @@ function describeBackfill(observed: ObservedMember, { nowMs, progressDeadlineSec
   const { member, serving, drives } = observed;
   const [previous] = member.previousNodes ?? [];
   const isLate = previous !== undefined && nowMs - Date.parse(previous.replacedAt) > progressDeadlineSeconds * 1000;
-  if (serving === drives || !isLate) return no('ReplacementInProgress', `${nameOf(member)} has a new node, and is not fully redundant yet`);
+  if (serving === drives || !isLate)
+    return no('ReplacementInProgress', `${nameMember(member)} has a new node, and is not fully redundant yet`);
   const why = describeMember(observed).message ?? '';
   return no(
     'ReplacementStalled',
-    `${nameOf(member)} is not serving with all its drives ${progressDeadlineSeconds} s after it moved: ${why}`,
+    `${nameMember(member)} is not serving with all its drives ${progressDeadlineSeconds} s after it moved: ${why}`,
   );
 }

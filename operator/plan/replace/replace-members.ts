@@ -14,6 +14,7 @@ import type { Reason } from '../../api/reasons.ts';
 import { MAX_PREVIOUS_NODES, type MemberStatus } from '../../api/status.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
+import { nameMember } from '../health/member-names.ts';
 import { gatherMembers, type ObservedMember } from '../health/members.ts';
 import { zoneOf } from '../members/choose-members.ts';
 import { withoutPrevious } from '../members/former-nodes.ts';
@@ -21,7 +22,7 @@ import type { PlacedCluster } from '../members/place-members.ts';
 import { MAX_LEASE_AGE_MS } from '../restart/gates.ts';
 import { findOutages, type Outages } from './outages.ts';
 import { followReplacement } from './progress.ts';
-import { checkRequests, type Move, nameOf } from './requests.ts';
+import { checkRequests, type Move } from './requests.ts';
 import { poolOf } from './successor.ts';
 
 /** The condition shows the first of these that applies. Those that need an administrator come first. */
@@ -68,7 +69,7 @@ function moveNext(draft: Draft, cluster: PlacedCluster): readonly Finding[] {
     change(draft, { id: observed.member.id, pending: { downSince: new Date(sinceMs).toISOString() } });
   const move = moves.find(({ member, nodeName }) => member.claimedNode === nodeName) ?? moves[0];
   if (move === undefined) return findings;
-  const message = `${nameOf(move.member)} moves to node ${move.nodeName}`;
+  const message = `${nameMember(move.member)} moves to node ${move.nodeName}`;
   draft.findings.Reconciling ??= yes('Progressing', message);
   // Another operator may lead by now, and this one's reports may be old.
   const isLeader = leaseAgeMs <= MAX_LEASE_AGE_MS;

@@ -2,6 +2,7 @@
 import type { MemberReplacementSpec } from '../../api/replacement.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import { type Finding, no } from '../conditions.ts';
+import { nameMember } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
 import type { Outage, Outages } from './outages.ts';
 import { type SafetyInput, whyUnsafe } from './safety.ts';
@@ -13,8 +14,6 @@ export type Move = { readonly member: MemberStatus; readonly nodeName: string; r
 export type Requests = { readonly moves: readonly Move[]; readonly findings: readonly Finding[] };
 
 type Context = { readonly fleet: PlacedFleet; readonly safety: SafetyInput };
-
-export const nameOf = ({ id, nodeName }: MemberStatus): string => `member ${id} (${nodeName})`;
 
 /** The administrator's moves come first, and a member with a pending entry is never replaced automatically. */
 export function checkRequests(outages: Outages, context: Context): Requests {
@@ -56,21 +55,21 @@ function checkOutage({ observed, dueMs }: Outage, { fleet, safety }: Context): M
   const isKept = claimed !== undefined && whyNotSpare(member, claimed, fleet) === undefined;
   const spare = isKept ? { nodeName: claimed.name } : chooseSpare(member, fleet);
   // Reported before the delay has passed, so that there is time to provide a spare.
-  if ('problem' in spare) return no('NoEligibleSpare', `${nameOf(member)} is down, and no node can replace it: ${spare.problem}`);
+  if ('problem' in spare) return no('NoEligibleSpare', `${nameMember(member)} is down, and no node can replace it: ${spare.problem}`);
   if (safety.nowMs < dueMs)
     return no(
       'ReplacementScheduled',
-      `${nameOf(member)} is down; unless it returns, a spare replaces it at ${new Date(dueMs).toISOString()}`,
+      `${nameMember(member)} is down; unless it returns, a spare replaces it at ${new Date(dueMs).toISOString()}`,
     );
   const unsafe = whyUnsafe(observed, { ...safety, entries: [] });
   if (unsafe !== undefined) return waitForSets(member, unsafe);
   const neighbor = findBackfillingNeighbor(member, safety);
   if (neighbor === undefined) return { member, nodeName: spare.nodeName, automatic: true };
-  return no('ReplacementScheduled', `${nameOf(member)} is down; a spare replaces it after the backfill of ${nameOf(neighbor)}`);
+  return no('ReplacementScheduled', `${nameMember(member)} is down; a spare replaces it after the backfill of ${nameMember(neighbor)}`);
 }
 
 function waitForSets(member: MemberStatus, why: string): Finding {
-  return no('ReplacementUnsafe', `${nameOf(member)} is not replaced yet: ${why}`);
+  return no('ReplacementUnsafe', `${nameMember(member)} is not replaced yet: ${why}`);
 }
 
 /** Another replaced member that shares a set with this one, and is not fully redundant yet. */

@@ -14,6 +14,7 @@ import { hashOf } from '../../desired/hash.ts';
 import { changedFields, type LastTemplate } from '../../desired/revision.ts';
 import type { RdmaDevices } from '../health/devices.ts';
 import { isLost, whyLeaving } from '../health/machine.ts';
+import { nameMember } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
 import type { SetHealth } from '../health/sets.ts';
 import type { ObservedPod } from '../snapshot.ts';
@@ -216,7 +217,6 @@ function whyOverdue(observed: ObservedMember, input: RolloutInput): string | und
   const since = Date.parse(input.recorded?.currentSince ?? '');
   const waitedMs = input.nowMs - since;
   if (!(waitedMs > input.update.progressDeadlineSeconds * 1000)) return undefined;
-  const { id, nodeName } = observed.member;
   const trouble = observed.pod?.trouble ?? '';
-  return `member ${id} (${nodeName}) is not ready ${Math.round(input.update.progressDeadlineSeconds)} s after its restart${trouble === '' ? '' : `: ${trouble}`}`;
+  return `${nameMember(observed.member)} is not ready ${Math.round(input.update.progressDeadlineSeconds)} s after its restart${trouble === '' ? '' : `: ${trouble}`}`;
 }

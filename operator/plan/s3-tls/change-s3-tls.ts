@@ -10,6 +10,7 @@ import { type DesiredS3Tls, desiredS3Tls } from '../../desired/s3-tls-mode.ts';
 import { certificateEnd } from '../certificate-validity.ts';
 import { type Finding, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
+import { nameMembers } from '../health/member-names.ts';
 import { usesNewest } from '../health/newest-config.ts';
 import { findS3Certificate, type S3CertificatePlan } from './find-certificate.ts';
 import { ignoresS3Tls } from './ignored.ts';
@@ -91,7 +92,7 @@ function whyNotInUse({ snapshot, status }: Draft): string | undefined {
     return appliedLaterHash !== '' && ignoresS3Tls(answer);
   });
   if (late.length === 0) return undefined;
-  return `the configuration is not confirmed on ${late.map(({ member }) => `member ${member.id} (${member.nodeName})`).join(', ')}`;
+  return `the configuration is not confirmed on ${nameMembers(late)}`;
 }
 
 /** Severity of a finding. */

@@ -8,6 +8,7 @@ import { type MasterKey, masterKeysOf, writeMasterKey } from '../../../node/conf
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { no, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
+import { nameMembers } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
 import { planStoredKeys } from './master-keys.ts';
 
@@ -71,6 +72,5 @@ export function orderKeys(
   const first = waits ? last : next;
   const ordered = [...keys.filter(({ id }) => id === first), ...keys.filter(({ id }) => id !== first)];
   if (!waits) return { keys: ordered };
-  const names = late.map(({ member }) => `member ${member.id} (${member.nodeName})`).join(', ');
-  return { keys: ordered, waitsFor: `waiting to use master key ${next} until all nodes have it: not confirmed on ${names}` };
+  return { keys: ordered, waitsFor: `waiting to use master key ${next} until all nodes have it: not confirmed on ${nameMembers(late)}` };
 }

@@ -1,0 +1,15 @@
+/** How messages name members. */
+import type { MemberStatus } from '../../api/status.ts';
+
+type Named = Pick<MemberStatus, 'id' | 'nodeName'>;
+
+export const nameMember = ({ id, nodeName }: Named): string => `member ${id} (${nodeName})`;
+
+export function nameMembers(observed: readonly { readonly member: Named }[]): string {
+  return observed.map(({ member }) => nameMember(member)).join(', ');
+}
+
+/** The node of each ID, as in "0: gpu-1, 1: gpu-2". */
+export function listMembers(members: readonly Named[]): string {
+  return members.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ');
+}
