@@ -8,7 +8,7 @@ import { messageOf } from '../../node/text/message-of.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
 import type { PortOffsets } from '../desired/config.ts';
 import { mergeSetViews, type SetHealth } from '../plan/health/sets.ts';
-import type { NodeView } from '../plan/snapshot.ts';
+import { type NodeView, type ObservedAnswer } from '../plan/snapshot.ts';
 import { type AdminTls, connectPinned } from './pinned-connection.ts';
 
 export type AdminAccess = {
@@ -22,27 +22,12 @@ export type AdminAccess = {
   readonly nowMs: () => number;
 };
 
-/** The responses of one node. Missing parts are undefined. */
-export type MemberAnswer = {
-  readonly info: InfoView | undefined;
-  readonly config: ConfigView | undefined;
-  readonly view: NodeView | undefined;
-  /** Healing progress, if one of its drives is not fully redundant. */
-  readonly heal?: HealView | undefined;
-  /** Its layout epoch, drives and moves, if it is reachable. */
-  readonly rebalance?: NodeReport | undefined;
-  /** What its drives store, while its layout is provisional. */
-  readonly surveys?: SurveyView['surveys'] | undefined;
-  /** Why there is no info. */
-  readonly error: string | undefined;
-};
-
 /** Each gets four connections. More TLS handshakes at once could exhaust the timeout of healthy members on the operator's own CPU. */
 const MEMBERS_AT_ONCE = 64;
 
 /** The responses of these members, by ID. */
-export async function fetchAnswers(asked: readonly (readonly [MemberStatus, AdminAccess])[]): Promise<Map<number, MemberAnswer>> {
-  const answers: (readonly [number, MemberAnswer])[] = [];
+export async function fetchAnswers(asked: readonly (readonly [MemberStatus, AdminAccess])[]): Promise<Map<number, ObservedAnswer>> {
+  const answers: (readonly [number, ObservedAnswer])[] = [];
   const waiting = asked.entries();
   const work = async (): Promise<void> => {
     for (const [index, [member, access]] of waiting) answers[index] = [member.id, await fetchAnswer(member, access)];
@@ -51,7 +36,7 @@ export async function fetchAnswers(asked: readonly (readonly [MemberStatus, Admi
   return new Map(answers);
 }
 
-export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Promise<MemberAnswer> {
+export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Promise<ObservedAnswer> {
   const [info, config, view, report] = await Promise.all([
     fetchInfo(member, access),
     getJson(member, '/v1/config', access).catch(() => undefined),

@@ -128,6 +128,7 @@ export type ObservedAnswer = {
   readonly rebalance?: NodeReport | undefined;
   /** What its drives store, while its layout is provisional. */
   readonly surveys?: SurveyView['surveys'] | undefined;
+  /** Why there is no info. */
   readonly error: string | undefined;
 };
 

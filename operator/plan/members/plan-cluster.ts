@@ -4,33 +4,18 @@
  * Used by both the operator and `openlake up`. Recorded members and slots are an input and never change.
  */
 import type { SetFacts } from '../../../node/layout/health.ts';
-import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { type LayoutStatus, MAX_SETS, type MemberStatus } from '../../api/status.ts';
-import { bytesOf, type ClusterSecrets, type PortOffsets, type ResourcesByPool } from '../../desired/config.ts';
+import { bytesOf, type DesiredInput } from '../../desired/config.ts';
 import { type Children, desiredChildren } from '../../desired/desired.ts';
 import { desiredLayout, withPlacedPools } from '../../desired/layout.ts';
-import type { Platform } from '../../desired/platform.ts';
-import type { LastTemplate } from '../../desired/revision.ts';
 import { applyWriteOff } from '../../desired/write-off.ts';
 import type { Candidate } from '../snapshot.ts';
 import { chooseMembers, type Membership, type Rejection } from './choose-members.ts';
 
-export type PlanInput = {
-  readonly cluster: OpenLakeCluster;
+export type PlanInput = Omit<DesiredInput, 'clusterId' | 'bootstrapped' | 'members' | 'layout'> & {
   readonly candidates: readonly Candidate[];
-  readonly secrets: ClusterSecrets;
-  /** The RDMA resources that pods request. */
-  readonly rdmaResources?: ResourcesByPool;
-  /** Those of them that new pods temporarily omit. */
-  readonly omittedResources?: ResourcesByPool;
-  /** Absent: children use only what every Kubernetes cluster has. */
-  readonly platform?: Platform | undefined;
-  /** Of the pools that have pods already. */
-  readonly templates?: ReadonlyMap<string, LastTemplate> | undefined;
-  readonly portOffsets?: PortOffsets | undefined;
   /** What the nodes report, if any run. */
   readonly sets?: readonly SetFacts[] | undefined;
-  readonly hasUnnamedGuard?: boolean | undefined;
   /** The recorded decisions. A new cluster has an ID, but no members or layout yet. */
   readonly recorded: {
     readonly clusterId: string;
@@ -78,18 +63,12 @@ export function planCluster(input: PlanInput): ClusterPlan {
   if (layout.kind === 'impossible')
     return { kind: 'blocked', reason: 'LayoutImpossible', message: `pool ${layout.pool}: ${layout.message}`, rejected: [] };
   const children = desiredChildren({
+    ...input,
     cluster,
     clusterId: recorded.clusterId,
     bootstrapped: recorded.bootstrapped,
     members: membership.members,
     layout: layout.layout,
-    secrets: input.secrets,
-    platform: input.platform,
-    templates: input.templates,
-    portOffsets: input.portOffsets,
-    hasUnnamedGuard: input.hasUnnamedGuard,
-    ...(input.rdmaResources === undefined ? {} : { rdmaResources: input.rdmaResources }),
-    ...(input.omittedResources === undefined ? {} : { omittedResources: input.omittedResources }),
   });
   const plan = { kind: 'apply', members: membership.members, layout: layout.layout, children, warnings: layout.warnings } as const;
   const message = recorded.layout === undefined ? whyTooLarge(plan) : undefined;

@@ -7,30 +7,20 @@
  *
  * A member whose machine is lost is neither restarted nor waited for. Its outdated pod is restarted when the machine returns.
  */
-import type { ClusterSpec } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
-import type { LayoutStatus, RolloutStatus } from '../../api/status.ts';
+import type { RolloutStatus } from '../../api/status.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { changedFields, type LastTemplate } from '../../desired/revision.ts';
 import type { RdmaDevices } from '../health/devices.ts';
 import { isLost, whyLeaving } from '../health/machine.ts';
 import { nameMember } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
-import type { SetHealth } from '../health/sets.ts';
 import type { ObservedPod } from '../snapshot.ts';
 import { type GateInput, mayRestart, type Previous, whyNotBack } from './gates.ts';
 
-export type RolloutInput = {
-  readonly nowMs: number;
-  readonly leaseAgeMs: number;
-  readonly paused: boolean;
-  readonly deleting: boolean;
-  readonly update: ClusterSpec['update'];
+export type RolloutInput = Omit<GateInput, 'approved' | 'previous'> & {
   /** Value of the annotation that approves a rollout. */
   readonly approval: string | undefined;
-  readonly layout: LayoutStatus;
-  readonly sets: readonly SetHealth[];
-  readonly members: readonly ObservedMember[];
   /** The desired pod template, by pool. */
   readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'capabilities'>>>;
   /** The pod template of the DaemonSets on the API server, by pool. */
@@ -207,9 +197,7 @@ function whyBlocked(target: ObservedMember, { base, previous, input }: RolloutCo
   if (input.update.type === 'OnApproval' && !approved && target.pod?.running !== false) {
     return { reason: 'WaitingForApproval', message: `waiting for annotation openlake.dev/approve-rollout=${base.id}` };
   }
-  const { nowMs, leaseAgeMs, paused, deleting, update, layout, sets, members } = input;
-  const gates: GateInput = { nowMs, leaseAgeMs, paused, deleting, update, approved, layout, sets, members, previous };
-  const result = mayRestart(target, gates);
+  const result = mayRestart(target, { ...input, approved, previous });
   return result.allowed ? undefined : result;
 }
 
