@@ -25,10 +25,7 @@ export async function stopCluster(paths: DataPaths, print: (line: string) => voi
   if (state === undefined && nodes.length === 0 && holder === undefined) throw noCluster(paths);
   if (nodes.length > 0) {
     print(`stopping ${nodes.length} nodes whose supervisor is gone ...`);
-    await endProcesses(
-      nodes.map(({ process }) => process),
-      30_000,
-    );
+    await endProcesses(nodes.map(({ process }) => process));
   }
   const stored = readStoredState(paths);
   if (stored !== undefined) {

@@ -30,10 +30,12 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
   }
 }
 
-/** Sends SIGINT, then SIGKILL after `graceMs`. Resolves when all processes have exited. */
-export async function endProcesses(identities: readonly ProcessIdentity[], graceMs: number): Promise<void> {
+const GRACE_MS = 30_000;
+
+/** Sends SIGINT, then SIGKILL after the grace period. Resolves when all processes have exited. */
+export async function endProcesses(identities: readonly ProcessIdentity[]): Promise<void> {
   for (const identity of identities) signalProcess(identity, 'SIGINT');
-  await waitForEnd(identities, graceMs);
+  await waitForEnd(identities, GRACE_MS);
   for (const identity of identities) signalProcess(identity, 'SIGKILL');
   // A killed process ends when the kernel has freed its memory and finished its I/O.
   await waitForEnd(identities, 10_000);

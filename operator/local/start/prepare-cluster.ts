@@ -142,8 +142,5 @@ async function endLeftovers(
   if (nodes.length === 0) return;
   const names = nodes.map(({ name, process }) => `${name} (pid ${process.pid})`).join(', ');
   from.print(`an earlier supervisor was killed and left ${nodes.length} nodes running; stopping them first: ${names}`);
-  await endProcesses(
-    nodes.map(({ process }) => process),
-    30_000,
-  );
+  await endProcesses(nodes.map(({ process }) => process));
 }
