@@ -26,6 +26,7 @@ import {
   serviceRules,
   specTransitions,
   type Transition,
+  type Violation,
 } from './rules.ts';
 
 export type ValidationResult =
@@ -97,22 +98,17 @@ function uniqueEntries(cluster: OpenLakeCluster): Problem[] {
 }
 
 function apply<Self>(rules: readonly Rule<Self>[], at: { readonly self: Self; readonly path: string }): Problem[] {
-  return rules.flatMap((rule) => {
-    const violation = rule.broken(at.self);
-    return violation === undefined ? [] : [{ path: join(at.path, violation.field), value: violation.value, expected: rule.expected }];
-  });
+  return rules.flatMap((rule) => problemsOf(rule.broken(at.self), at.path, rule.expected));
 }
 
 function applyTransitions<Self>(
   rules: readonly Transition<Self>[],
   at: { readonly self: Self; readonly old: Self; readonly path: string },
 ): Problem[] {
-  return rules.flatMap((rule) => {
-    const violation = rule.broken(at.self, at.old);
-    return violation === undefined ? [] : [{ path: join(at.path, violation.field), value: violation.value, expected: rule.expected }];
-  });
+  return rules.flatMap((rule) => problemsOf(rule.broken(at.self, at.old), at.path, rule.expected));
 }
 
-function join(path: string, field: string): string {
-  return [path, field].filter((part) => part !== '').join('.');
+function problemsOf(violation: Violation | undefined, path: string, expected: string): Problem[] {
+  if (violation === undefined) return [];
+  return [{ path: [path, violation.field].filter((part) => part !== '').join('.'), value: violation.value, expected }];
 }

@@ -47,12 +47,15 @@ export function readPeerTlsSettings(
   table: Pick<PeerTlsConfig, 'certificate_file' | 'key_file' | 'ca_file'> & Partial<PeerTlsConfig>,
   files: Readonly<Record<string, string>>,
 ): PeerTlsSettings | undefined {
-  // The Secret may have been changed by hand.
-  const read = (path: unknown): string | undefined => (typeof path === 'string' ? files[path.slice(path.lastIndexOf('/') + 1)] : undefined);
   const { mode = 'require', name } = table;
-  const [certificate, key, ca] = [read(table.certificate_file), read(table.key_file), read(table.ca_file)];
+  const [certificate, key, ca] = [table.certificate_file, table.key_file, table.ca_file].map((path) => fileAt(path, files));
   if (certificate === undefined || key === undefined || ca === undefined || name === undefined) return undefined;
   return isReadable(certificate) && isReadable(ca) ? { mode, name, certificate, key, ca } : undefined;
+}
+
+/** The content of the file that a table names. `path` may be anything, because the Secret may have been changed by hand. */
+export function fileAt(path: unknown, files: Readonly<Record<string, string>>): string | undefined {
+  return typeof path === 'string' ? files[path.slice(path.lastIndexOf('/') + 1)] : undefined;
 }
 
 export function isReadable(text: string): boolean {

@@ -8,7 +8,7 @@ import type { S3TlsConfig } from '../../node/config/schema.ts';
 import type { ServerCertificate } from '../../node/tls/server-certificate.ts';
 import { hashOf } from './hash.ts';
 import { CONFIG_MOUNT } from './names.ts';
-import { isReadable, PEER_TLS_FILES } from './peer-tls.ts';
+import { fileAt, isReadable, PEER_TLS_FILES } from './peer-tls.ts';
 
 export type S3TlsSettings = ServerCertificate & {
   readonly mode: S3TlsConfig['mode'];
@@ -41,9 +41,7 @@ export function s3TlsFiles(settings: S3TlsSettings): Readonly<Record<string, str
 
 /** The settings that were written as this table and these files; undefined if a file is missing or unreadable. */
 export function readS3TlsSettings(table: Partial<S3TlsConfig>, files: Readonly<Record<string, string>>): S3TlsSettings | undefined {
-  // The Secret may have been changed by hand.
-  const read = (path: unknown): string | undefined => (typeof path === 'string' ? files[path.slice(path.lastIndexOf('/') + 1)] : undefined);
-  const [certificate, key] = [read(table.certificate_file), read(table.key_file)];
+  const [certificate, key] = [fileAt(table.certificate_file, files), fileAt(table.key_file, files)];
   if (certificate === undefined || key === undefined || !isReadable(certificate)) return undefined;
   const [previous, caBundle] = [files[PREVIOUS], files[S3_CA_FILE]];
   return {
