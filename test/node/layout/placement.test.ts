@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { placeKey } from '../../../node/layout/placement.ts';
+import { placeKey } from './place-key.ts';
 
 type Vector = {
   readonly bucketId: string;

@@ -6,10 +6,10 @@ import { compareConfigs } from '../../../node/config/reload.ts';
 import { checkRules } from '../../../node/config/rules.ts';
 import { layoutHash } from '../../../node/layout/hash.ts';
 import { withMove, withSets } from '../../../node/layout/moves.ts';
-import { placeKey } from '../../../node/layout/placement.ts';
 import { type Layout, whyNotSuccessor } from '../../../node/layout/succession.ts';
 import { whyNotWrittenOff, writeOff } from '../../../node/layout/write-off.ts';
 import { sampleConfig } from '../config/sample-config.ts';
+import { placeKey } from './place-key.ts';
 
 const set = (id: number, weight: number, nodes = [0, 1, 2, 3]) => {
   return { id, pool: 'p0', data: 2, parity: 2, weight, slots: nodes.map((node) => ({ node, drive: id })) };
