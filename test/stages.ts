@@ -182,23 +182,24 @@ function compiling(): readonly Job[] {
   ];
 }
 
+const rustJob = (name: string, command: readonly string[]): Job => ({
+  stage: 'rust',
+  suite: name.startsWith('native/simulation/tests/') ? 'standard' : 'quick',
+  needs: ['rust tests'],
+  uses: ['libfabric'],
+  name,
+  folder: name.split('/').slice(0, 2).join('/'),
+  command,
+});
+
 /** One job for each test executable of the workspace, or for each of its files. */
 function rustTests(): readonly Job[] {
-  const job = (name: string, command: readonly string[]): Job => ({
-    stage: 'rust',
-    suite: name.startsWith('native/simulation/tests/') ? 'standard' : 'quick',
-    needs: ['rust tests'],
-    uses: ['libfabric'],
-    name,
-    folder: name.split('/').slice(0, 2).join('/'),
-    command,
-  });
   // Without cargo, one job stands in for all, so that they are reported as skipped.
   return (isInstalled('cargo') ? rustTestTargets() : ['native']).flatMap((source) => {
     const [executable, modules] = [rustTestExecutable(source), rustTestModules(source)];
-    if (modules.length === 0) return [job(source, [executable, '--test-threads=1'])];
+    if (modules.length === 0) return [rustJob(source, [executable, '--test-threads=1'])];
     return modules.map((path) =>
-      job(path, [process.execPath, join(root, 'test/runner/rust-module.ts'), executable, basename(path, '.rs')]),
+      rustJob(path, [process.execPath, join(root, 'test/runner/rust-module.ts'), executable, basename(path, '.rs')]),
     );
   });
 }

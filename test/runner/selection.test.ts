@@ -47,7 +47,7 @@ test('a stage selects all its jobs, whatever their suite', () => {
 
 test('a TypeScript test is found by its path, its name or a part of it, and runs alone', () => {
   const path = 'test/cluster/s3/bucket-tagging.test.ts';
-  for (const name of [path, `./${path}`, join(root, path), 's3/bucket-tag']) assert.deepEqual(namesOf(name), [path], name);
+  for (const name of [path, `./${path}`, join(root, path), 'cluster/s3/bucket-tag']) assert.deepEqual(namesOf(name), [path], name);
   for (const name of ['one-node', 'one-node.process.test.ts'])
     assert.deepEqual(namesOf(name), ['test/node/engine/one-node.process.test.ts']);
   const outage = wordsOf('test/nodes/outage.test.ts').filter((word) => word.startsWith('test/'));

@@ -3,7 +3,7 @@ import { type Job, SUITES } from './job.ts';
 import { singleTest } from './single-test.ts';
 
 /** Needs that take root or Go. */
-const BEYOND_CORE: ReadonlySet<string> = new Set(['root', 'conformance suite', 'arm target']);
+const BEYOND_CORE: ReadonlySet<string> = new Set(['root', 'conformance suite', 'dex', 'arm target']);
 
 /** Sets of jobs that have a name, other than stages. */
 const SETS: Readonly<Record<string, (job: Job) => boolean>> = {

@@ -33,9 +33,11 @@ for (const [name, promise] of [
     const logFile = join(cluster.folder, 'first-node.log');
     const copyLog = (): void => writeFileSync(logFile, cluster.nodes[0]?.log ?? '');
     copyLog();
-    using _copying = setInterval(copyLog, 100);
+    const copying = setInterval(copyLog, 100);
     const env = { ...cluster.envOf(cluster.root), NODE_LOG: logFile, OTHER_ENDPOINT: `http://${cluster.configs[1]?.listen.s3}` };
-    const { code, stdout, stderr } = await runProgram(join(pythonFolder, 'bin/python'), { args, env });
+    const { code, stdout, stderr } = await runProgram(join(pythonFolder, 'bin/python'), { args, env }).finally(() =>
+      clearInterval(copying),
+    );
     assert.equal(code, 0, stdout + stderr);
   });
 }

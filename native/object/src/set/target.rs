@@ -1,6 +1,7 @@
 //! How a bucket stores a key in its erasure set: on a quorum of all slots, or in one cache slot (cache.md).
 //!
-//! Reads and writes are the same code for both. What differs is in this file, and in `write/put.rs`, which selects the commit protocol.
+//! Reads and writes of one key are the same code for both. What differs is in this file, and in `write/put.rs`, which selects the commit
+//! protocol.
 
 use crate::error::StoreError;
 use crate::metadata::info::CacheWrite;

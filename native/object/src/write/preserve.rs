@@ -26,7 +26,7 @@ use openlake_drive::Head;
 use openlake_drive::mutation::{Mutation, is_on};
 use std::rc::Rc;
 
-/// The rules of a client's write of an object in a bucket with this versioning state.
+/// Binds `operation` to the versioning state of its bucket, and returns the rules under which a client's write must be made on it.
 pub(crate) fn versioned_write(operation: &Rc<Operation>, versioning: Versioning, condition: &Condition) -> WriteRules {
     operation.terms.require_versioning(versioning);
     let preserving = || -> Preserve {
