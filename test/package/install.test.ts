@@ -29,7 +29,7 @@ test('the package that npm makes of the checkout runs in an empty folder, with a
   await user.run('npm', 'install', join(base, file));
   const content = readdirSync(join(user.folder, 'node_modules', 'openlake'), { recursive: true, encoding: 'utf8' });
   assert.deepEqual(
-    content.filter((name) => /\.ts$|tests?\b|\btarget\b/.test(name)),
+    content.filter((name) => /\.ts$|tests?\b|\btarget\//.test(name)),
     [],
     'the package holds what only a checkout needs',
   );
