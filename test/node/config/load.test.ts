@@ -72,12 +72,14 @@ test('all problems are reported at once, each with field, value and expectation'
         .replace('engine = "auto"', 'engine = "fast"')
         .replace('max_connections = 4096', 'max_connections = 3')
         .replace('name = "sample"', 'name = "Sample!"')
+        .replace('path = "/data/p0-0/d0"', 'path = ""')
         .replace('s3 = "10.0.0.1:9000"', 's3 = "localhost"'),
     ),
   );
   assert.deepEqual(problems, [
     'cluster.name = "Sample!": expected a lower-case DNS name',
     'listen.s3 = "localhost": expected an IP address and a port, as 10.0.0.1:9000 or [fd00::1]:9000; host names are not resolved',
+    'drives[0].path = "": expected an absolute path of a directory',
     'io.engine = "fast": expected one of "auto", "uring", "poll"',
     'limits.max_connections = 3: expected an integer from 16 to 1000000',
   ]);
