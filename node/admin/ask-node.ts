@@ -1,13 +1,16 @@
 /**
- * Calls the admin API of another node with the shared admin token.
+ * Reads a route of another node's admin port.
  *
- * Nodes without an operator have server certificates only for the names that clients use, so they cannot verify each other by them. TLS
- * protects the token from passive eavesdroppers, but not from an attacker who can impersonate a node.
+ * Nodes without an operator have server certificates only for the names that clients use, so they cannot verify each other by them. So a
+ * request carries a proof (proof.ts), and never the admin token: not even after a 401, which an impostor can send as well as an old release.
  */
 import type { Agent } from 'node:http';
 import { httpRequest } from '../client/http-request.ts';
 import { joinEndpoint } from '../config/check.ts';
+import type { NodeConfig } from '../config/schema.ts';
+import { wallMs } from '../engine/clock.ts';
 import { messageOf } from '../text/message-of.ts';
+import { proofFor } from './proof.ts';
 
 const MAX_REPLY_BYTES = 16 * 2 ** 20;
 
@@ -17,18 +20,22 @@ export type NodeReply = {
   readonly text: string;
 };
 
+export type Member = NodeConfig['nodes'][number];
+
 type AdminCall = {
-  readonly address: string;
-  readonly port: number;
+  readonly member: Member;
   readonly route: string;
-  readonly token: string;
+  /** The key of the proof. Default: this node's admin token. */
+  readonly token?: string;
   readonly timeoutMs: number;
   /** Keep connections open between calls. */
   readonly agents?: Readonly<Record<'http' | 'https', Agent>>;
 };
 
 /** With TLS first where this node has it, as the others most likely do; and the other way if they don't. */
-export async function askNode(call: AdminCall, { prefersTls }: { readonly prefersTls: boolean }): Promise<NodeReply> {
+export async function askNode({ secrets, s3_tls }: Pick<NodeConfig, 'secrets' | 's3_tls'>, request: AdminCall): Promise<NodeReply> {
+  const prefersTls = s3_tls !== undefined;
+  const call = { token: secrets.admin_token, ...request };
   const first = await ask(call, prefersTls ? 'https' : 'http');
   // 403: without TLS the node answers nothing that needs a token.
   const isOther = prefersTls ? first.speaksNoTls === true : first.status === 403;
@@ -39,10 +46,11 @@ export async function askNode(call: AdminCall, { prefersTls }: { readonly prefer
 
 type Attempt = NodeReply & { readonly speaksNoTls?: boolean };
 
-async function ask({ address, port, route, token, timeoutMs, agents }: AdminCall, scheme: 'http' | 'https'): Promise<Attempt> {
-  const request = { headers: { authorization: `Bearer ${token}` }, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
+async function ask({ member, route, token, timeoutMs, agents }: AdminCall & { token: string }, scheme: 'http' | 'https'): Promise<Attempt> {
+  const proof = proofFor({ token, route, node: member.id, nowMs: wallMs() });
+  const request = { headers: { authorization: `Bearer ${proof}` }, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
   try {
-    const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(address, port)}${route}`, {
+    const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(member.address, member.admin_port)}${route}`, {
       ...request,
       connection: agents?.[scheme],
       maximumBytes: MAX_REPLY_BYTES,

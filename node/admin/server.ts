@@ -1,5 +1,5 @@
 /**
- * The admin server: readiness and metrics without authentication, `/v1` with the admin token.
+ * The admin server: readiness and metrics without authentication, `/v1` with the admin token or another node's proof of it.
  *
  * Every route reads NodeState and responds with a schema of schemas.ts. The liveness probe is on the S3 port instead, where the data plane
  * answers it without JavaScript.
@@ -7,8 +7,10 @@
 import { timingSafeEqual } from 'node:crypto';
 import swagger from '@fastify/swagger';
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
-import fastify, { type FastifyInstance } from 'fastify';
+import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import { wallMs } from '../engine/clock.ts';
 import type { NodeState } from './node-state.ts';
+import { isProven } from './proof.ts';
 import { addHealthRoutes, type TypedServer } from './routes/health.ts';
 import { addViewRoutes } from './routes/views.ts';
 import { isRefused, takeTls } from './secured-port.ts';
@@ -39,15 +41,7 @@ export async function createAdminServer(state: NodeState, addMore?: (server: Typ
   addHealthRoutes(typed, state);
   await server.register(
     async (scope) => {
-      scope.addHook('onRequest', async (request, reply) => {
-        if (isRefused(request.raw, state.s3Tls())) {
-          await reply.code(403).send({ error: 'Expected a request over TLS: use https://' });
-          return;
-        }
-        if (isAllowed(request.headers.authorization, state.config().secrets.admin_token)) return;
-        reply.header('www-authenticate', 'Bearer');
-        await reply.code(401).send({ error: 'Expected "Authorization: Bearer" with the admin token' });
-      });
+      scope.addHook('onRequest', authentication(state));
       addViewRoutes(scope.withTypeProvider<TypeBoxTypeProvider>(), state);
       await scope.register(async (own) => addMore?.(own.withTypeProvider<TypeBoxTypeProvider>()));
       scope.get('/openapi.json', { schema: { hide: true } }, () => server.swagger());
@@ -57,9 +51,24 @@ export async function createAdminServer(state: NodeState, addMore?: (server: Typ
   return server;
 }
 
+/** The `onRequest` hook of every route that is not public. */
+export function authentication(state: NodeState): (request: FastifyRequest, reply: FastifyReply) => Promise<void> {
+  return async ({ raw, method, url, headers }, reply) => {
+    if (isRefused(raw, state.s3Tls())) {
+      await reply.code(403).send({ error: 'Expected a request over TLS: use https://' });
+      return;
+    }
+    const { secrets, node } = state.config();
+    const given = /^Bearer (.+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
+    if (isToken(given, secrets.admin_token)) return;
+    if (method === 'GET' && isProven(given, { token: secrets.admin_token, route: url, node: node.id, nowMs: wallMs() })) return;
+    reply.header('www-authenticate', 'Bearer');
+    await reply.code(401).send({ error: 'Expected "Authorization: Bearer" with the admin token' });
+  };
+}
+
 /** Compares in constant time; the length is not secret. */
-function isAllowed(header: string | undefined, token: string): boolean {
-  const given = Buffer.from(/^Bearer (.+)$/i.exec(header ?? '')?.[1] ?? '');
-  const expected = Buffer.from(token);
+function isToken(text: string, token: string): boolean {
+  const [given, expected] = [Buffer.from(text), Buffer.from(token)];
   return given.length === expected.length && timingSafeEqual(given, expected);
 }

@@ -4,9 +4,9 @@
  * Exit codes: 0 success, 1 the sets cannot be written off, 2 usage error.
  */
 
-import { askNode } from '../admin/ask-node.ts';
+import { askNode, type Member } from '../admin/ask-node.ts';
 import { askSets } from '../admin/ask-sets.ts';
-import type { BucketsView, ConfigView, RebalanceView, SetsView } from '../admin/schemas.ts';
+import type { BucketsView, ConfigView, RebalanceView } from '../admin/schemas.ts';
 import { layoutOf } from '../config/layout-record.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { assessSet } from '../layout/health.ts';
@@ -41,18 +41,17 @@ earlier version or incomplete, even if they were deleted. Restore the listed obj
 recent deletions.
 `;
 
-type Member = NodeConfig['nodes'][number];
-
-async function ask<View>(config: NodeConfig, { id, address, admin_port: port }: Member, route: string): Promise<View> {
-  const call = { address, port, route, token: config.secrets.admin_token, timeoutMs: TIMEOUT_MS };
-  const { status, text } = await askNode(call, { prefersTls: config.s3_tls !== undefined });
-  if (status !== 200) throw new Error(`node ${id} did not answer ${route.split('?')[0]}: ${text}`);
+async function ask<View>(config: NodeConfig, member: Member, route: string): Promise<View> {
+  const { status, text } = await askNode(config, { member, route, timeoutMs: TIMEOUT_MS });
+  if (status !== 200) throw new Error(`node ${member.id} did not answer ${route.split('?')[0]}: ${text}`);
   return route.startsWith('/v1/') ? (JSON.parse(text) as View) : (text as View);
 }
 
 /** Throws unless exactly these sets are lost. */
 async function checkQuorums(config: NodeConfig, lost: readonly number[]): Promise<void> {
-  const sets = await askSets({ nodes: config.nodes, layout: layoutOf(config) }, (member, route) => ask<SetsView>(config, member, route));
+  const sets = await askSets({ nodes: config.nodes, layout: layoutOf(config) }, (member, route) =>
+    askNode(config, { member, route, timeoutMs: TIMEOUT_MS }),
+  );
   const alive = whyNotLost(sets, lost);
   if (alive !== undefined) throw new Error(alive);
   const used = new Set(setsInUse(layoutOf(config)).map(({ id }) => id));

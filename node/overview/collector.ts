@@ -1,15 +1,14 @@
 /** Collects the reports of the other members from their admin ports, and keeps the last one of each. */
 import { Compile } from 'typebox/compile';
-import { askNode } from '../admin/ask-node.ts';
+import { askNode, type Member } from '../admin/ask-node.ts';
+import { REPORT_ROUTE } from '../admin/proof.ts';
 import { keepAliveAgents } from '../client/http-request.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { monotonicMs, wallMs, within } from '../engine/clock.ts';
+import { parseJson } from '../text/json.ts';
 import type { Cursor } from './own-report.ts';
-import { proofFor } from './proof.ts';
 import { type Observation, Report } from './report.ts';
 import { HISTORY_MS } from './traffic.ts';
-
-export const REPORT_ROUTE = '/report';
 
 /** A later response still counts for the next status. */
 const WAIT_MS = 700;
@@ -23,7 +22,6 @@ const PERIOD_PER_NODE_MS = 20;
 const INTRODUCTIONS_AT_ONCE = 4;
 const INTRODUCTION_RETRY_MS = 60_000;
 
-type Member = NodeConfig['nodes'][number];
 type Collected = Omit<Observation, 'id' | 'address' | 'linkFailure'>;
 type Known = {
   collected: Omit<Collected, 'isCurrent'>;
@@ -118,33 +116,14 @@ export class Collector {
   /** Never rejects. */
   async #request(member: Member, withTraffic: boolean): Promise<void> {
     const known = this.#of(member);
-    const { secrets, s3_tls: tls } = this.#config();
     const query = new URLSearchParams({ run: known.cursor.run, afterMs: String(known.cursor.afterMs) });
     known.askedMs = monotonicMs();
-    const { status, text } = await askNode(
-      {
-        address: member.address,
-        port: member.admin_port,
-        route: withTraffic ? `${REPORT_ROUTE}?${query}` : REPORT_ROUTE,
-        token: proofFor({ token: secrets.admin_token, node: member.id, nowMs: wallMs() }),
-        timeoutMs: TIMEOUT_MS,
-        agents: this.#agents,
-      },
-      { prefersTls: tls !== undefined },
-    );
+    const route = withTraffic ? `${REPORT_ROUTE}?${query}` : REPORT_ROUTE;
+    const { status, text } = await askNode(this.#config(), { member, route, timeoutMs: TIMEOUT_MS, agents: this.#agents });
     [known.answer, known.tookMs] = [undefined, monotonicMs() - known.askedMs];
-    const report = status === 200 ? this.#parse(text) : undefined;
-    if (report?.node === member.id) accept(known, report);
+    const report = status === 200 ? parseJson(text) : undefined;
+    if (this.#validator.Check(report) && report.node === member.id) accept(known, report);
     else known.collected = { ...known.collected, failure: FAILURES[status] ?? 'silent' };
-  }
-
-  #parse(text: string): Report | undefined {
-    try {
-      const report: unknown = JSON.parse(text);
-      return this.#validator.Check(report) ? report : undefined;
-    } catch {
-      return undefined;
-    }
   }
 }
 

@@ -3,7 +3,8 @@ import type { FastifyInstance } from 'fastify';
 import { Type } from 'typebox';
 import { BucketNames } from '../admin/bucket-names.ts';
 import type { NodeState } from '../admin/node-state.ts';
-import { isRefused } from '../admin/secured-port.ts';
+import { REPORT_ROUTE } from '../admin/proof.ts';
+import { authentication } from '../admin/server.ts';
 import { amongMembers, type PeerDrives } from '../admin/sets.ts';
 import type { ClusterStatus } from '../cluster-api/contract.ts';
 import { consoleOf } from '../config/console.ts';
@@ -12,10 +13,9 @@ import type { EngineStatus } from '../engine/addon.ts';
 import { monotonicMs, wallMs } from '../engine/clock.ts';
 import { assess } from './assess.ts';
 import { Certificates } from './certificates.ts';
-import { Collector, REPORT_ROUTE } from './collector.ts';
+import { Collector } from './collector.ts';
 import { History } from './history.ts';
 import { ownReport, type Sources } from './own-report.ts';
-import { isProven } from './proof.ts';
 import type { Observation } from './report.ts';
 import { mergeTraffic, STEP_MS } from './traffic.ts';
 
@@ -53,13 +53,8 @@ export class Overview {
 
   /** Serves this node's report on the admin port. */
   addRoute(server: FastifyInstance): void {
-    const { state } = this.#sources;
-    const schema = { hide: true, querystring: ReportQuery };
-    server.get<{ Querystring: Type.Static<typeof ReportQuery> }>(REPORT_ROUTE, { schema }, (request, reply) => {
-      if (isRefused(request.raw, state.s3Tls())) return reply.code(403).send({ error: 'Expected a request over TLS: use https://' });
-      const { secrets, node } = state.config();
-      if (!isProven(request.headers.authorization, { token: secrets.admin_token, node: node.id, nowMs: wallMs() }))
-        return reply.code(401).send({ error: 'Expected a request from another node of this cluster' });
+    const options = { schema: { hide: true, querystring: ReportQuery }, onRequest: authentication(this.#sources.state) };
+    server.get<{ Querystring: Type.Static<typeof ReportQuery> }>(REPORT_ROUTE, options, (request, reply) => {
       const { run, afterMs } = request.query;
       return reply.send(ownReport(this.#sources, this.#sampled, run === undefined ? undefined : { run, afterMs }));
     });

@@ -1,8 +1,8 @@
 /** Queries the other hosts of a cluster without an operator, and reports disagreements. */
 import type { Type } from 'typebox';
-import { askNode, type NodeReply } from '../../admin/ask-node.ts';
+import { askNode, type Member as Host, type NodeReply } from '../../admin/ask-node.ts';
 import { askSets } from '../../admin/ask-sets.ts';
-import { HostView, type SetsView } from '../../admin/schemas.ts';
+import { HostView } from '../../admin/schemas.ts';
 import { check, joinEndpoint } from '../../config/check.ts';
 import type { HostWishes } from '../../config/host/pools.ts';
 import type { HostRecord } from '../../config/host/record.ts';
@@ -12,10 +12,10 @@ import { layoutOf } from '../../config/layout-record.ts';
 import type { NodeConfig } from '../../config/schema.ts';
 import type { SetFacts } from '../../layout/health.ts';
 import type { Layout } from '../../layout/succession.ts';
+import { parseJson } from '../../text/json.ts';
 
 const TIMEOUT_MS = 3_000;
-
-type Host = NodeConfig['nodes'][number];
+const REJECTION_CAUSES = 'it has other credentials, a wrong self_id or another time, or it runs 0.2.0 or older';
 
 export type HostAnswer = {
   readonly id: number;
@@ -46,21 +46,13 @@ export function newestRecord(answers: readonly HostAnswer[]): HostRecord | undef
 
 /** The IDs of the hosts that are ready and fully redundant. Uses the route that older hosts have too. */
 export async function redundantHosts(config: NodeConfig): Promise<ReadonlySet<number>> {
-  const replies = await Promise.all(
-    config.nodes.map(async ({ id, address, admin_port: port }) => ({
-      id,
-      ...(await askNode({ address, port, route: '/wholez', token: '', timeoutMs: TIMEOUT_MS }, { prefersTls: false })),
-    })),
-  );
+  const replies = await Promise.all(config.nodes.map(async (host) => ({ id: host.id, ...(await askRoute(config, host, '/wholez')) })));
   return new Set(replies.filter(({ status }) => status === 200).map(({ id }) => id));
 }
 
 /** The erasure sets, as all hosts report them, this one included. */
 export function askHostsForSets(config: NodeConfig, layout: Layout = layoutOf(config)): Promise<SetFacts[]> {
-  return askSets({ nodes: config.nodes, layout }, async (host, route) => {
-    const { status, text } = await askRoute(config, host, route);
-    return status === 200 ? (JSON.parse(text) as SetsView) : undefined;
-  });
+  return askSets({ nodes: config.nodes, layout }, (host, route) => askRoute(config, host, route));
 }
 
 /** GET /v1/host */
@@ -68,21 +60,20 @@ export async function askHost(config: NodeConfig, host: Host, wishes: HostWishes
   const who = { id: host.id, name: `node ${host.id} (${joinEndpoint(host.address, host.admin_port)})` };
   const { name } = who;
   const reply = await askRoute(config, host, '/v1/host');
-  if (reply.status === 401) return { ...who, problem: `${name} disagrees with this host: other credentials there than here` };
+  if (reply.status === 401) return { ...who, problem: `${name} rejects this host: ${REJECTION_CAUSES}` };
   if (reply.status !== 200) return { ...who, problem: `${name} does not answer: ${reply.text}` };
   const view = readView(HostView, reply.text);
   if (view === undefined) return { ...who, problem: `${name} returned an invalid response` };
-  if (view.node !== host.id) return { ...who, problem: `${name} identifies as node ${view.node}: its self_id is wrong` };
   const differences = compareSettings(hostSettings(config, wishes), view.settings).map(describeDifference);
   if (differences.length > 0) return { ...who, view, problem: `${name} disagrees with this host: ${differences.join(', ')}` };
   return { ...who, view, problem: view.problem === '' ? '' : `${name}: ${view.problem}` };
 }
 
 /** Tries each token, because during a credential rotation the other host may list a different one first. */
-export async function askRoute(config: NodeConfig, { address, admin_port: port }: Host, route: string): Promise<NodeReply> {
+export async function askRoute(config: NodeConfig, member: Host, route: string): Promise<NodeReply> {
   const tokens = new Set([config.secrets.admin_token, ...config.credentials.slice(0, 2).map((each) => deriveSecrets(each).adminToken)]);
   for (const token of tokens) {
-    const reply = await askNode({ address, port, route, token, timeoutMs: TIMEOUT_MS }, { prefersTls: config.s3_tls !== undefined });
+    const reply = await askNode(config, { member, route, token, timeoutMs: TIMEOUT_MS });
     if (reply.status !== 401) return reply;
   }
   return { status: 401, text: '' };
@@ -90,10 +81,6 @@ export async function askRoute(config: NodeConfig, { address, admin_port: port }
 
 /** Undefined if the text is not JSON of this schema. */
 export function readView<Schema extends Type.TSchema>(schema: Schema, text: string): Type.Static<Schema> | undefined {
-  try {
-    const { value, problems } = check(schema, JSON.parse(text));
-    return problems.length === 0 ? (value as Type.Static<Schema>) : undefined;
-  } catch {
-    return undefined;
-  }
+  const { value, problems } = check(schema, parseJson(text) ?? null);
+  return problems.length === 0 ? (value as Type.Static<Schema>) : undefined;
 }

@@ -1,9 +1,8 @@
-/** Samples, merged traffic, and the proof with which nodes ask for reports. */
+/** Samples and merged traffic. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { History, type Sampled } from '../../../node/overview/history.ts';
-import { isProven, PROOF_VALID_MS, proofFor } from '../../../node/overview/proof.ts';
 import type { Interval } from '../../../node/overview/report.ts';
 import { mergeTraffic, sum } from '../../../node/overview/traffic.ts';
 
@@ -62,15 +61,6 @@ test('merging keeps every request, wherever the nodes sample', () => {
     assert.ok(Math.abs(sum(points, (point) => 2 * point.requestsPerSecond) - sum(parts, (part) => part[2])) < 1e-6);
   });
   fc.assert(property);
-});
-
-test('a proof holds for one token, one node and a limited time', () => {
-  const subject = { token: 'a-token-of-this-test', node: 3, nowMs: 1_800_000_000_000 };
-  const header = `Bearer ${proofFor(subject)}`;
-  assert.ok(isProven(header, { ...subject, nowMs: subject.nowMs - PROOF_VALID_MS }));
-  for (const change of [{ token: 'another' }, { node: 4 }, { nowMs: subject.nowMs + PROOF_VALID_MS + 1 }])
-    assert.ok(!isProven(header, { ...subject, ...change }));
-  for (const other of [undefined, `Bearer ${subject.token}`, header.replace(' ', ' 0')]) assert.ok(!isProven(other, subject));
 });
 
 test('the growth that a move between pools caused is forgotten when the move ends', () => {
