@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { type DriveBenchReport, runDriveBench } from '../engine/bench.ts';
+import { type DriveBenchReport, loadAddon } from '../engine/addon.ts';
 import { messageOf } from '../text/message-of.ts';
 import { formatSize } from '../text/size.ts';
 import { formatLatency, formatTable } from './bench-report.ts';
@@ -128,7 +128,7 @@ export async function benchDrive(words: readonly string[]): Promise<number> {
   const drivePath = isDirectory ? mkdtempSync(path.join(request.place, 'openlake-bench-')) : request.place;
   try {
     const { place: _, capacityBytes, keep: __, json: ___, ...load } = request;
-    const report = await runDriveBench({ ...load, path: drivePath, ...(capacityBytes === undefined ? {} : { capacityBytes }) });
+    const report = await loadAddon().runDriveBench({ ...load, path: drivePath, ...(capacityBytes === undefined ? {} : { capacityBytes }) });
     console.log(request.json ? JSON.stringify(report) : format(report));
     if (request.keep) console.log(`The drive was kept in ${drivePath}.`);
     return 0;

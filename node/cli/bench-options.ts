@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net';
 import { parseArgs } from 'node:util';
-import type { BenchCheckpoint, BenchConfig } from '../engine/bench.ts';
+import type { BenchCheckpoint, BenchConfig } from '../engine/addon.ts';
 import { durationOption, numberOption, sizeOption } from './option-values.ts';
 
 export const OPERATIONS: readonly string[] = ['put', 'get', 'head', 'delete', 'list', 'mixed', 'prepare', 'checkpoint'];

@@ -1,6 +1,6 @@
 /** Formats the results of a benchmark run. Pure. */
 
-import type { BenchFigures, BenchProgress, BenchReport } from '../engine/bench.ts';
+import type { BenchFigures, BenchProgress, BenchReport } from '../engine/addon.ts';
 import { formatSize } from '../text/size.ts';
 import { type BenchRequest, OPERATIONS } from './bench-options.ts';
 

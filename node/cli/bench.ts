@@ -3,7 +3,7 @@
 import { lookup } from 'node:dns/promises';
 import { constants } from 'node:os';
 import { rootCertificates } from 'node:tls';
-import { type BenchConfig, type BenchReport, interruptCheckpoints, runBench } from '../engine/bench.ts';
+import { type BenchConfig, type BenchReport, loadAddon } from '../engine/addon.ts';
 import { prepareFabricEnvironment } from '../runtime/fabric-environment.ts';
 import { readTextLossily } from '../text/text-file.ts';
 import { awsEnvironment } from './aws-environment.ts';
@@ -30,7 +30,7 @@ async function measure(request: BenchRequest, keys: { readonly access: string; r
   prepareFabricEnvironment();
   const showProgress = process.stderr.isTTY && !request.json;
   let last = { operations: 0, bytes: 0, errors: 0 };
-  const report = await runBench(
+  const report = await loadAddon().runBench(
     {
       endpoints: await Promise.all(request.endpoints.map(resolveEndpoint)),
       accessKey: keys.access,
@@ -71,7 +71,7 @@ function cleanUpOnSignal(): () => NodeJS.Signals | undefined {
   let received: NodeJS.Signals | undefined;
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
-      interruptCheckpoints();
+      loadAddon().interruptCheckpoints();
       // Ctrl-C arrives twice: from the terminal, and from the `openlake` command.
       if (received === undefined) console.error(`\nopenlake bench: received ${signal}, cleaning up after the requests in flight`);
       received ??= signal;

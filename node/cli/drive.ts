@@ -3,15 +3,7 @@
  *
  * Exit codes: 0 success, 1 errors were found or the action failed, 2 usage error.
  */
-import {
-  identifyPlace,
-  inspectDrive,
-  orderDriveRebuild,
-  rebuildDriveIndex,
-  repairPlace,
-  verifyDrive,
-  wipePlace,
-} from '../engine/drive-tool.ts';
+import { loadAddon } from '../engine/addon.ts';
 import { formatInspection, formatPlace, formatRebuilt, formatVerification } from './drive-report.ts';
 import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 
@@ -67,10 +59,10 @@ function show<T>({ json }: Request, found: T, format: (found: T) => string): voi
 
 async function rebuild(request: Request): Promise<number> {
   if (request.atStart) {
-    await orderDriveRebuild(request.path);
+    await loadAddon().orderDriveRebuild(request.path);
     show(request, { ordered: true }, () => 'the index will be rebuilt when the node starts');
   } else {
-    show(request, await rebuildDriveIndex(request.path), formatRebuilt);
+    show(request, await loadAddon().rebuildDriveIndex(request.path), formatRebuilt);
   }
   return 0;
 }
@@ -78,26 +70,26 @@ async function rebuild(request: Request): Promise<number> {
 /** What each action does; the exit code. */
 const runs: Readonly<Record<Action, (request: Request) => Promise<number>>> = {
   identify: async (request) => {
-    show(request, await identifyPlace(request.path), (place) => formatPlace(request.path, place));
+    show(request, await loadAddon().identifyPlace(request.path), (place) => formatPlace(request.path, place));
     return 0;
   },
   repair: async (request) => {
-    const repaired = (await repairPlace(request.path)) ?? '';
+    const repaired = (await loadAddon().repairPlace(request.path)) ?? '';
     const text = repaired === '' ? `${request.path} needs no repair` : `${request.path} is repaired; before, ${repaired}`;
     show(request, { repaired }, () => text);
     return 0;
   },
   wipe: async (request) => {
-    const before = await wipePlace(request.path, request.confirmed);
+    const before = await loadAddon().wipePlace(request.path, request.confirmed);
     show(request, before, () => `${request.path} is blank now`);
     return 0;
   },
   inspect: async (request) => {
-    show(request, await inspectDrive(request.path), formatInspection);
+    show(request, await loadAddon().inspectDrive(request.path), formatInspection);
     return 0;
   },
   verify: async (request) => {
-    const found = await verifyDrive(request.path);
+    const found = await loadAddon().verifyDrive(request.path);
     show(request, found, formatVerification);
     return found.errorCount === 0 ? 0 : 1;
   },

@@ -2,8 +2,8 @@
 import { decodeLayoutRecord, type LayoutRecord } from '../config/layout-record.ts';
 import type { Survey, SurveyedDrive } from '../config/layout-recovery.ts';
 import { messageOf } from '../text/message-of.ts';
+import { loadAddon } from './addon.ts';
 import { within } from './clock.ts';
-import { identifyPlace, readDriveLayout } from './drive-tool.ts';
 
 /** A device that hangs must not hold up the others. Reading the record replays the drive's log, as a start does. */
 const TIMEOUT_MS = 120_000;
@@ -43,13 +43,13 @@ function owns({ cluster, sets, writer }: LayoutRecord, { place }: SurveyedDrive)
 async function examine(path: string): Promise<Finding> {
   let drive: SurveyedDrive = { path, problem: '' };
   try {
-    const { kind, found, identity } = await identifyPlace(path);
+    const { kind, found, identity } = await loadAddon().identifyPlace(path);
     // Generation 0 was formatted as a replacement and never adopted.
     if (kind === 'blank' || identity?.generation === 0) return { drive };
     if (identity === undefined) return { drive: { path, problem: `${path} is not a drive: ${found || 'its superblocks are lost'}` } };
     drive = { ...drive, place: { cluster: identity.cluster, set: identity.set, slot: identity.slot } };
-    const bytes = await readDriveLayout(path);
-    return bytes === undefined ? { drive } : { drive, record: decodeLayoutRecord(bytes) };
+    const bytes = await loadAddon().readDriveLayout(path);
+    return bytes === null ? { drive } : { drive, record: decodeLayoutRecord(bytes) };
   } catch (error) {
     return { drive: { ...drive, problem: messageOf(error) } };
   }
