@@ -10,12 +10,15 @@ import { KIND } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
 import { MANAGER } from '../desired/names.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isConflict, isForbidden, isNotFound } from '../kube/errors.ts';
+import { isConflict, isForbidden, isNotFound, unless } from '../kube/errors.ts';
 import { applyObject, createObject, deleteObject, getObject, mergeObject } from '../kube/patch.ts';
 import { type Resource, resourceOf, resources } from '../kube/resources.ts';
 import { encodeData } from '../kube/secret-data.ts';
 import type { Action, PlannedEvent } from '../plan/actions.ts';
 import type { ObservedCluster } from '../plan/snapshot.ts';
+
+/** The object of a delete or patch may already be deleted, or recreated under the same name. */
+const GONE = [isNotFound, isConflict];
 
 export type ApplyContext = {
   readonly client: KubeClient;
@@ -71,14 +74,14 @@ async function applyAction(action: Action, context: ApplyContext): Promise<strin
       return undefined;
     case 'delete-child': {
       const resource = childResource(action.childKind);
-      await unlessGone(deleteObject(client, resource, { namespace, name: action.name, uid: action.uid, propagation: 'Background' }));
+      await unless(GONE, deleteObject(client, resource, { namespace, name: action.name, uid: action.uid, propagation: 'Background' }));
       return undefined;
     }
     case 'annotate-pod':
       await notifyKubelet(action, context);
       return undefined;
     case 'delete-pod':
-      await unlessGone(deleteObject(client, resources.pods, { namespace, name: action.name, uid: action.uid }));
+      await unless(GONE, deleteObject(client, resources.pods, { namespace, name: action.name, uid: action.uid }));
       return undefined;
     default:
       return action satisfies never;
@@ -114,12 +117,8 @@ async function tryApply({ objects, reason }: Extract<Action, { kind: 'try-apply'
 }
 
 async function find(object: KubernetesObject, client: KubeClient): Promise<KubernetesObject | undefined> {
-  try {
-    return await getObject(client, resourceOf(object), { namespace: object.metadata?.namespace, name: object.metadata?.name ?? '' });
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  const place = { namespace: object.metadata?.namespace, name: object.metadata?.name ?? '' };
+  return await unless([isNotFound], getObject(client, resourceOf(object), place));
 }
 
 /** Children are recognized by their owner, and Secrets that outlive the resource by the operator's label. */
@@ -151,18 +150,6 @@ async function notifyKubelet(
   { name, annotations }: Extract<Action, { kind: 'annotate-pod' }>,
   { client, cluster }: ApplyContext,
 ): Promise<void> {
-  try {
-    await unlessGone(mergeObject(client, resources.pods, { namespace: cluster.namespace, name, body: { metadata: { annotations } } }));
-  } catch (error) {
-    if (!isForbidden(error)) throw error;
-  }
-}
-
-/** Awaits a delete or patch of an object that may already be deleted, or recreated under the same name. */
-async function unlessGone(request: Promise<unknown>): Promise<void> {
-  try {
-    await request;
-  } catch (error) {
-    if (!isNotFound(error) && !isConflict(error)) throw error;
-  }
+  const change = { namespace: cluster.namespace, name, body: { metadata: { annotations } } };
+  await unless([...GONE, isForbidden], mergeObject(client, resources.pods, change));
 }

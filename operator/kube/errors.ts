@@ -64,3 +64,13 @@ export function isTransient(error: unknown): boolean {
   if (error instanceof ConnectionError) return true;
   return error instanceof ApiError && (error.status === 409 || error.status === 429 || error.status >= 500);
 }
+
+/** The result of a request; undefined if it fails with one of the expected errors. */
+export async function unless<Result>(expected: readonly ((error: unknown) => boolean)[], request: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (expected.some((isExpected) => isExpected(error))) return undefined;
+    throw error;
+  }
+}

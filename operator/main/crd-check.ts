@@ -7,7 +7,7 @@
 import { GROUP, KIND, PLURAL, VERSION } from '../api/cluster.ts';
 import { buildCrd } from '../api/crd.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isNotFound } from '../kube/errors.ts';
+import { isNotFound, unless } from '../kube/errors.ts';
 
 /** The parts of a JSON schema that name fields, and of which kind it is. */
 type Schema = {
@@ -26,13 +26,8 @@ export const OPENAPI_PATH: string = `/openapi/v3/apis/${GROUP}/${VERSION}`;
 
 /** Why the operator can't work with the definition; undefined if it can. Throws if it can't be read. */
 export async function checkCrd(client: KubeClient): Promise<string | undefined> {
-  let document: unknown;
-  try {
-    document = await client.request({ method: 'GET', path: OPENAPI_PATH });
-  } catch (error) {
-    if (isNotFound(error)) return `CustomResourceDefinition ${NAME} is not installed`;
-    throw error;
-  }
+  const document = await unless([isNotFound], client.request({ method: 'GET', path: OPENAPI_PATH }));
+  if (document === undefined) return `CustomResourceDefinition ${NAME} is not installed`;
   const { components } = document as { readonly components?: { readonly schemas?: Readonly<Record<string, Schema>> } };
   const served = Object.values(components?.schemas ?? {}).find((schema) =>
     schema['x-kubernetes-group-version-kind']?.some(({ kind }) => kind === KIND),

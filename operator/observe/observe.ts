@@ -12,7 +12,7 @@ import type { ClusterStatus, MemberStatus } from '../api/status.ts';
 import { configSecretName, consoleName, identitySecretName, rootSecretName } from '../desired/names.ts';
 import { s3SecretName } from '../desired/s3-tls-mode.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isForbidden, isNotFound } from '../kube/errors.ts';
+import { isForbidden, isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { resourcePath, resources } from '../kube/resources.ts';
 import { decodeData } from '../kube/secret-data.ts';
@@ -56,13 +56,8 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
   const [namespace = '', name = ''] = key.split('/');
   const caches = options.caches.namespaces.get(namespace);
   if (caches === undefined) return undefined;
-  let raw: RawCluster;
-  try {
-    raw = (await getObject(options.client, resources.clusters, { namespace, name })) as RawCluster;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  const raw: RawCluster | undefined = await unless([isNotFound], getObject(options.client, resources.clusters, { namespace, name }));
+  if (raw === undefined) return undefined;
   const cluster = observeCluster(raw);
   const seen = caches.pods
     .list()
@@ -157,24 +152,16 @@ function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): Obse
  */
 async function observeConfigFiles(client: KubeClient, cluster: ObservedCluster): Promise<Readonly<Record<string, string>> | undefined> {
   const place = { namespace: cluster.namespace, name: configSecretName({ metadata: cluster }) };
-  try {
-    const secret = (await getObject(client, resources.secrets, place)) as V1Secret;
-    const isOurs = secret.metadata?.ownerReferences?.some((owner) => owner.uid === cluster.uid) === true;
-    return isOurs ? decodeData(secret.data) : undefined;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  const secret: V1Secret | undefined = await unless([isNotFound], getObject(client, resources.secrets, place));
+  const isOurs = secret?.metadata?.ownerReferences?.some((owner) => owner.uid === cluster.uid) === true;
+  return isOurs ? decodeData(secret.data) : undefined;
 }
 
 /** The console's Ingress, if it exists. It has no cache, because an informer would never sync if the operator's Role lacks Ingresses. */
 async function readIngresses(client: KubeClient, cluster: ObservedCluster): Promise<KubernetesObject[]> {
-  try {
-    return [await getObject(client, resources.ingresses, { namespace: cluster.namespace, name: consoleName(cluster) })];
-  } catch (error) {
-    if (isNotFound(error) || isForbidden(error)) return [];
-    throw error;
-  }
+  const place = { namespace: cluster.namespace, name: consoleName(cluster) };
+  const ingress = await unless([isNotFound, isForbidden], getObject(client, resources.ingresses, place));
+  return ingress === undefined ? [] : [ingress];
 }
 
 function observeChildren(caches: NamespaceCaches, uid: string, uncached: readonly KubernetesObject[]): ObservedChild[] {

@@ -7,7 +7,7 @@ import type { V1Namespace, V1Secret } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import { configSecretName } from '../desired/names.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isNotFound } from '../kube/errors.ts';
+import { isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { resources } from '../kube/resources.ts';
 import { decodeData } from '../kube/secret-data.ts';
@@ -128,11 +128,6 @@ export async function isAllowed({ spec, metadata }: OpenLakeCluster, namespace: 
   if (namespace === metadata.namespace || from === 'All') return true;
   // Without a selector nothing is selected, or a forgotten line would open the cluster to all.
   if (from === 'Same' || selector === undefined) return false;
-  try {
-    const found = (await getObject(client, resources.namespaces, { namespace: undefined, name: namespace })) as V1Namespace;
-    return describeMismatch(found.metadata?.labels ?? {}, selector) === undefined;
-  } catch (error) {
-    if (isNotFound(error)) return false;
-    throw error;
-  }
+  const found = await unless([isNotFound], getObject(client, resources.namespaces, { namespace: undefined, name: namespace }));
+  return found !== undefined && describeMismatch(found.metadata?.labels ?? {}, selector) === undefined;
 }

@@ -2,7 +2,7 @@
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { AwsError } from '../../node/client/aws-client.ts';
 import { check, describeProblem } from '../../node/config/check.ts';
-import { isNotFound } from '../kube/errors.ts';
+import { isNotFound, unless } from '../kube/errors.ts';
 import { getObject, mergeObject } from '../kube/patch.ts';
 import type { WorkResult } from '../kube/queue.ts';
 import type { Resource } from '../kube/resources.ts';
@@ -97,13 +97,9 @@ async function readTenant<Spec extends TenantSpec, Status extends TenantStatus>(
   place: Place,
   { client }: PassContext,
 ): Promise<Seen<Spec, Status> | undefined> {
-  let raw: KubernetesObject & { readonly spec?: unknown; readonly status?: Status };
-  try {
-    raw = (await getObject(client, of.resource, place)) as typeof raw;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  type Raw = KubernetesObject & { readonly spec?: unknown; readonly status?: Status };
+  const raw: Raw | undefined = await unless([isNotFound], getObject(client, of.resource, place));
+  if (raw === undefined) return undefined;
   const { metadata } = raw;
   const { apiVersion, kind } = of.resource;
   const { value, problems } = check(of.schema, { apiVersion, kind, metadata: { name: place.name }, spec: raw.spec });

@@ -13,7 +13,7 @@ import { keepOf } from '../../api/update.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { cannotSpareNode, withPlacedPools } from '../../desired/layout.ts';
 import { changedFields } from '../../desired/revision.ts';
-import { isForbidden, isNotFound, isRefused } from '../../kube/errors.ts';
+import { isForbidden, isNotFound, isRefused, unless } from '../../kube/errors.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
 import { describeProblems, readDocument } from '../../local/resource/read-resource.ts';
 import { observeNode } from '../../observe/nodes.ts';
@@ -29,6 +29,7 @@ import type { Candidate, ObservedNode } from '../../plan/snapshot.ts';
 import { hiddenSecrets } from '../plan.ts';
 import type { Access } from './access.ts';
 import { listChanges } from './changes.ts';
+import { getObject } from '../../kube/patch.ts';
 
 type Description = { readonly lines: readonly string[]; readonly refused: boolean };
 
@@ -88,12 +89,7 @@ async function describePools(
 }
 
 async function readLive({ client }: Access, place: { readonly namespace: string; readonly name: string }): Promise<RawCluster | undefined> {
-  try {
-    return (await client.request({ method: 'GET', path: resourcePath(resources.clusters, place) })) as RawCluster;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  return await unless([isNotFound], getObject(client, resources.clusters, place));
 }
 
 export function asResource({ spec }: RawCluster, metadata: { readonly namespace: string; readonly name: string }): object {

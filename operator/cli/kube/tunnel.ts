@@ -1,7 +1,7 @@
 /** TCP connections to the pods of a cluster through the API server, as `kubectl port-forward` makes them. */
 import { Duplex, PassThrough, Writable } from 'node:stream';
 import { PortForward, type V1Pod } from '@kubernetes/client-node';
-import { isNotFound } from '../../kube/errors.ts';
+import { isNotFound, unless } from '../../kube/errors.ts';
 import { getObject } from '../../kube/patch.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
 import { observePod } from '../../observe/pods.ts';
@@ -104,12 +104,8 @@ export class PodChooser {
 
   async #isReady(name: string): Promise<boolean> {
     const { client, namespace } = this.#access;
-    try {
-      const pod = observePod((await getObject(client, resources.pods, { namespace, name })) as V1Pod);
-      return pod.ready && pod.deletedAtMs === undefined;
-    } catch (error) {
-      if (isNotFound(error)) return false;
-      throw error;
-    }
+    const found = await unless([isNotFound], getObject(client, resources.pods, { namespace, name }));
+    const pod = found && observePod(found as V1Pod);
+    return pod?.ready === true && pod.deletedAtMs === undefined;
   }
 }

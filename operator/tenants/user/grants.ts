@@ -4,6 +4,7 @@ import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-c
 import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { accessPolicy, type BucketAccess } from './access-policy.ts';
+import { unless } from '../../kube/errors.ts';
 
 export type Grant = {
   readonly name: string;
@@ -68,13 +69,9 @@ export async function writeGrants(
 type PolicyPlace = { readonly UserName: string; readonly PolicyName: string };
 
 export async function readPolicy(storage: StorageClient, place: PolicyPlace): Promise<string | undefined> {
-  try {
-    const [document] = parseResponse(await storage.iam('GetUserPolicy', place)).texts('PolicyDocument');
-    return document === undefined ? undefined : decodeURIComponent(document);
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
-  }
+  const answer = await unlessMissing(storage.iam('GetUserPolicy', place));
+  const [document] = parseResponse(answer ?? '').texts('PolicyDocument');
+  return document === undefined ? undefined : decodeURIComponent(document);
 }
 
 /** Returns why the cluster rejects it, if it does. */
@@ -108,14 +105,10 @@ export async function listAll(
   );
 }
 
-export function isMissing(error: unknown): boolean {
+function isMissing(error: unknown): boolean {
   return error instanceof AwsError && error.code === 'NoSuchEntity';
 }
 
-export async function unlessMissing(request: Promise<unknown>): Promise<void> {
-  try {
-    await request;
-  } catch (error) {
-    if (!isMissing(error)) throw error;
-  }
+export function unlessMissing<Result>(request: Promise<Result>): Promise<Result | undefined> {
+  return unless([isMissing], request);
 }

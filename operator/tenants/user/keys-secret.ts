@@ -13,7 +13,7 @@ import { USER_KIND } from '../../api/user.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { MANAGER } from '../../desired/names.ts';
 import type { KubeClient } from '../../kube/client.ts';
-import { isNotFound } from '../../kube/errors.ts';
+import { isNotFound, unless } from '../../kube/errors.ts';
 import { applyObject, createObject, getObject, mergeObject } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
 import { decodeData, encodeData } from '../../kube/secret-data.ts';
@@ -41,13 +41,8 @@ export type SecretSeen =
     };
 
 export async function readKeysSecret(client: KubeClient, place: SecretPlace): Promise<SecretSeen> {
-  let secret: V1Secret;
-  try {
-    secret = (await getObject(client, resources.secrets, place)) as V1Secret;
-  } catch (error) {
-    if (isNotFound(error)) return { kind: 'absent' };
-    throw error;
-  }
+  const secret: V1Secret | undefined = await unless([isNotFound], getObject(client, resources.secrets, place));
+  if (secret === undefined) return { kind: 'absent' };
   const { metadata } = secret;
   if (metadata?.ownerReferences?.some(({ uid }) => uid === place.owner.uid) !== true) return { kind: 'taken' };
   const data = decodeData(secret.data);

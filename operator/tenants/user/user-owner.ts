@@ -3,21 +3,18 @@
 import { parseResponse } from '../../../node/client/aws-client.ts';
 import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
 import type { StorageClient } from '../storage-client.ts';
-import { isMissing } from './grants.ts';
+import { unlessMissing } from './grants.ts';
 
 /** `namespace` is undefined for a user who was not created by a resource. */
 export type FoundUser = { readonly arn: string; readonly namespace: string | undefined };
 
 /** Undefined if the cluster has no such user. */
 export async function findUser(storage: StorageClient, UserName: string): Promise<FoundUser | undefined> {
-  try {
-    const answer = parseResponse(await storage.iam('GetUser', { UserName }));
-    const [arn = ''] = answer.texts('Arn');
-    return { arn, namespace: answer.texts('Value')[answer.texts('Key').indexOf(NAMESPACE_TAG)] };
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
-  }
+  const text = await unlessMissing(storage.iam('GetUser', { UserName }));
+  if (text === undefined) return undefined;
+  const answer = parseResponse(text);
+  const [arn = ''] = answer.texts('Arn');
+  return { arn, namespace: answer.texts('Value')[answer.texts('Key').indexOf(NAMESPACE_TAG)] };
 }
 
 /** Creates a user that the namespace owns. Returns their ARN. */
