@@ -1,4 +1,6 @@
 /** Whether an endpoint can create cache buckets. An older release would store their tags and create a durable bucket. */
+
+import { isObject, parseJson } from '../text/json.ts';
 import type { AwsRequest } from './aws-client.ts';
 
 export const DESCRIBE_ENDPOINTS: AwsRequest = { method: 'GET', path: '/', query: 'openlake' };
@@ -6,10 +8,6 @@ export const NO_CACHE_SUPPORT = 'cache buckets require a cluster whose nodes all
 
 /** `description`: the response to DESCRIBE_ENDPOINTS. Other servers answer that request with their list of buckets. */
 export function supportsCacheBuckets(description: string): boolean {
-  try {
-    const { features } = JSON.parse(description) as { readonly features?: unknown };
-    return Array.isArray(features) && features.includes('cache');
-  } catch {
-    return false;
-  }
+  const document = parseJson(description);
+  return isObject(document) && Array.isArray(document['features']) && document['features'].includes('cache');
 }

@@ -3,6 +3,7 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { IamError } from '../iam/errors.ts';
 import type { Form } from '../iam/parameters.ts';
+import { parseJson } from '../text/json.ts';
 import { type ClusterApi, MAX_PERMISSIONS } from './contract.ts';
 
 const Permissions = Type.Array(
@@ -34,12 +35,8 @@ export function permissionsInput(form: Form): ClusterApi['GetPermissions']['inpu
   const [arn, explain = 'false'] = [form.get('PrincipalArn'), form.get('Explain')];
   if (explain !== 'true' && explain !== 'false') throw invalid(`Explain is "${explain}", expected true or false.`);
   const expected = `expected a JSON list of up to ${MAX_PERMISSIONS} objects like {"action": "s3:GetObject", "resource": "arn:aws:s3:::bucket/key"}`;
-  let list: unknown;
-  try {
-    list = JSON.parse(form.get('Permissions') ?? '');
-  } catch {
-    throw invalid(`Permissions is missing or not JSON, ${expected}.`);
-  }
+  const list = parseJson(form.get('Permissions') ?? '');
+  if (list === undefined) throw invalid(`Permissions is missing or not JSON, ${expected}.`);
   if (!Value.Check(Permissions, list)) {
     const [error] = Value.Errors(Permissions, list);
     throw invalid(`Permissions${error?.instancePath} ${error?.message}; ${expected}.`);

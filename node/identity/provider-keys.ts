@@ -3,6 +3,7 @@
 import { decodeJwt } from 'jose';
 import { type HttpRequest, type HttpResponse, httpRequest } from '../client/http-request.ts';
 import type { ApiServer } from '../runtime/service-account.ts';
+import { parseJson } from '../text/json.ts';
 import { findPinned, isUnknownCa } from './pinned-certificate.ts';
 import type { FetchKeys } from './web-tokens.ts';
 
@@ -67,12 +68,8 @@ export async function requestPinned(url: string, request: HttpRequest, { signal,
 }
 
 export function readObject(text: string, place: string): Readonly<Record<string, unknown>> {
-  try {
-    const value = JSON.parse(text) as unknown;
-    if (typeof value === 'object' && value !== null) return value as Readonly<Record<string, unknown>>;
-  } catch {
-    // Reported below.
-  }
+  const value = parseJson(text);
+  if (typeof value === 'object' && value !== null) return value as Readonly<Record<string, unknown>>;
   throw new Error(`${place} did not return a JSON object`);
 }
 

@@ -2,6 +2,7 @@
 import type { Problem } from '../../node/config/check.ts';
 import { bucketNameProblem } from '../../node/names/bucket-name.ts';
 import { CACHE_AGE_FORMS, CACHE_SIZE_FORMS, readCacheAge, readCacheSize } from '../../node/text/cache-limits.ts';
+import { parseJson } from '../../node/text/json.ts';
 import { readSize, SIZE_FORMS } from '../../node/text/size.ts';
 import { readDateTime } from '../../node/text/time.ts';
 import { type BucketSpec, NOT_FOR_CACHES } from './bucket.ts';
@@ -92,12 +93,8 @@ function checkLifecycleRule(rule: LifecycleRule, path: string): readonly Problem
 }
 
 function isPolicy(policy: unknown): boolean {
-  try {
-    const value: unknown = typeof policy === 'string' ? JSON.parse(policy.trim() || '{}') : (policy ?? {});
-    return typeof value === 'object' && !Array.isArray(value);
-  } catch {
-    return false;
-  }
+  const value = typeof policy === 'string' ? parseJson(policy.trim() || '{}') : (policy ?? {});
+  return typeof value === 'object' && !Array.isArray(value);
 }
 
 const unless = (isValid: boolean, problem: Problem): readonly Problem[] => (isValid ? [] : [problem]);

@@ -7,6 +7,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import type { KubeConfig } from '@kubernetes/client-node';
+import { parseJson } from '../../node/text/json.ts';
 import { ApiError, ConnectionError } from './errors.ts';
 
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
@@ -95,7 +96,7 @@ export function createClient(config: KubeConfig, nowMs: () => number = Date.now)
   return {
     request: async (request) => {
       const text = await read(request);
-      return text === '' ? undefined : parseJson(text, request);
+      return text === '' ? undefined : readJson(text, request);
     },
     text: (request) => read(request, '*/*'),
     stream: async (request, watch) => {
@@ -108,7 +109,7 @@ export function createClient(config: KubeConfig, nowMs: () => number = Date.now)
           rest += chunk as string;
           const lines = rest.split('\n');
           rest = lines.pop() ?? '';
-          for (const line of lines) if (line.trim() !== '') watch.onLine(parseJson(line, request));
+          for (const line of lines) if (line.trim() !== '') watch.onLine(readJson(line, request));
         }
       } catch (error) {
         if (error instanceof Silence) return;
@@ -164,12 +165,8 @@ async function readBody(response: http.IncomingMessage, request: ApiRequest): Pr
 function asApiError(request: ApiRequest, answer: { readonly response: http.IncomingMessage; readonly text: string }): ApiError {
   const status = answer.response.statusCode ?? 0;
   const retryAfter = Number(answer.response.headers['retry-after']);
-  let body: { reason?: string; message?: string } = {};
-  try {
-    body = JSON.parse(answer.text) as typeof body;
-  } catch {
-    // Proxies, and a server that is starting, answer with plain text.
-  }
+  // Proxies, and a server that is starting, answer with plain text.
+  const body = (parseJson(answer.text) ?? {}) as { reason?: string; message?: string };
   return new ApiError({
     status,
     reason: body.reason ?? http.STATUS_CODES[status] ?? '',
@@ -179,12 +176,10 @@ function asApiError(request: ApiRequest, answer: { readonly response: http.Incom
   });
 }
 
-function parseJson(text: string, request: ApiRequest): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw new ConnectionError(describe(request), new Error(`the response is not JSON: ${text.slice(0, 80)}`));
-  }
+function readJson(text: string, request: ApiRequest): unknown {
+  const value = parseJson(text);
+  if (value === undefined) throw new ConnectionError(describe(request), new Error(`the response is not JSON: ${text.slice(0, 80)}`));
+  return value;
 }
 
 /** A request for messages, such as `PATCH daemonsets openlake/lake-p0`. */

@@ -66,7 +66,10 @@ export function isTransient(error: unknown): boolean {
 }
 
 /** The result of a request; undefined if it fails with one of the expected errors. */
-export async function unless<Result>(expected: readonly ((error: unknown) => boolean)[], request: Promise<Result>): Promise<Result | undefined> {
+export async function unless<Result>(
+  expected: readonly ((error: unknown) => boolean)[],
+  request: Promise<Result>,
+): Promise<Result | undefined> {
   try {
     return await request;
   } catch (error) {

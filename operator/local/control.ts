@@ -10,6 +10,7 @@ import { timingSafeEqual } from 'node:crypto';
 import type http from 'node:http';
 import { json } from 'node:stream/consumers';
 import { httpRequest } from '../../node/client/http-request.ts';
+import { parseJson } from '../../node/text/json.ts';
 
 export type ControlOrder =
   | { readonly kind: 'stop'; readonly name: string; readonly signal: NodeJS.Signals }
@@ -57,7 +58,7 @@ export async function sendOrder(
     headers: { authorization: `Bearer ${supervisor.token}` },
     ...(order.kind === 'apply' ? { body: JSON.stringify(order.document) } : {}),
   });
-  return { status, message: messageIn(body) };
+  return { status, message: (parseJson(body) as Partial<ControlReply> | undefined)?.message ?? body };
 }
 
 function queryOf(order: ControlOrder): string {
@@ -92,12 +93,4 @@ function isAuthorized(header: string | undefined, token: string): boolean {
   const given = Buffer.from(header ?? '');
   const expected = Buffer.from(`Bearer ${token}`);
   return given.length === expected.length && timingSafeEqual(given, expected);
-}
-
-function messageIn(body: string): string {
-  try {
-    return (JSON.parse(body) as { message?: string }).message ?? body;
-  } catch {
-    return body;
-  }
 }

@@ -9,7 +9,7 @@ import { joinParts, SHARED_FILE } from '../../node/config/file.ts';
 import { LATER_FILE } from '../../node/config/later-keys.ts';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { readPeerTlsSettings } from '../desired/peer-tls.ts';
-import { readS3TlsSettings, type S3TlsSettings } from '../desired/s3-tls.ts';
+import { readS3TlsSettings } from '../desired/s3-tls.ts';
 import type { Snapshot } from '../plan/snapshot.ts';
 
 type SharedPart = {
@@ -18,20 +18,17 @@ type SharedPart = {
   readonly credentials?: readonly { readonly access_key: string; readonly secret_key: string }[];
   readonly peer_tls?: Parameters<typeof readPeerTlsSettings>[0];
 };
+type LaterPart = Pick<NodeConfig, 'encryption'> & { readonly s3_tls?: Parameters<typeof readS3TlsSettings>[0] };
 
 /** The secrets in a configuration; undefined if one is missing. They are in the part that all nodes share. */
 export function readAppliedSecrets(files: Readonly<Record<string, string>>): Snapshot['applied'] {
-  let document: unknown;
-  try {
-    document = parse(files[SHARED_FILE] ?? '');
-  } catch {
-    return undefined;
-  }
-  const { secrets, credentials, peer_tls } = document as SharedPart;
+  const { secrets, credentials, peer_tls } = readPart<SharedPart>(files[SHARED_FILE]);
   if (secrets?.peer_secrets === undefined || secrets.admin_token === undefined || credentials === undefined) return undefined;
-  const masterKeys = readMasterKeys(files);
+  // 0.1.0 supports neither of these tables, so they are among the later keys.
+  const { encryption, s3_tls } = readPart<LaterPart>(files[LATER_FILE]);
+  const masterKeys = encryption?.keys;
   const peerTls = peer_tls === undefined ? undefined : readPeerTlsSettings(peer_tls, files);
-  const s3Tls = readS3Tls(files);
+  const s3Tls = s3_tls === undefined ? undefined : readS3TlsSettings(s3_tls, files);
   return {
     peerSecrets: secrets.peer_secrets,
     adminToken: secrets.admin_token,
@@ -45,28 +42,15 @@ export function readAppliedSecrets(files: Readonly<Record<string, string>>): Sna
 
 /** The cluster that a configuration is for. */
 export function readAppliedClusterId(files: Readonly<Record<string, string>>): string | undefined {
-  try {
-    return (parse(files[SHARED_FILE] ?? '') as SharedPart).cluster?.id;
-  } catch {
-    return undefined;
-  }
+  return readPart<SharedPart>(files[SHARED_FILE]).cluster?.id;
 }
 
-/** 0.1.0 supports neither this table nor that of S3 TLS, so they are among the later keys. */
-function readMasterKeys(files: Readonly<Record<string, string>>): readonly string[] | undefined {
+/** Empty if the file is missing or not TOML. */
+function readPart<Part>(text = ''): Partial<Part> {
   try {
-    return (parse(files[LATER_FILE] ?? '') as Pick<NodeConfig, 'encryption'>).encryption?.keys;
+    return parse(text) as Partial<Part>;
   } catch {
-    return undefined;
-  }
-}
-
-function readS3Tls(files: Readonly<Record<string, string>>): S3TlsSettings | undefined {
-  try {
-    const { s3_tls } = parse(files[LATER_FILE] ?? '') as { readonly s3_tls?: Parameters<typeof readS3TlsSettings>[0] };
-    return s3_tls === undefined ? undefined : readS3TlsSettings(s3_tls, files);
-  } catch {
-    return undefined;
+    return {};
   }
 }
 

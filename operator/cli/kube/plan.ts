@@ -14,6 +14,7 @@ import { validateCluster } from '../../api/validate.ts';
 import { cannotSpareNode, withPlacedPools } from '../../desired/layout.ts';
 import { changedFields } from '../../desired/revision.ts';
 import { isForbidden, isNotFound, isRefused, unless } from '../../kube/errors.ts';
+import { getObject } from '../../kube/patch.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
 import { describeProblems, readDocument } from '../../local/resource/read-resource.ts';
 import { observeNode } from '../../observe/nodes.ts';
@@ -29,7 +30,6 @@ import type { Candidate, ObservedNode } from '../../plan/snapshot.ts';
 import { hiddenSecrets } from '../plan.ts';
 import type { Access } from './access.ts';
 import { listChanges } from './changes.ts';
-import { getObject } from '../../kube/patch.ts';
 
 type Description = { readonly lines: readonly string[]; readonly refused: boolean };
 

@@ -7,6 +7,7 @@
 
 import { parseResponse } from '../../../node/client/aws-client.ts';
 import { bucketArns } from '../../../node/names/namespace-protocol.ts';
+import { isObject, parseJson } from '../../../node/text/json.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 
 const SID = 'OpenLakeComplianceLockDenied';
@@ -25,14 +26,9 @@ export function withComplianceRule(
   { bucket, isDenied }: { readonly bucket: string; readonly isDenied: boolean },
 ): string | undefined {
   if (policy === '' || (!isDenied && !policy.includes(SID))) return policy;
-  let document: unknown;
-  try {
-    document = JSON.parse(policy.trim());
-  } catch {
-    return undefined;
-  }
-  if (typeof document !== 'object' || document === null || Array.isArray(document)) return undefined;
-  const statements = 'Statement' in document ? ([document.Statement].flat() as ({ readonly Sid?: unknown } | null)[]) : [];
+  const document = parseJson(policy.trim());
+  if (!isObject(document)) return undefined;
+  const statements = 'Statement' in document ? ([document['Statement']].flat() as ({ readonly Sid?: unknown } | null)[]) : [];
   const others = statements.filter((statement) => statement?.Sid !== SID);
   const rule = {
     Sid: SID,

@@ -2,9 +2,9 @@
 
 import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
 import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
+import { unless } from '../../kube/errors.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { accessPolicy, type BucketAccess } from './access-policy.ts';
-import { unless } from '../../kube/errors.ts';
 
 export type Grant = {
   readonly name: string;
