@@ -1,9 +1,7 @@
 /** Nodes authenticate to each other without sending the admin token, also beside nodes of 0.2.0. */
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
-import { once } from 'node:events';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { PROOF_VALID_MS, proofFor } from '../../../node/admin/proof.ts';
 import { createAdminServer } from '../../../node/admin/server.ts';
@@ -11,6 +9,7 @@ import { whyNotLost } from '../../../node/layout/safety.ts';
 import { askHostsForSets, askRoute } from '../../../node/main/hosts/other-hosts.ts';
 import { Overview } from '../../../node/overview/overview.ts';
 import { sampleConfig } from '../config/sample-config.ts';
+import { listen } from '../listen.ts';
 import { nodeState, TOKEN } from './node-fixture.ts';
 
 const proofOf020 = (node: number, time: number): string =>
@@ -38,8 +37,7 @@ test('a host of 0.2.0, or an impostor that rejects proofs like it, gets no token
     const expected = url.startsWith('/report') ? proofOf020(1, Number(/\d+/.exec(headers.authorization ?? ''))) : TOKEN;
     response.writeHead(headers.authorization === `Bearer ${expected}` ? 200 : 401).end();
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const old = { id: 1, address: '127.0.0.1', s3_port: 0, peer_port: 0, admin_port: (server.address() as AddressInfo).port };
+  const old = { id: 1, address: '127.0.0.1', s3_port: 0, peer_port: 0, admin_port: await listen(server) };
   const config = { ...sampleConfig(), nodes: [0, 1, 2, 3].map((id) => ({ ...old, id })) };
   assert.equal((await askRoute(config, old, '/report?run=a')).status, 200);
   assert.match(whyNotLost(await askHostsForSets(config), [0]) ?? '', /^set 0 is not lost/);

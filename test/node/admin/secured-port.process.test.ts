@@ -1,20 +1,17 @@
 /** The admin port with TLS: both ways on one port, a certificate that changes, and what is refused without. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import https from 'node:https';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import tls, { type TLSSocket } from 'node:tls';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import type { S3Tls } from '../../../node/config/s3-tls.ts';
 import { CertificateAuthority } from '../../certificates.ts';
+import { scratchFolder } from '../scratch-folder.ts';
 import { nodeState, TOKEN } from './node-fixture.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-admin-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-admin-');
 const ours = new CertificateAuthority(folder, 'ours');
 const certify = (required: boolean): S3Tls => ({ required, ...ours.issue({ names: 'IP:127.0.0.1' }) });
 const authorized = { authorization: `Bearer ${TOKEN}` };

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { HeadObjectCommand, ListMultipartUploadsCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { waitUntil } from '../../support/wait.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder } from '../engine/node-process.ts';
+import { listen } from '../listen.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../node/cli/bench.ts');
 const Bucket = 'openlake-bench';
@@ -82,8 +82,7 @@ async function failingServer(beforePart: () => Promise<void>) {
     response.end();
   };
   const server = createServer((request, response) => request.resume().on('end', () => void respond(request, response)));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const endpoint = `http://127.0.0.1:${await listen(server)}`;
   return { endpoint, requests, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
 }
 

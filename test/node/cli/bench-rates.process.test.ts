@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { listen } from '../listen.ts';
 
 const program = join(import.meta.dirname, '../../../node/cli/bench.ts');
 
@@ -14,11 +15,8 @@ async function bench(words: readonly string[]): Promise<string> {
   const server = createServer((request, response) => {
     request.resume().on('end', () => response.end('answer'));
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  assert.ok(address !== null && typeof address === 'object');
   const keys = { AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' };
-  const options = ['--endpoint', `http://127.0.0.1:${address.port}`, '--objects', '50', '--concurrency', '1', '--keep'];
+  const options = ['--endpoint', `http://127.0.0.1:${await listen(server)}`, '--objects', '50', '--concurrency', '1', '--keep'];
   try {
     const { stdout } = await promisify(execFile)(process.execPath, [program, ...words, ...options], { env: { ...process.env, ...keys } });
     return stdout;

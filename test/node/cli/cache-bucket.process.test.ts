@@ -1,11 +1,10 @@
 /** `openlake bucket --cache`, as a process, against the control plane's router over memory. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { openlake } from '../../cluster/cluster.ts';
+import { listen } from '../listen.ts';
 import { emptyBucket, type MemoryBucket } from '../s3/memory-primitives.ts';
 import { clusterRouter, controlRequest } from '../s3/s3-fixture.ts';
 
@@ -18,9 +17,8 @@ async function serve(buckets: Map<string, MemoryBucket>, version = 3) {
       .then((body) => send(controlRequest(request.method ?? '', request.url ?? '', { body })))
       .then(({ status, headers, body }) => response.writeHead(status, headers).end(body));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
   const env = {
-    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${await listen(server)}`,
     AWS_ACCESS_KEY_ID: 'key',
     AWS_SECRET_ACCESS_KEY: 'secret',
   };

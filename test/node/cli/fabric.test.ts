@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { test } from 'node:test';
 import { type Machine, readMachine } from '../../../node/cli/fabric/devices.ts';
@@ -11,6 +10,7 @@ import { askOthers } from '../../../node/cli/fabric/others.ts';
 import { diagnoseProbes, type Probe } from '../../../node/cli/fabric/probes.ts';
 import { readFrames } from '../../../node/rdma/frames.ts';
 import { sampleConfig } from '../config/sample-config.ts';
+import { listen } from '../listen.ts';
 import { type Files, infiniBandPort, ipoibInterface, writeTree } from '../rdma/sysfs-tree.ts';
 
 const tools = { release: '1.17', interfaces: [{ provider: 'verbs;ofi_rxm', domain: 'mlx5_0' }] };
@@ -164,9 +164,8 @@ test('other nodes are asked for the size of their frames, and the one that diffe
   const server = http.createServer((request, response) => {
     response.end(request.url === '/v1/info' ? JSON.stringify({ rdma: { frames: [{ interface: 'eth5', mtuBytes: 1500 }] } }) : '');
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => server.close());
-  const { port: adminPort } = server.address() as AddressInfo;
+  const adminPort = await listen(server);
   const config = sampleConfig();
   const [own, other] = config.nodes;
   assert.ok(own !== undefined && other !== undefined);

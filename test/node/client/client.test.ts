@@ -1,17 +1,15 @@
 /** The HTTP request function and the S3 and IAM client, against a server on the loopback interface. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { listMembers, sendSigned } from '../../../node/client/aws-client.ts';
 import { httpRequest } from '../../../node/client/http-request.ts';
+import { listen } from '../listen.ts';
 
 async function serve(context: TestContext, listener: RequestListener): Promise<string> {
-  const server = createServer(listener).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  const server = createServer(listener);
   context.after(() => server.close().closeAllConnections());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `http://127.0.0.1:${await listen(server)}`;
 }
 
 test('a response above the size limit is rejected, one at the limit is returned', async (context) => {

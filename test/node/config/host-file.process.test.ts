@@ -1,9 +1,8 @@
 /** The short form of a node's file: every key of it, what every host makes of it alone, and what may not change any more. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { describeProblem } from '../../../node/config/check.ts';
 import { type HostRecord, hostRecordPath, writeHostRecord } from '../../../node/config/host/record.ts';
 import { deriveSecrets } from '../../../node/config/host/secrets.ts';
@@ -14,10 +13,10 @@ import { readPeerTls } from '../../../node/config/peer-tls.ts';
 import { compareConfigs } from '../../../node/config/reload.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { CertificateAuthority, placeCertificate } from '../../certificates.ts';
+import { scratchFolder } from '../scratch-folder.ts';
 import { type HostText, hostText } from './host-text.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-host-file-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-host-file-');
 
 function configOf(text: string, record?: HostRecord): NodeConfig {
   const result = parseNodeConfig(text, record);

@@ -1,19 +1,18 @@
 /** A configuration in two files: followed however it is written and saved, watched, and every mistake named with its file. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { describeProblem } from '../../../node/config/check.ts';
 import { SHARED_FILE } from '../../../node/config/file.ts';
 import { loadNodeConfig, parseNodeConfig } from '../../../node/config/load.ts';
 import { type NodeFiles, readNodeFiles } from '../../../node/config/node-files.ts';
 import { renderNodeConfig, renderOwnPart, renderSharedPart } from '../../../node/config/render.ts';
 import { watchConfigFile } from '../../../node/config/watch.ts';
+import { scratchFolder } from '../scratch-folder.ts';
 import { sampleConfig } from './sample-config.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'openlake-config-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-config-');
 const file = join(folder, 'a.toml');
 const shared = join(folder, SHARED_FILE);
 const config = sampleConfig();

@@ -1,18 +1,17 @@
 /** Keys of a newer operator: known ones count, the others are named, and nothing of it keeps a node from starting. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, beforeEach, test } from 'node:test';
+import { beforeEach, test } from 'node:test';
 import { SHARED_FILE } from '../../../node/config/file.ts';
 import { configHash } from '../../../node/config/hash.ts';
 import { hashOfLaterKeys, LATER_FILE } from '../../../node/config/later-keys.ts';
 import { loadConfigFile } from '../../../node/config/load.ts';
 import { renderNodeConfig, renderOwnPart, renderSharedPart } from '../../../node/config/render.ts';
+import { scratchFolder } from '../scratch-folder.ts';
 import { sampleConfig } from './sample-config.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'openlake-later-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-later-');
 const file = join(folder, 'a.toml');
 const config = sampleConfig();
 

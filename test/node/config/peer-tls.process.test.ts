@@ -1,9 +1,8 @@
 /** Certificates of nodes: what is accepted, how every mistake is named, and that new content is noticed. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { describeProblem } from '../../../node/config/check.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import { type NodeFiles, readNodeFiles } from '../../../node/config/node-files.ts';
@@ -14,10 +13,10 @@ import type { NodeConfig, PeerTlsConfig } from '../../../node/config/schema.ts';
 import { watchConfigFile } from '../../../node/config/watch.ts';
 import { CertificateAuthority, type CertificateWish, EXPIRED, placeCertificate } from '../../certificates.ts';
 import { writeAtomically } from '../../kube/kubelet/pod-mounts.ts';
+import { scratchFolder } from '../scratch-folder.ts';
 import { sampleConfig } from './sample-config.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-peer-tls-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-peer-tls-');
 const ours = new CertificateAuthority(folder, 'ours');
 const other = new CertificateAuthority(folder, 'other');
 /** The address of the sample's node. */

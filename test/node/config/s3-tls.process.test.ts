@@ -1,9 +1,8 @@
 /** The certificate for S3 clients: what is accepted, how every mistake is named, and that the data plane takes what passed. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { describeProblem } from '../../../node/config/check.ts';
 import { LATER_FILE } from '../../../node/config/later-keys.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
@@ -14,12 +13,12 @@ import { readS3Tls } from '../../../node/config/s3-tls.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { whyNoClients } from '../../../node/engine/certificate-trial.ts';
 import { CertificateAuthority, type CertificateWish, EXPIRED, placeCertificate } from '../../certificates.ts';
+import { scratchFolder } from '../scratch-folder.ts';
 import { sampleConfig } from './sample-config.ts';
 
 type S3TlsConfig = NonNullable<NodeConfig['s3_tls']>;
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-s3-tls-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-s3-tls-');
 const ours = new CertificateAuthority(folder, 'ours');
 const USUAL: CertificateWish = { names: 'DNS:s3.example.com' };
 

@@ -1,8 +1,8 @@
 /** An OpenID provider of a test: over HTTPS at 127.0.0.1, with a certificate of the test's own CA. */
 import { once } from 'node:events';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { CertificateAuthority } from '../../certificates.ts';
+import { listen } from '../listen.ts';
 import { type TokenMaker, tokenMaker } from './web-token-maker.ts';
 
 export type IssuerServer = TokenMaker &
@@ -28,8 +28,7 @@ export async function issuerServer(folder: string, documents: Readonly<Record<st
     if (document === 'hang') reply.write(' ');
     else reply.end(document);
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `https://127.0.0.1:${await listen(server)}`;
   const maker = await tokenMaker(url);
   const usual: Readonly<Record<string, string>> = {
     '/.well-known/openid-configuration': JSON.stringify({ issuer: url, jwks_uri: `${url}/keys` }),

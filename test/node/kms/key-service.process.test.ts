@@ -1,9 +1,7 @@
 /** Keys of a real Vault: made, opened by another node, kept for minutes, and refused with a reason that helps. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { keyAnswers } from '../../../node/kms/answer-keys.ts';
@@ -12,6 +10,7 @@ import { KmsError } from '../../../node/kms/kms-error.ts';
 import { VaultClient } from '../../../node/kms/vault-client.ts';
 import { VAULT_TOKEN_FILE } from '../../../node/runtime/service-account.ts';
 import { temporaryFolder } from '../engine/node-process.ts';
+import { listen } from '../listen.ts';
 import { noVault, ROOT_TOKEN, startVault } from './vault-server.ts';
 
 const fails = (code: string, words: RegExp) => (error: unknown) =>
@@ -21,11 +20,10 @@ const fails = (code: string, words: RegExp) => (error: unknown) =>
   !/127\.0\.0\.1|\/v1\//.test(error.message) &&
   !`${error.message} ${error.detail}`.includes(ROOT_TOKEN);
 
-async function listen(answer: RequestListener): Promise<AsyncDisposable & { readonly address: string }> {
-  const server = createServer(answer).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+async function serve(answer: RequestListener): Promise<AsyncDisposable & { readonly address: string }> {
+  const server = createServer(answer);
   return {
-    address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    address: `http://127.0.0.1:${await listen(server)}`,
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }
@@ -102,7 +100,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
 
   await context.test("a standby's redirect is followed, but not in a circle", async () => {
     let active = vault.address;
-    await using standby = await listen((request, response) => response.writeHead(307, { location: `${active}${request.url}` }).end());
+    await using standby = await serve((request, response) => response.writeHead(307, { location: `${active}${request.url}` }).end());
     const behind = (): KeyService => new KeyService({ ...settings, address: standby.address }, () => nowMs);
     assert.equal((await behind().newKey('')).secret.length, 32);
     active = standby.address;
@@ -149,7 +147,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
       kind: 'TokenReview',
       status: { authenticated: true, user, audiences: ['vault'] },
     };
-    await using apiServer = await listen((_request, response) => response.writeHead(201).end(JSON.stringify(review)));
+    await using apiServer = await serve((_request, response) => response.writeHead(201).end(JSON.stringify(review)));
     await vault.call('POST', 'sys/auth/kubernetes', { type: 'kubernetes' });
     await vault.call('POST', 'auth/kubernetes/config', {
       kubernetes_host: apiServer.address,

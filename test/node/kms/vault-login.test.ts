@@ -1,15 +1,14 @@
 /** How a pod proves itself to Vault: by its ServiceAccount, again before its login ends, and when that was revoked. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { KmsError } from '../../../node/kms/kms-error.ts';
 import { VaultClient } from '../../../node/kms/vault-client.ts';
+import { listen } from '../listen.ts';
 
 test('a pod logs in by its ServiceAccount', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'openlake-account-'));
@@ -25,11 +24,10 @@ test('a pod logs in by its ServiceAccount', async () => {
       } else if (request.headers['x-vault-token'] === `login-${valid}`) response.end(JSON.stringify({ data: { key: 'value' } }));
       else response.writeHead(403).end('{"errors":["permission denied"]}');
     });
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  });
   try {
     let nowMs = 0;
-    const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const address = `http://127.0.0.1:${await listen(server)}`;
     const client = new VaultClient({ address, kubernetes_role: 'storage', kubernetes_mount: 'k8s' }, () => nowMs, folder);
     const login = '/v1/auth/k8s/login {"role":"storage","jwt":"token-of-the-pod"}';
     assert.deepEqual(await Promise.all([client.post('a', {}), client.post('b', {})]), [{ key: 'value' }, { key: 'value' }]);
@@ -54,10 +52,9 @@ test('a pod logs in by its ServiceAccount', async () => {
 
 test('a token that may not renew itself is retried with backoff, and an outage is retried every 5 s', async () => {
   let status = 403;
-  await using server = createServer((_request, response) => response.writeHead(status).end('{"errors":["no"]}')).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  await using server = createServer((_request, response) => response.writeHead(status).end('{"errors":["no"]}'));
   let nowMs = 0;
-  const client = new VaultClient({ address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, token: 'fixed' }, () => nowMs);
+  const client = new VaultClient({ address: `http://127.0.0.1:${await listen(server)}`, token: 'fixed' }, () => nowMs);
   const attemptsIn = async (seconds: number): Promise<number> => {
     let attempts = 0;
     for (const endMs = nowMs + seconds * 1000; nowMs < endMs; nowMs += 1000) if ((await client.renewToken()) !== undefined) attempts += 1;

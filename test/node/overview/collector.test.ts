@@ -1,19 +1,17 @@
 /** The reports that the admin API and the console assess are not outdated. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { Collector } from '../../../node/overview/collector.ts';
 import type { Report } from '../../../node/overview/report.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { listen } from '../listen.ts';
 import { healthyReport } from './observations.ts';
 
 /** A collector, and the admin port of its only peer, which closes connections while `report` returns nothing. */
 async function collectorOf(report: () => Report | undefined, stack: AsyncDisposableStack) {
   const server = stack.use(http.createServer((_, response) => (report() ? response.end(JSON.stringify(report())) : response.destroy())));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const peer = { id: 1, address: '127.0.0.1', peer_port: 0, s3_port: 0, admin_port: (server.address() as AddressInfo).port };
+  const peer = { id: 1, address: '127.0.0.1', peer_port: 0, s3_port: 0, admin_port: await listen(server) };
   const collector = new Collector(() => ({ nodes: [peer], node: { id: 0 }, secrets: { peer_secrets: [], admin_token: 'token' } }));
   stack.defer(() => collector.close());
   return async () => {

@@ -1,11 +1,9 @@
 /** `kubectl openlake console` with the API server in memory, and an HTTP server for each pod. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
@@ -13,6 +11,7 @@ import { createClient } from '../../../operator/kube/client.ts';
 import { encodeData } from '../../../operator/kube/secret-data.ts';
 import { planCluster } from '../../../operator/plan/members/plan-cluster.ts';
 import { CertificateAuthority } from '../../certificates.ts';
+import { listen } from '../../node/listen.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 import { createResource, place } from '../main/running-operator.ts';
 import { sampleCandidates, sampleCluster, samplePlanInput, sampleSecrets } from '../sample-cluster.ts';
@@ -46,8 +45,7 @@ async function start(
         response.setHeader('connection', 'close').setHeader('x-served-by', `${name}:${port}`);
         request.pipe(response);
       });
-      await once(server.listen(0, '127.0.0.1'), 'listening');
-      ports.set(`${name}:${port}`, (server.address() as AddressInfo).port);
+      ports.set(`${name}:${port}`, await listen(server));
       if (name === options.refusing) server.close();
       else cleanups.push(() => server.close());
     }

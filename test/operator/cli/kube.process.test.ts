@@ -1,18 +1,17 @@
 /** `kubectl openlake` with the API server in memory and a running operator. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { stringify } from 'yaml';
+import { scratchFolder } from '../../node/scratch-folder.ts';
 import { eventually } from '../../support/wait.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 import { type Outcome, openlake } from '../local/openlake.ts';
 import { createResource, isDone, place, startOperator } from '../main/running-operator.ts';
 import { sampleDocument } from '../sample-cluster.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-kube-cli-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-kube-cli-');
 
 /** Runs the command with a kubeconfig. */
 function on(kube: FakeKube): (...args: readonly string[]) => Promise<Outcome> {

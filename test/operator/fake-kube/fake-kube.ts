@@ -6,9 +6,9 @@
  * server.
  */
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { KubeConfig } from '@kubernetes/client-node';
 import { definedSchema, OPENAPI_PATH } from '../../../operator/main/crd-check.ts';
+import { listen } from '../../node/listen.ts';
 import { type Place, Refused, Store, type Stored, type WatchEvent } from './store.ts';
 
 type Fault = {
@@ -176,8 +176,7 @@ export async function startFakeKube(): Promise<FakeKube> {
     from.response.on('close', () => watchers.delete(watcher));
   };
 
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await listen(server);
   const config = new KubeConfig();
   config.loadFromClusterAndUser({ name: 'fake', server: `http://127.0.0.1:${port}`, skipTLSVerify: true }, { name: 'test' });
   return {

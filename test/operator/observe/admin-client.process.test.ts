@@ -1,10 +1,7 @@
 /** The operator queries nodes over TLS, trusts only the pinned certificate, and sends its token to no other server. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import net, { type AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import net from 'node:net';
+import { test } from 'node:test';
 import tls from 'node:tls';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import type { S3Tls } from '../../../node/config/s3-tls.ts';
@@ -12,9 +9,10 @@ import { fetchInfo } from '../../../operator/observe/admin-client.ts';
 import type { AdminTls } from '../../../operator/observe/pinned-connection.ts';
 import { CertificateAuthority } from '../../certificates.ts';
 import { nodeState, TOKEN } from '../../node/admin/node-fixture.ts';
+import { listen } from '../../node/listen.ts';
+import { scratchFolder } from '../../node/scratch-folder.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-pins-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-pins-');
 const ours = new CertificateAuthority(folder, 'ours');
 const certify = (): S3Tls => ({ required: true, ...ours.issue({ names: 'DNS:s3.example.com' }) });
 
@@ -57,8 +55,7 @@ test('a node that falls silent, before its certificate or after, is waited for n
   for (const server of [net.createServer(), tls.createServer({ cert: own.certificate, key: own.key })]) {
     const sockets = new Set<net.Socket>();
     server.on('connection', (socket: net.Socket) => sockets.add(socket));
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const { port } = server.address() as AddressInfo;
+    const port = await listen(server);
     const info = await fetchInfo(MEMBER, { adminPort: port, token: TOKEN, timeoutMs: 1_000, nowMs: () => 0, tls: pins });
     assert.match('error' in info ? info.error : '', /did not respond within 1000 ms/);
     for (const socket of sockets) socket.destroy();

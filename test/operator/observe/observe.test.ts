@@ -1,7 +1,6 @@
 /** What a snapshot contains about nodes and pods. */
 import assert from 'node:assert/strict';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import type { V1Node, V1NodeSystemInfo, V1Pod } from '@kubernetes/client-node';
 import { SHARED_FILE } from '../../../node/config/file.ts';
@@ -10,6 +9,7 @@ import { readAppliedSecrets } from '../../../operator/observe/applied-config.ts'
 import { observeNode } from '../../../operator/observe/nodes.ts';
 import { observePod } from '../../../operator/observe/pods.ts';
 import { planCluster } from '../../../operator/plan/members/plan-cluster.ts';
+import { listen } from '../../node/listen.ts';
 import { WAIT_TIMEOUT_MS } from '../../support/wait.ts';
 import { sampleCandidates, sampleCluster, samplePlanInput, sampleSecrets } from '../sample-cluster.ts';
 
@@ -138,8 +138,7 @@ test('a missing or invalid response from a member is reported without an excepti
     const authorized = request.headers.authorization === 'Bearer token';
     response.writeHead(authorized ? 200 : 401).end(request.url === '/v1/sets?scope=own' ? '{"sets":[]}' : 'nonsense');
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await listen(server);
   const member = { id: 3, pool: 'p0', nodeName: 'gpu-1', address: '127.0.0.1', zone: '' };
   const answer = await fetchAnswer(member, { adminPort: port, token: 'token', timeoutMs: WAIT_TIMEOUT_MS, nowMs: () => 7 });
   assert.equal(answer.info, undefined);

@@ -1,9 +1,7 @@
 /** A cluster of 256 nodes: what the operator writes fits into the API server, what it reads is bounded, and existing pools keep their coding. */
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { once } from 'node:events';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import { check } from '../../../node/config/check.ts';
@@ -18,6 +16,7 @@ import { mergeSetViews } from '../../../operator/plan/health/sets.ts';
 import { planPass } from '../../../operator/plan/pass.ts';
 import type { Snapshot } from '../../../operator/plan/snapshot.ts';
 import { healthyStatus, nodeState } from '../../node/admin/node-fixture.ts';
+import { listen } from '../../node/listen.ts';
 import { type sampleDocument, wholeConfigs } from '../sample-cluster.ts';
 import { answersOf, carryOut, freshSnapshot, NOW_MS, revisionsOf, runningSnapshot, samplePod } from '../sample-snapshot.ts';
 import { condition, withSpec } from './pass-views.ts';
@@ -133,8 +132,7 @@ async function queryLargest(options: { readonly isLinked: (from: number, to: num
     counts.bytes += reply.rawPayload.length;
     response.writeHead(reply.statusCode).end(reply.rawPayload);
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const access = { adminPort: (server.address() as AddressInfo).port, timeoutMs: 120_000, nowMs: () => NOW_MS };
+  const access = { adminPort: await listen(server), timeoutMs: 120_000, nowMs: () => NOW_MS };
   const answers = await fetchAnswers(
     members.map((member) => [
       { ...member, address: '127.0.0.1' },

@@ -36,5 +36,9 @@ export function withSpec(snapshot: Snapshot, change: (spec: Record<string, unkno
   return { ...snapshot, cluster: { ...snapshot.cluster, spec, generation: snapshot.cluster.generation + 1 } };
 }
 
+export function withFields(snapshot: Snapshot, change: object): Snapshot {
+  return { ...snapshot, cluster: { ...snapshot.cluster, spec: { ...(snapshot.cluster.spec as object), ...change } } };
+}
+
 /** The node of each member. */
 export const places = (status: ClusterStatus): unknown => status.members?.map(({ id, nodeName }) => [id, nodeName]);

@@ -1,8 +1,6 @@
 /** The status of a resource whose cluster is missing, unresponsive or older, from passes with real requests. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { BucketSchema, type BucketSpec, type BucketStatus } from '../../../operator/api/bucket.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
@@ -10,6 +8,7 @@ import { resources } from '../../../operator/kube/resources.ts';
 import type { Caches } from '../../../operator/observe/caches.ts';
 import { bucketKind } from '../../../operator/tenants/bucket/bucket.ts';
 import { type PassOf, runPass } from '../../../operator/tenants/run-pass.ts';
+import { listen } from '../../node/listen.ts';
 
 const CONFIG = `
 [secrets]
@@ -74,9 +73,8 @@ describe('a pass over a bucket', () => {
   const answer = '<Error><Code>NotImplemented</Code><Message>A header or query you provided is not implemented.</Message></Error>';
 
   before(async () => {
-    server = http.createServer((_request, reply) => reply.writeHead(501).end(answer)).listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    ({ port } = server.address() as AddressInfo);
+    server = http.createServer((_request, reply) => reply.writeHead(501).end(answer));
+    port = await listen(server);
   });
   after(() => server.close());
 

@@ -1,8 +1,6 @@
 /** What the resource and `kubectl openlake status` say of faults that only a drive's own node knows. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import type { SlotReport } from '../../../../node/layout/slot-reports.ts';
@@ -10,6 +8,7 @@ import { describeCluster } from '../../../../operator/cli/kube/describe-cluster.
 import { createClusterMetrics } from '../../../../operator/main/cluster-metrics.ts';
 import { fetchSetHealth } from '../../../../operator/observe/admin-client.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
+import { listen } from '../../../node/listen.ts';
 import { NOW_MS, revisionsOf, runningSnapshot, withOwnSlots } from '../../sample-snapshot.ts';
 import { condition, withSpec } from '../pass-views.ts';
 
@@ -72,8 +71,7 @@ test('nodes that report full drives and unrecoverable objects only on other rout
   for (const { id, nodeName } of members) {
     const sets = running.answers.get(id)?.view?.sets;
     const server = stack.use(http.createServer(({ url = '' }, response) => response.end(JSON.stringify(responses[url] ?? { sets }))));
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    portOffsets[nodeName] = (server.address() as AddressInfo).port;
+    portOffsets[nodeName] = await listen(server);
   }
   const local = members.map((member) => ({ ...member, address: '127.0.0.1' }));
   const [set] = await fetchSetHealth(

@@ -1,16 +1,13 @@
 /** Certificates in the user's Secrets. The message for a mistake names the Secret, the key and what was expected. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { planCertificates } from '../../../../operator/plan/peer-tls/certificates.ts';
 import type { ObservedSecret } from '../../../../operator/plan/snapshot.ts';
 import { CertificateAuthority, type CertificateWish, EXPIRED } from '../../../certificates.ts';
+import { scratchFolder } from '../../../node/scratch-folder.ts';
 import { sampleCluster } from '../../sample-cluster.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-certificates-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-certificates-');
 const ours = new CertificateAuthority(folder, 'ours');
 const other = new CertificateAuthority(folder, 'other');
 const NAME = 'sample-nodes.default.svc';

@@ -1,9 +1,6 @@
 /** TLS between nodes in whole passes: from Secrets to the files of the nodes, without a restart. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { SHARED_FILE } from '../../../../node/config/file.ts';
 import { parseNodeConfig } from '../../../../node/config/load.ts';
 import type { PeerTlsConfig } from '../../../../node/config/schema.ts';
@@ -12,12 +9,12 @@ import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { CertificateAuthority } from '../../../certificates.ts';
+import { scratchFolder } from '../../../node/scratch-folder.ts';
 import { wholeConfigs } from '../../sample-cluster.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
-import { conditionText, filesOf } from '../pass-views.ts';
+import { conditionText, filesOf, withFields } from '../pass-views.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-passes-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-passes-');
 const ours = new CertificateAuthority(folder, 'ours');
 
 const ask = (mode: string): object => ({ tls: { peer: { mode, secretRef: { name: 'lake-tls' } } } });
@@ -25,10 +22,6 @@ const certify = (): ObservedSecret => {
   const { certificate, key } = ours.issue({ names: 'DNS:sample-nodes.ns.svc' });
   return { name: 'lake-tls', labels: {}, data: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ours.pem } };
 };
-
-function withSpec(snapshot: Snapshot, change: object): Snapshot {
-  return { ...snapshot, cluster: { ...snapshot.cluster, spec: { ...(snapshot.cluster.spec as object), ...change } } };
-}
 
 function tableOf(pass: Pass): PeerTlsConfig | undefined {
   const [text = ''] = wholeConfigs(filesOf(pass)).values();
@@ -52,7 +45,7 @@ test('a running cluster moves to required TLS automatically, and no pod is resta
   const plain = runningSnapshot();
   let snapshot = carried(plain, planPass(plain));
   const revisions = revisionsOf(planPass(snapshot));
-  snapshot = withSpec({ ...snapshot, secrets: [...snapshot.secrets, certify()] }, ask('Require'));
+  snapshot = withFields({ ...snapshot, secrets: [...snapshot.secrets, certify()] }, ask('Require'));
 
   const accept = planPass(snapshot);
   const table = tableOf(accept);
@@ -94,7 +87,7 @@ test('a running cluster moves to required TLS automatically, and no pod is resta
 });
 
 test('a Secret that is removed, or holds something else, changes nothing on the nodes', () => {
-  const asked = withSpec(runningSnapshot(), ask('Accept'));
+  const asked = withFields(runningSnapshot(), ask('Accept'));
   let snapshot: Snapshot = { ...asked, secrets: [...asked.secrets, certify()] };
   for (let turn = 0; turn < 3; turn += 1) snapshot = carried(snapshot, planPass(snapshot));
   const before = filesOf(planPass(snapshot));
@@ -132,7 +125,7 @@ test('a new cluster that asks for TLS waits for its Secret, and then requires it
 });
 
 test('if the applied configuration is lost, TLS is never disabled while nodes may require it', () => {
-  const asked = withSpec(runningSnapshot(), ask('Require'));
+  const asked = withFields(runningSnapshot(), ask('Require'));
   const plain: Snapshot = { ...asked, secrets: [...asked.secrets, certify()] };
   for (const applied of [undefined, { ...plain.generated, peerTlsLost: true }]) {
     const lost: Snapshot = { ...plain, applied, appliedHashes: undefined };

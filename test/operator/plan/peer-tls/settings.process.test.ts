@@ -3,10 +3,7 @@
  * always link. In the end all have what the resource asks for.
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import fc from 'fast-check';
 import { validatePeerCertificates } from '../../../../node/tls/peer-certificates.ts';
 import type { ClusterStatus } from '../../../../operator/api/status.ts';
@@ -19,10 +16,10 @@ import { sumOfHashes } from '../../../../operator/plan/health/newest-config.ts';
 import { checkLinks } from '../../../../operator/plan/peer-tls/links.ts';
 import { type PeerTlsPlan, planPeerTls } from '../../../../operator/plan/peer-tls/settings.ts';
 import { CertificateAuthority } from '../../../certificates.ts';
+import { scratchFolder } from '../../../node/scratch-folder.ts';
 import { samplePod } from '../../sample-snapshot.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-steps-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-steps-');
 
 type Material = Omit<PeerTlsSettings, 'mode'>;
 const [first, second, third] = ['first', 'second', 'third'].map((name) => new CertificateAuthority(folder, name)) as [

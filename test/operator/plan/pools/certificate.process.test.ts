@@ -1,15 +1,12 @@
 /** A pool joins only if the certificate for links between nodes covers its members. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { CertificateAuthority } from '../../../certificates.ts';
+import { scratchFolder } from '../../../node/scratch-folder.ts';
 import { condition, message, withSpec } from '../pass-views.ts';
 import { GrowingFleet } from './growing-fleet.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-certificates-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-certificates-');
 
 test('a pool stays Pending until the certificate names its members, and the cluster stays Ready', () => {
   const authority = new CertificateAuthority(folder, 'ours');

@@ -1,19 +1,16 @@
 /** TLS with S3 clients where the resource names no Secret: which clusters get it from cert-manager, and that none depends on it. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { REQUEST_LABEL } from '../../../../operator/desired/s3-certificate.ts';
 import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { CertificateAuthority } from '../../../certificates.ts';
+import { scratchFolder } from '../../../node/scratch-folder.ts';
 import { carryOut, freshSnapshot, runningSnapshot } from '../../sample-snapshot.ts';
 import { condition, kinds, message, withSpec } from '../pass-views.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-s3-default-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-s3-default-');
 const ours = new CertificateAuthority(folder, 'ours');
 
 const place = (snapshot: Snapshot, hasCertManager = true): Snapshot => ({

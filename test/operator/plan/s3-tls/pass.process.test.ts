@@ -1,9 +1,6 @@
 /** TLS with S3 clients in whole passes: from the Secret to the files of the nodes, without a restart. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { hashOfLaterKeys, LATER_FILE } from '../../../../node/config/later-keys.ts';
 import { parseToml } from '../../../../node/config/toml.ts';
 import { readAppliedHashes, readAppliedSecrets } from '../../../../operator/observe/applied-config.ts';
@@ -11,11 +8,11 @@ import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedAnswer, ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { CertificateAuthority } from '../../../certificates.ts';
+import { scratchFolder } from '../../../node/scratch-folder.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
-import { conditionText, filesOf } from '../pass-views.ts';
+import { conditionText, filesOf, withFields } from '../pass-views.ts';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'openlake-s3-passes-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchFolder('openlake-s3-passes-');
 const ours = new CertificateAuthority(folder, 'ours');
 
 const ask = (mode: string): object => ({ tls: { s3: { mode, secretRef: { name: 'lake-s3' } } } });
@@ -28,10 +25,6 @@ const certify = (): ObservedSecret => {
 function certifyWith(ca: string): ObservedSecret {
   const secret = certify();
   return { ...secret, data: { ...secret.data, 'ca.crt': ca } };
-}
-
-function withSpec(snapshot: Snapshot, change: object): Snapshot {
-  return { ...snapshot, cluster: { ...snapshot.cluster, spec: { ...(snapshot.cluster.spec as object), ...change } } };
 }
 
 function withSecret(snapshot: Snapshot, secret: ObservedSecret): Snapshot {
@@ -75,7 +68,7 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
   const plain = runningSnapshot();
   let snapshot = carried(plain, planPass(plain), { read: true });
   const revisions = revisionsOf(planPass(snapshot));
-  snapshot = withSecret(withSpec(snapshot, ask('Require')), certify());
+  snapshot = withSecret(withFields(snapshot, ask('Require')), certify());
 
   const accept = planPass(snapshot);
   assert.equal(tableOf(accept)?.mode, 'accept');
@@ -116,7 +109,7 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
   assert.equal(snapshot.applied?.s3Tls?.previous, before);
   assert.deepEqual(filesOf(planPass(snapshot)), filesOf(renewed), 'nothing changes any more');
 
-  snapshot = withSpec(snapshot, ask('Disabled'));
+  snapshot = withFields(snapshot, ask('Disabled'));
   const back = planPass(snapshot);
   assert.equal(tableOf(back)?.mode, 'accept');
   snapshot = carried(snapshot, back, { read: true });
@@ -130,7 +123,7 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
 });
 
 test('a Secret that is removed, or holds something else, changes nothing on the nodes', () => {
-  let snapshot = withSecret(withSpec(runningSnapshot(), ask('Accept')), certify());
+  let snapshot = withSecret(withFields(runningSnapshot(), ask('Accept')), certify());
   for (let turn = 0; turn < 3; turn += 1) snapshot = carried(snapshot, planPass(snapshot), { read: true });
   const before = filesOf(planPass(snapshot));
   const missing = planPass({ ...snapshot, secrets: snapshot.secrets.filter(({ name }) => name !== 'lake-s3') });
@@ -147,7 +140,7 @@ test('a Secret that is removed, or holds something else, changes nothing on the 
 });
 
 test('the CA bundle is copied to the configuration with the certificate, without any other content', () => {
-  let snapshot = withSpec(runningSnapshot(), ask('Accept'));
+  let snapshot = withFields(runningSnapshot(), ask('Accept'));
   const caAfter = (secret: ObservedSecret): string | undefined => {
     snapshot = withSecret(snapshot, secret);
     snapshot = carried(snapshot, planPass(snapshot), { read: true });
