@@ -3,7 +3,7 @@
  *
  * Credentials and addresses come from the nodes' applied configuration (the Secret NAME-config), so they match the running nodes.
  */
-import type { V1Namespace, V1Secret } from '@kubernetes/client-node';
+import type { V1Secret } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import { configSecretName } from '../desired/names.ts';
 import type { KubeClient } from '../kube/client.ts';
