@@ -2,7 +2,7 @@
  * Reads a route of another node's admin port.
  *
  * Nodes without an operator have server certificates only for the names that clients use, so they cannot verify each other by them. So a
- * request carries a proof (proof.ts), and never the admin token: not even after a 401, which an impostor can send as well as an old release.
+ * request carries a proof (proof.ts) instead of the admin token. A 401 is no reason to send the token, because an impostor can cause it.
  */
 import type { Agent } from 'node:http';
 import { httpRequest } from '../client/http-request.ts';
@@ -27,6 +27,8 @@ type AdminCall = {
   readonly route: string;
   /** The key of the proof. Default: this node's admin token. */
   readonly token?: string;
+  /** Sends the token itself: see old-hosts.ts. */
+  readonly sendsToken?: boolean;
   readonly timeoutMs: number;
   /** Keep connections open between calls. */
   readonly agents?: Readonly<Record<'http' | 'https', Agent>>;
@@ -46,9 +48,11 @@ export async function askNode({ secrets, s3_tls }: Pick<NodeConfig, 'secrets' | 
 
 type Attempt = NodeReply & { readonly speaksNoTls?: boolean };
 
-async function ask({ member, route, token, timeoutMs, agents }: AdminCall & { token: string }, scheme: 'http' | 'https'): Promise<Attempt> {
-  const proof = proofFor({ token, route, node: member.id, nowMs: wallMs() });
-  const request = { headers: { authorization: `Bearer ${proof}` }, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
+async function ask(call: AdminCall & { token: string }, scheme: 'http' | 'https'): Promise<Attempt> {
+  const { member, route, token, timeoutMs, agents } = call;
+  const proof = call.sendsToken === true ? token : proofFor({ token, route, node: member.id, nowMs: wallMs() });
+  const headers = { authorization: `Bearer ${proof}`, 'user-agent': 'openlake' };
+  const request = { headers, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
   try {
     const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(member.address, member.admin_port)}${route}`, {
       ...request,

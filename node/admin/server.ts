@@ -10,6 +10,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { wallMs } from '../engine/clock.ts';
 import type { NodeState } from './node-state.ts';
+import { noteTokenRequest } from './old-hosts.ts';
 import { isProven } from './proof.ts';
 import { addHealthRoutes, type TypedServer } from './routes/health.ts';
 import { addViewRoutes } from './routes/views.ts';
@@ -60,7 +61,7 @@ export function authentication(state: NodeState): (request: FastifyRequest, repl
     }
     const { secrets, node } = state.config();
     const given = /^Bearer (.+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
-    if (isToken(given, secrets.admin_token)) return;
+    if (isToken(given, secrets.admin_token)) return noteTokenRequest(url, headers['user-agent']);
     if (method === 'GET' && isProven(given, { token: secrets.admin_token, route: url, node: node.id, nowMs: wallMs() })) return;
     reply.header('www-authenticate', 'Bearer');
     await reply.code(401).send({ error: 'Expected "Authorization: Bearer" with the admin token' });

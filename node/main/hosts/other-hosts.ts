@@ -2,6 +2,7 @@
 import type { Type } from 'typebox';
 import { askNode, type Member as Host, type NodeReply } from '../../admin/ask-node.ts';
 import { askSets } from '../../admin/ask-sets.ts';
+import { isOldHostPresent } from '../../admin/old-hosts.ts';
 import { HostView } from '../../admin/schemas.ts';
 import { check, joinEndpoint } from '../../config/check.ts';
 import type { HostWishes } from '../../config/host/pools.ts';
@@ -15,7 +16,7 @@ import type { Layout } from '../../layout/succession.ts';
 import { parseJson } from '../../text/json.ts';
 
 const TIMEOUT_MS = 3_000;
-const REJECTION_CAUSES = 'it has other credentials, a wrong self_id or another time, or it runs 0.2.0 or older';
+const REJECTION_CAUSES = 'it has other credentials, a wrong self_id, or a clock that is over 15 minutes off';
 
 export type HostAnswer = {
   readonly id: number;
@@ -72,9 +73,11 @@ export async function askHost(config: NodeConfig, host: Host, wishes: HostWishes
 /** Tries each token, because during a credential rotation the other host may list a different one first. */
 export async function askRoute(config: NodeConfig, member: Host, route: string): Promise<NodeReply> {
   const tokens = new Set([config.secrets.admin_token, ...config.credentials.slice(0, 2).map((each) => deriveSecrets(each).adminToken)]);
-  for (const token of tokens) {
-    const reply = await askNode(config, { member, route, token, timeoutMs: TIMEOUT_MS });
-    if (reply.status !== 401) return reply;
+  for (const sendsToken of isOldHostPresent() ? [false, true] : [false]) {
+    for (const token of tokens) {
+      const reply = await askNode(config, { member, route, token, sendsToken, timeoutMs: TIMEOUT_MS });
+      if (reply.status !== 401) return reply;
+    }
   }
   return { status: 401, text: '' };
 }

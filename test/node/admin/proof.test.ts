@@ -30,7 +30,7 @@ test('a proof allows a GET of one URL on one node for a limited time, and that o
   assert.deepEqual([await statusOf(old, '/report?run=a'), await statusOf(old), await statusOf(TOKEN)], [200, 401, 200]);
 });
 
-test('a host of 0.2.0, or an impostor that rejects proofs like it, gets no token, gives its report, and is not lost', async () => {
+test('a node that rejects proofs gets the token only while a host of 0.2.0 sends it, and does not count as lost', async () => {
   const sent: string[] = [];
   await using server = http.createServer(({ url = '', headers }, response) => {
     sent.push(JSON.stringify([url, headers]));
@@ -43,4 +43,12 @@ test('a host of 0.2.0, or an impostor that rejects proofs like it, gets no token
   assert.match(whyNotLost(await askHostsForSets(config), [0]) ?? '', /^set 0 is not lost/);
   for (const request of sent) assert.match(request, /"Bearer \d+\.[0-9a-f]{64}"/);
   assert.ok(!sent.join().includes(TOKEN));
+
+  const own = await createAdminServer(nodeState());
+  const hosts = { ...config, secrets: { ...config.secrets, admin_token: TOKEN } };
+  const statusAfter = async (token: string, userAgent?: string): Promise<number> => {
+    await own.inject({ url: '/v1/config', headers: { authorization: `Bearer ${token}`, 'user-agent': userAgent } });
+    return (await askRoute(hosts, old, '/v1/host')).status;
+  };
+  assert.deepEqual([await statusAfter('guessed'), await statusAfter(TOKEN, 'curl'), await statusAfter(TOKEN)], [401, 401, 200]);
 });
