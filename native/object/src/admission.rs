@@ -1,14 +1,17 @@
-//! Chooses the destination of a client's request by the kind of its bucket. A new kind of bucket starts here.
+//! Chooses the destination of a client's request by the kind of its bucket.
 
 pub(crate) use crate::cache::admit::Intent;
 
 use crate::cache::admit::{admit_all, admit_key};
+use crate::cache::lookup::look_up;
 use crate::error::StoreError;
 use crate::read::route::confirm_home;
 use crate::set::bucket_view::Terms;
 use crate::set::coordinator::Coordinator;
 use crate::set::destination::Destination;
 use crate::set::operation::Operation;
+use crate::set::redirect::following;
+use bytes::Bytes;
 use openlake_drive::Key;
 use openlake_peer::ClusterLayout;
 use std::rc::Rc;
@@ -50,6 +53,23 @@ pub(crate) async fn destinations_of_listing(
             .map(|position| Destination::at(layout.clone(), position))
             .collect()),
         Some(limits) => Box::pin(admit_all(coordinator, layout, (terms, limits))).await,
+    }
+}
+
+/// Whether each key has an object, as far as the bucket can look up many keys at once. `None`: the key has to be read by itself.
+pub(crate) async fn look_up_at_once(
+    coordinator: &Rc<Coordinator>,
+    terms: Terms,
+    keys: &[Bytes],
+    is_valid: fn(&Bytes) -> bool,
+) -> Result<Vec<Option<bool>>, StoreError> {
+    let Some(limits) = terms.cache else {
+        return Ok(vec![None; keys.len()]);
+    };
+    match following(async || look_up(coordinator, (terms, limits), keys, is_valid).await).await {
+        // Each valid key gets an admission of its own, which ends in a hit or a miss.
+        Err(StoreError::Moved) => Ok(keys.iter().map(|key| (!is_valid(key)).then_some(false)).collect()),
+        known => known,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Multipart uploads: their records, parts and manifests.
 
-pub(crate) mod cached;
 pub(crate) mod complete;
+pub(crate) mod evictable;
 pub(crate) mod list_uploads;
 pub(crate) mod manifest;
 pub(crate) mod manifest_pages;

@@ -98,6 +98,9 @@ impl Quotas {
     }
     /// Admits a write that adds `more`, or fails if it would exceed the quota. `None`: the bucket has no quota.
     pub async fn admit(self: &Rc<Quotas>, bucket: BucketView, more: Amount) -> Result<Option<Admission>, StoreError> {
+        if !bucket.properties().has_quota {
+            return Ok(None);
+        }
         let quota = self.quota_of(bucket, None).await;
         if quota == Amount::UNLIMITED {
             return Ok(None);

@@ -91,7 +91,7 @@ impl UploadId<'_> {
     /// [`UploadId::peek`] for a request that goes on to use the upload.
     pub async fn info_of_upload(&self) -> Result<UploadInfo, StoreError> {
         let info = self.peek().await?;
-        if self.is_genuine_in_cache() && self.record()?.target().is_absent() {
+        if self.is_genuine_evictable() && self.record()?.target().is_absent() {
             // The caller skips the checks of the upload's keys, so the request must not find the upload afterwards.
             self.evict().await?;
         }
@@ -101,7 +101,7 @@ impl UploadId<'_> {
     /// `NoSuchUpload` if it was aborted. Nothing is known of an upload that was evicted from a cache bucket.
     pub async fn peek(&self) -> Result<UploadInfo, StoreError> {
         let head = locate(&self.record()?, Need::Head).await?.map(|located| located.head);
-        if head.is_none() && self.is_genuine_in_cache() {
+        if head.is_none() && self.is_genuine_evictable() {
             return Ok(UploadInfo::default());
         }
         let head = head.filter(|head| head.kind == Kind::Data).ok_or(StoreError::NoSuchUpload)?;
@@ -207,6 +207,9 @@ impl UploadId<'_> {
     /// Aborts the upload: afterwards no Complete can succeed. Removes parts and record as far as drives answer; the sweep
     /// finds the rest.
     pub async fn abort(&self) -> Result<(), StoreError> {
+        if self.may_be_evicted() {
+            return Box::pin(self.abort_evictable()).await;
+        }
         let record = self.record()?;
         let upload = Upload::read(&record).await?;
         let aborted = match upload.state {

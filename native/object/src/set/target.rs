@@ -1,10 +1,11 @@
 //! How a bucket stores a key in its erasure set: on a quorum of all slots, or in one cache slot (cache.md).
 //!
-//! Reads and writes of one key are the same code for both. What differs is in this file, and in `write/put.rs`, which selects the commit
-//! protocol.
+//! Reads, writes and the S3 operations are the same code for both. What differs is in this file, in `admission.rs`, which chooses the
+//! target, and in `write/put.rs`, which selects the commit protocol.
 
 use crate::error::StoreError;
 use crate::metadata::info::CacheWrite;
+use crate::set::bucket_view::BucketView;
 use crate::set::cache_slot::home::CacheHome;
 use crate::set::coordinator::{Coordinator, RunningMean};
 use crate::set::quorum::Quorum;
@@ -20,7 +21,7 @@ pub(crate) enum Target {
     CacheSlot(Rc<CacheHome>),
 }
 
-/// The constant properties of a target.
+/// The constant properties of a kind of bucket, and of its targets.
 pub(crate) struct Properties {
     /// Other slots can replace a shard, so a version can be degraded or unrecoverable.
     pub has_redundancy: bool,
@@ -31,6 +32,11 @@ pub(crate) struct Properties {
     pub has_commit_marks: bool,
     /// Drives can share or copy the shards that they hold.
     pub reuses_shards: bool,
+    /// A key can have other versions than `null`.
+    pub has_versions: bool,
+    pub has_quota: bool,
+    /// Otherwise every ETag is a CRC64, whatever the bucket's settings are.
+    pub has_md5_etags: bool,
     /// What to read of a key without counting as a use of it.
     pub peek: Want,
     /// The blocks of each shard that come with the head.
@@ -45,6 +51,9 @@ const QUORUM: Properties = Properties {
     shows_health: true,
     has_commit_marks: true,
     reuses_shards: true,
+    has_versions: true,
+    has_quota: true,
+    has_md5_etags: true,
     peek: Want::Heads,
     // The first stripe and the next one.
     first_blocks: 2,
@@ -58,11 +67,23 @@ const CACHE_SLOT: Properties = Properties {
     shows_health: false,
     has_commit_marks: false,
     reuses_shards: false,
+    has_versions: false,
+    has_quota: false,
+    has_md5_etags: false,
     peek: Want::Base,
     // A stripe has one block. An object of 2 MiB takes one message, and is verified before its first byte is sent.
     first_blocks: 16,
     batch_stripes: 16,
 };
+
+impl BucketView {
+    pub(crate) fn properties(self) -> &'static Properties {
+        match self.cache {
+            None => &QUORUM,
+            Some(_) => &CACHE_SLOT,
+        }
+    }
+}
 
 impl Target {
     pub fn properties(&self) -> &'static Properties {

@@ -17,7 +17,7 @@ impl Store {
             if self.cluster_version() < CRC64_ETAGS_SINCE {
                 return Ok(EtagAlgorithm::Md5);
             }
-            if has_customer_key || self.buckets.find(bucket).await?.cache.is_some() {
+            if has_customer_key || !self.buckets.find(bucket).await?.properties().has_md5_etags {
                 return Ok(EtagAlgorithm::Crc64);
             }
             let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;

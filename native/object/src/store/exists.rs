@@ -1,9 +1,8 @@
-//! Checks many keys of a cache bucket for existence.
+//! Checks many keys for existence.
 
-use crate::cache::lookup::look_up;
+use crate::admission::look_up_at_once;
 use crate::error::{Pending, StoreError};
 use crate::set::bucket_view::BucketView;
-use crate::set::redirect::following;
 use crate::store::{Store, check_key};
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
@@ -15,17 +14,7 @@ impl Store {
     /// Whether each key has an object, with the guarantees of [`Store::head`]. In a durable bucket it also has that cost.
     pub fn exists_cached<'a>(&'a self, bucket: BucketView, keys: &'a [Bytes]) -> Pending<'a, Vec<bool>> {
         Box::pin(async move {
-            let is_valid: fn(&Bytes) -> bool = |key| check_key(key).is_ok();
-            let known = match bucket.cache {
-                Some(limits) => {
-                    match following(async || look_up(&self.coordinator, (bucket.terms(), limits), keys, is_valid).await).await {
-                        // Each valid key gets an admission of its own, which ends in a hit or a miss.
-                        Err(StoreError::Moved) => keys.iter().map(|key| (!is_valid(key)).then_some(false)).collect(),
-                        known => known?,
-                    }
-                }
-                None => vec![None; keys.len()],
-            };
+            let known = look_up_at_once(&self.coordinator, bucket.terms(), keys, |key| check_key(key).is_ok()).await?;
             let mut exists: Vec<bool> = known.iter().map(|known| *known == Some(true)).collect();
             let mut heads = stream::iter((0..keys.len()).filter(|index| known[*index].is_none()))
                 .map(|index| async move { (index, self.head(bucket, &keys[index], None).await) })

@@ -15,7 +15,7 @@ use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::MIN_DELIVERED_BYTES;
 use crate::read::stripe_reader::LEAST_BYTES;
 use crate::read::version::{Located, ReadError, Version};
-use crate::set::bucket_view::Terms;
+use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::store::object_body::ObjectBody;
@@ -68,14 +68,14 @@ pub(crate) enum Purpose {
 pub(crate) async fn get(
     coordinator: &Rc<Coordinator>,
     (key, version): (Key, Option<VersionId>),
-    terms: Terms,
+    bucket: BucketView,
     range: Option<Range>,
     purpose: Purpose,
 ) -> Result<(Head, u64, u64, ObjectBody), StoreError> {
     let to_region = purpose == Purpose::Region;
     let is_short = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) < MIN_DELIVERED_BYTES - 1);
     for _ in 0..RESTARTS {
-        let operation = operation_on(coordinator, key.clone(), terms, Intent::Read).await?;
+        let operation = operation_on(coordinator, key.clone(), bucket.terms(), Intent::Read).await?;
         let need = if to_region && !is_short {
             Need::Data { first: 0, count: 0 }
         } else {
@@ -127,7 +127,7 @@ pub(crate) async fn get(
             Err(ReadError::Failed(error)) => return Err(operation.target().read_error(error)),
         }
     }
-    if terms.cache.is_some() {
+    if bucket.properties().evicts {
         return Err(StoreError::NoSuchKey);
     }
     Err(StoreError::Unavailable(format!(

@@ -9,7 +9,7 @@ use crate::list::page::{ListPage, Listing};
 use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
-use crate::multipart::cached::with_check;
+use crate::multipart::evictable::with_check;
 use crate::multipart::list_uploads;
 use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::upload::{UploadInfo, new_upload_id};
@@ -24,13 +24,11 @@ impl Store {
         Box::pin(async move {
             check_key(key)?;
             // An open upload counts as an object, because its Complete is never refused.
-            let (_admission, upload) = match bucket.cache {
-                Some(_) => (None, with_check(new_upload_id(&self.coordinator), bucket.id, key)),
-                None => (
-                    self.quotas.admit(bucket, Amount::of_object(0)).await?,
-                    new_upload_id(&self.coordinator),
-                ),
-            };
+            let _admission = self.quotas.admit(bucket, Amount::of_object(0)).await?;
+            let mut upload = new_upload_id(&self.coordinator);
+            if bucket.properties().evicts {
+                upload = with_check(upload, bucket.id, key);
+            }
             prepare_blind_write(&self.coordinator, &object_key(bucket, key), bucket.terms()).await;
             following(async || {
                 self.upload(bucket, key, upload, Intent::Write)
@@ -54,10 +52,7 @@ impl Store {
         Box::pin(async move {
             self.coordinator.note_client();
             let size = body.length();
-            let _admission = match bucket.cache {
-                Some(_) => None,
-                None => self.quotas.admit(bucket, Amount::of_part(size)).await?,
-            };
+            let _admission = self.quotas.admit(bucket, Amount::of_part(size)).await?;
             let id = self.upload(bucket, key, upload, Intent::Write).await?;
             let (origin, label) = id.put_part(number, body).await?;
             Ok(info_of_label(
@@ -143,11 +138,7 @@ impl Store {
     /// Aborts an upload. If a Complete comes at the same time, one of them wins.
     pub fn abort_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, ()> {
         Box::pin(following(async move || {
-            let id = self.upload(bucket, key, upload, Intent::Write).await?;
-            match bucket.cache {
-                Some(_) => Box::pin(id.abort_cached()).await,
-                None => id.abort().await,
-            }
+            self.upload(bucket, key, upload, Intent::Write).await?.abort().await
         }))
     }
 }

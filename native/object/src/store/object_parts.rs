@@ -59,7 +59,7 @@ impl Store {
                     break;
                 }
             }
-            if bucket.cache.is_some() {
+            if bucket.properties().evicts {
                 return Err(StoreError::NoSuchKey);
             }
             Err(StoreError::Unavailable(format!(

@@ -52,7 +52,7 @@ impl Store {
         let began = self.coordinator.runtime.now();
         let (head, first, length, body) = following(async || {
             let object = (object_key(bucket, key), version);
-            get::get(&self.coordinator, object, bucket.terms(), range, purpose).await
+            get::get(&self.coordinator, object, bucket, range, purpose).await
         })
         .await?;
         self.coordinator.note_served(began);

@@ -20,7 +20,6 @@ impl Store {
     pub(super) async fn admit(&self, target: &PutTarget, length: u64) -> Result<Option<Admission>, StoreError> {
         match (&target.condition, target.bucket.versioning) {
             (Condition::Version(_), Versioning::Off) => Ok(None),
-            _ if target.bucket.cache.is_some() => Ok(None),
             _ => self.quotas.admit(target.bucket, Amount::of_object(length)).await,
         }
     }

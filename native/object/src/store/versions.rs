@@ -26,7 +26,7 @@ impl Store {
         bypasses_governance: bool,
     ) -> Pending<'a, Option<Removed>> {
         Box::pin(async move {
-            if bucket.cache.is_some() {
+            if !bucket.properties().has_versions {
                 // The version `null` is the only one, and its home does not report whether it was there.
                 if version == VersionId::Null {
                     let (key, condition) = (key.clone(), Condition::None);

@@ -65,8 +65,7 @@ pub(crate) async fn list(
     if listing.limit == 0 {
         return Ok(pages.page);
     }
-    // In a cache bucket the version `null` is the only one.
-    if let Some(behind) = behind.filter(|_| bucket.cache.is_none())
+    if let Some(behind) = behind.filter(|_| bucket.properties().has_versions)
         && pages.at_home(async |pages| pages.rest_of(listing.after, behind).await).await?
     {
         return Ok(pages.page);
@@ -179,7 +178,7 @@ impl Pages<'_> {
         if self.push(key, head, newest, true) {
             return Ok(true);
         }
-        if self.bucket.cache.is_some() {
+        if !self.bucket.properties().has_versions {
             return Ok(false);
         }
         self.push_noncurrent(&self.operation(key)?, newest, None).await

@@ -32,13 +32,13 @@ impl UploadId<'_> {
     }
 
     /// Whether it was created in a cache bucket, for this object.
-    pub(super) fn is_genuine_in_cache(&self) -> bool {
+    pub(super) fn is_genuine_evictable(&self) -> bool {
         self.may_be_evicted() && with_check(self.upload, self.bucket, self.object) == self.upload
     }
 
     /// Whether it was created in a cache bucket, and its home shows no record of it.
     pub(super) async fn is_evicted(&self) -> Result<bool, StoreError> {
-        if !self.is_genuine_in_cache() {
+        if !self.is_genuine_evictable() {
             return Ok(false);
         }
         Ok(Box::pin(locate(&self.record()?, Need::Head)).await?.is_none())
@@ -66,7 +66,7 @@ impl UploadId<'_> {
 
     /// The record stays, so that the upload is not taken for an evicted one. A Complete that is in progress may still write its manifest,
     /// so the parts stay too unless the upload was open.
-    pub(crate) async fn abort_cached(&self) -> Result<(), StoreError> {
+    pub(super) async fn abort_evictable(&self) -> Result<(), StoreError> {
         let record = self.record()?;
         for round in 0..RACES {
             record.deadline.restart();
