@@ -4,6 +4,7 @@ pub(crate) mod abandon;
 pub(crate) mod call_mark;
 pub(crate) mod condition;
 pub(crate) mod conditional;
+pub(crate) mod encode;
 pub(crate) mod label;
 pub(crate) mod promises;
 pub(crate) mod quorum;

@@ -3,7 +3,6 @@
 pub(crate) mod copied_body;
 pub(crate) mod copy_version;
 pub(crate) mod duplicates;
-pub(crate) mod encode;
 pub(crate) mod preserve;
 pub(crate) mod put;
 pub(crate) mod stage;

@@ -3,8 +3,10 @@
 //! The record `cache/SET` of the reserved bucket has no payload and the metadata `slots`: each slot's generation, and whether it is closed.
 
 use crate::commit::condition::Condition;
+use crate::commit::encode::inline_draft;
 use crate::commit::label::Label;
-use crate::commit::quorum::commit_empty;
+use crate::commit::quorum::commit;
+use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::{value_of, with_pairs};
 use crate::read::locate::head;
@@ -187,7 +189,8 @@ async fn change(
         };
         let condition = before.etag.map_or(Condition::Absent, |etag| Condition::Matches { etag, parts: 0 });
         let operation = new_operation()?;
-        match commit_empty(&operation, &label, &condition).await {
+        let draft = inline_draft(&operation, coordinator.new_write_id(), &Bytes::new(), &label, &condition)?;
+        match commit(&operation, draft, &WriteRules::new(&condition), Bounds::default()).await {
             Ok(_) => {
                 note_newest(coordinator, slot.set, &record);
                 return Ok(record);

@@ -7,7 +7,7 @@ use crate::commit::abandon::{abandon, known_effect};
 use crate::commit::call_mark::is_same_call;
 use crate::commit::condition::Condition;
 use crate::commit::promises::{Promises, is_conclusive, needed_of, promises, writer_of};
-use crate::commit::rules::WriteRules;
+use crate::commit::rules::{Bounds, WriteRules};
 use crate::commit::unconditional::{may_propose, must_commit_first, write};
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;
@@ -16,7 +16,6 @@ use crate::protocol::evaluate::{Finding, Found};
 use crate::protocol::outcome::Proposed;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
-use crate::protocol::shared_write::SharedWrite;
 use crate::read::locate::{Need, locate};
 use crate::read::resolve::reproposal_of;
 use crate::read::version::ReadError;
@@ -38,23 +37,17 @@ enum Goal {
     EarlierTry,
 }
 
-/// Writes `draft` if its condition holds. `shared`: others may propose it too. Returns when the version was first proposed.
-pub(crate) async fn write_if(
-    operation: &Rc<Operation>,
-    draft: Proposal,
-    rules: &WriteRules,
-    min_ballot: Ballot,
-    shared: Option<SharedWrite>,
-) -> Result<Ballot, StoreError> {
+/// Writes `draft` if its condition holds. Returns when the version was first proposed.
+pub(crate) async fn write_if(operation: &Rc<Operation>, draft: Proposal, rules: &WriteRules, bounds: Bounds) -> Result<Ballot, StoreError> {
     if is_on(Mutation::ConditionOnRead) {
         let head = locate(operation, Need::Head).await?.map(|located| located.head);
         return if allows(&rules.condition, head.as_ref()) {
-            write(operation, draft, rules, min_ballot, None).await
+            write(operation, draft, rules, Bounds { shared: None, ..bounds }).await
         } else {
             Err(StoreError::PreconditionFailed)
         };
     }
-    let mut proposer = Proposer::of_shared(operation.clone(), min_ballot, shared);
+    let mut proposer = Proposer::of_shared(operation.clone(), bounds.min_ballot, bounds.shared);
     let mut last: Option<Finding> = None;
     for round in 0.. {
         if round > 0 {

@@ -2,23 +2,14 @@
 
 use crate::commit::condition::Condition;
 use crate::commit::conditional::write_if;
-use crate::commit::label::{Label, template};
-use crate::commit::rules::WriteRules;
+use crate::commit::rules::{Bounds, WriteRules};
 use crate::commit::unconditional::write;
 use crate::error::StoreError;
 use crate::protocol::proposal::Proposal;
-use crate::protocol::shared_write::SharedWrite;
 use crate::read::gather::Gather;
 use crate::set::operation::Operation;
-use openlake_drive::{Ballot, Shard};
+use openlake_drive::Ballot;
 use std::rc::Rc;
-
-/// The ballot that a new version must exceed, and what is known of other coordinators that propose it.
-#[derive(Default)]
-pub(crate) struct Bounds {
-    pub min_ballot: Ballot,
-    pub shared: Option<SharedWrite>,
-}
 
 /// Commits `draft` on a write quorum, and returns its origin.
 pub(crate) async fn commit(operation: &Rc<Operation>, draft: Proposal, rules: &WriteRules, bounds: Bounds) -> Result<Ballot, StoreError> {
@@ -32,24 +23,9 @@ pub(crate) async fn commit(operation: &Rc<Operation>, draft: Proposal, rules: &W
         return Err(operation.unavailable(&format!("write: fewer than {} slots answer", operation.quorum.write())));
     }
     match rules.condition == Condition::None && !rules.depends_on_found {
-        true => write(operation, draft, rules, bounds.min_ballot, bounds.shared).await,
-        false => Box::pin(write_if(operation, draft, rules, bounds.min_ballot, bounds.shared)).await,
+        true => write(operation, draft, rules, bounds).await,
+        false => Box::pin(write_if(operation, draft, rules, bounds)).await,
     }
-}
-
-/// The same for a record without payload.
-pub(crate) async fn commit_empty(operation: &Rc<Operation>, label: &Label, condition: &Condition) -> Result<Ballot, StoreError> {
-    let template = template(
-        operation,
-        operation.coordinator.new_write_id(),
-        operation.coding(0, false),
-        0,
-        label,
-        condition,
-    );
-    let draft = Proposal::new(template, vec![Some(Shard::None); operation.quorum.slots()]);
-    operation.note_storing();
-    commit(operation, draft, &WriteRules::new(condition), Bounds::default()).await
 }
 
 /// Whether W slots can be reached. If too few answered recently, asks all once more, before anything is proposed: a refusal here changes

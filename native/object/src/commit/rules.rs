@@ -2,15 +2,25 @@
 
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
+use crate::protocol::shared_write::SharedWrite;
+use crate::set::operation::Operation;
 use crate::set::slot_mask::SlotMask;
 use futures_util::future::LocalBoxFuture;
-use openlake_drive::Head;
+use openlake_drive::{Ballot, Head};
+use std::rc::Rc;
 
 /// Asked after each prepare whether the write may still be proposed, in the place of what the key holds.
 pub(crate) type Permit = Box<dyn Fn(Option<Head>) -> LocalBoxFuture<'static, Result<(), StoreError>>>;
 
 /// Keeps the version, found on these slots, that the write replaces. `false`: the key holds another one by now.
-pub(crate) type Preserve = Box<dyn Fn(Head, SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>>>;
+pub(crate) type Preserve = fn(Rc<Operation>, Head, SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>>;
+
+/// The ballot that a new version must exceed, and what is known of other coordinators that propose it under the same write id.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Bounds {
+    pub min_ballot: Ballot,
+    pub shared: Option<SharedWrite>,
+}
 
 pub(crate) struct WriteRules {
     pub condition: Condition,

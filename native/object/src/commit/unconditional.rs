@@ -10,7 +10,7 @@
 
 use crate::commit::abandon::{abandon, abandon_unfinished};
 use crate::commit::promises::{Promises, is_conclusive, needed_of, promises, writer_of};
-use crate::commit::rules::WriteRules;
+use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;
 use crate::protocol::decide::{Attempt, Decision, decide};
@@ -18,7 +18,6 @@ use crate::protocol::evaluate::{Finding, Found};
 use crate::protocol::outcome::Proposed;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
-use crate::protocol::shared_write::SharedWrite;
 use crate::read::find::was_preserved;
 use crate::read::resolve::reproposal_of;
 use crate::read::version::ReadError;
@@ -41,18 +40,12 @@ enum Goal {
     CommitFound,
 }
 
-/// Proposes `draft` until it is committed, or its outcome stays unknown. `min_ballot`: the highest minimum ballot that staging met.
-/// `shared`: others may propose it too, so it always begins with a prepare. Returns when the version was first proposed.
-pub(crate) async fn write(
-    operation: &Rc<Operation>,
-    draft: Proposal,
-    rules: &WriteRules,
-    min_ballot: Ballot,
-    shared: Option<SharedWrite>,
-) -> Result<Ballot, StoreError> {
-    let mut proposer = Proposer::of_shared(operation.clone(), min_ballot, shared);
-    let first = shared.map_or_else(|| proposer.next_ballot(), |shared| shared.since);
-    let mut next = if shared.is_some() || rules.must_look_first() {
+/// Proposes `draft` until it is committed, or its outcome stays unknown. A shared write always begins with a prepare. Returns
+/// when the version was first proposed.
+pub(crate) async fn write(operation: &Rc<Operation>, draft: Proposal, rules: &WriteRules, bounds: Bounds) -> Result<Ballot, StoreError> {
+    let mut proposer = Proposer::of_shared(operation.clone(), bounds.min_ballot, bounds.shared);
+    let first = bounds.shared.map_or_else(|| proposer.next_ballot(), |shared| shared.since);
+    let mut next = if bounds.shared.is_some() || rules.must_look_first() {
         Box::pin(after_prepare(operation, &mut proposer, &draft, rules, first)).await?
     } else {
         Next::Propose(draft.proposed_at(first, None), Goal::Propose, None)
@@ -129,8 +122,8 @@ pub(crate) async fn may_propose(
 ) -> Result<bool, StoreError> {
     let other = found.filter(|found| found.head.write_id != draft.write_id());
     let mut allowed = rules.ask_permit(found.map(|found| found.head.clone())).await.map(|()| true);
-    if let (Ok(_), Some(found), Some(preserve)) = (&allowed, other, &rules.preserve) {
-        allowed = preserve(found.head.clone(), found.holders).await;
+    if let (Ok(_), Some(found), Some(preserve)) = (&allowed, other, rules.preserve) {
+        allowed = preserve(operation.clone(), found.head.clone(), found.holders).await;
     }
     match allowed {
         Ok(is_newest) => Ok(is_newest),

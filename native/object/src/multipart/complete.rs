@@ -6,7 +6,7 @@
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::commit::promises::begin_shared;
-use crate::commit::rules::Permit;
+use crate::commit::rules::{Bounds, Permit};
 use crate::error::{BodyError, StoreError};
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::first_proposed;
@@ -251,8 +251,11 @@ impl UploadId<'_> {
             }
             return Err(object.unknown("write: it began too long ago to determine its outcome"));
         }
-        let shared_or_not = (!is_on(Mutation::ForgottenComplete)).then_some(shared);
-        match put_payload_under(&object, write_id, &manifest.encode(), label, &rules, shared_or_not).await {
+        let bounds = Bounds {
+            min_ballot: Ballot::ZERO,
+            shared: (!is_on(Mutation::ForgottenComplete)).then_some(shared),
+        };
+        match put_payload_under(&object, write_id, &manifest.encode(), label, &rules, bounds).await {
             // This try had no effect, but an earlier one may have had one.
             Err(error @ (StoreError::Unavailable(_) | StoreError::Moved | StoreError::Full | StoreError::ConditionalConflict))
                 if !shared.alone =>

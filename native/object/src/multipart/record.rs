@@ -16,7 +16,7 @@
 
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
-use crate::commit::rules::{Permit, WriteRules};
+use crate::commit::rules::{Bounds, Permit, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;
 use crate::metadata::{Metadata, hex, unhex};
@@ -188,7 +188,15 @@ impl Upload {
             ..Label::default()
         };
         operation.deadline.restart();
-        put_payload_under(operation, operation.coordinator.new_write_id(), payload, &label, rules, None).await?;
+        put_payload_under(
+            operation,
+            operation.coordinator.new_write_id(),
+            payload,
+            &label,
+            rules,
+            Bounds::default(),
+        )
+        .await?;
         Ok(Upload {
             state,
             metadata: self.metadata.clone(),

@@ -3,7 +3,7 @@
 use crate::body::stored::StoredBytes;
 use crate::body::stripe::{Geometry, INLINE_BYTES};
 use crate::commit::label::Label;
-use crate::commit::rules::WriteRules;
+use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::lost::{loss_mark, with_mark_of};
 use crate::metadata::version_id::VersionId;
@@ -141,7 +141,7 @@ async fn store_copy(
             let body = ReceivedBody::of_staged(write_id, head.coding, head.payload_size, label, staged);
             body.propose(to, rules, Ballot::ZERO).await
         }
-        Payload::InMemory(payload) => put_payload_under(to, write_id, &payload, &label, rules, None).await,
+        Payload::InMemory(payload) => put_payload_under(to, write_id, &payload, &label, rules, Bounds::default()).await,
         Payload::Streamed(mut body) => {
             body.finish.metadata = label.metadata;
             let stored = put_body(to, write_id, &mut *body, rules).await;

@@ -5,7 +5,7 @@
 
 use crate::commit::condition::Condition;
 use crate::commit::promises::newest_without;
-use crate::commit::rules::{Preserve, WriteRules};
+use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::lost::LOST_RECORDS_SINCE;
@@ -27,14 +27,10 @@ use openlake_drive::mutation::{Mutation, is_on};
 use std::rc::Rc;
 
 /// Binds `operation` to the versioning state of its bucket, and returns the rules under which a client's write must be made on it.
-pub(crate) fn versioned_write(operation: &Rc<Operation>, versioning: Versioning, condition: &Condition) -> WriteRules {
+pub(crate) fn versioned_write(operation: &Operation, versioning: Versioning, condition: &Condition) -> WriteRules {
     operation.terms.require_versioning(versioning);
-    let preserving = || -> Preserve {
-        let operation = operation.clone();
-        Box::new(move |head, holders| preserve(operation.clone(), head, holders))
-    };
     WriteRules {
-        preserve: (versioning != Versioning::Off).then(preserving),
+        preserve: (versioning != Versioning::Off).then_some(preserve),
         ..WriteRules::new(condition)
     }
 }

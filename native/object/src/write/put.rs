@@ -7,18 +7,17 @@ use crate::body::stream::{Body, HeldBody, ResumedBody, read_small};
 use crate::body::stripe::{Geometry, INLINE_BYTES};
 use crate::cache::write::write_cached;
 use crate::commit::condition::Condition;
+use crate::commit::encode::inline_draft;
 use crate::commit::label::{Label, template};
-use crate::commit::quorum::{Bounds, commit};
-use crate::commit::rules::WriteRules;
+use crate::commit::quorum::commit;
+use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::Metadata;
 use crate::metadata::version_id::as_new_version;
 use crate::protocol::proposal::Proposal;
-use crate::protocol::shared_write::SharedWrite;
-use crate::set::bucket_view::{RESERVED_BUCKET, Versioning};
+use crate::set::bucket_view::Versioning;
 use crate::set::operation::Operation;
 use crate::set::target::Target;
-use crate::write::encode::inline_shards;
 use crate::write::stage::{self, Staged, stage};
 use crate::write::stage_copy::stage_copy;
 use crate::write::stage_share::try_share;
@@ -171,7 +170,7 @@ impl ReceivedBody {
         let (write_id, label) = (self.write_id, &self.label);
         let bounds = Bounds { min_ballot, shared: None };
         match &self.bytes {
-            ReceivedBytes::Small(payload) => PayloadDraft { write_id, payload, label }.put(operation, rules, bounds).await,
+            ReceivedBytes::Small(payload) => put_payload_under(operation, write_id, payload, label, rules, bounds).await,
             ReceivedBytes::Staged(coding, staged) => {
                 let template = template(operation, write_id, *coding, self.length, label, &rules.condition);
                 let draft = Proposal::new(template, staged.shards.clone());
@@ -203,58 +202,33 @@ pub(crate) async fn put_payload(
     label: &Label,
     condition: &Condition,
 ) -> Result<Ballot, StoreError> {
-    put_payload_under(operation, write_id, payload, label, &WriteRules::new(condition), None).await
+    put_payload_under(operation, write_id, payload, label, &WriteRules::new(condition), Bounds::default()).await
 }
 
-/// The same under further rules. `shared`: other coordinators may propose it under the same write id.
+/// The same under further rules.
 pub(crate) async fn put_payload_under(
     operation: &Rc<Operation>,
     write_id: WriteId,
     payload: &Bytes,
     label: &Label,
     rules: &WriteRules,
-    shared: Option<SharedWrite>,
+    bounds: Bounds,
 ) -> Result<Ballot, StoreError> {
-    let draft = PayloadDraft { write_id, payload, label };
-    let min_ballot = Ballot::ZERO;
-    draft.put(operation, rules, Bounds { min_ballot, shared }).await
-}
-
-/// Bytes in memory that are to become a version.
-struct PayloadDraft<'write> {
-    write_id: WriteId,
-    payload: &'write Bytes,
-    label: &'write Label,
-}
-
-impl PayloadDraft<'_> {
-    async fn put(&self, operation: &Rc<Operation>, rules: &WriteRules, bounds: Bounds) -> Result<Ballot, StoreError> {
-        let (payload, length) = (self.payload, self.payload.len() as u64);
-        let coding = operation.coding(length, self.label.manifest_of.is_some());
-        let template = template(operation, self.write_id, coding, length, self.label, &rules.condition);
-        if Geometry::new(coding, length).shard_length(0) > INLINE_BYTES as u64 {
-            // Drives prioritize by the key when they allocate space.
-            let place = match &self.label.manifest_of {
-                Some(record) => operation.sibling(record.clone())?,
-                None => operation.clone(),
-            };
-            let staged = Box::pin(stage(&place, self.write_id, coding, &mut HeldBody::new(payload.clone()))).await?;
-            let draft = Proposal::new(template, staged.shards.clone());
-            return Box::pin(propose_staged(operation, draft, rules, &Rc::new(staged), bounds)).await;
-        }
-        operation.note_storing();
-        let full = operation
-            .slots()
-            .filter(|slot| operation.coordinator.slot_health.is_full(operation.slot_id(*slot)))
-            .count();
-        let is_no_new_data = payload.is_empty() || self.label.is_copy || operation.key.bucket == RESERVED_BUCKET;
-        let fits_full_drives = is_no_new_data || template.fits_full_drive(operation.key.space);
-        if !fits_full_drives && !operation.target().properties().evicts && operation.quorum.slots() - full < operation.quorum.write() {
-            return Err(StoreError::Full);
-        }
-        let shards = inline_shards(operation, coding, payload, self.label.is_copy)?;
-        propose(operation, Proposal::new(template, shards), rules, bounds).await
+    let length = payload.len() as u64;
+    let coding = operation.coding(length, label.manifest_of.is_some());
+    if Geometry::new(coding, length).shard_length(0) <= INLINE_BYTES as u64 {
+        let draft = inline_draft(operation, write_id, payload, label, &rules.condition)?;
+        return propose(operation, draft, rules, bounds).await;
     }
+    // Drives prioritize by the key when they allocate space.
+    let place = match &label.manifest_of {
+        Some(record) => operation.sibling(record.clone())?,
+        None => operation.clone(),
+    };
+    let staged = Box::pin(stage(&place, write_id, coding, &mut HeldBody::new(payload.clone()))).await?;
+    let template = template(operation, write_id, coding, length, label, &rules.condition);
+    let draft = Proposal::new(template, staged.shards.clone());
+    Box::pin(propose_staged(operation, draft, rules, &Rc::new(staged), bounds)).await
 }
 
 async fn propose_staged(

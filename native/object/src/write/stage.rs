@@ -6,11 +6,11 @@
 use crate::body::memory::Hold;
 use crate::body::stream::{Body, check_length};
 use crate::body::stripe::{BLOCK_SHIFT, Geometry};
+use crate::commit::encode::{encode_stripe, with_parity};
 use crate::error::StoreError;
 use crate::set::calls::Calls;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit, count};
-use crate::write::encode::{encode_stripe, with_parity};
 use crate::write::stripe_assembler::StripeAssembler;
 use bytes::Bytes;
 use futures_util::FutureExt;

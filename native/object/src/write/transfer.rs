@@ -7,6 +7,7 @@
 //! ```
 
 use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::commit::encode::inline_shards;
 use crate::commit::promises::{Promises, promises};
 use crate::metadata::lost::loss_mark;
 use crate::protocol::outcome::Proposed;
@@ -22,7 +23,6 @@ use crate::set::slot_mask::count;
 use crate::write::copied_body::{CopiedBody, PacedBody, Pacer};
 use crate::write::copy_version::report_if_lost;
 use crate::write::duplicates::Candidates;
-use crate::write::encode::inline_shards;
 use crate::write::put::needed_to_store;
 use crate::write::stage::{Staged, stage};
 use crate::write::transfer_share::stage_duplicate;

@@ -9,7 +9,7 @@ use crate::bucket::copies::read::read_head;
 use crate::bucket::reserved::{at_home, read_stored};
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
-use crate::commit::rules::{Permit, WriteRules};
+use crate::commit::rules::{Bounds, Permit, WriteRules};
 use crate::error::StoreError;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -124,7 +124,16 @@ async fn create(operation: &Rc<Operation>, payload: &Bytes, label: &Label, permi
         permit,
         ..WriteRules::new(&Condition::Absent)
     };
-    match put_payload_under(operation, operation.coordinator.new_write_id(), payload, label, &rules, None).await {
+    match put_payload_under(
+        operation,
+        operation.coordinator.new_write_id(),
+        payload,
+        label,
+        &rules,
+        Bounds::default(),
+    )
+    .await
+    {
         Err(StoreError::PreconditionFailed) => Ok(()),
         written => written.map(drop),
     }

@@ -1,14 +1,40 @@
 //! Encodes bytes into the shards of all slots.
 
 use crate::body::stripe::Geometry;
+use crate::commit::condition::Condition;
+use crate::commit::label::{Label, template};
 use crate::error::StoreError;
+use crate::protocol::proposal::Proposal;
+use crate::set::bucket_view::RESERVED_BUCKET;
 use crate::set::operation::Operation;
 use bytes::Bytes;
-use openlake_drive::{Coding, Shard};
+use openlake_drive::{Coding, Shard, WriteId};
 use openlake_io::AlignedBuffer;
 use smallvec::SmallVec;
 use std::iter::repeat_n;
 use std::rc::Rc;
+
+/// A version whose payload is small enough to travel inside its records.
+pub(crate) fn inline_draft(
+    operation: &Operation,
+    write_id: WriteId,
+    payload: &Bytes,
+    label: &Label,
+    condition: &Condition,
+) -> Result<Proposal, StoreError> {
+    let length = payload.len() as u64;
+    let coding = operation.coding(length, label.manifest_of.is_some());
+    let template = template(operation, write_id, coding, length, label, condition);
+    operation.note_storing();
+    let is_full = |slot: &u8| operation.coordinator.slot_health.is_full(operation.slot_id(*slot));
+    let with_room = operation.quorum.slots() - operation.slots().filter(is_full).count();
+    let is_no_new_data = payload.is_empty() || label.is_copy || operation.key.bucket == RESERVED_BUCKET;
+    let fits_full_drives = is_no_new_data || template.fits_full_drive(operation.key.space);
+    if !fits_full_drives && !operation.target().properties().evicts && with_room < operation.quorum.write() {
+        return Err(StoreError::Full);
+    }
+    Ok(Proposal::new(template, inline_shards(operation, coding, payload, label.is_copy)?))
+}
 
 /// The shards of a small payload. Data shards share its memory. `is_copy`: it is that of a stored record.
 pub(crate) fn inline_shards(
