@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use openlake_object::{
     AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, Lease, ObjectBody,
-    ObjectInfo, Piece, PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, UploadInfo, VersionId,
+    ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, UploadInfo, VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
@@ -73,24 +73,7 @@ pub trait Objects: Clone + 'static {
     /// Opens an object, the newest version or the one named: its metadata, the range that is sent as (first, length), and its body.
     fn get(
         &self,
-        bucket: BucketView,
-        key: &Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>>;
-    /// Like `get`, for a body that is read with [`ObjectReader::next_into`].
-    fn get_to_region(
-        &self,
-        bucket: BucketView,
-        key: &Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>> {
-        self.get(bucket, key, version, range)
-    }
-    /// Like `get`, for the source of a copy. It also reserves the memory for the write.
-    fn get_to_copy(
-        &self,
+        purpose: Purpose,
         bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
@@ -156,10 +139,10 @@ pub trait Objects: Clone + 'static {
     fn etag_of_new(&self, _bucket: &str, _has_customer_key: bool) -> impl Future<Output = Result<EtagAlgorithm, StoreError>> {
         async { Ok(EtagAlgorithm::Md5) }
     }
-    /// Stores a body.
-    fn put(&self, target: PutTarget, body: &mut dyn Body) -> impl Future<Output = Result<ObjectInfo, StoreError>>;
+    /// Stores a body. `call`: the client may retry the request automatically.
+    fn put(&self, target: PutTarget, call: Option<CallMark>, body: &mut dyn Body) -> impl Future<Output = Result<ObjectInfo, StoreError>>;
     /// Deletes a key. Where versions are kept, returns the id of the delete marker.
-    fn delete(&self, target: PutTarget) -> impl Future<Output = Result<Option<VersionId>, StoreError>>;
+    fn delete(&self, target: PutTarget, call: Option<CallMark>) -> impl Future<Output = Result<Option<VersionId>, StoreError>>;
     /// Removes one version for good; `None`: there is none of this id. `bypasses_governance`: the client asked for that, and may.
     fn delete_version(
         &self,
@@ -168,19 +151,6 @@ pub trait Objects: Clone + 'static {
         version: VersionId,
         bypasses_governance: bool,
     ) -> impl Future<Output = Result<Option<Removed>, StoreError>>;
-    /// Stores a body in a call that the client may retry automatically.
-    fn put_in_call(
-        &self,
-        target: PutTarget,
-        _call: Option<CallMark>,
-        body: &mut dyn Body,
-    ) -> impl Future<Output = Result<ObjectInfo, StoreError>> {
-        self.put(target, body)
-    }
-    /// Deletes a key in such a call.
-    fn delete_in_call(&self, target: PutTarget, _call: Option<CallMark>) -> impl Future<Output = Result<Option<VersionId>, StoreError>> {
-        self.delete(target)
-    }
     /// Whether a write of this call wrote what the key holds.
     fn was_written_in(&self, _bucket: BucketView, _key: &Bytes, _call: CallMark) -> impl Future<Output = bool> {
         async { false }
@@ -260,30 +230,13 @@ impl Objects for Store {
     }
     async fn get(
         &self,
+        purpose: Purpose,
         bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
-        Store::get(self, bucket, key, version, range).await
-    }
-    async fn get_to_region(
-        &self,
-        bucket: BucketView,
-        key: &Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
-        Store::get_to_region(self, bucket, key, version, range).await
-    }
-    async fn get_to_copy(
-        &self,
-        bucket: BucketView,
-        key: &Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
-        Store::get_to_copy(self, bucket, key, version, range).await
+        Store::get_for(self, purpose, bucket, key, version, range).await
     }
     async fn encryption_of_new(
         &self,
@@ -323,11 +276,11 @@ impl Objects for Store {
     async fn lock_of_new(&self, name: &str, bucket: BucketView, asked: AskedLock) -> Result<Vec<(String, String)>, StoreError> {
         Store::lock_of_new(self, name, bucket, asked).await
     }
-    async fn put(&self, target: PutTarget, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
-        Store::put(self, target, body).await
+    async fn put(&self, target: PutTarget, call: Option<CallMark>, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
+        Store::put_in_call(self, target, call, body).await
     }
-    async fn delete(&self, target: PutTarget) -> Result<Option<VersionId>, StoreError> {
-        Store::delete(self, target).await
+    async fn delete(&self, target: PutTarget, call: Option<CallMark>) -> Result<Option<VersionId>, StoreError> {
+        Store::delete_in_call(self, target, call).await
     }
     async fn delete_version(
         &self,
@@ -337,12 +290,6 @@ impl Objects for Store {
         bypasses_governance: bool,
     ) -> Result<Option<Removed>, StoreError> {
         Store::delete_version(self, bucket, key, version, bypasses_governance).await
-    }
-    async fn put_in_call(&self, target: PutTarget, call: Option<CallMark>, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
-        Store::put_in_call(self, target, call, body).await
-    }
-    async fn delete_in_call(&self, target: PutTarget, call: Option<CallMark>) -> Result<Option<VersionId>, StoreError> {
-        Store::delete_in_call(self, target, call).await
     }
     async fn was_written_in(&self, bucket: BucketView, key: &Bytes, call: CallMark) -> bool {
         Store::was_written_in(self, bucket, key, call).await.unwrap_or(false)

@@ -94,7 +94,10 @@ impl Storage {
         either!(self, peek(bucket, key, version))
     }
     pub async fn delete(&self, target: PutTarget) -> Result<Option<VersionId>, StoreError> {
-        either!(self, delete(target))
+        match self {
+            Storage::Drives(store) => store.delete(target).await,
+            Storage::Folder(folder) => folder.delete(target, None).await,
+        }
     }
     pub async fn delete_version(
         &self,

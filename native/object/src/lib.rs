@@ -96,7 +96,7 @@ pub use set::placement::place;
 pub use set::slots::{Slots, TouchedListener};
 pub use store::change_metadata::MetadataChange;
 pub use store::encryption::opens as opens_object;
-pub use store::get::{Range, clip};
+pub use store::get::{Purpose, Range, clip};
 pub use store::object_body::ObjectBody;
 pub use store::remains::RemainsKind;
 pub use store::{PutTarget, Store, StoreOptions};

@@ -6,7 +6,7 @@ use crate::support::world::World;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, join_all};
-use openlake_object::{Body, BodyError, BucketView, Condition, Finish, ObjectBody, PutTarget, Store, StoredBytes};
+use openlake_object::{Body, BodyError, BucketView, Condition, Finish, ObjectBody, Purpose, PutTarget, Store, StoredBytes};
 
 struct CopiedBody {
     length: u64,
@@ -49,7 +49,7 @@ fn target(bucket: BucketView, key: String) -> PutTarget {
 /// Copies the object `source`; returns whether its bytes were read for that.
 async fn copy(store: &Store, bucket: BucketView, to: String, is_known: bool) -> bool {
     let (_, _, length, reader) = store
-        .get_to_copy(bucket, &Bytes::from_static(b"source"), None, None)
+        .get_for(Purpose::Copy, bucket, &Bytes::from_static(b"source"), None, None)
         .await
         .expect("opened");
     let mut body = CopiedBody {

@@ -18,7 +18,9 @@ use crate::values::{BUCKET, Values};
 use bytes::Bytes;
 use openlake_fabric::SimRegions;
 use openlake_io::Runtime;
-use openlake_object::{AskedEncryption, BucketView, Condition, ObjectBody, ObjectInfo, PutTarget, Range, Sealing, Store, StoreError};
+use openlake_object::{
+    AskedEncryption, BucketView, Condition, ObjectBody, ObjectInfo, Purpose, PutTarget, Range, Sealing, Store, StoreError,
+};
 use std::rc::Rc;
 
 /// One value of so many is stored encrypted.
@@ -207,7 +209,7 @@ impl Client {
         let name = self.key(key);
         let memory = self.memory.as_deref().filter(|_| self.runtime.random_u64().is_multiple_of(2));
         let result = match memory {
-            Some(_) => self.store.get_to_region(bucket, &name, None, range).await,
+            Some(_) => self.store.get_for(Purpose::Region, bucket, &name, None, range).await,
             None => self.store.get(bucket, &name, None, range).await,
         };
         let (outcome, detail) = match result {

@@ -5,7 +5,7 @@ use openlake_checksum::crc64;
 use openlake_drive::mutation::{Mutation, switch_on};
 use openlake_fabric::{LocalRegion, LocalRegions, Regions, SimMemory};
 use openlake_io::SimOptions;
-use openlake_object::{BucketView, ClientCredit, ClientRegion, Condition, PutTarget, Range, StoreError};
+use openlake_object::{BucketView, ClientCredit, ClientRegion, Condition, Purpose, PutTarget, Range, StoreError};
 use openlake_peer::RDMA_QUARANTINE;
 use openlake_simulation::client::region::fill;
 use openlake_simulation::cluster::Cluster;
@@ -82,7 +82,7 @@ impl Stored {
         let (memory, bucket) = (self.memory.clone(), self.bucket);
         serving.runtime.spawn(async move {
             let range = Some(Range::FromTo(first, first + length - 1));
-            let (_, _, _, body) = store.get_to_region(bucket, &KEY, None, range).await.expect("the object");
+            let (_, _, _, body) = store.get_for(Purpose::Region, bucket, &KEY, None, range).await.expect("the object");
             let region = Regions::open(&*regions, &remote).await.expect("a simulated region");
             let credit = ClientCredit::new(credit_bytes);
             let client = ClientRegion::new(&runtime, remote.clone(), region, credit, move || is_connected.get());

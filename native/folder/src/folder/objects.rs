@@ -12,7 +12,7 @@ use crate::write::delete::delete;
 use crate::write::staged::receive;
 use bytes::Bytes;
 use openlake_http::Objects;
-use openlake_object::{Body, BucketView, Condition, ObjectInfo, PutTarget, Range, Removed, StoreError, VersionId, clip};
+use openlake_object::{Body, BucketView, CallMark, Condition, ObjectInfo, Purpose, PutTarget, Range, Removed, StoreError, VersionId, clip};
 use std::rc::Rc;
 
 /// How often a small file is read again because of concurrent writes.
@@ -53,6 +53,7 @@ impl Objects for Folder {
     }
     async fn get(
         &self,
+        _purpose: Purpose,
         _bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
@@ -63,15 +64,6 @@ impl Objects for Folder {
         let (found, at, length, first) = self.shared.run(move |shared| open(shared, &key, range)).await?;
         let reader = FileReader::new(self.shared.clone(), (found.entry, found.status), (at, length), first);
         Ok((found.info, at, length, reader))
-    }
-    async fn get_to_copy(
-        &self,
-        bucket: BucketView,
-        key: &Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Result<(ObjectInfo, u64, u64, FileReader), StoreError> {
-        self.get(bucket, key, version, range).await
     }
     async fn head(&self, _bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
         must_be_null(version)?;
@@ -96,7 +88,7 @@ impl Objects for Folder {
             })
             .await
     }
-    async fn put(&self, target: PutTarget, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
+    async fn put(&self, target: PutTarget, _call: Option<CallMark>, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
         self.shared.must_be_writable()?;
         Place::of_new(&target.key)?;
         body.want_checksum(None).map_err(StoreError::Body)?;
@@ -111,7 +103,7 @@ impl Objects for Folder {
             .run(move |shared| commit(shared, received.complete(shared)?, &target.key, &target.condition, &label))
             .await
     }
-    async fn delete(&self, target: PutTarget) -> Result<Option<VersionId>, StoreError> {
+    async fn delete(&self, target: PutTarget, _call: Option<CallMark>) -> Result<Option<VersionId>, StoreError> {
         self.shared
             .run(move |shared| delete(shared, &target.key, &target.condition))
             .await?;

@@ -15,7 +15,7 @@ fn put(world: &World, key: &str, bytes: &[u8]) -> ObjectInfo {
     hasher.update(bytes);
     let mut body = Held::new(bytes);
     body.metadata.pairs.push((CHECKSUM.to_owned(), base64::encode(&hasher.finish())));
-    let put = world.folder.put(target(key, Condition::None), &mut body);
+    let put = world.folder.put(target(key, Condition::None), None, &mut body);
     world.runtime.run(put).expect("stored")
 }
 

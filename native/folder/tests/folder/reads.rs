@@ -3,6 +3,7 @@
 use crate::support::{BUCKET, World};
 use bytes::Bytes;
 use openlake_http::{ObjectReader, Objects};
+use openlake_object::Purpose;
 use std::fs::OpenOptions;
 use std::io::Write;
 
@@ -14,7 +15,7 @@ fn read_while(world: &World, edit: impl FnOnce()) -> Option<Vec<u8>> {
     world.runtime.run(async {
         let (.., mut reader) = world
             .folder
-            .get(BUCKET, &Bytes::from_static(b"file"), None, None)
+            .get(Purpose::Reply, BUCKET, &Bytes::from_static(b"file"), None, None)
             .await
             .expect("get");
         let mut bytes = reader.next().await.expect("a piece").expect("bytes").to_vec();

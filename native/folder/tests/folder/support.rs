@@ -7,7 +7,9 @@ use openlake_drive::Ballot;
 use openlake_folder::{Folder, FolderOptions};
 use openlake_http::{ObjectReader, Objects};
 use openlake_io::{EngineKind, Runtime};
-use openlake_object::{Access, Body, BodyError, BucketView, Condition, Finish, Metadata, ObjectInfo, PutTarget, StoreError, Versioning};
+use openlake_object::{
+    Access, Body, BodyError, BucketView, Condition, Finish, Metadata, ObjectInfo, Purpose, PutTarget, StoreError, Versioning,
+};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -56,18 +58,18 @@ impl World {
     }
     pub fn put_if(&self, key: &str, bytes: &[u8], condition: Condition) -> Result<ObjectInfo, StoreError> {
         let target = target(key, condition);
-        self.runtime.run(self.folder.put(target, &mut Held::new(bytes)))
+        self.runtime.run(self.folder.put(target, None, &mut Held::new(bytes)))
     }
     pub fn put(&self, key: &str, bytes: &[u8]) -> Result<ObjectInfo, StoreError> {
         self.put_if(key, bytes, Condition::None)
     }
     pub fn delete(&self, key: &str) -> Result<(), StoreError> {
-        self.runtime.run(self.folder.delete(target(key, Condition::None))).map(drop)
+        self.runtime.run(self.folder.delete(target(key, Condition::None), None)).map(drop)
     }
     pub fn get(&self, key: &str) -> Result<(ObjectInfo, Vec<u8>), StoreError> {
         let key = Bytes::copy_from_slice(key.as_bytes());
         self.runtime.run(async {
-            let (info, _, _, mut reader) = self.folder.get(BUCKET, &key, None, None).await?;
+            let (info, _, _, mut reader) = self.folder.get(Purpose::Reply, BUCKET, &key, None, None).await?;
             let mut bytes = Vec::new();
             while let Some(piece) = reader.next().await {
                 bytes.extend_from_slice(&piece?);

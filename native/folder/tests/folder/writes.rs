@@ -121,9 +121,11 @@ fn a_folder_that_is_served_read_only_is_not_touched() {
     let folder = open(&world.path(""), true);
     let is_denied = |result: Result<(), StoreError>| matches!(result, Err(StoreError::Body(error)) if error.code == "AccessDenied");
     let mut body = Held::new(b"x");
-    let put = folder.put(target("b", Condition::None), &mut body);
+    let put = folder.put(target("b", Condition::None), None, &mut body);
     assert!(is_denied(world.runtime.run(put).map(drop)));
-    assert!(is_denied(world.runtime.run(folder.delete(target("a", Condition::None))).map(drop)));
+    assert!(is_denied(
+        world.runtime.run(folder.delete(target("a", Condition::None), None)).map(drop)
+    ));
     assert!(world.runtime.run(folder.head(BUCKET, &"a".into(), None)).is_ok());
     assert_eq!(std::fs::read_dir(world.path("")).expect("a folder").count(), 1);
 }

@@ -17,7 +17,7 @@ use crate::request::encryption;
 use crate::state::ServerState;
 use bytes::Bytes;
 use openlake_checksum::Algorithm;
-use openlake_object::{CustomerKey, DataKey, EtagAlgorithm, Metadata, ObjectInfo, Range, StoreError};
+use openlake_object::{CustomerKey, DataKey, EtagAlgorithm, Metadata, ObjectInfo, Purpose, Range, StoreError};
 
 /// The maximum restarts of a copy whose source is overwritten during the copy.
 pub(crate) const RESTARTS: u32 = 8;
@@ -56,7 +56,7 @@ pub(crate) async fn open_source<O: Objects>(
         authorize_source(state, request, source, &info.metadata).await?;
         encryption::must_open(customer.as_ref(), bucket, &source.key, &info)?;
     }
-    let (info, _, length, mut reader) = match state.objects.get_to_copy(bucket, &source.key, source.version, range).await {
+    let (info, _, length, mut reader) = match state.objects.get(Purpose::Copy, bucket, &source.key, source.version, range).await {
         Err(StoreError::InvalidRange { size }) => return Err(beyond(size)),
         Err(StoreError::IsDeleteMarker(_)) => {
             let message = "The source of a copy request may not specifically refer to a delete marker by version id.";

@@ -48,7 +48,7 @@ pub(crate) async fn delete_object<O: Objects>(state: &ServerState<O>, request: &
     if let Some(described) = described {
         return delete_described(state, request, target, described).await;
     }
-    match state.objects.delete_in_call(target, call).await {
+    match state.objects.delete(target, call).await {
         Ok(marker) => Ok(deleted_by(marker)),
         // S3 answers 404 if the key is absent, 412 if it holds another object.
         Err(StoreError::PreconditionFailed) if conditional => Err(unmet_condition(&state.objects, bucket, &key).await),
@@ -68,7 +68,7 @@ async fn delete_described<O: Objects>(
             Err(StoreError::NoSuchKey | StoreError::Deleted(_)) if was_deleted(state, request, bucket, &key, &condition).await => {
                 // A miss proves nothing: a silent drive may serve the object again. Only a write rules that out.
                 if bucket.cache.is_some() && condition == Condition::None {
-                    state.objects.delete(PutTarget { bucket, key, condition }).await?;
+                    state.objects.delete(PutTarget { bucket, key, condition }, None).await?;
                 }
                 return Ok(deleted(None, false));
             }
@@ -87,7 +87,7 @@ async fn delete_described<O: Objects>(
             key: key.clone(),
             condition,
         };
-        match state.objects.delete_in_call(target, call).await {
+        match state.objects.delete(target, call).await {
             Err(StoreError::PreconditionFailed) => {}
             outcome => return Ok(deleted_by(outcome?)),
         }

@@ -6,14 +6,14 @@ use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::get_part::{get_part, head_part};
 use crate::operations::lifecycle_headers::with_expiration;
-use crate::operations::object_reply::{BodyPath, evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body};
+use crate::operations::object_reply::{evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body};
 use crate::request::Request;
 use crate::request::conditions::{self, Outcome};
 use crate::request::encryption;
 use crate::request::range;
 use crate::state::ServerState;
 use bytes::Bytes;
-use openlake_object::{BucketView, ObjectInfo, Range, StoreError};
+use openlake_object::{BucketView, ObjectInfo, Purpose, Range, StoreError};
 
 /// GetObject: the object or one range of it, under the conditions of RFC 9110.
 pub(crate) fn get_object<O: Objects>(
@@ -21,15 +21,15 @@ pub(crate) fn get_object<O: Objects>(
     request: &Request<'_>,
     part: Option<u16>,
 ) -> impl Future<Output = Result<Reply<O::Reader>, Failure>> {
-    get_object_by(state, request, part, BodyPath::Http)
+    get_object_by(state, request, part, Purpose::Reply)
 }
 
-/// GetObject, with the body opened for this path.
+/// GetObject, with the body opened for this purpose.
 pub(crate) async fn get_object_by<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
     part: Option<u16>,
-    path: BodyPath,
+    purpose: Purpose,
 ) -> Result<Reply<O::Reader>, Failure> {
     let customer = encryption::key_to_read(&request.fields)?;
     let (bucket, key) = request.object(&state.objects).await?;
@@ -37,15 +37,15 @@ pub(crate) async fn get_object_by<O: Objects>(
         Box::pin(screen_read(state, request, customer.as_ref(), true)).await?;
     }
     if let Some(number) = part {
-        return get_part(state, request, bucket, &key, customer, number, path).await;
+        return get_part(state, request, bucket, &key, customer, number, purpose).await;
     }
     let mut range = asked_range(request);
-    let mut answer = fetch(state, request, bucket, &key, range, path).await?;
+    let mut answer = fetch(state, request, bucket, &key, range, purpose).await?;
     if range.is_some() && !conditions::range_counts(&request.fields, &conditions::etag(&answer.0), modified_seconds(&answer.0)) {
         range = None;
         // It holds memory for bodies, which the next read may wait for.
         drop(answer);
-        answer = fetch(state, request, bucket, &key, range, path).await?;
+        answer = fetch(state, request, bucket, &key, range, purpose).await?;
     }
     let (info, first, length, mut reader) = answer;
     authorize_read(request, &info.metadata, true)?;
@@ -56,7 +56,7 @@ pub(crate) async fn get_object_by<O: Objects>(
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
     let reply = object_head(request, bucket, &info, range.map(|_| (first, length)))?;
     let reply = with_expiration(state, request, &info, reply).await;
-    with_body(bucket, path, reply, reader, length).await
+    with_body(bucket, purpose, reply, reader, length).await
 }
 
 /// HeadObject: what GetObject would answer, without the body.
@@ -97,14 +97,10 @@ pub(crate) async fn fetch<O: Objects>(
     bucket: BucketView,
     key: &Bytes,
     range: Option<Range>,
-    path: BodyPath,
+    purpose: Purpose,
 ) -> Result<(ObjectInfo, u64, u64, O::Reader), Failure> {
     let version = request.version()?;
-    let opened = match path {
-        BodyPath::Http => state.objects.get(bucket, key, version, range).await,
-        BodyPath::Region => state.objects.get_to_region(bucket, key, version, range).await,
-    };
-    match opened {
+    match state.objects.get(purpose, bucket, key, version, range).await {
         Err(StoreError::InvalidRange { size }) => {
             let info = state.objects.peek(bucket, key, version).await?;
             authorize_read(request, &info.metadata, true)?;
@@ -115,7 +111,7 @@ pub(crate) async fn fetch<O: Objects>(
                     let failure = Failure::from(StoreError::InvalidRange { size });
                     Err(failure.with_element("RangeRequested", request.fields.get("range").unwrap_or_default().to_owned()))
                 }
-                _ => Ok(state.objects.get(bucket, key, version, None).await?),
+                _ => Ok(state.objects.get(Purpose::Reply, bucket, key, version, None).await?),
             }
         }
         other => Ok(other?),

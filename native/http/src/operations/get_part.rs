@@ -6,11 +6,11 @@ use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::lifecycle_headers::with_expiration;
-use crate::operations::object_reply::{BodyPath, evaluate_conditions, object_head, wants_checksum, with_body};
+use crate::operations::object_reply::{evaluate_conditions, object_head, wants_checksum, with_body};
 use crate::request::{Request, encryption};
 use crate::state::ServerState;
 use bytes::Bytes;
-use openlake_object::{BucketView, CustomerKey, ObjectInfo, Range, StoreError};
+use openlake_object::{BucketView, CustomerKey, ObjectInfo, Purpose, Range, StoreError};
 
 /// The maximum lookups of a part if the object is overwritten before each read.
 const TRIES: u32 = 4;
@@ -23,7 +23,7 @@ pub(crate) async fn get_part<O: Objects>(
     key: &Bytes,
     customer: Option<CustomerKey>,
     number: u16,
-    path: BodyPath,
+    purpose: Purpose,
 ) -> Result<Reply<O::Reader>, Failure> {
     refuse_range(request)?;
     let version = request.version()?;
@@ -43,14 +43,10 @@ pub(crate) async fn get_part<O: Objects>(
             return Ok(reply.with(Content::Bytes(Bytes::new())));
         }
         let range = Range::FromTo(first, first.saturating_add(length - 1));
-        let opened = match path {
-            BodyPath::Http => state.objects.get(bucket, key, version, Some(range)).await,
-            BodyPath::Region => state.objects.get_to_region(bucket, key, version, Some(range)).await,
-        };
-        match opened {
+        match state.objects.get(purpose, bucket, key, version, Some(range)).await {
             Ok((found, _, length, mut reader)) if found.version == info.version => {
                 encryption::open(customer.as_ref(), bucket, key, &found, &mut reader)?;
-                return with_body(bucket, path, reply, reader, length).await;
+                return with_body(bucket, purpose, reply, reader, length).await;
             }
             Ok(_) | Err(StoreError::InvalidRange { .. }) => {}
             Err(error) => return Err(error.into()),

@@ -12,7 +12,7 @@ use crate::request::RDMA_TOKEN;
 use crate::request::conditions::{self, Outcome};
 use crate::request::{Request, attributes, encryption, version_id};
 use bytes::Bytes;
-use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
+use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, Purpose, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
 
 /// Names the version that a reply is about.
 pub(crate) const VERSION_ID: &str = "x-amz-version-id";
@@ -21,18 +21,10 @@ const CACHE_WRITE: &str = "x-openlake-cache-write";
 /// The type that S3 gives objects that were stored without one.
 const DEFAULT_TYPE: &str = "binary/octet-stream";
 
-/// How the bytes of an object reach the client.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BodyPath {
-    Http,
-    /// By RDMA, into its memory region.
-    Region,
-}
-
 /// The reply with the bytes of `reader` as its content.
 pub(crate) async fn with_body<R: ObjectReader>(
     bucket: BucketView,
-    path: BodyPath,
+    purpose: Purpose,
     mut reply: Reply<R>,
     mut reader: R,
     length: u64,
@@ -40,7 +32,7 @@ pub(crate) async fn with_body<R: ObjectReader>(
     if length == 0 {
         return Ok(reply.with(Content::Bytes(Bytes::new())));
     }
-    if path == BodyPath::Region {
+    if purpose == Purpose::Region {
         // Nothing is read here, because other nodes may write the blocks to the client directly.
         let first = Bytes::new();
         return Ok(reply.with(Content::Stream { first, reader, length }));

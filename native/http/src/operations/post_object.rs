@@ -140,7 +140,7 @@ pub(crate) async fn post_object<O: Objects>(
         payload.carry(object_lock::of_new(objects, &bucket, target.bucket, lock).await?);
         payload.use_etag(objects.etag_of_new(&bucket, encryption.has_customer_key()).await?);
         payload.seal(authorized_sealing(state, &upload, target.bucket, &target.key, encryption).await?);
-        Ok::<_, Failure>(objects.put(target, &mut payload).await?)
+        Ok::<_, Failure>(objects.put(target, None, &mut payload).await?)
     };
     let info = store.await.map_err(in_object)?;
     let mut stored = with_expiration(state, &upload, &info, upload_reply(&info, payload.checksum())).await;

@@ -41,7 +41,7 @@ pub(crate) async fn put_in_call<O: Objects>(
     body: &mut dyn Body,
 ) -> Result<ObjectInfo, StoreError> {
     let (bucket, key) = (target.bucket, target.key.clone());
-    let outcome = objects.put_in_call(target, call, body).await;
+    let outcome = objects.put(target, call, body).await;
     let (Err(StoreError::PreconditionFailed), Some(call)) = (&outcome, call) else {
         return outcome;
     };

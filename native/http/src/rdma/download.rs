@@ -5,7 +5,6 @@ use crate::message::encoding::base64;
 use crate::message::reply::Reply;
 use crate::objects::{ObjectReader, Objects};
 use crate::operations::get::{get_object, get_object_by};
-use crate::operations::object_reply::BodyPath;
 use crate::rdma::negotiate::{Accepted, MOVED, Proposal, REPLY, negotiate, refusal, token_of};
 use crate::rdma::pieces::Pieces;
 use crate::request::Request;
@@ -14,7 +13,7 @@ use crate::transport::input::Input;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
 use openlake_checksum::combine;
-use openlake_object::{ClientRegion, Piece};
+use openlake_object::{ClientRegion, Piece, Purpose};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -66,7 +65,7 @@ async fn get_into<O: Objects>(
     let (began, mut attempts) = (state.runtime.now(), 0);
     loop {
         attempts += 1;
-        let mut reply = get_object_by(state, request, part, BodyPath::Region).await?;
+        let mut reply = get_object_by(state, request, part, Purpose::Region).await?;
         if !matches!(reply.status, 200 | 206) {
             return Ok(Ok(reply));
         }

@@ -147,7 +147,7 @@ async fn write<O: Objects>(state: &ServerState<O>, place: &LogPlace, lines: Byte
         key,
         condition: Condition::None,
     };
-    state.objects.put(target, &mut body).await?;
+    state.objects.put(target, None, &mut body).await?;
     Ok(())
 }
 

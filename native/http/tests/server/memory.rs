@@ -7,8 +7,8 @@ use openlake_drive::Ballot;
 use openlake_http::{ObjectReader, Objects};
 use openlake_io::Runtime;
 use openlake_object::{
-    Access, Body, BucketView, CacheLimits, EtagAlgorithm, Metadata, ObjectInfo, PutTarget, Range, Removed, StoreError, VersionId,
-    Versioning,
+    Access, Body, BucketView, CacheLimits, CallMark, EtagAlgorithm, Metadata, ObjectInfo, Purpose, PutTarget, Range, Removed, StoreError,
+    VersionId, Versioning,
 };
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -172,6 +172,7 @@ impl Objects for Memory {
     }
     async fn get(
         &self,
+        _purpose: Purpose,
         bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
@@ -199,15 +200,6 @@ impl Objects for Memory {
             taken_back: state.taken_back.clone(),
         };
         Ok((info, first, end - first, reader))
-    }
-    async fn get_to_copy(
-        &self,
-        bucket: BucketView,
-        key: &Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Result<(ObjectInfo, u64, u64, Reader), StoreError> {
-        self.get(bucket, key, version, range).await
     }
     async fn head(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
         must_be_null(version)?;
@@ -237,7 +229,7 @@ impl Objects for Memory {
     async fn etag_of_new(&self, _bucket: &str, _has_customer_key: bool) -> Result<EtagAlgorithm, StoreError> {
         Ok(self.0.borrow().etag_algorithm)
     }
-    async fn put(&self, target: PutTarget, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
+    async fn put(&self, target: PutTarget, _call: Option<CallMark>, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
         self.check_write()?;
         body.want_checksum(None).map_err(StoreError::Body)?;
         let (info, bytes) = self.take(body).await?;
@@ -252,7 +244,7 @@ impl Objects for Memory {
             .insert((target.bucket.id, target.key), (info.clone(), bytes));
         Ok(info)
     }
-    async fn delete(&self, target: PutTarget) -> Result<Option<VersionId>, StoreError> {
+    async fn delete(&self, target: PutTarget, _call: Option<CallMark>) -> Result<Option<VersionId>, StoreError> {
         self.check_write()?;
         self.evaluate(&target)?;
         self.0.borrow_mut().objects.remove(&(target.bucket.id, target.key));

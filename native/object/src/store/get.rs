@@ -55,12 +55,13 @@ pub fn clip(range: Option<Range>, size: u64) -> Result<(u64, u64), StoreError> {
 
 /// What an object is read for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     Reply,
-    /// Its body goes into a client's memory region, so no blocks come here that their holders can deliver.
+    /// Its body goes into a client's memory region, so no blocks come here that their holders can deliver. It is read with
+    /// [`ObjectBody::next_into`]. If the version is overwritten, even its first read may fail.
     Region,
     /// Its body is stored again at once. It brings the memory for that too: a write that waited for memory while it holds some could
-    /// wait for another one that does the same.
+    /// wait for another one that does the same. So its [`crate::Body::brings_memory`] must be true.
     Copy,
 }
 

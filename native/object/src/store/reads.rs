@@ -1,6 +1,6 @@
 //! Opens the body of an object: for a response, for a client's memory region, or for a copy.
 
-use crate::error::{Pending, StoreError};
+use crate::error::Pending;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::BucketView;
@@ -19,43 +19,27 @@ impl Store {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(self.read(bucket, (key, version), range, Purpose::Reply))
+        self.get_for(Purpose::Reply, bucket, key, version, range)
     }
-    /// The same for a body that is read with [`ObjectBody::next_into`]. If the version is overwritten, even its first read may fail.
-    pub fn get_to_region<'a>(
+    /// The same for any purpose.
+    pub fn get_for<'a>(
         &'a self,
-        bucket: BucketView,
-        key: &'a Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(self.read(bucket, (key, version), range, Purpose::Region))
-    }
-    /// The same for a body that is stored again at once. Its [`crate::Body::brings_memory`] must be true.
-    pub fn get_to_copy<'a>(
-        &'a self,
-        bucket: BucketView,
-        key: &'a Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(self.read(bucket, (key, version), range, Purpose::Copy))
-    }
-    async fn read(
-        &self,
-        bucket: BucketView,
-        (key, version): (&Bytes, Option<VersionId>),
-        range: Option<Range>,
         purpose: Purpose,
-    ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
-        self.coordinator.note_client();
-        let began = self.coordinator.runtime.now();
-        let (head, first, length, body) = following(async || {
-            let object = (object_key(bucket, key), version);
-            get::get(&self.coordinator, object, bucket, range, purpose).await
+        bucket: BucketView,
+        key: &'a Bytes,
+        version: Option<VersionId>,
+        range: Option<Range>,
+    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
+        Box::pin(async move {
+            self.coordinator.note_client();
+            let began = self.coordinator.runtime.now();
+            let (head, first, length, body) = following(async || {
+                let object = (object_key(bucket, key), version);
+                get::get(&self.coordinator, object, bucket, range, purpose).await
+            })
+            .await?;
+            self.coordinator.note_served(began);
+            Ok((ObjectInfo::of(&head), first, length, body))
         })
-        .await?;
-        self.coordinator.note_served(began);
-        Ok((ObjectInfo::of(&head), first, length, body))
     }
 }

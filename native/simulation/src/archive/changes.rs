@@ -10,7 +10,8 @@ use crate::value::{ValueBody, metadata, value_of};
 use crate::workload::{AtWork, Shift};
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, CompletePart, Condition, ENCRYPTION, LockChange, Metadata, PutTarget, Retention, RetentionMode, StoreError, VersionId,
+    AskedEncryption, CompletePart, Condition, ENCRYPTION, LockChange, Metadata, Purpose, PutTarget, Retention, RetentionMode, StoreError,
+    VersionId,
 };
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -233,7 +234,7 @@ impl Writer {
     /// As CopyObject does it. A copy that would store a large object again is given up, so equal ETags in a key mean one payload.
     async fn copy_onto_itself(&self, mut target: PutTarget) -> Result<(), StoreError> {
         let store = &self.serving.store;
-        let (info, stored) = match store.get_to_copy(target.bucket, &target.key, None, None).await {
+        let (info, stored) = match store.get_for(Purpose::Copy, target.bucket, &target.key, None, None).await {
             Ok((info, _, _, body)) => (info, body.stored()),
             Err(StoreError::NoSuchKey | StoreError::Deleted(_)) => return Ok(()),
             Err(error) => return Err(error),

@@ -6,7 +6,6 @@ use crate::errors::{Failure, code};
 use crate::objects::{ObjectReader, Objects};
 use crate::operations::forward::read_whole;
 use crate::operations::get::fetch;
-use crate::operations::object_reply::BodyPath;
 use crate::request::key_list::{Entry, ListFormat};
 use crate::request::route::Operation;
 use crate::request::{Request, encryption, range};
@@ -14,7 +13,7 @@ use crate::state::ServerState;
 use crate::transport::input::Input;
 use crate::transport::stream::Client;
 use bytes::Bytes;
-use openlake_object::{BucketView, CustomerKey, HeldMemory, ObjectInfo, Range};
+use openlake_object::{BucketView, CustomerKey, HeldMemory, ObjectInfo, Purpose, Range};
 
 /// An entry of up to this size is read completely before it is sent. A reader's admission to the memory budget covers that much.
 const BUFFERED_BYTES: u64 = 256 * 1024;
@@ -106,7 +105,7 @@ impl Shared {
         if needs_screening(request, bucket, self.customer.as_ref()) {
             Box::pin(screen_read(state, request, self.customer.as_ref(), true)).await?;
         }
-        let (info, _, length, mut reader) = fetch(state, request, bucket, &key, asked, BodyPath::Http).await?;
+        let (info, _, length, mut reader) = fetch(state, request, bucket, &key, asked, Purpose::Reply).await?;
         authorize_read(request, &info.metadata, true)?;
         encryption::open(self.customer.as_ref(), bucket, &key, &info, &mut reader)?;
         let buffered = match length {
