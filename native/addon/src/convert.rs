@@ -10,7 +10,7 @@ use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
 use openlake_checksum::{Algorithm, base64};
 use openlake_http::ControlReply;
-use openlake_object::{BucketQuery, CompletePart, Condition, PartInfo, PartRange};
+use openlake_object::{BucketQuery, CompletePart, Condition, Listing, PartInfo, PartRange};
 
 /// All events since the last `take`.
 #[napi(object)]
@@ -301,10 +301,7 @@ pub fn complete_terms(object: RawCondition) -> CompleteTerms {
 pub fn list_query(query: RawQuery) -> ListQuery {
     ListQuery {
         bucket: query.bucket,
-        prefix: Vec::from(query.prefix).into(),
-        delimiter: query.delimiter.into(),
-        after: Vec::from(query.after).into(),
-        limit: query.limit as usize,
+        listing: Listing::new(&query.prefix, &query.delimiter, &query.after, query.limit as usize),
     }
 }
 

@@ -6,8 +6,8 @@ use crate::queue::{Failure, Found, Payload, RawDeletion};
 use bytes::Bytes;
 use openlake_node::Serving;
 use openlake_object::{
-    AskedLock, BucketQuery, BucketView, CompletePart, Condition, ENCRYPTION_REPLY_HEADERS, INITIATOR, LEGAL_HOLD, METADATA_BYTES, Metadata,
-    ObjectInfo, PartRange, PutTarget, StoreError, VersionId, Versioning,
+    AskedLock, BucketQuery, BucketView, CompletePart, Condition, ENCRYPTION_REPLY_HEADERS, INITIATOR, LEGAL_HOLD, Listing, METADATA_BYTES,
+    Metadata, ObjectInfo, PartRange, PutTarget, StoreError, VersionId, Versioning,
 };
 
 /// How a call ends.
@@ -16,10 +16,7 @@ pub type Outcome = Result<Payload, Failure>;
 /// What to list; [`openlake_object::Store::list`] explains it.
 pub struct ListQuery {
     pub bucket: String,
-    pub prefix: Bytes,
-    pub delimiter: Vec<u8>,
-    pub after: Bytes,
-    pub limit: usize,
+    pub listing: Listing,
 }
 
 /// An upload and its key.
@@ -42,8 +39,7 @@ pub async fn join(serving: Serving, cluster: [u8; 16], bootstrap: bool) -> Outco
 /// One packed page of keys.
 pub async fn list_objects(serving: Serving, query: ListQuery) -> Outcome {
     let bucket = serving.storage.bucket(&query.bucket).await?;
-    let (storage, after, limit) = (&serving.storage, &query.after, query.limit);
-    let page = storage.list(bucket, &query.prefix, &query.delimiter, after, limit).await?;
+    let page = serving.storage.list(bucket, query.listing).await?;
     Ok(Payload::Page(pack_page(&page)))
 }
 
@@ -213,10 +209,7 @@ pub async fn create_upload(
 /// One packed page of unfinished uploads.
 pub async fn list_uploads(serving: Serving, query: ListQuery) -> Outcome {
     let bucket = serving.storage.bucket(&query.bucket).await?;
-    let page = serving
-        .storage
-        .list_uploads(bucket, &query.prefix, &query.delimiter, &query.after, query.limit)
-        .await?;
+    let page = serving.storage.list_uploads(bucket, query.listing).await?;
     Ok(Payload::Page(pack_page(&page)))
 }
 

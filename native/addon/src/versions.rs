@@ -44,25 +44,28 @@ pub async fn delete_version(serving: Serving, place: ObjectPlace, bypasses_gover
 }
 
 /// One packed page of versions. `version`: the one of the key `after` that the last page ended with.
-pub async fn list_versions(serving: Serving, query: ListQuery, version: Option<VersionId>) -> Outcome {
-    let bucket = serving.storage.bucket(&query.bucket).await?;
-    let after = VersionMarker { key: query.after, version };
-    let names = (&query.prefix, &query.delimiter[..]);
-    let page = serving.storage.list_versions(bucket, names, &after, query.limit).await;
+pub async fn list_versions(serving: Serving, ListQuery { bucket, listing }: ListQuery, version: Option<VersionId>) -> Outcome {
+    let bucket = serving.storage.bucket(&bucket).await?;
+    let after = VersionMarker {
+        key: listing.after,
+        version,
+    };
+    let names = (&listing.prefix, &listing.delimiter[..]);
+    let page = serving.storage.list_versions(bucket, names, &after, listing.limit).await;
     page.map(|page| Payload::Page(pack_versions(page))).map_err(Failure::from)
 }
 
 /// One packed page of what is left of a lost set. The query's prefix and delimiter are ignored.
-pub async fn list_remains(serving: Serving, query: ListQuery, set: u32, kind: String) -> Outcome {
+pub async fn list_remains(serving: Serving, ListQuery { bucket, listing }: ListQuery, set: u32, kind: String) -> Outcome {
     let kind = match kind.as_str() {
         "current" => RemainsKind::Current,
         "noncurrent" => RemainsKind::Noncurrent,
         "uploads" => RemainsKind::Uploads,
         other => return Err(StoreError::Invalid(format!("kind is '{other}', expected current, noncurrent or uploads")).into()),
     };
-    let (storage, limit) = (&serving.storage, query.limit as u32);
-    let bucket = storage.bucket(&query.bucket).await?;
-    let page = storage.list_remains((set, kind), bucket, &query.after, limit).await?;
+    let (storage, limit) = (&serving.storage, listing.limit as u32);
+    let bucket = storage.bucket(&bucket).await?;
+    let page = storage.list_remains((set, kind), bucket, &listing.after, limit).await?;
     Ok(Payload::Page(pack_versions(page)))
 }
 

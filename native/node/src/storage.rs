@@ -5,8 +5,8 @@ use openlake_folder::Folder;
 use openlake_http::Objects;
 use openlake_object::{
     AskedEncryption, AskedLock, BodyError, BucketQuery, BucketReport, BucketSettings, BucketView, CacheLimits, CompletePart, Condition,
-    ListPage, LockChange, Metadata, MetadataChange, ObjectInfo, PartInfo, PartList, PartRange, PutTarget, RemainsKind, Removed, Sealing,
-    Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
+    ListPage, Listing, LockChange, Metadata, MetadataChange, ObjectInfo, PartInfo, PartList, PartRange, PutTarget, RemainsKind, Removed,
+    Sealing, Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
 };
 
 /// One core's access to the objects. [`Store`] documents the guarantees of each operation.
@@ -59,15 +59,8 @@ impl Storage {
     pub async fn bucket(&self, name: &str) -> Result<BucketView, StoreError> {
         either!(self, bucket(name))
     }
-    pub async fn list(
-        &self,
-        bucket: BucketView,
-        prefix: &Bytes,
-        delimiter: &[u8],
-        after: &Bytes,
-        limit: usize,
-    ) -> Result<ListPage, StoreError> {
-        either!(self, list(bucket, prefix, delimiter, after, limit))
+    pub async fn list(&self, bucket: BucketView, listing: Listing) -> Result<ListPage, StoreError> {
+        either!(self, list(bucket, listing))
     }
     pub async fn list_remains(
         &self,
@@ -172,15 +165,8 @@ impl Storage {
     pub async fn create_upload(&self, bucket: BucketView, key: &Bytes, metadata: Metadata) -> Result<[u8; 16], StoreError> {
         either!(self, create_upload(bucket, key, metadata))
     }
-    pub async fn list_uploads(
-        &self,
-        bucket: BucketView,
-        prefix: &Bytes,
-        delimiter: &[u8],
-        after: &Bytes,
-        limit: usize,
-    ) -> Result<ListPage, StoreError> {
-        either!(self, list_uploads(bucket, prefix, delimiter, after, limit))
+    pub async fn list_uploads(&self, bucket: BucketView, listing: Listing) -> Result<ListPage, StoreError> {
+        either!(self, list_uploads(bucket, listing))
     }
     pub async fn list_parts(&self, bucket: BucketView, key: &Bytes, upload: [u8; 16], range: PartRange) -> Result<PartList, StoreError> {
         either!(self, list_parts(bucket, key, upload, range))

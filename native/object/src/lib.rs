@@ -70,7 +70,7 @@ pub use heal::status::HealStatus;
 pub use lifecycle::daily::Lifecycle;
 pub use lifecycle::rules::{Due, Rules as LifecycleRules};
 pub use lifecycle::status::{Expired, LifecycleStatus};
-pub use list::page::{ListPage, ListRow};
+pub use list::page::{ListPage, ListRow, Listing};
 pub use maintenance::drives::LocalDrives;
 pub use maintenance::reconciler::Reconciler;
 pub use metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, ENCRYPTION_REPLY_HEADERS, SERVICE_KEY};
@@ -79,7 +79,10 @@ pub use metadata::info::{CacheWrite, ObjectInfo};
 pub use metadata::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RETAIN_UNTIL, Retention, RetentionMode, cannot_lock};
 pub use metadata::version_id::{NoVersionId, VersionId};
 pub use metadata::{INITIATOR, METADATA_BYTES, Metadata, STORAGE_CLASS};
-pub use multipart::complete::{etag_of as etag_of_parts, must_have as must_have_checksum};
+pub use multipart::complete::{
+    LEAST_PART_BYTES, check_order as check_part_order, etag_of as etag_of_parts, must_have as must_have_checksum,
+};
+pub use multipart::list_uploads::start_of as start_of_uploads;
 pub use multipart::part::{CompletePart, PartInfo, PartList, PartRange};
 pub use multipart::part_checksum::{PartChecksum, finished as finished_metadata, named as checksum_of_upload, of_part as checksum_of_part};
 pub use multipart::upload::UploadInfo;

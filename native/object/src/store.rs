@@ -238,24 +238,9 @@ impl Store {
     pub fn has_spare_memory(&self, bytes: usize) -> bool {
         self.coordinator.body_budget.take(bytes).is_some()
     }
-    /// A page of keys. `after` is exclusive; `limit` counts rows and common prefixes together.
-    pub fn list<'a>(
-        &'a self,
-        bucket: BucketView,
-        prefix: &'a Bytes,
-        delimiter: &'a [u8],
-        after: &'a Bytes,
-        limit: usize,
-    ) -> Pending<'a, ListPage> {
-        Box::pin(async move {
-            let listing = Listing {
-                prefix,
-                delimiter,
-                after,
-                limit,
-            };
-            across_layouts(&self.coordinator, async || list::list(&self.coordinator, bucket, &listing).await).await
-        })
+    /// A page of keys.
+    pub fn list(&self, bucket: BucketView, listing: Listing) -> Pending<'_, ListPage> {
+        Box::pin(async move { across_layouts(&self.coordinator, async || list::list(&self.coordinator, bucket, &listing).await).await })
     }
 }
 

@@ -9,7 +9,7 @@ use crate::support::upload::{KEY, metadata, part, start};
 use crate::support::world::World;
 use bytes::Bytes;
 use openlake_io::Runtime;
-use openlake_object::{BucketQuery, BucketView, CompletePart, Condition, PartRange, PutTarget, Store, StoreError};
+use openlake_object::{BucketQuery, BucketView, CompletePart, Condition, Listing, PartRange, PutTarget, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -152,20 +152,20 @@ impl Scene {
     }
     /// Reads something through another node.
     async fn read(&self, read: Read) -> Result<(), StoreError> {
-        let (store, nothing) = (self.world.store(2), Bytes::new());
+        let store = self.world.store(2);
         let bucket = store.bucket("bucket").await?;
         match read {
             Read::Get => store.get(bucket, &KEY, None, None).await.map(drop),
-            Read::List => store.list(bucket, &nothing, b"", &nothing, 9).await.map(drop),
+            Read::List => store.list(bucket, Listing::new(b"", b"", b"", 9)).await.map(drop),
             Read::Setting => store.catalog.read_bucket_settings("bucket", "tagging").await.map(drop),
             Read::Buckets => store.catalog.list_buckets(&BucketQuery::ALL).await.map(drop),
-            Read::Uploads => store.list_uploads(bucket, &nothing, b"", &nothing, 9).await.map(drop),
+            Read::Uploads => store.list_uploads(bucket, Listing::new(b"", b"", b"", 9)).await.map(drop),
             Read::Parts => store.list_parts(bucket, &KEY, self.upload, PartRange::ALL).await.map(drop),
         }
     }
     /// All that a client of another node can see.
     async fn look(&self) -> String {
-        let (store, nothing) = (self.world.store(2), Bytes::new());
+        let store = self.world.store(2);
         let found = store.bucket("bucket").await;
         let bucket = *found.as_ref().unwrap_or(&self.bucket);
         let object = match store.get(bucket, &KEY, None, None).await {
@@ -177,7 +177,10 @@ impl Scene {
             .list_buckets(&BucketQuery::ALL)
             .await
             .map(|buckets| buckets.into_iter().map(|row| row.0).collect::<Vec<_>>());
-        let uploads = store.list_uploads(bucket, &nothing, b"", &nothing, 9).await.map(|page| page.rows);
+        let uploads = store
+            .list_uploads(bucket, Listing::new(b"", b"", b"", 9))
+            .await
+            .map(|page| page.rows);
         let parts = store.list_parts(bucket, &KEY, self.upload, PartRange::ALL).await;
         let setting = store.catalog.read_bucket_settings("bucket", "tagging").await;
         format!(

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Kind, Space};
 use openlake_object::{
-    BucketView, Condition, Expired, LEGAL_HOLD, Metadata, PartRange, PutTarget, Store, StoreError, VersionId, VersionMarker, VersionRow,
-    Versioning,
+    BucketView, Condition, Expired, LEGAL_HOLD, Listing, Metadata, PartRange, PutTarget, Store, StoreError, VersionId, VersionMarker,
+    VersionRow, Versioning,
 };
 use std::rc::Rc;
 use std::time::Duration;
@@ -81,8 +81,7 @@ impl Shop {
         self.store.lifecycle.expire("bucket").await.expect("a pass")
     }
     async fn keys(&self) -> Vec<String> {
-        let nothing = Bytes::new();
-        let page = self.store.list(self.bucket, &nothing, b"", &nothing, 1000).await.expect("list");
+        let page = self.store.list(self.bucket, Listing::new(b"", b"", b"", 1000)).await.expect("list");
         page.rows.iter().map(|row| String::from_utf8_lossy(&row.key).into_owned()).collect()
     }
     async fn versions(&self) -> Vec<VersionRow> {

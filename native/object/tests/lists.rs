@@ -4,7 +4,7 @@ use crate::support::body::TestBody;
 use crate::support::world::{Faults, World};
 use crate::support::{run, run_seeded};
 use bytes::Bytes;
-use openlake_object::{BucketView, Condition, ListPage, PutTarget, Store, StoreError};
+use openlake_object::{BucketView, Condition, ListPage, Listing, PutTarget, Store, StoreError};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
@@ -35,10 +35,7 @@ async fn page(
     store
         .list(
             bucket,
-            &Bytes::copy_from_slice(prefix.as_bytes()),
-            delimiter.as_bytes(),
-            after,
-            limit,
+            Listing::new(&Bytes::copy_from_slice(prefix.as_bytes()), delimiter.as_bytes(), after, limit),
         )
         .await
 }
@@ -213,7 +210,7 @@ fn an_undecidable_key_hides_no_keys_before_it() {
         let mut shown = Vec::new();
         let mut after = Bytes::new();
         let error = loop {
-            match store.list(bucket, &Bytes::new(), b"", &after, 7).await {
+            match store.list(bucket, Listing::new(b"", b"", &after, 7)).await {
                 Ok(page) => {
                     shown.extend(page.rows.iter().map(|row| String::from_utf8_lossy(&row.key).into_owned()));
                     after = page.next.expect("it goes on");

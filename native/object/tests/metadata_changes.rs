@@ -4,9 +4,8 @@ use crate::support::body::{TestBody, collect, pattern};
 use crate::support::run;
 use crate::support::upload::{KEY, part, start};
 use crate::support::world::World;
-use bytes::Bytes;
 use futures_util::future::{join, join_all};
-use openlake_object::{BucketView, Condition, Metadata, ObjectInfo, PartRange, PutTarget, Store, StoreError};
+use openlake_object::{BucketView, Condition, Listing, Metadata, ObjectInfo, PartRange, PutTarget, Store, StoreError};
 use std::time::Duration;
 
 const AGE: Duration = Duration::from_secs(60);
@@ -61,7 +60,7 @@ fn bytes_etag_and_time_stay() {
                 assert_eq!(changed.metadata.tags().count(), count);
             }
             assert!(read(&store, bucket).await == bytes, "{length} bytes");
-            let page = store.list(bucket, &Bytes::new(), b"", &Bytes::new(), 9).await.expect("list");
+            let page = store.list(bucket, Listing::new(b"", b"", b"", 9)).await.expect("list");
             assert_eq!(page.rows[0].last_modified_ms, stored.last_modified_ms);
         }
         let before = store.head(bucket, &KEY, None).await.expect("head");

@@ -7,7 +7,7 @@ use crate::support::world::World;
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Key, Space};
-use openlake_object::{CompletePart, Condition, PartRange, PutTarget, Range, StoreError};
+use openlake_object::{CompletePart, Condition, Listing, PartRange, PutTarget, Range, StoreError};
 use std::time::Duration;
 
 const PART: usize = 5 << 20;
@@ -54,7 +54,7 @@ fn parts_become_one_object_that_is_read_whole_and_in_ranges() {
             let (_, _, _, body) = store.get(bucket, &KEY, None, Some(range)).await.expect("get");
             assert!(collect(body).await.expect("body") == whole[first..=last], "{range:?}");
         }
-        let page = store.list(bucket, &Bytes::new(), b"", &Bytes::new(), 10).await.expect("list");
+        let page = store.list(bucket, Listing::new(b"", b"", b"", 10)).await.expect("list");
         assert_eq!(page.rows.len(), 1, "parts and uploads are not objects");
         assert_eq!(page.rows[0].size, whole.len() as u64);
         // Repeated: the same answer. Afterwards the upload takes nothing more.

@@ -21,11 +21,7 @@ async fn put(store: &Store, versioning: Versioning, key: Bytes, bytes: &[u8]) ->
 
 async fn page(store: &Store, after: Option<VersionMarker>, limit: usize) -> VersionPage {
     let (bucket, nothing) = (store.bucket("bucket").await.expect("a bucket"), Bytes::new());
-    let start = VersionMarker {
-        key: Bytes::new(),
-        version: None,
-    };
-    let after = after.unwrap_or(start);
+    let after = after.unwrap_or_default();
     store.list_versions(bucket, (&nothing, b""), &after, limit).await.expect("a page")
 }
 

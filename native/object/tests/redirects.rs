@@ -4,14 +4,13 @@ use crate::support::acceptor::Acceptor;
 use crate::support::body::{SlowBody, TestBody, collect, pattern};
 use crate::support::run;
 use crate::support::upload::{KEY, metadata, part};
-use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, join, ready};
 use openlake_drive::{Answer, Ballot, HandoffState, Move, Placement, Placements, Position, Request, Residence, Route, Seal};
 use openlake_io::Runtime;
 use openlake_object::{
-    Access, BucketView, Condition, NodeState, ObjectInfo, PartRange, PutTarget, Slots, Store, StoreError, StoreOptions, TouchedListener,
-    Versioning,
+    Access, BucketView, Condition, Listing, NodeState, ObjectInfo, PartRange, PutTarget, Slots, Store, StoreError, StoreOptions,
+    TouchedListener, Versioning,
 };
 use openlake_peer::{CallError, ClusterLayout, Fence, Fences, NodeAnswer, NodeRequest, SetLayout, SlotId, SlotPlace};
 use std::cell::{Cell, RefCell};
@@ -328,11 +327,7 @@ fn a_listing_shows_a_family_that_has_moved_once() {
         let sets = Sets::moving(&runtime);
         put(&sets.store(), b"small", Condition::None).await.expect("put");
         sets.hand_off();
-        let page = sets
-            .store()
-            .list(bucket(), &Bytes::new(), b"", &Bytes::new(), 10)
-            .await
-            .expect("list");
+        let page = sets.store().list(bucket(), Listing::new(b"", b"", b"", 10)).await.expect("list");
         assert_eq!(page.rows.iter().map(|row| &row.key).collect::<Vec<_>>(), [&KEY]);
     });
 }

@@ -7,7 +7,7 @@ use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Kind, Space};
-use openlake_object::{BucketView, CompletePart, Condition, PartRange, PutTarget, Store, StoreError};
+use openlake_object::{BucketView, CompletePart, Condition, Listing, PartRange, PutTarget, Store, StoreError};
 use std::time::Duration;
 
 #[test]
@@ -161,10 +161,7 @@ fn a_complete_of_unknown_outcome_is_aborted_unless_it_took_effect() {
                 store.list_parts(bucket, &KEY, upload, PartRange::ALL).await,
                 Err(StoreError::NoSuchUpload)
             );
-            let listed = store
-                .list_uploads(bucket, &Bytes::new(), b"", &Bytes::new(), 9)
-                .await
-                .expect("list");
+            let listed = store.list_uploads(bucket, Listing::new(b"", b"", b"", 9)).await.expect("list");
             assert_eq!(listed.rows, []);
         });
     }

@@ -130,13 +130,7 @@ impl History {
                 Ok(Event::Version { id, is_there })
             }
             Event::All { .. } => {
-                let (prefix, after) = (
-                    Bytes::new(),
-                    VersionMarker {
-                        key: Bytes::new(),
-                        version: None,
-                    },
-                );
+                let (prefix, after) = (Bytes::new(), VersionMarker::default());
                 let page = store.list_versions(self.bucket, (&prefix, b""), &after, 1000).await?;
                 let mut ids = Vec::new();
                 for row in page.rows {

@@ -200,10 +200,7 @@ impl Shop {
     }
     async fn listed(&self, limit: usize) -> Vec<VersionRow> {
         let (prefix, mut rows) = (Bytes::new(), Vec::new());
-        let mut after = VersionMarker {
-            key: Bytes::new(),
-            version: None,
-        };
+        let mut after = VersionMarker::default();
         loop {
             let page = self
                 .store
@@ -288,10 +285,7 @@ fn lists_of_versions_support_prefixes_and_continue_where_a_page_ended() {
             shop.put(key, vec![key as u8]).await;
         }
         let prefix = Bytes::new();
-        let mut after = VersionMarker {
-            key: Bytes::new(),
-            version: None,
-        };
+        let mut after = VersionMarker::default();
         let mut reported = Vec::new();
         loop {
             let page = shop
@@ -324,10 +318,7 @@ fn removing_each_page_of_versions_before_the_next_removes_them_all() {
                 }
             }
             let (prefix, mut removed) = (Bytes::new(), 0);
-            let mut after = VersionMarker {
-                key: Bytes::new(),
-                version: None,
-            };
+            let mut after = VersionMarker::default();
             loop {
                 let page = shop
                     .store

@@ -331,10 +331,7 @@ async fn put_in_parts(serving: &Serving, target: &PutTarget, value: u64, size: u
 impl Contents {
     async fn list(&self, serving: &Serving) -> Result<String, String> {
         let (store, all) = (&serving.store, Bytes::new());
-        let start = VersionMarker {
-            key: Bytes::new(),
-            version: None,
-        };
+        let start = VersionMarker::default();
         let failed = |error: StoreError| format!("listing the archive: {error:?}");
         let page = patiently(serving, async || store.list_versions(self.bucket, (&all, &[]), &start, 1000).await).await;
         let mut lines: Vec<String> = page.map_err(failed)?.rows.iter().map(|row| format!("{row:?}")).collect();

@@ -6,7 +6,7 @@ use crate::cluster::Cluster;
 use crate::node::Serving;
 use bytes::Bytes;
 use openlake_drive::{Answer, Request};
-use openlake_object::{BucketQuery, BucketView, PartRange, StoreError, VersionMarker};
+use openlake_object::{BucketQuery, BucketView, Listing, PartRange, StoreError, VersionMarker};
 use openlake_peer::SlotId;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -152,10 +152,7 @@ async fn list_everything(serving: &Serving) -> Result<Vec<Stored>, StoreError> {
 
 async fn list_bucket(serving: &Serving, bucket: BucketView, stored: &mut Vec<Stored>) -> Result<(), StoreError> {
     let (store, all, mut payloads) = (&serving.store, Bytes::new(), BTreeSet::new());
-    let mut next = Some(VersionMarker {
-        key: Bytes::new(),
-        version: None,
-    });
+    let mut next = Some(VersionMarker::default());
     while let Some(after) = next {
         let page = store.list_versions(bucket, (&all, &[]), &after, PAGE_ROWS).await?;
         stored.extend(page.rows.into_iter().map(|version| Stored {
@@ -164,7 +161,7 @@ async fn list_bucket(serving: &Serving, bucket: BucketView, stored: &mut Vec<Sto
         }));
         next = page.next;
     }
-    for upload in store.list_uploads(bucket, &all, &[], &all, PAGE_ROWS).await?.rows {
+    for upload in store.list_uploads(bucket, Listing::new(b"", b"", b"", PAGE_ROWS)).await?.rows {
         let parts = match store.list_parts(bucket, &upload.key, upload.etag, PartRange::ALL).await {
             Err(StoreError::NoSuchUpload) => continue,
             listed => listed?.parts,

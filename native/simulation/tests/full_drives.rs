@@ -86,10 +86,7 @@ impl Client {
     /// Removes all versions by their ids: first the noncurrent ones, as lifecycle rules do.
     async fn empty(&self) {
         let (nothing, mut rows) = (Bytes::new(), Vec::<VersionRow>::new());
-        let mut next = Some(VersionMarker {
-            key: Bytes::new(),
-            version: None,
-        });
+        let mut next = Some(VersionMarker::default());
         while let Some(after) = next {
             let page = self
                 .store

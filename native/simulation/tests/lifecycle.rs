@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use openlake_drive::Request;
 use openlake_io::SimOptions;
-use openlake_object::{BucketView, Condition, PutTarget, Store};
+use openlake_object::{BucketView, Condition, Listing, PutTarget, Store};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
 use openlake_simulation::interceptor::Action;
@@ -83,8 +83,8 @@ fn set_rules(cluster: &mut Cluster, rules: &'static str) {
 /// How many objects are below `old/` and `new/`.
 fn left(cluster: &mut Cluster, node: usize, bucket: BucketView) -> [usize; 2] {
     on(cluster, node, async move |store| {
-        let (nothing, mut left) = (Bytes::new(), [0; 2]);
-        let page = store.list(bucket, &nothing, b"", &nothing, 1000).await.expect("a list");
+        let mut left = [0; 2];
+        let page = store.list(bucket, Listing::new(b"", b"", b"", 1000)).await.expect("a list");
         for row in page.rows {
             left[usize::from(row.key.starts_with(b"new/"))] += 1;
         }

@@ -3,11 +3,10 @@
 mod cache;
 mod move_scene;
 
-use bytes::Bytes;
 use move_scene::{CLIENT, NAME, NEW, OLD, Scene, reads_record, writes_record, written};
 use openlake_drive::mutation::{Mutation, switch_on};
 use openlake_drive::{Answer, Request, Residence, Space, Want, is_pinned};
-use openlake_object::{BucketView, Condition, HealOptions, PartRange, Store, StoreError, Versioning};
+use openlake_object::{BucketView, Condition, HealOptions, Listing, PartRange, Store, StoreError, Versioning};
 use openlake_simulation::interceptor::{Action, Rule};
 use openlake_simulation::node::usual_healing;
 use openlake_simulation::operator::Step;
@@ -43,8 +42,7 @@ fn collecting() -> HealOptions {
 }
 
 async fn count_objects(store: Store, bucket: BucketView) -> Result<usize, StoreError> {
-    let all = Bytes::new();
-    Ok(store.list(bucket, &all, &[], &all, 10).await?.rows.len())
+    Ok(store.list(bucket, Listing::new(b"", b"", b"", 10)).await?.rows.len())
 }
 
 fn count_parts(scene: &mut Scene, upload: [u8; 16]) -> Result<usize, StoreError> {

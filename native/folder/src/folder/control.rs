@@ -3,7 +3,7 @@
 use crate::attributes::{Label, put_label};
 use crate::fault::{fault, missing_feature};
 use crate::folder::Folder;
-use crate::list::page::{Listing, list};
+use crate::list::page::list;
 use crate::shared::{Found, Shared, VIEW, must_be_null};
 use crate::uploads::complete::{Completion, complete};
 use crate::uploads::listing::list_uploads;
@@ -12,21 +12,13 @@ use crate::uploads::upload::{create_upload, remove_upload};
 use bytes::Bytes;
 use openlake_io::AttributeSet;
 use openlake_object::{
-    BucketQuery, BucketSettings, BucketView, CompletePart, Condition, ListPage, Metadata, MetadataChange, ObjectInfo, PartInfo, PartList,
-    PartRange, PutTarget, StoreError, VersionId, VersionMarker, VersionPage, VersionRow, Versioning,
+    BucketQuery, BucketSettings, BucketView, CompletePart, Condition, ListPage, Listing, Metadata, MetadataChange, ObjectInfo, PartInfo,
+    PartList, PartRange, PutTarget, StoreError, VersionId, VersionMarker, VersionPage, VersionRow, Versioning,
 };
 
 impl Folder {
     /// A page of keys.
-    pub async fn list(
-        &self,
-        _bucket: BucketView,
-        prefix: &Bytes,
-        delimiter: &[u8],
-        after: &Bytes,
-        limit: usize,
-    ) -> Result<ListPage, StoreError> {
-        let listing = listing(prefix, delimiter, after, limit);
+    pub async fn list(&self, _bucket: BucketView, listing: Listing) -> Result<ListPage, StoreError> {
         self.shared.run(move |shared| list(shared, &listing)).await
     }
     /// The only bucket, and when the folder was changed before it was served.
@@ -72,7 +64,7 @@ impl Folder {
         after: &VersionMarker,
         limit: usize,
     ) -> Result<VersionPage, StoreError> {
-        let page = self.list(bucket, prefix, delimiter, &after.key, limit).await?;
+        let page = self.list(bucket, Listing::new(prefix, delimiter, &after.key, limit)).await?;
         let version = |row| VersionRow {
             row,
             version: VersionId::Null,
@@ -148,15 +140,7 @@ impl Folder {
         self.shared.run(move |shared| create_upload(shared, &key, &metadata)).await
     }
     /// A page of uploads.
-    pub async fn list_uploads(
-        &self,
-        _bucket: BucketView,
-        prefix: &Bytes,
-        delimiter: &[u8],
-        after: &Bytes,
-        limit: usize,
-    ) -> Result<ListPage, StoreError> {
-        let listing = listing(prefix, delimiter, after, limit);
+    pub async fn list_uploads(&self, _bucket: BucketView, listing: Listing) -> Result<ListPage, StoreError> {
         self.shared.run(move |shared| list_uploads(shared, &listing)).await
     }
     /// Parts of an upload.
@@ -217,13 +201,4 @@ fn change_metadata(shared: &Shared, key: &[u8], known: &ObjectInfo, metadata: &M
         metadata: metadata.clone(),
         ..info
     }))
-}
-
-fn listing(prefix: &Bytes, delimiter: &[u8], after: &Bytes, limit: usize) -> Listing {
-    Listing {
-        prefix: prefix.clone(),
-        delimiter: delimiter.to_vec(),
-        after: after.clone(),
-        limit,
-    }
 }

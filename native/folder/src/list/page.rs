@@ -6,31 +6,22 @@ use crate::shared::Shared;
 use bytes::Bytes;
 use openlake_drive::{behind_prefix, common_prefix_bytes};
 use openlake_io::uptime;
-use openlake_object::{ChecksumKind, ListPage, ListRow, ObjectInfo, STORAGE_CLASS, StoreError};
+use openlake_object::{ChecksumKind, ListPage, ListRow, Listing, ObjectInfo, STORAGE_CLASS, StoreError};
 
-/// What to list, as [`openlake_object::Store::list`] takes it.
-pub(crate) struct Listing {
-    pub prefix: Bytes,
-    pub delimiter: Vec<u8>,
-    /// Exclusive. If it is a common prefix, all keys under it are passed over.
-    pub after: Bytes,
-    pub limit: usize,
+/// The first key that may be on the page; `None` if nothing can follow.
+fn start_of(listing: &Listing) -> Option<Vec<u8>> {
+    let after = &listing.after[..];
+    if after.is_empty() {
+        return Some(Vec::new());
+    }
+    if common_prefix(listing, after) == Some(after) {
+        return behind_prefix(after).map(Vec::from);
+    }
+    Some([after, b"\0"].concat())
 }
 
-impl Listing {
-    /// The first key that may be on the page; `None` if nothing can follow.
-    fn start(&self) -> Option<Vec<u8>> {
-        if self.after.is_empty() {
-            return Some(Vec::new());
-        }
-        if self.common_prefix(&self.after).is_some_and(|prefix| prefix == self.after) {
-            return behind_prefix(&self.after).map(Vec::from);
-        }
-        Some([&self.after[..], b"\0"].concat())
-    }
-    fn common_prefix<'key>(&self, key: &'key [u8]) -> Option<&'key [u8]> {
-        common_prefix_bytes(key, &self.prefix, &self.delimiter).map(|bytes| &key[..bytes])
-    }
+fn common_prefix<'key>(listing: &Listing, key: &'key [u8]) -> Option<&'key [u8]> {
+    common_prefix_bytes(key, &listing.prefix, &listing.delimiter).map(|bytes| &key[..bytes])
 }
 
 /// A page of keys.
@@ -40,14 +31,14 @@ pub(crate) fn list(shared: &Shared, listing: &Listing) -> Result<ListPage, Store
         prefixes: Vec::new(),
         next: None,
     };
-    let Some(start) = listing.start().filter(|_| listing.limit > 0) else {
+    let Some(start) = start_of(listing).filter(|_| listing.limit > 0) else {
         return Ok(page);
     };
-    let position = |after: &Bytes| (listing.prefix.clone(), listing.delimiter.clone(), after.clone());
+    let position = |after: &Bytes| (listing.prefix.clone(), listing.delimiter.to_vec(), after.clone());
     let began = shared.lists.take(&position(&listing.after)).unwrap_or_else(uptime);
     let mut walk = Walk::begin(shared, &listing.prefix, &start, began)?;
     let mut last = None;
-    while let Some(key) = walk.next(|key| listing.common_prefix(key).is_some()).map_err(fault)? {
+    while let Some(key) = walk.next(|key| common_prefix(listing, key).is_some()).map_err(fault)? {
         if page.rows.len() + page.prefixes.len() == listing.limit {
             page.next = last;
             if let Some(next) = &page.next {
@@ -55,7 +46,7 @@ pub(crate) fn list(shared: &Shared, listing: &Listing) -> Result<ListPage, Store
             }
             break;
         }
-        if let Some(prefix) = listing.common_prefix(&key) {
+        if let Some(prefix) = common_prefix(listing, &key) {
             let prefix = Bytes::copy_from_slice(prefix);
             last = Some(prefix.clone());
             let behind = behind_prefix(&prefix);

@@ -7,10 +7,10 @@ use crate::uploads::part::StoredPart;
 use crate::uploads::upload::{find_upload, remove_upload};
 use crate::write::commit::commit;
 use crate::write::staged::stage;
-use openlake_object::{CompletePart, Condition, ObjectInfo, StoreError, etag_of_parts, finished_metadata, must_have_checksum};
-
-/// Smallest size of all parts but the last.
-const LEAST_PART_BYTES: u64 = 5 << 20;
+use openlake_object::{
+    CompletePart, Condition, LEAST_PART_BYTES, ObjectInfo, StoreError, check_part_order, etag_of_parts, finished_metadata,
+    must_have_checksum,
+};
 
 /// The arguments of CompleteMultipartUpload.
 pub(crate) struct Completion {
@@ -63,12 +63,7 @@ pub(crate) fn complete(shared: &Shared, key: &[u8], completion: &Completion) -> 
 
 /// The parts that the client names, if the list is valid. `stored` is ordered by number, the newest last.
 fn choose<'stored>(named: &[CompletePart], stored: &'stored [StoredPart]) -> Result<Vec<&'stored StoredPart>, StoreError> {
-    if named.is_empty() {
-        return Err(StoreError::Invalid("the list of parts is empty".to_owned()));
-    }
-    if named.windows(2).any(|pair| pair[0].number >= pair[1].number) {
-        return Err(StoreError::InvalidPartOrder);
-    }
+    check_part_order(named)?;
     let choose = |(position, part): (usize, &CompletePart)| {
         let newest = stored.iter().rfind(|stored| stored.info.number == part.number);
         let Some(found) = newest.filter(|stored| stored.info.etag == part.etag) else {

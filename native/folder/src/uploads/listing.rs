@@ -1,11 +1,10 @@
 //! Pages of uploads in progress.
 
-use crate::list::page::Listing;
 use crate::shared::Shared;
 use crate::uploads::upload::uploads;
 use bytes::Bytes;
-use openlake_drive::{behind_prefix, common_prefix_bytes};
-use openlake_object::{ChecksumKind, ListPage, ListRow, STORAGE_CLASS, StoreError};
+use openlake_drive::common_prefix_bytes;
+use openlake_object::{ChecksumKind, ListPage, ListRow, Listing, STORAGE_CLASS, StoreError, start_of_uploads};
 
 /// In place of an upload's id: all uploads of a key, or under a prefix.
 const NO_ID: [u8; 16] = [0; 16];
@@ -28,7 +27,7 @@ pub(crate) fn list_uploads(shared: &Shared, listing: &Listing) -> Result<ListPag
         prefixes: Vec::new(),
         next: None,
     };
-    let Some(start) = start(listing) else { return Ok(page) };
+    let Some(start) = start_of_uploads(listing) else { return Ok(page) };
     let mut last = after.clone();
     for (name, id, upload) in uploads {
         if name < start || !upload.key.starts_with(prefix) {
@@ -64,20 +63,4 @@ pub(crate) fn list_uploads(shared: &Shared, listing: &Listing) -> Result<ListPag
 
 fn place(key: &[u8], id: [u8; 16]) -> Bytes {
     [key, b"\0", &id].concat().into()
-}
-
-/// The first place that may be on the page; `None` if nothing can follow.
-fn start(listing: &Listing) -> Option<Bytes> {
-    let after = &listing.after;
-    let Some((rest, id)) = after.split_last_chunk::<16>() else {
-        return Some(Bytes::new());
-    };
-    if *id != NO_ID {
-        return Some([after, &b"\0"[..]].concat().into());
-    }
-    let key = rest.strip_suffix(b"\0").unwrap_or(rest);
-    if common_prefix_bytes(key, &listing.prefix, &listing.delimiter) == Some(key.len()) {
-        return behind_prefix(key);
-    }
-    Some([key, b"\x01"].concat().into())
 }

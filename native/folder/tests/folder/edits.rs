@@ -1,10 +1,9 @@
 //! Files that are edited without a change of their size and modification time.
 
 use crate::support::{BUCKET, Held, World, target};
-use bytes::Bytes;
 use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_http::Objects;
-use openlake_object::{Condition, ObjectInfo};
+use openlake_object::{Condition, Listing, ObjectInfo};
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::time::Duration;
 
@@ -50,7 +49,7 @@ fn an_edit_ends_etag_and_checksum_even_if_the_time_is_set_back() {
         edit_unnoticed(&world, "a");
         let edited = head(&world, "a");
         assert!(edited.etag != stored.etag && edited.metadata.get(CHECKSUM).is_none());
-        let list = world.runtime.run(world.folder.list(BUCKET, &Bytes::new(), b"", &Bytes::new(), 1));
+        let list = world.runtime.run(world.folder.list(BUCKET, Listing::new(b"", b"", b"", 1)));
         assert_eq!(list.expect("a page").rows[0].etag, edited.etag);
     }
 }

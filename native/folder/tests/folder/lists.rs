@@ -2,12 +2,12 @@
 
 use crate::support::{BUCKET, World};
 use bytes::Bytes;
-use openlake_object::ListPage;
+use openlake_object::{ListPage, Listing};
 use std::collections::BTreeSet;
 
 fn page(world: &World, prefix: &str, delimiter: &str, after: &Bytes, limit: usize) -> ListPage {
     let prefix = Bytes::copy_from_slice(prefix.as_bytes());
-    let page = world.folder.list(BUCKET, &prefix, delimiter.as_bytes(), after, limit);
+    let page = world.folder.list(BUCKET, Listing::new(&prefix, delimiter.as_bytes(), after, limit));
     world.runtime.run(page).expect("the folder is there")
 }
 

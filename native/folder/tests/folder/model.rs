@@ -2,7 +2,7 @@
 
 use crate::support::{BUCKET, World};
 use bytes::Bytes;
-use openlake_object::{ListPage, StoreError};
+use openlake_object::{ListPage, Listing, StoreError};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -69,7 +69,9 @@ fn list(world: &World, prefix: &str, delimiter: &str, limit: usize) -> (Vec<Stri
     let prefix = Bytes::copy_from_slice(prefix.as_bytes());
     let (mut keys, mut prefixes, mut after) = (Vec::new(), Vec::new(), Bytes::new());
     loop {
-        let page = world.folder.list(BUCKET, &prefix, delimiter.as_bytes(), &after, limit);
+        let page = world
+            .folder
+            .list(BUCKET, Listing::new(&prefix, delimiter.as_bytes(), &after, limit));
         let ListPage {
             rows,
             prefixes: common,

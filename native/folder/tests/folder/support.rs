@@ -8,7 +8,7 @@ use openlake_folder::{Folder, FolderOptions};
 use openlake_http::{ObjectReader, Objects};
 use openlake_io::{EngineKind, Runtime};
 use openlake_object::{
-    Access, Body, BodyError, BucketView, Condition, Finish, Metadata, ObjectInfo, Purpose, PutTarget, StoreError, Versioning,
+    Access, Body, BodyError, BucketView, Condition, Finish, Listing, Metadata, ObjectInfo, Purpose, PutTarget, StoreError, Versioning,
 };
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -79,7 +79,7 @@ impl World {
     }
     /// All keys.
     pub fn keys(&self) -> Vec<String> {
-        let page = self.runtime.run(self.folder.list(BUCKET, &Bytes::new(), b"", &Bytes::new(), 1000));
+        let page = self.runtime.run(self.folder.list(BUCKET, Listing::new(b"", b"", b"", 1000)));
         let rows = page.expect("the folder is there").rows;
         rows.into_iter().map(|row| String::from_utf8_lossy(&row.key).into_owned()).collect()
     }

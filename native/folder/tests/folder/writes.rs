@@ -1,9 +1,8 @@
 //! What a PUT leaves behind, and what becomes of it when people edit the files.
 
 use crate::support::{BUCKET, Held, World, open, target};
-use bytes::Bytes;
 use openlake_http::Objects;
-use openlake_object::{Condition, StoreError};
+use openlake_object::{Condition, Listing, StoreError};
 use std::os::unix::fs::PermissionsExt;
 
 #[test]
@@ -105,8 +104,7 @@ fn a_missing_folder_is_an_error_and_no_empty_bucket() {
     let world = World::new();
     world.put("a", b"x").expect("stored");
     std::fs::rename(world.path(""), world.outside().join("moved")).expect("moved");
-    let all = Bytes::new();
-    let list = world.folder.list(BUCKET, &all, b"", &all, 10);
+    let list = world.folder.list(BUCKET, Listing::new(b"", b"", b"", 10));
     assert!(matches!(world.runtime.run(list), Err(StoreError::Unavailable(_))));
     assert!(matches!(world.get("a"), Err(StoreError::Unavailable(_))));
     assert!(matches!(world.put("a", b"x"), Err(StoreError::Unavailable(_))));

@@ -102,12 +102,7 @@ async fn is_empty(buckets: &Rc<Buckets>, name: &str, view: BucketView) -> Result
 async fn lists_nothing(buckets: &Rc<Buckets>, view: BucketView) -> Result<bool, StoreError> {
     let mut after = Bytes::new();
     loop {
-        let listing = Listing {
-            prefix: &Bytes::new(),
-            delimiter: b"",
-            after: &after,
-            limit: 1,
-        };
+        let listing = Listing::new(b"", b"", &after, 1);
         let (is_empty, next) = if view.versioning == Versioning::Off {
             let page = list_heads(&buckets.coordinator, view, &listing).await?;
             (page.rows.is_empty(), page.next)

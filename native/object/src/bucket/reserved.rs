@@ -95,12 +95,7 @@ pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<Stor
 
 /// At most `limit` of the records whose names begin with `prefix` and follow `after`.
 pub(crate) async fn list_page(coordinator: &Rc<Coordinator>, prefix: &str, after: &str, limit: usize) -> Result<RecordPage, StoreError> {
-    let listing = Listing {
-        prefix: &Bytes::from(prefix.to_owned()),
-        delimiter: b"",
-        after: &Bytes::from(after.to_owned()),
-        limit,
-    };
+    let listing = Listing::new(prefix.as_bytes(), b"", after.as_bytes(), limit);
     let page = across_layouts(coordinator, async || list_heads(coordinator, RESERVED_VIEW, &listing).await).await?;
     Ok(RecordPage {
         rows: page.rows.into_iter().map(|(key, head)| (name_of(&key), head)).collect(),

@@ -59,12 +59,26 @@ pub struct ListPage {
 }
 
 /// What to list.
-pub(crate) struct Listing<'listing> {
-    pub prefix: &'listing Bytes,
-    pub delimiter: &'listing [u8],
+#[derive(Clone, Debug)]
+pub struct Listing {
+    pub prefix: Bytes,
+    pub delimiter: Bytes,
     /// Exclusive. If the last page ended with a common prefix, all keys under it are skipped.
-    pub after: &'listing Bytes,
+    pub after: Bytes,
+    /// Rows and common prefixes together.
     pub limit: usize,
+}
+
+impl Listing {
+    pub fn new(prefix: &[u8], delimiter: &[u8], after: &[u8], limit: usize) -> Listing {
+        let [prefix, delimiter, after] = [prefix, delimiter, after].map(Bytes::copy_from_slice);
+        Listing {
+            prefix,
+            delimiter,
+            after,
+            limit,
+        }
+    }
 }
 
 /// A page with complete heads.
@@ -76,7 +90,7 @@ pub(crate) struct HeadPage {
 }
 
 /// The page behind [`crate::Store::list`].
-pub(crate) async fn list(coordinator: &Rc<Coordinator>, bucket: BucketView, listing: &Listing<'_>) -> Result<ListPage, StoreError> {
+pub(crate) async fn list(coordinator: &Rc<Coordinator>, bucket: BucketView, listing: &Listing) -> Result<ListPage, StoreError> {
     let page = list_heads(coordinator, bucket, listing).await?;
     Ok(ListPage {
         rows: page.rows.into_iter().map(|(key, head)| ListRow::of(key, &head)).collect(),
@@ -86,7 +100,7 @@ pub(crate) async fn list(coordinator: &Rc<Coordinator>, bucket: BucketView, list
 }
 
 /// Lists objects of a bucket.
-pub(crate) async fn list_heads(coordinator: &Rc<Coordinator>, bucket: BucketView, listing: &Listing<'_>) -> Result<HeadPage, StoreError> {
+pub(crate) async fn list_heads(coordinator: &Rc<Coordinator>, bucket: BucketView, listing: &Listing) -> Result<HeadPage, StoreError> {
     let objects = Walk {
         space: Space::Object,
         start: start_of(listing),
@@ -114,7 +128,7 @@ const MAX_PASSED: usize = 20_000;
 pub(crate) async fn walk(
     coordinator: &Rc<Coordinator>,
     bucket: BucketView,
-    listing: &Listing<'_>,
+    listing: &Listing,
     of: &Walk<'_>,
 ) -> Result<HeadPage, StoreError> {
     let mut page = HeadPage::default();
@@ -124,11 +138,7 @@ pub(crate) async fn walk(
     }
     // Each common prefix needs a key that is wanted, and records outside the object space have longer names.
     let one_of_each = of.wanted.is_none() && of.space == Space::Object && !of.shows_markers;
-    let delimiter = if one_of_each {
-        Bytes::copy_from_slice(listing.delimiter)
-    } else {
-        Bytes::new()
-    };
+    let delimiter = if one_of_each { listing.delimiter.clone() } else { Bytes::new() };
     let mut merge = Merge::new(coordinator, bucket, &start, |destination| {
         let key = Key::new(bucket.id, of.space, listing.prefix.clone());
         let operation = Operation::at(coordinator, key, Some(bucket.terms()), destination)?;
@@ -167,7 +177,7 @@ pub(crate) async fn walk(
         }
         let rested = cursors.iter().filter_map(|cursor| cursor.rested_at()).min().cloned();
         if let Some(name) = rested.filter(|rested| smallest.is_none_or(|smallest| smallest > rested)) {
-            if common_prefix(&name, listing.prefix, listing.delimiter).as_ref() == Some(&name) {
+            if common_prefix(&name, &listing.prefix, &listing.delimiter).as_ref() == Some(&name) {
                 // A page that starts behind the name of a folder starts behind all that is in it.
                 cursors.iter_mut().for_each(SetCursor::advance);
                 continue;
@@ -196,7 +206,7 @@ pub(crate) async fn walk(
             continue;
         }
         let key = name.slice(..name.len().saturating_sub(of.space.suffix_bytes()));
-        match common_prefix(&key, listing.prefix, listing.delimiter) {
+        match common_prefix(&key, &listing.prefix, &listing.delimiter) {
             None => {
                 last = Some(name.clone());
                 page.rows.push((name, head));
@@ -211,13 +221,13 @@ pub(crate) async fn walk(
 }
 
 /// Where a listing starts; `None` if nothing can follow.
-pub(crate) fn start_of(listing: &Listing<'_>) -> Option<Bytes> {
+pub(crate) fn start_of(listing: &Listing) -> Option<Bytes> {
     if listing.after.is_empty() {
         return Some(listing.prefix.clone());
     }
-    match common_prefix(listing.after, listing.prefix, listing.delimiter) {
-        Some(prefix) if prefix == *listing.after => behind_prefix(&prefix),
-        _ => Some(after(listing.after)),
+    match common_prefix(&listing.after, &listing.prefix, &listing.delimiter) {
+        Some(prefix) if prefix == listing.after => behind_prefix(&prefix),
+        _ => Some(after(&listing.after)),
     }
 }
 
@@ -232,15 +242,7 @@ mod tests {
 
     #[test]
     fn a_page_continues_after_its_last_key_or_prefix() {
-        let start = |after: &'static str| {
-            let (prefix, after) = (Bytes::new(), Bytes::from_static(after.as_bytes()));
-            start_of(&Listing {
-                prefix: &prefix,
-                delimiter: b"/",
-                after: &after,
-                limit: 1,
-            })
-        };
+        let start = |after: &str| start_of(&Listing::new(b"", b"/", after.as_bytes(), 1));
         assert_eq!(start("").as_deref(), Some(&b""[..]));
         assert_eq!(start("a").as_deref(), Some(&b"a\0"[..]));
         assert_eq!(start("a/").as_deref(), Some(&b"a0"[..]));

@@ -32,7 +32,7 @@ use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
 /// Smallest size of all parts but the last.
-const LEAST_PART_BYTES: u64 = 5 << 20;
+pub const LEAST_PART_BYTES: u64 = 5 << 20;
 /// An older Complete is only looked for, never proposed again. After an hour, a tombstone that would show that the object was deleted
 /// meanwhile may be collected.
 const REPEATABLE_MS: u64 = 45 * 60 * 1000;
@@ -298,7 +298,8 @@ fn has_all(stored: &[(PartInfo, Head)], manifest: &Manifest) -> bool {
     manifest.parts.iter().all(|part| stored.contains(&part.write_id))
 }
 
-fn check_order(named: &[CompletePart]) -> Result<(), StoreError> {
+/// Refuses a list of parts that is empty or not in ascending order.
+pub fn check_order(named: &[CompletePart]) -> Result<(), StoreError> {
     if named.is_empty() {
         return Err(StoreError::Invalid("the list of parts is empty".to_owned()));
     }

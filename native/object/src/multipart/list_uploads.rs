@@ -21,7 +21,7 @@ const LONGEST_MS: u64 = 366 * 24 * 3600 * 1000;
 const NO_ID: [u8; 16] = [0; 16];
 
 /// The page behind [`crate::Store::list_uploads`]. `listing.after` is the `next` of the page before.
-pub(crate) async fn list_uploads(coordinator: &Rc<Coordinator>, bucket: BucketView, listing: &Listing<'_>) -> Result<ListPage, StoreError> {
+pub(crate) async fn list_uploads(coordinator: &Rc<Coordinator>, bucket: BucketView, listing: &Listing) -> Result<ListPage, StoreError> {
     let rows = Walk {
         space: Space::Upload,
         start: start_of(listing),
@@ -66,14 +66,14 @@ fn split(name: &Bytes) -> Option<(Bytes, [u8; 16])> {
 }
 
 /// Where the page starts; `None` if nothing can follow.
-fn start_of(listing: &Listing<'_>) -> Option<Bytes> {
-    let Some((key, upload)) = split(listing.after) else {
+pub fn start_of(listing: &Listing) -> Option<Bytes> {
+    let Some((key, upload)) = split(&listing.after) else {
         return Some(listing.prefix.clone());
     };
     if upload != NO_ID {
-        return Some(after(listing.after));
+        return Some(after(&listing.after));
     }
-    if common_prefix(&key, listing.prefix, listing.delimiter).is_some_and(|prefix| prefix == key) {
+    if common_prefix(&key, &listing.prefix, &listing.delimiter).is_some_and(|prefix| prefix == key) {
         return behind_prefix(&key);
     }
     let mut behind = BytesMut::from(&key[..]);
@@ -108,15 +108,7 @@ mod tests {
 
     #[test]
     fn a_page_continues_after_an_upload_a_key_or_a_prefix() {
-        let start = |after: Bytes| {
-            let prefix = Bytes::new();
-            start_of(&Listing {
-                prefix: &prefix,
-                delimiter: b"/",
-                after: &after,
-                limit: 1,
-            })
-        };
+        let start = |after: Bytes| start_of(&Listing::new(b"", b"/", &after, 1));
         assert_eq!(start(Bytes::new()).as_deref(), Some(&b""[..]));
         let upload = place(b"a", [7; 16]);
         assert_eq!(start(upload.clone()), Some(after(&upload)));

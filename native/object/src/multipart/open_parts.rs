@@ -21,17 +21,12 @@ const AT_ONCE: usize = 16;
 
 /// The sum of their parts, the newest copy of each. `None`: there are too many uploads, or drives do not answer.
 pub(crate) async fn open_part_bytes(coordinator: &Rc<Coordinator>, bucket: BucketView) -> Option<u64> {
-    let (prefix, mut after, mut open) = (Bytes::new(), Some(Bytes::new()), Vec::new());
+    let (mut after, mut open) = (Some(Bytes::new()), Vec::new());
     for _ in 0..MAX_PAGES {
         let Some(start) = after.as_ref().filter(|_| open.len() < MAX_UPLOADS) else {
             break;
         };
-        let listing = Listing {
-            prefix: &prefix,
-            delimiter: b"",
-            after: start,
-            limit: MAX_UPLOADS,
-        };
+        let listing = Listing::new(b"", b"", start, MAX_UPLOADS);
         let page = list_uploads(coordinator, bucket, &listing).await.ok()?;
         open.extend(page.rows);
         after = page.next;

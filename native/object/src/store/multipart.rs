@@ -84,21 +84,8 @@ impl Store {
     }
     /// A page of a bucket's open uploads. A row has the upload's id as ETag, and the time when it began. `after` (exclusive) and the page's
     /// `next` are a key or common prefix, a zero byte, and 16 bytes: an upload's id, or zeros for all of them.
-    pub fn list_uploads<'a>(
-        &'a self,
-        bucket: BucketView,
-        prefix: &'a Bytes,
-        delimiter: &'a [u8],
-        after: &'a Bytes,
-        limit: usize,
-    ) -> Pending<'a, ListPage> {
+    pub fn list_uploads(&self, bucket: BucketView, listing: Listing) -> Pending<'_, ListPage> {
         Box::pin(async move {
-            let listing = Listing {
-                prefix,
-                delimiter,
-                after,
-                limit,
-            };
             let coordinator = &self.coordinator;
             across_layouts(coordinator, async || {
                 list_uploads::list_uploads(coordinator, bucket, &listing).await

@@ -53,12 +53,7 @@ impl Store {
         limit: usize,
     ) -> Pending<'a, VersionPage> {
         Box::pin(async move {
-            let listing = Listing {
-                prefix,
-                delimiter,
-                after: &after.key,
-                limit,
-            };
+            let listing = Listing::new(prefix, delimiter, &after.key, limit);
             let coordinator = &self.coordinator;
             across_layouts(coordinator, async || list::list(coordinator, bucket, &listing, after.version).await).await
         })

@@ -28,7 +28,7 @@ pub struct VersionRow {
 }
 
 /// Where a page starts: behind a version of a key, or behind all of them, or behind a common prefix.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VersionMarker {
     pub key: Bytes,
     /// For `null` among other versions: the id that it would have by its age, which stays valid if it is removed or replaced.
@@ -51,7 +51,7 @@ const MAX_ROWS: usize = 1000;
 pub(crate) async fn list(
     coordinator: &Rc<Coordinator>,
     bucket: BucketView,
-    listing: &Listing<'_>,
+    listing: &Listing,
     behind: Option<VersionId>,
 ) -> Result<VersionPage, StoreError> {
     let mut pages = Pages {
@@ -66,7 +66,7 @@ pub(crate) async fn list(
         return Ok(pages.page);
     }
     if let Some(behind) = behind.filter(|_| bucket.properties().has_versions)
-        && pages.at_home(async |pages| pages.rest_of(listing.after, behind).await).await?
+        && pages.at_home(async |pages| pages.rest_of(&listing.after, behind).await).await?
     {
         return Ok(pages.page);
     }
@@ -79,7 +79,7 @@ pub(crate) async fn list(
     };
     let listing = Listing {
         limit: listing.limit + 1 - pages.count(),
-        ..*listing
+        ..listing.clone()
     };
     let HeadPage { rows, prefixes, next } = walk(coordinator, bucket, &listing, &objects).await?;
     let (mut rows, mut prefixes) = (rows.into_iter().peekable(), prefixes.into_iter().peekable());

@@ -106,14 +106,7 @@ impl Archive {
         );
         self.contents.versions.retain(|version| version.is_held);
         at_some_node(cluster, async move |serving: Serving| {
-            let (store, all, start) = (
-                &serving.store,
-                Bytes::new(),
-                VersionMarker {
-                    key: Bytes::new(),
-                    version: None,
-                },
-            );
+            let (store, all, start) = (&serving.store, Bytes::new(), VersionMarker::default());
             let failed = |error: StoreError| format!("emptying the archive: {error:?}");
             for (key, upload) in uploads {
                 match patiently(&serving, async || store.abort_upload(bucket, &key, upload).await).await {

@@ -7,10 +7,10 @@ use crate::linearizability::{Action, Outcome, Value, When};
 use crate::random::Random;
 use crate::value::{ValueBody, first_wrong_byte, metadata};
 use crate::workload::{Mix, range, small_size};
-use bytes::Bytes;
 use openlake_io::Runtime;
 use openlake_object::{
-    AskedEncryption, BucketView, CacheLimits, CompletePart, Condition, Metadata, ObjectInfo, PutTarget, Range, StoreError, etag_of_parts,
+    AskedEncryption, BucketView, CacheLimits, CompletePart, Condition, Listing, Metadata, ObjectInfo, PutTarget, Range, StoreError,
+    etag_of_parts,
 };
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -247,8 +247,8 @@ impl CacheClient {
 
     /// Lists are best effort, but name only values that were written.
     async fn list(&self) -> Option<()> {
-        let (bucket, nothing) = (self.bucket().await?, Bytes::new());
-        let page = self.served("a list", self.client.store.list(bucket, &nothing, b"", &nothing, 1000).await)?;
+        let bucket = self.bucket().await?;
+        let page = self.served("a list", self.client.store.list(bucket, Listing::new(b"", b"", b"", 1000)).await)?;
         if !page.rows.windows(2).all(|pair| pair[0].key < pair[1].key) {
             self.client.problem(format!("a list of the cache is out of order: {page:?}"));
         }

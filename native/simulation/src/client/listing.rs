@@ -39,7 +39,10 @@ impl Client {
             let tickets = self.begin_page(&listing, &after);
             let result = self
                 .store
-                .list(bucket, &prefix, listing.delimiter.as_bytes(), &after, listing.limit)
+                .list(
+                    bucket,
+                    openlake_object::Listing::new(&prefix, listing.delimiter.as_bytes(), &after, listing.limit),
+                )
                 .await;
             match result {
                 Ok(page) => {

@@ -5,7 +5,7 @@ use super::{ALL, FIRST, LIMIT, PAUSED, Scene};
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want, WriteId};
 use openlake_object::{
-    BucketView, Condition, HealOptions, Metadata, PutTarget, Range, RebalanceOptions, StoreError, VersionId, Versioning,
+    BucketView, Condition, HealOptions, Listing, Metadata, PutTarget, Range, RebalanceOptions, StoreError, VersionId, Versioning,
 };
 use openlake_peer::SlotId;
 use openlake_simulation::node::{Serving, usual_healing};
@@ -307,8 +307,7 @@ fn a_lost_version_keeps_its_record_while_all_drives_are_replaced() {
         };
         order.into_iter().for_each(|node| scene.replace_drives(&[node]));
         scene.wait_until_listed(0..4, &["b/lost"]);
-        let everything = Bytes::new();
-        let page = scene.client(async move |serving| serving.store.list(bucket, &everything, b"", &everything, 10).await);
+        let page = scene.client(async move |serving| serving.store.list(bucket, Listing::new(b"", b"", b"", 10)).await);
         assert_eq!(page.map(|page| page.rows.len()), Ok(1), "{loss}");
         assert!(is_refused(&scene.read(bucket, lost, None)));
         assert_eq!(scene.read(bucket, oldest, None), Ok(SMALL_BYTES));
