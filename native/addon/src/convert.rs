@@ -142,96 +142,62 @@ pub fn batch_object(batch: Batch) -> RawBatch {
 }
 
 fn completion_object(completed: Completed) -> RawCompletion {
-    let empty = RawCompletion {
+    let mut raw = RawCompletion {
         id: completed.id,
         ..RawCompletion::default()
     };
     match completed.outcome {
-        Err(failure) => RawCompletion {
-            code: Some(failure.code.to_owned()),
-            message: Some(failure.message),
-            marker: failure.marker.map(|marker| RawMarker {
+        Err(failure) => {
+            raw.code = Some(failure.code.to_owned());
+            raw.message = Some(failure.message);
+            raw.marker = failure.marker.map(|marker| RawMarker {
                 version: marker.version,
                 last_modified_ms: marker.last_modified_ms as f64,
-            }),
-            ..empty
-        },
-        Ok(Payload::Nothing) => empty,
-        Ok(Payload::Flag(flag)) => RawCompletion { flag: Some(flag), ..empty },
-        Ok(Payload::ClusterVersion(version)) => RawCompletion {
-            cluster_version: Some(version),
-            ..empty
-        },
-        Ok(Payload::BucketId(id)) => RawCompletion {
-            bucket_id: Some(id.to_string()),
-            ..empty
-        },
-        Ok(Payload::Page(page)) => RawCompletion {
-            page: Some(page.into()),
-            ..empty
-        },
-        Ok(Payload::Layout(content)) => RawCompletion {
-            layout: content.map(Buffer::from),
-            ..empty
-        },
-        Ok(Payload::Head(found)) => RawCompletion {
-            head: Some(head_object(found)),
-            ..empty
-        },
-        Ok(Payload::Deleted(deletion)) => RawCompletion {
-            deleted: Some(deletion),
-            ..empty
-        },
-        Ok(Payload::Versioning(state)) => RawCompletion {
-            versioning: state.map(str::to_owned),
-            ..empty
-        },
-        Ok(Payload::Upload(id, encryption)) => RawCompletion {
-            upload: Some(to_hex(&id)),
-            encryption: Some(flatten(encryption)),
-            ..empty
-        },
-        Ok(Payload::Settings(settings)) => RawCompletion {
-            settings: Some(RawSettings {
+            });
+        }
+        Ok(Payload::Nothing) => {}
+        Ok(Payload::Flag(flag)) => raw.flag = Some(flag),
+        Ok(Payload::ClusterVersion(version)) => raw.cluster_version = Some(version),
+        Ok(Payload::BucketId(id)) => raw.bucket_id = Some(id.to_string()),
+        Ok(Payload::Page(page)) => raw.page = Some(page.into()),
+        Ok(Payload::Layout(content)) => raw.layout = content.map(Buffer::from),
+        Ok(Payload::Head(found)) => raw.head = Some(head_object(found)),
+        Ok(Payload::Deleted(deletion)) => raw.deleted = Some(deletion),
+        Ok(Payload::Versioning(state)) => raw.versioning = state.map(str::to_owned),
+        Ok(Payload::Upload(id, encryption)) => {
+            raw.upload = Some(to_hex(&id));
+            raw.encryption = Some(flatten(encryption));
+        }
+        Ok(Payload::Settings(settings)) => {
+            raw.settings = Some(RawSettings {
                 etag: to_hex(&settings.etag),
                 text: settings.text,
-            }),
-            ..empty
-        },
+            });
+        }
         Ok(Payload::Buckets(buckets)) => {
             let convert = |(name, created_ms)| RawBucket {
                 name,
                 created_ms: created_ms as f64,
             };
-            RawCompletion {
-                buckets: Some(buckets.into_iter().map(convert).collect()),
-                ..empty
-            }
+            raw.buckets = Some(buckets.into_iter().map(convert).collect());
         }
-        Ok(Payload::Parts(list)) => RawCompletion {
-            parts: Some(list.parts.into_iter().map(part_object).collect()),
-            storage_class: list.storage_class,
-            checksum_kind: list.checksum.map(|kind| {
+        Ok(Payload::Parts(list)) => {
+            raw.parts = Some(list.parts.into_iter().map(part_object).collect());
+            raw.storage_class = list.storage_class;
+            raw.checksum_kind = list.checksum.map(|kind| {
                 let kind_name = if kind.composite { "COMPOSITE" } else { "FULL_OBJECT" };
                 vec![kind.algorithm.name().to_owned(), kind_name.to_owned()]
-            }),
-            ..empty
-        },
-        Ok(Payload::ObjectParts(found, parts, count)) => RawCompletion {
-            parts_count: Some(count as u32),
-            head: Some(head_object(found)),
-            parts: Some(parts.into_iter().map(part_object).collect()),
-            ..empty
-        },
-        Ok(Payload::Usage(buckets, missing_sets)) => RawCompletion {
-            usage: Some(usage_object((buckets, missing_sets))),
-            ..empty
-        },
-        Ok(Payload::Status(status)) => RawCompletion {
-            status: Some(*status),
-            ..empty
-        },
+            });
+        }
+        Ok(Payload::ObjectParts(found, parts, count)) => {
+            raw.parts_count = Some(count as u32);
+            raw.head = Some(head_object(found));
+            raw.parts = Some(parts.into_iter().map(part_object).collect());
+        }
+        Ok(Payload::Usage(buckets, missing_sets)) => raw.usage = Some(usage_object((buckets, missing_sets))),
+        Ok(Payload::Status(status)) => raw.status = Some(*status),
     }
+    raw
 }
 
 fn part_object(part: PartInfo) -> RawPart {

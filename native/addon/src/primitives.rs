@@ -28,12 +28,8 @@ pub struct UploadPlace {
 
 /// Joins the cluster, for all cores.
 pub async fn join(serving: Serving, cluster: [u8; 16], bootstrap: bool) -> Outcome {
-    serving
-        .storage
-        .join(cluster, bootstrap)
-        .await
-        .map(|()| Payload::Nothing)
-        .map_err(Failure::from)
+    serving.storage.join(cluster, bootstrap).await?;
+    Ok(Payload::Nothing)
 }
 
 /// One packed page of keys.
@@ -54,8 +50,8 @@ pub struct ObjectPlace {
 /// An object's metadata.
 pub async fn head_object(serving: Serving, place: ObjectPlace) -> Outcome {
     let bucket = serving.storage.bucket(&place.bucket).await?;
-    let found = serving.storage.peek(bucket, &place.key, place.version).await;
-    found.map(|info| Payload::Head(found_in(bucket, info))).map_err(Failure::from)
+    let info = serving.storage.peek(bucket, &place.key, place.version).await?;
+    Ok(Payload::Head(found_in(bucket, info)))
 }
 
 /// Adds the version ID for responses, unless the bucket is unversioned.
@@ -67,12 +63,11 @@ fn found_in(bucket: BucketView, info: ObjectInfo) -> Found {
 /// Deletes an object. Without a condition this succeeds too if there is none.
 pub async fn delete_object(serving: Serving, bucket: String, key: Bytes, condition: Condition) -> Outcome {
     let bucket = serving.storage.bucket(&bucket).await?;
-    let target = PutTarget { bucket, key, condition };
-    let deleted = serving.storage.delete(target).await.map(|marker| RawDeletion {
+    let marker = serving.storage.delete(PutTarget { bucket, key, condition }).await?;
+    Ok(Payload::Deleted(RawDeletion {
         is_marker: marker.is_some(),
         version: marker.map(|marker| marker.to_string()),
-    });
-    deleted.map(Payload::Deleted).map_err(Failure::from)
+    }))
 }
 
 /// Fails if the bucket does not exist.
@@ -83,12 +78,8 @@ pub async fn head_bucket(serving: Serving, bucket: String) -> Outcome {
 
 /// Creates a bucket; `PreconditionFailed` if it exists.
 pub async fn create_bucket(serving: Serving, bucket: String) -> Outcome {
-    serving
-        .storage
-        .create_bucket(&bucket)
-        .await
-        .map(|_view| Payload::Nothing)
-        .map_err(Failure::from)
+    serving.storage.create_bucket(&bucket).await?;
+    Ok(Payload::Nothing)
 }
 
 /// Creates a cache bucket; `PreconditionFailed` if the name is taken.
@@ -105,12 +96,7 @@ pub async fn resize_cache(serving: Serving, bucket: String, cache: RawCache) -> 
 
 /// Deletes a bucket; false if it is not empty.
 pub async fn delete_bucket(serving: Serving, bucket: String) -> Outcome {
-    serving
-        .storage
-        .delete_bucket(&bucket)
-        .await
-        .map(Payload::Flag)
-        .map_err(Failure::from)
+    Ok(Payload::Flag(serving.storage.delete_bucket(&bucket).await?))
 }
 
 /// A page of buckets.
@@ -135,10 +121,9 @@ pub async fn read_bucket_settings(serving: Serving, bucket: String, name: String
 
 /// Replaces a setting of a bucket, or removes it if there is no text.
 pub async fn write_bucket_settings(serving: Serving, bucket: String, name: String, text: Option<String>, condition: Condition) -> Outcome {
-    let written = serving
-        .storage
-        .write_bucket_settings(&bucket, &name, text.map(Bytes::from), condition);
-    written.await.map(|()| Payload::Nothing).map_err(Failure::from)
+    let text = text.map(Bytes::from);
+    serving.storage.write_bucket_settings(&bucket, &name, text, condition).await?;
+    Ok(Payload::Nothing)
 }
 
 /// Both lists are key, value, key, value, ...
@@ -160,17 +145,15 @@ pub async fn replace_tags(serving: Serving, place: ObjectPlace, RawTagChange { t
         metadata.set_tags(tags.chunks_exact(2).map(|pair| (pair[0].as_str(), pair[1].as_str())));
         Ok(())
     };
-    let changed = serving.storage.change_metadata(bucket, &place.key, place.version, &change).await;
-    changed.map(|info| Payload::Head(found_in(bucket, info))).map_err(Failure::from)
+    let info = serving.storage.change_metadata(bucket, &place.key, place.version, &change).await?;
+    Ok(Payload::Head(found_in(bucket, info)))
 }
 
 /// An object's metadata and parts.
 pub async fn object_parts(serving: Serving, place: ObjectPlace, range: PartRange) -> Outcome {
     let bucket = serving.storage.bucket(&place.bucket).await?;
-    let found = serving.storage.object_parts(bucket, &place.key, place.version, range).await;
-    found
-        .map(|(info, parts, count)| Payload::ObjectParts(found_in(bucket, info), parts, count))
-        .map_err(Failure::from)
+    let (info, parts, count) = serving.storage.object_parts(bucket, &place.key, place.version, range).await?;
+    Ok(Payload::ObjectParts(found_in(bucket, info), parts, count))
 }
 
 /// Creates a multipart upload with the metadata in `headers`. `checksum`: the requested algorithm and type, as further metadata.
@@ -202,8 +185,8 @@ pub async fn create_upload(
     metadata.pairs.extend(sealing.into_iter().flat_map(|sealing| sealing.pairs));
     let header = |name: &str| Some((name.to_owned(), metadata.get(name)?.to_owned()));
     let encryption = ENCRYPTION_REPLY_HEADERS.into_iter().filter_map(header).collect();
-    let upload = serving.storage.create_upload(bucket, &key, metadata).await;
-    upload.map(|upload| Payload::Upload(upload, encryption)).map_err(Failure::from)
+    let upload = serving.storage.create_upload(bucket, &key, metadata).await?;
+    Ok(Payload::Upload(upload, encryption))
 }
 
 /// One packed page of unfinished uploads.
@@ -216,12 +199,9 @@ pub async fn list_uploads(serving: Serving, query: ListQuery) -> Outcome {
 /// Parts of an open upload.
 pub async fn list_parts(serving: Serving, place: UploadPlace, range: PartRange) -> Outcome {
     let bucket = serving.storage.bucket(&place.bucket).await?;
-    serving
-        .storage
-        .list_parts(bucket, &place.key, place.upload, range)
-        .await
-        .map(Payload::Parts)
-        .map_err(Failure::from)
+    Ok(Payload::Parts(
+        serving.storage.list_parts(bucket, &place.key, place.upload, range).await?,
+    ))
 }
 
 /// The preconditions of CompleteMultipartUpload: on the existing object, and the checksum (header name, value) of the new one.
@@ -240,25 +220,18 @@ pub async fn complete_upload(serving: Serving, place: UploadPlace, parts: Vec<Co
     let lock = serving.storage.lock_of_new(&place.bucket, target.bucket, AskedLock::default());
     let lock = lock.await?;
     let expected = terms.checksum.as_ref().map(|(name, value)| (name.as_str(), value.as_str()));
-    let done = serving
+    let info = serving
         .storage
         .complete_upload_expecting(target, place.upload, &parts, expected, &lock)
-        .await;
+        .await?;
     // As in S3, the response omits the version ID `null`.
-    let found = |info: ObjectInfo| Found {
-        version: (info.version_id != VersionId::Null).then(|| info.version_id.to_string()),
-        info,
-    };
-    done.map(|info| Payload::Head(found(info))).map_err(Failure::from)
+    let version = (info.version_id != VersionId::Null).then(|| info.version_id.to_string());
+    Ok(Payload::Head(Found { info, version }))
 }
 
 /// Aborts an upload.
 pub async fn abort_upload(serving: Serving, place: UploadPlace) -> Outcome {
     let bucket = serving.storage.bucket(&place.bucket).await?;
-    serving
-        .storage
-        .abort_upload(bucket, &place.key, place.upload)
-        .await
-        .map(|()| Payload::Nothing)
-        .map_err(Failure::from)
+    serving.storage.abort_upload(bucket, &place.key, place.upload).await?;
+    Ok(Payload::Nothing)
 }

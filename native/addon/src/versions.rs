@@ -20,8 +20,8 @@ pub async fn read_versioning(serving: Serving, bucket: String) -> Outcome {
 /// Enables or suspends versioning.
 pub async fn write_versioning(serving: Serving, bucket: String, is_enabled: bool) -> Outcome {
     let versioning = if is_enabled { Versioning::Enabled } else { Versioning::Suspended };
-    let written = serving.storage.set_versioning(&bucket, versioning).await;
-    written.map(|()| Payload::Nothing).map_err(Failure::from)
+    serving.storage.set_versioning(&bucket, versioning).await?;
+    Ok(Payload::Nothing)
 }
 
 /// Removes one version of an object permanently.
@@ -35,12 +35,11 @@ pub async fn delete_version(serving: Serving, place: ObjectPlace, bypasses_gover
     let removed = serving
         .storage
         .delete_version(bucket, &place.key, version, bypasses_governance)
-        .await;
-    let deleted = removed.map(|removed| RawDeletion {
+        .await?;
+    Ok(Payload::Deleted(RawDeletion {
         is_marker: removed.is_some_and(|removed| removed.was_marker),
         version: None,
-    });
-    deleted.map(Payload::Deleted).map_err(Failure::from)
+    }))
 }
 
 /// One packed page of versions. `version`: the one of the key `after` that the last page ended with.
@@ -51,8 +50,8 @@ pub async fn list_versions(serving: Serving, ListQuery { bucket, listing }: List
         version,
     };
     let names = (&listing.prefix, &listing.delimiter[..]);
-    let page = serving.storage.list_versions(bucket, names, &after, listing.limit).await;
-    page.map(|page| Payload::Page(pack_versions(page))).map_err(Failure::from)
+    let page = serving.storage.list_versions(bucket, names, &after, listing.limit).await?;
+    Ok(Payload::Page(pack_versions(page)))
 }
 
 /// One packed page of what is left of a lost set. The query's prefix and delimiter are ignored.
@@ -81,8 +80,8 @@ pub struct RawLockChange {
 
 /// Enables Object Lock, which is irreversible, with the default retention in `text`.
 pub async fn write_object_lock(serving: Serving, bucket: String, text: String) -> Outcome {
-    let written = serving.storage.write_object_lock(&bucket, text.into()).await;
-    written.map(|()| Payload::Nothing).map_err(Failure::from)
+    serving.storage.write_object_lock(&bucket, text.into()).await?;
+    Ok(Payload::Nothing)
 }
 
 /// Changes the lock of a version, if its current retention allows that.
@@ -95,8 +94,8 @@ pub async fn change_lock(serving: Serving, place: ObjectPlace, change: RawLockCh
         },
     };
     let bucket = serving.storage.bucket(&place.bucket).await?;
-    let changed = serving.storage.change_lock(bucket, &place.key, place.version, change).await;
-    changed.map(|_info| Payload::Nothing).map_err(Failure::from)
+    serving.storage.change_lock(bucket, &place.key, place.version, change).await?;
+    Ok(Payload::Nothing)
 }
 
 fn read_retention(retention: &[String]) -> Result<Option<Retention>, Failure> {
