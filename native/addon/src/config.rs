@@ -8,9 +8,10 @@ pub mod rebalance;
 use crate::certificates::{PeerTlsConfig, S3TlsConfig, plan_tls};
 use crate::config::layout::LayoutConfig;
 use crate::config::rebalance::{RebalanceConfig, plan_placements, plan_rebalance};
-use crate::hex::{from_hex, hex16};
+use crate::hex::hex16;
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
+use openlake_checksum::vec_from_hex;
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
 use openlake_node::{DrivePlan, IoEngine, MemoryShares, NodePlan, NodeSettings, Rdma, RdmaLinks, RdmaOptions, choose_cores};
 use openlake_peer::{ClusterLayout, IncarnationMap, NodeAddress, SetLayout, SlotId, SlotPlace, WriteOff};
@@ -239,7 +240,7 @@ pub fn plan_incarnations(config: &LayoutConfig) -> IncarnationMap {
 /// Reads the secrets that nodes share.
 pub fn decode_secrets(secrets: &[String]) -> Result<Vec<Vec<u8>>, String> {
     let decoded = secrets.iter().enumerate().map(|(index, text)| {
-        from_hex(text).ok_or_else(|| {
+        vec_from_hex(text).ok_or_else(|| {
             format!(
                 "peerSecrets[{index}] has {} characters, expected an even number of hex digits",
                 text.len()

@@ -1,6 +1,6 @@
 //! The requests, call results and arguments that are exchanged with JavaScript, and their conversions.
 
-use crate::hex::{hex16, to_hex};
+use crate::hex::hex16;
 use crate::message::{RawMessage, flatten, message_object};
 use crate::primitives::{CompleteTerms, ListQuery};
 use crate::queue::{Batch, Completed, Found, Notice, Payload, RawDeletion};
@@ -8,7 +8,7 @@ use crate::status::EngineStatus;
 use crate::usage::{Usage, usage_object};
 use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
-use openlake_checksum::{Algorithm, base64};
+use openlake_checksum::{Algorithm, base64, hex};
 use openlake_http::ControlReply;
 use openlake_object::{BucketQuery, CompletePart, Condition, Listing, PartInfo, PartRange};
 
@@ -165,12 +165,12 @@ fn completion_object(completed: Completed) -> RawCompletion {
         Ok(Payload::Deleted(deletion)) => raw.deleted = Some(deletion),
         Ok(Payload::Versioning(state)) => raw.versioning = state.map(str::to_owned),
         Ok(Payload::Upload(id, encryption)) => {
-            raw.upload = Some(to_hex(&id));
+            raw.upload = Some(hex(&id));
             raw.encryption = Some(flatten(encryption));
         }
         Ok(Payload::Settings(settings)) => {
             raw.settings = Some(RawSettings {
-                etag: to_hex(&settings.etag),
+                etag: hex(&settings.etag),
                 text: settings.text,
             });
         }
@@ -213,8 +213,8 @@ fn part_object(part: PartInfo) -> RawPart {
 
 fn etag_text(etag: &[u8; 16], parts: u16) -> String {
     match parts {
-        0 => to_hex(etag),
-        parts => format!("{}-{parts}", to_hex(etag)),
+        0 => hex(etag),
+        parts => format!("{}-{parts}", hex(etag)),
     }
 }
 

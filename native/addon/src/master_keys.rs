@@ -1,7 +1,7 @@
 //! Master keys of encryption at rest, as JavaScript sends them.
 
-use crate::hex::from_hex;
 use napi_derive::napi;
+use openlake_checksum::from_hex;
 use openlake_object::MasterKey;
 
 /// A key that wraps the data keys of objects.
@@ -15,7 +15,7 @@ pub struct MasterKeyConfig {
 /// The first key encrypts new objects. An error names the key by its ID and never shows the secret.
 pub fn plan_master_keys(keys: &[MasterKeyConfig]) -> Result<Vec<MasterKey>, String> {
     let planned = keys.iter().map(|MasterKeyConfig { id, secret }| {
-        let bytes = from_hex(secret).and_then(|bytes| bytes.try_into().ok());
+        let bytes = from_hex(secret);
         let secret = bytes.ok_or_else(|| format!("masterKeys: '{id}' has {} characters, expected 64 hex digits", secret.len()))?;
         Ok(MasterKey { id: id.clone(), secret })
     });

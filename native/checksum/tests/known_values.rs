@@ -1,13 +1,9 @@
 //! Checksums and digests have the values that their standards and S3 publish.
 
-use openlake_checksum::{Algorithm, Crc32, Crc32c, Crc64, Hasher, Kernel, crc64, crc64_seeded, md5, sha1, sha256};
+use openlake_checksum::{Algorithm, Crc32, Crc32c, Crc64, Hasher, Kernel, crc64, crc64_seeded, hex, md5, sha1, sha256};
 use proptest::prelude::*;
 
 const CHECK: &[u8] = b"123456789";
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
 
 #[test]
 fn crcs_have_their_published_check_values_with_every_kernel() {

@@ -1,6 +1,6 @@
 //! Signs requests as a client does (AWS Signature Version 4, in headers).
 
-use openlake_checksum::sha256;
+use openlake_checksum::{hex, sha256};
 
 /// The chunk size of the AWS documentation and the Go SDKs.
 const CHUNK_BYTES: usize = 64 * 1024;
@@ -34,15 +34,6 @@ pub struct Signed {
     pub authorization: String,
     scope: String,
     signature: String,
-}
-
-/// Lower-case hexadecimal.
-fn hex(bytes: &[u8]) -> String {
-    bytes
-        .iter()
-        .flat_map(|byte| [byte >> 4, byte & 15])
-        .map(|digit| char::from_digit(u32::from(digit), 16).unwrap_or('0'))
-        .collect()
 }
 
 /// SHA-256 in hexadecimal.

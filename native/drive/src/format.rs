@@ -24,7 +24,6 @@ pub(crate) use fields::{FieldReader, FieldWriter};
 pub(crate) use freed_page::FreedPage;
 pub(crate) use geometry::Geometry;
 pub use identity::Identity;
-pub(crate) use identity::hexadecimal;
 pub(crate) use log_end::LogEnd;
 pub(crate) use log_record::LogRecord;
 pub(crate) use manifest::{LogSegmentImage, Manifest, ManifestRun};

@@ -1,7 +1,7 @@
 //! The progress of rebalancing, for JavaScript.
 
-use crate::hex::to_hex;
 use napi_derive::napi;
+use openlake_checksum::hex;
 use openlake_drive::{Key, Space};
 use openlake_object::RebalanceStatus;
 
@@ -71,7 +71,7 @@ fn stuck_object((key, reason): (Key, String)) -> StuckKey {
     };
     StuckKey {
         bucket: format!("{:016x}", key.bucket),
-        name: to_hex(&key.name),
+        name: hex(&key.name),
         kind: kind.to_owned(),
         reason,
     }

@@ -1,9 +1,9 @@
 //! Tools for a drive that no node has open: inspect it, verify it, rebuild its index.
 
-use crate::hex::to_hex;
 use crate::tools::runtime::{Blocking, on_drive};
 use napi::bindgen_prelude::{AsyncTask, Buffer};
 use napi_derive::napi;
+use openlake_checksum::hex;
 use openlake_drive::offline::{Inspection, inspect, read_layout, rebuild_at_start, rebuild_index, verify};
 use openlake_drive::{Ballot, DriveState};
 use std::path::Path;
@@ -175,8 +175,8 @@ fn inspection_object(found: Inspection) -> DriveInspection {
         extents: run.extents,
     });
     DriveInspection {
-        cluster: to_hex(&found.identity.cluster),
-        drive: to_hex(&found.identity.drive),
+        cluster: hex(&found.identity.cluster),
+        drive: hex(&found.identity.drive),
         set: found.identity.set,
         slot: found.identity.slot,
         generation: found.identity.generation,

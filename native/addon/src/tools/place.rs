@@ -1,9 +1,9 @@
 //! Tools for a path that may hold a drive: identify it, repair its superblocks, wipe it.
 
-use crate::hex::to_hex;
 use crate::tools::runtime::{Blocking, on_drive};
 use napi::bindgen_prelude::AsyncTask;
 use napi_derive::napi;
+use openlake_checksum::hex;
 use openlake_drive::offline::{Identified, identify, repair, wipe};
 use std::path::Path;
 
@@ -57,8 +57,8 @@ fn place_object(found: Identified) -> DrivePlace {
     match found {
         Identified::Drive { identity, damage } => DrivePlace {
             identity: Some(PlaceIdentity {
-                cluster: to_hex(&identity.cluster),
-                drive: to_hex(&identity.drive),
+                cluster: hex(&identity.cluster),
+                drive: hex(&identity.drive),
                 set: identity.set,
                 slot: identity.slot,
                 generation: identity.generation,

@@ -3,8 +3,9 @@
 use crate::device::location::Location;
 use crate::device::opening::opening;
 use crate::device::options::{Adoption, DriveOptions};
-use crate::format::{Superblock, hexadecimal};
+use crate::format::Superblock;
 use crate::health::state::OpenError;
+use openlake_checksum::hex;
 
 /// Finds and validates the superblock, and repairs copies that differ, together with anything else that was lost there.
 pub(crate) async fn own_superblock(location: &Location, options: &DriveOptions) -> Result<Superblock, OpenError> {
@@ -14,7 +15,7 @@ pub(crate) async fn own_superblock(location: &Location, options: &DriveOptions) 
     let mut superblock = found.superblock.clone();
     let identity = &superblock.identity;
     if identity.cluster != options.cluster {
-        let (own, wanted) = (hexadecimal(&identity.cluster), hexadecimal(&options.cluster));
+        let (own, wanted) = (hex(&identity.cluster), hex(&options.cluster));
         return Err(OpenError::Foreign(format!(
             "{} belongs to cluster {own}, this is cluster {wanted}",
             path.display()

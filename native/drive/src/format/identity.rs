@@ -10,8 +10,3 @@ pub struct Identity {
     pub generation: u32,
     pub set_epoch: u32,
 }
-
-/// Bytes as people see them.
-pub(crate) fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}

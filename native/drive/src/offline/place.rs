@@ -3,8 +3,9 @@
 use crate::device::location::Location;
 use crate::device::opening::{Contents, opening};
 use crate::device::remains::Remains;
-use crate::format::{Identity, Superblock, hexadecimal};
+use crate::format::{Identity, Superblock};
 use crate::health::state::OpenError;
+use openlake_checksum::hex;
 use openlake_io::Runtime;
 use std::path::Path;
 
@@ -59,7 +60,7 @@ pub async fn wipe(runtime: &Runtime, path: &Path, confirmed: Option<&str>) -> Re
     let location = Location::hold(runtime, path).await?;
     let found = evaluate(&location).await?;
     let id = match &found {
-        Identified::Drive { identity, .. } => Some(hexadecimal(&identity.drive)),
+        Identified::Drive { identity, .. } => Some(hex(&identity.drive)),
         Identified::LostDrive => Some(UNKNOWN_DRIVE.to_owned()),
         Identified::Other(_) | Identified::Blank => None,
     };
@@ -67,7 +68,7 @@ pub async fn wipe(runtime: &Runtime, path: &Path, confirmed: Option<&str>) -> Re
         let whose = match &found {
             Identified::Drive { identity, .. } => format!(
                 "it contains drive {id} of cluster {}, set {} slot {}",
-                hexadecimal(&identity.cluster),
+                hex(&identity.cluster),
                 identity.set,
                 identity.slot
             ),

@@ -2,11 +2,11 @@
 
 use crate::fault::{fault, is_absent};
 use crate::shared::Shared;
-use crate::uploads::upload::{Upload, find_upload, from_hex, to_hex};
+use crate::uploads::upload::{Upload, find_upload};
 use crate::write::staged::Staged;
 use crate::write::staged::receive;
 use bytes::Bytes;
-use openlake_checksum::Algorithm;
+use openlake_checksum::{Algorithm, from_hex, hex, vec_from_hex};
 use openlake_drive::Ballot;
 use openlake_object::{
     Body, ChecksumKind, Metadata, ObjectInfo, PartChecksum, PartInfo, PartList, PartRange, STORAGE_CLASS, StoreError, VersionId,
@@ -140,18 +140,17 @@ impl Upload {
 }
 
 fn file_name(number: u16, etag: [u8; 16], checksum: Option<&PartChecksum>) -> Vec<u8> {
-    let checksum = checksum.map(|(algorithm, value)| format!("-{}-{}", algorithm.name(), to_hex(value)));
-    format!("{number:05}-{}{}", to_hex(&etag), checksum.unwrap_or_default()).into_bytes()
+    let checksum = checksum.map(|(algorithm, value)| format!("-{}-{}", algorithm.name(), hex(value)));
+    format!("{number:05}-{}{}", hex(&etag), checksum.unwrap_or_default()).into_bytes()
 }
 
 fn read_name(name: &[u8]) -> Option<(u16, [u8; 16], Option<PartChecksum>)> {
     let mut fields = std::str::from_utf8(name).ok()?.split('-');
-    let (number, etag) = (fields.next()?.parse().ok()?, from_hex(fields.next()?.as_bytes())?);
-    let checksum = fields.next().zip(fields.next()).and_then(|(algorithm, value)| {
-        let digits = value.as_bytes().chunks(2).map(|pair| std::str::from_utf8(pair).ok());
-        let value = digits.map(|pair| u8::from_str_radix(pair?, 16).ok()).collect::<Option<_>>()?;
-        Some((Algorithm::from_header(algorithm)?, value))
-    });
+    let (number, etag) = (fields.next()?.parse().ok()?, from_hex(fields.next()?)?);
+    let checksum = fields
+        .next()
+        .and_then(Algorithm::from_header)
+        .zip(fields.next().and_then(vec_from_hex));
     Some((number, etag, checksum))
 }
 

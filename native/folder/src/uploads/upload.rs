@@ -5,6 +5,7 @@ use crate::name::Place;
 use crate::shared::Shared;
 use crate::write::staged::{stage, staging};
 use bytes::Bytes;
+use openlake_checksum::{from_hex, hex};
 use openlake_io::Entry;
 use openlake_object::{Metadata, StoreError};
 use std::sync::atomic::Ordering;
@@ -57,9 +58,7 @@ pub(crate) fn find_upload(shared: &Shared, key: &[u8], upload: [u8; 16]) -> Resu
 pub(crate) fn uploads(shared: &Shared) -> Result<Vec<([u8; 16], Upload)>, StoreError> {
     let Some(staging) = staging(shared)? else { return Ok(Vec::new()) };
     let mut ids = Vec::new();
-    staging
-        .each_name(|name, _| ids.extend(name.strip_prefix(FOLDER_PREFIX).and_then(from_hex)))
-        .map_err(fault)?;
+    staging.each_name(|name, _| ids.extend(id_of(name))).map_err(fault)?;
     let opened = ids
         .into_iter()
         .map(|id| Ok(open(&staging, &folder_name(id))?.map(|upload| (id, upload))));
@@ -106,15 +105,9 @@ fn open(staging: &Entry, name: &[u8]) -> Result<Option<Upload>, StoreError> {
 }
 
 fn folder_name(upload: [u8; 16]) -> Vec<u8> {
-    [FOLDER_PREFIX, to_hex(&upload).as_bytes()].concat()
+    [FOLDER_PREFIX, hex(&upload).as_bytes()].concat()
 }
 
-pub(crate) fn to_hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-/// 16 bytes of such a text.
-pub(crate) fn from_hex(text: &[u8]) -> Option<[u8; 16]> {
-    let text = std::str::from_utf8(text).ok().filter(|text| text.len() == 32)?;
-    u128::from_str_radix(text, 16).ok().map(u128::to_be_bytes)
+fn id_of(folder_name: &[u8]) -> Option<[u8; 16]> {
+    from_hex(str::from_utf8(folder_name.strip_prefix(FOLDER_PREFIX)?).ok()?)
 }

@@ -1,46 +1,13 @@
 //! Hex, base64 and percent encoding.
 
 pub(crate) use openlake_checksum::base64::{decode as from_base64, encode as base64};
-
-/// The lower-case hex digits of a byte.
-pub(crate) fn hex_pair(byte: u8) -> [u8; 2] {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    [DIGITS[usize::from(byte >> 4)], DIGITS[usize::from(byte & 15)]]
-}
+pub(crate) use openlake_checksum::{from_hex, hex, hex_digit, hex_pair};
 
 /// Lower-case hex of a SHA-256 or a signature.
 pub(crate) fn hex_of_hash(hash: &[u8; 32]) -> [u8; 64] {
     let mut digits = [0; 64];
     digits.copy_from_slice(hash.map(hex_pair).as_flattened());
     digits
-}
-
-/// Lower-case hex of `bytes`.
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.iter().copied().flat_map(hex_pair).collect()).unwrap_or_default()
-}
-
-/// The value of one hex digit of either case.
-pub(crate) fn hex_digit(byte: u8) -> Option<u8> {
-    match byte {
-        b'0'..=b'9' => Some(byte - b'0'),
-        b'a'..=b'f' => Some(byte - b'a' + 10),
-        b'A'..=b'F' => Some(byte - b'A' + 10),
-        _ => None,
-    }
-}
-
-/// Exactly `N` bytes from `2 N` hex digits of either case.
-pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
-    let mut bytes = [0; N];
-    let digits = text.as_bytes();
-    if digits.len() != 2 * N {
-        return None;
-    }
-    for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-        *byte = hex_digit(*pair.first()?)? << 4 | hex_digit(*pair.last()?)?;
-    }
-    Some(bytes)
 }
 
 /// Decodes `%XX` (RFC 3986 section 2.1) and leaves `+` as it is. `None` if a `%` is not followed by two hex digits.

@@ -2,6 +2,7 @@
 
 use crate::certificate::NAME;
 use bytes::{Bytes, BytesMut};
+pub use openlake_checksum::hex;
 use openlake_checksum::sha256::{digest, hmac};
 use openlake_io::{AlignedBuffer, Runtime, Socket};
 use openlake_tls::{Room, Session};
@@ -14,10 +15,6 @@ use std::time::Duration;
 pub const ACCESS_KEY: &str = "test-key";
 pub const SECRET_KEY: &str = "test-secret";
 pub const REGION: &str = "us-east-1";
-
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
 
 /// The signing key of a day.
 #[derive(Clone)]

@@ -5,7 +5,7 @@
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::error::StoreError;
-use crate::metadata::{hex, value_of, with_pairs};
+use crate::metadata::{value_of, with_pairs};
 use crate::read::locate::head;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -13,6 +13,7 @@ use crate::set::routing::Routing;
 use crate::write::put::put_payload;
 use bytes::Bytes;
 use futures_util::future::join_all;
+use openlake_checksum::{hex, vec_from_hex};
 use openlake_drive::{HandoffState, handoff_key};
 use std::rc::Rc;
 
@@ -88,7 +89,5 @@ fn record(coordinator: &Rc<Coordinator>, set: u32) -> Result<Rc<Operation>, Stor
 }
 
 fn decode(text: &str) -> Option<HandoffState> {
-    let byte_at = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
-    let bytes: Option<Vec<u8>> = (0..text.len()).step_by(2).map(byte_at).collect();
-    HandoffState::decode(&bytes?)
+    HandoffState::decode(&vec_from_hex(text)?)
 }

@@ -8,10 +8,11 @@ use crate::cluster::node_state::NodeState;
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::error::StoreError;
-use crate::metadata::{Metadata, hex, unhex};
+use crate::metadata::{Metadata, unhex};
 use crate::set::coordinator::Coordinator;
 use crate::write::put::put_payload;
 use bytes::Bytes;
+use openlake_checksum::hex;
 use openlake_peer::{ClusterLayout, SlotId};
 use std::rc::Rc;
 

@@ -12,8 +12,9 @@
 //! ```
 //! A tombstone with the pair is a delete marker. Without it, the key has no object and no versions.
 
-use crate::metadata::{STORED_MS, hex, pairs_of, unhex, value_of, with_pairs};
+use crate::metadata::{STORED_MS, pairs_of, unhex, value_of, with_pairs};
 use bytes::Bytes;
+use openlake_checksum::hex;
 use openlake_drive::{Ballot, Head, Kind, RESTORED_MARK};
 use std::fmt;
 use std::str::FromStr;

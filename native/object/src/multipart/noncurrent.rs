@@ -2,14 +2,15 @@
 
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
+use crate::metadata::value_of;
 use crate::metadata::version_id::VersionId;
-use crate::metadata::{hex, value_of};
 use crate::multipart::manifest::read_manifest;
 use crate::multipart::upload::UploadId;
 use crate::read::locate::{Need, locate};
 use crate::read::version::ReadError;
 use crate::set::noncurrent_key::{noncurrent_key, noncurrent_prefix};
 use crate::set::operation::Operation;
+use openlake_checksum::hex;
 use openlake_drive::{Ballot, Head, Key, Space};
 use std::rc::Rc;
 

@@ -19,13 +19,14 @@ use crate::commit::label::Label;
 use crate::commit::rules::{Bounds, Permit, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;
-use crate::metadata::{Metadata, hex, unhex};
+use crate::metadata::{Metadata, unhex};
 use crate::multipart::manifest::{Manifest, read_manifest};
 use crate::read::locate::{Need, head, locate};
 use crate::read::version::ReadError;
 use crate::set::operation::Operation;
 use crate::write::put::put_payload_under;
 use bytes::Bytes;
+use openlake_checksum::hex;
 use openlake_drive::{Ballot, Head, WriteId};
 use std::rc::Rc;
 

@@ -4,6 +4,7 @@ use super::proof::{Side, equal};
 use super::versions::advice;
 use super::{Confirm, Credentials, Hello, KnownBoots, Welcome, key_id, prove};
 use crate::tls::{Channel, PeerTls};
+use openlake_checksum::hex;
 
 const WRONG_PROOF: &str = "wrong secret: the peer's proof is invalid";
 
@@ -159,8 +160,4 @@ fn same_layout(me: &Credentials, claim: Claim, epoch: u32, hash: &[u8; 16]) -> R
         return Err(describe(me, claim, &why));
     }
     Ok(())
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

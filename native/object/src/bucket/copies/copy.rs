@@ -2,8 +2,9 @@
 //! hex digits. `removed-at` takes its place if the record was removed: a tombstone could not keep a late writer from restoring the copy.
 
 use crate::commit::label::Label;
-use crate::metadata::{Metadata, hex, unhex, value_of, with_pairs};
+use crate::metadata::{Metadata, unhex, value_of, with_pairs};
 use bytes::Bytes;
+use openlake_checksum::hex;
 use openlake_drive::{Ballot, Head};
 
 const COPY_OF: &str = "copy-of";
