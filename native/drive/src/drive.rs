@@ -14,7 +14,7 @@ use crate::health::state::{DriveState, OpenError};
 use crate::parts::Parts;
 use crate::parts::memory::DriveMemory;
 use crate::parts::status::Over;
-use crate::protocol::{Ballot, CacheUsage, Key};
+use crate::protocol::{Answer, Ballot, CacheUsage, Key};
 use crate::recovery::open::{Handover, open};
 use futures_util::future::LocalBoxFuture;
 use openlake_io::{DurabilityClass, Runtime, StorageInfo};
@@ -122,6 +122,13 @@ impl Drive {
     }
     pub(crate) fn refuse_unless_serving(&self) -> Result<(), String> {
         self.handle.parts.rebuilding.reason().map_or(Ok(()), Err)
+    }
+    /// Runs `work`, unless the drive does not serve yet.
+    fn if_serving<'a, T>(&'a self, work: impl Future<Output = Result<T, Answer>> + 'a) -> LocalBoxFuture<'a, Result<T, Answer>> {
+        Box::pin(async move {
+            self.refuse_unless_serving().map_err(Answer::Failed)?;
+            work.await
+        })
     }
     pub(crate) fn parts(&self) -> &Rc<Parts> {
         &self.handle.parts

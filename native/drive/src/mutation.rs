@@ -1,9 +1,23 @@
 //! Mutations: rules left out on purpose, to prove that the simulation detects it. Product builds lack the feature `mutations`; there
 //! `is_on` is constant.
 
-/// A known way to get the protocol, or a drive's log and index, wrong.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mutation {
+/// Declares the enum together with the list of its variants, which then cannot miss one.
+macro_rules! mutations {
+    ($($(#[$doc:meta])* $name:ident,)*) => {
+        /// A known way to get the protocol, or a drive's log and index, wrong.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Mutation {
+            $($(#[$doc])* $name,)*
+        }
+
+        impl Mutation {
+            /// All of them.
+            pub const ALL: &[Mutation] = &[$(Mutation::$name),*];
+        }
+    };
+}
+
+mutations! {
     /// A reader returns what may be complete without completing it.
     NoWriteBack,
     /// A refused write is proposed again with a higher clock, without looking.
@@ -154,110 +168,6 @@ pub enum Mutation {
     CacheHomeUnconfirmed,
     /// The read of the cache record and the requests to the home do not carry the client's terms.
     CacheUnfenced,
-}
-
-impl Mutation {
-    /// All of them.
-    pub const ALL: [Mutation; 75] = [
-        Mutation::NoWriteBack,
-        Mutation::BlindRetry,
-        Mutation::EarlySuccess,
-        Mutation::ConditionOnRead,
-        Mutation::EarlyDiscard,
-        Mutation::VolatilePromise,
-        Mutation::PublishBeforeFlush,
-        Mutation::EarlyAcknowledge,
-        Mutation::BlindFilter,
-        Mutation::EvictDirty,
-        Mutation::FreezeWithoutCopy,
-        Mutation::MoveOverNewer,
-        Mutation::LeaseIgnored,
-        Mutation::TombstoneDroppedEarly,
-        Mutation::EarlyRoot,
-        Mutation::CheckpointAhead,
-        Mutation::EarlyReuse,
-        Mutation::AcknowledgeOutOfOrder,
-        Mutation::StaleGeneration,
-        Mutation::TombstoneNotMoved,
-        Mutation::EarlyRelease,
-        Mutation::LazyRoot,
-        Mutation::BackwardMerge,
-        Mutation::ForgottenComplete,
-        Mutation::BlankCounts,
-        Mutation::BlankWithoutMinBallot,
-        Mutation::HealWithoutBarrier,
-        Mutation::HealBeforeAdoption,
-        Mutation::HealByForce,
-        Mutation::CursorAhead,
-        Mutation::AdoptUnseen,
-        Mutation::ServeUnasked,
-        Mutation::HeldFromStage,
-        Mutation::EndForgotten,
-        Mutation::SettingNotApplied,
-        Mutation::DeletedForgotten,
-        Mutation::PartsForgotten,
-        Mutation::PartsOfUnfinished,
-        Mutation::PartUnderComplete,
-        Mutation::LostGrant,
-        Mutation::LeakedGrant,
-        Mutation::RegionKept,
-        Mutation::LeaseFromArrival,
-        Mutation::DisconnectIgnored,
-        Mutation::RemovalOnRead,
-        Mutation::PreservedUnchecked,
-        Mutation::AdoptUnfenced,
-        Mutation::SealAdmitsReads,
-        Mutation::SourceCollects,
-        Mutation::AnyEpoch,
-        Mutation::PurgesSealed,
-        Mutation::BlankServes,
-        Mutation::ListKeepsPage,
-        Mutation::ListUnfiltered,
-        Mutation::SweepUnfiltered,
-        Mutation::RelativesStay,
-        Mutation::TombstonesStay,
-        Mutation::ReadBeforePrepare,
-        Mutation::HandoffWithoutCondition,
-        Mutation::ReturnBeforePurge,
-        Mutation::BaseOfTarget,
-        Mutation::TargetsNotReloaded,
-        Mutation::HealUnshared,
-        Mutation::MoveUnshared,
-        Mutation::LostBlocksMove,
-        Mutation::SharedUncompared,
-        Mutation::CacheKeepsGeneration,
-        Mutation::CacheIgnoresBase,
-        Mutation::CacheDeclineKeeps,
-        Mutation::CacheNotPurged,
-        Mutation::CacheWriteIgnored,
-        Mutation::CacheNotClosed,
-        Mutation::CacheRecordKept,
-        Mutation::CacheHomeUnconfirmed,
-        Mutation::CacheUnfenced,
-    ];
-    /// Those of a single drive.
-    pub const OF_DRIVE: [Mutation; 20] = [
-        Mutation::EarlyDiscard,
-        Mutation::VolatilePromise,
-        Mutation::PublishBeforeFlush,
-        Mutation::EarlyAcknowledge,
-        Mutation::BlindFilter,
-        Mutation::EvictDirty,
-        Mutation::FreezeWithoutCopy,
-        Mutation::MoveOverNewer,
-        Mutation::LeaseIgnored,
-        Mutation::TombstoneDroppedEarly,
-        Mutation::EarlyRoot,
-        Mutation::CheckpointAhead,
-        Mutation::EarlyReuse,
-        Mutation::AcknowledgeOutOfOrder,
-        Mutation::StaleGeneration,
-        Mutation::TombstoneNotMoved,
-        Mutation::EarlyRelease,
-        Mutation::LazyRoot,
-        Mutation::BackwardMerge,
-        Mutation::HeldFromStage,
-    ];
 }
 
 #[cfg(feature = "mutations")]

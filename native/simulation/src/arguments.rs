@@ -117,7 +117,8 @@ fn parse_theme(text: &str) -> Result<Theme, String> {
 fn parse_bug(text: &str) -> Result<Mutation, String> {
     let known = || format!("--mutation needs one of {:?}, not '{text}'", Mutation::ALL);
     Mutation::ALL
-        .into_iter()
+        .iter()
+        .copied()
         .find(|mutation| format!("{mutation:?}") == text)
         .ok_or_else(known)
 }

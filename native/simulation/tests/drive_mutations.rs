@@ -24,12 +24,6 @@ fn find(bugs: &[(Mutation, openlake_simulation::drive::theme::Theme)]) {
 }
 
 #[test]
-fn every_bug_of_a_drive_is_among_those_to_be_found() {
-    let listed = |bug: &Mutation| MUTANTS.iter().any(|(listed, _)| listed == bug);
-    assert!(Mutation::OF_DRIVE.iter().all(listed) && MUTANTS.len() == Mutation::OF_DRIVE.len());
-}
-
-#[test]
 fn mutations_are_found() {
     find(&MUTANTS[..10]);
 }

@@ -23,10 +23,7 @@ impl Drive {
     }
     /// Before [`Drive::adopt`]: durably serves only handoff records and requests about no key, until [`Drive::learn_handoff`].
     pub fn forget_handoff(&self) -> LocalBoxFuture<'_, Result<(), Answer>> {
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().handoff.forget().await
-        })
+        self.if_serving(self.parts().handoff.forget())
     }
     /// Takes the result of a quorum read that its own healer began after the adoption. `None`: there is no record.
     pub fn learn_handoff(&self, state: Option<HandoffState>) -> LocalBoxFuture<'_, Result<(), Answer>> {

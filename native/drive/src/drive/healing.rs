@@ -28,10 +28,7 @@ impl Drive {
     }
     /// Begins the service of a blank drive.
     pub fn adopt(&self, min_ballot: Ballot, generation: u32) -> LocalBoxFuture<'_, Result<(), Answer>> {
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().ownership.adopt(min_ballot, generation).await
-        })
+        self.if_serving(self.parts().ownership.adopt(min_ballot, generation))
     }
     /// Forgets what was staged of a shard. Unlike after `Unstage`, it may be staged again at once.
     pub fn discard_staged(&self, write_id: WriteId) {
@@ -77,17 +74,11 @@ impl Drive {
     }
     /// All keys of a backfilling drive below `cursor` were filled.
     pub fn note_healed(&self, cursor: Key) -> LocalBoxFuture<'_, Result<(), Answer>> {
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().acceptor.note_healed(cursor).await
-        })
+        self.if_serving(self.parts().acceptor.note_healed(cursor))
     }
     /// All keys of a backfilling drive were filled.
     pub fn end_healing(&self) -> LocalBoxFuture<'_, Result<(), Answer>> {
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().acceptor.end_healing().await
-        })
+        self.if_serving(self.parts().acceptor.end_healing())
     }
     /// What [`Drive::store_scrub_progress`] stored last, also before a restart.
     pub fn scrub_progress(&self) -> LocalBoxFuture<'_, Result<Option<ScrubProgress>, Answer>> {
@@ -102,10 +93,7 @@ impl Drive {
     /// Stores the scrub's schedule and position durably.
     pub fn store_scrub_progress(&self, progress: &ScrubProgress) -> LocalBoxFuture<'_, Result<(), Answer>> {
         let bytes = progress.encode();
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().acceptor.keep_local(ScrubProgress::key(), bytes).await
-        })
+        self.if_serving(self.parts().acceptor.keep_local(ScrubProgress::key(), bytes))
     }
     /// Takes up to `limit` keys that this drive missed, according to hints.
     pub fn take_missed(&self, limit: usize) -> Vec<Key> {
@@ -162,16 +150,10 @@ impl Drive {
     }
     /// Notes such keys, durably, in at most `most_pages` records. False: there was no room for some of them.
     pub fn note_unrecoverable(&self, found: Vec<(Key, Ballot)>, most_pages: usize) -> LocalBoxFuture<'_, Result<bool, Answer>> {
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().acceptor.note_unrecoverable(found, most_pages).await
-        })
+        self.if_serving(self.parts().acceptor.note_unrecoverable(found, most_pages))
     }
     /// These keys are sound again, or gone.
     pub fn forget_unrecoverable<'a>(&'a self, repaired: &'a [Key]) -> LocalBoxFuture<'a, Result<(), Answer>> {
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().acceptor.forget_unrecoverable(repaired).await
-        })
+        self.if_serving(self.parts().acceptor.forget_unrecoverable(repaired))
     }
 }

@@ -37,10 +37,7 @@ impl Drive {
     }
     /// Durably records what other drives know of the slot owners.
     pub fn learn_slot_owners<'a>(&'a self, round: Ballot, owners: &'a [SlotOwner]) -> LocalBoxFuture<'a, Result<(), Answer>> {
-        Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().ownership.learn_slot_owners(round, owners).await
-        })
+        self.if_serving(self.parts().ownership.learn_slot_owners(round, owners))
     }
     /// The layout record; `None` if it has none.
     pub fn read_layout(&self) -> LocalBoxFuture<'_, Result<Option<Bytes>, String>> {

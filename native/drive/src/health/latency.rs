@@ -2,7 +2,6 @@
 
 use crate::health::counter::Counter;
 use openlake_io::Instant;
-use std::time::Duration;
 
 /// Buckets; the first ends at 16 us, each next at twice that, the last takes all the rest.
 pub const LATENCY_BUCKETS: usize = 20;
@@ -53,20 +52,6 @@ impl LatencySnapshot {
             total_us: self.total_us.wrapping_sub(earlier.total_us),
         }
     }
-    /// Operations.
-    pub fn count(&self) -> u64 {
-        self.buckets.iter().sum()
-    }
-    /// The upper bound of the `quantile` (0 to 1); `None` without samples.
-    pub fn quantile(&self, quantile: f64) -> Option<Duration> {
-        let wanted = (self.count() as f64 * quantile).ceil() as u64;
-        let mut seen = 0;
-        let bucket = self.buckets.iter().position(|count| {
-            seen += count;
-            seen >= wanted && seen > 0
-        })?;
-        Some(Duration::from_micros(FIRST_BOUND_US << bucket))
-    }
 }
 
 #[cfg(test)]
@@ -82,8 +67,6 @@ mod tests {
         let snapshot = latency.snapshot();
         assert_eq!(snapshot.buckets[..3], [2, 2, 1]);
         assert_eq!(snapshot.buckets[LATENCY_BUCKETS - 1], 1);
-        assert_eq!(snapshot.count(), 6);
-        assert_eq!(snapshot.quantile(0.5), Some(Duration::from_micros(32)));
-        assert_eq!(snapshot.since(&snapshot).quantile(0.5), None);
+        assert_eq!(snapshot.since(&snapshot), LatencySnapshot::default());
     }
 }
