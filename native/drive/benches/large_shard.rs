@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use openlake_drive::{
-    Adoption, Answer, Ballot, Chunk, Coding, Drive, DriveOptions, Key, Kind, MountCheck, Record, Request, Shard, Space, WriteId,
+    Adoption, Answer, Ballot, Chunk, Coding, Drive, DriveOptions, Key, Kind, MountCheck, Record, Request, Shard, Space, StagePart, WriteId,
 };
 use openlake_io::{Runtime, process_time};
 use std::path::Path;
@@ -101,14 +101,14 @@ async fn store(runtime: &Runtime, drive: &Drive, key: &Key, write_id: WriteId, l
     while offset < length {
         let bytes = Bytes::from(vec![7; PIECE_BYTES.min((length - offset) as usize)]);
         let taken = bytes.len() as u64;
-        let request = Request::Stage {
+        let request = Request::Stage(StagePart {
             key: key.clone(),
             write_id,
             block_shift: BLOCK_SHIFT,
             shard_length: length,
             offset,
             chunk: Chunk::new(&bytes, BLOCK_SHIFT),
-        };
+        });
         let answer = drive.handle(request).await;
         assert!(matches!(answer, Answer::Staged { .. }), "{answer:?}");
         offset += taken;

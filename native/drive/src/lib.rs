@@ -88,7 +88,7 @@ pub use protocol::state_codec;
 pub use protocol::{
     ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, MAX_INLINE_SHARDS,
     RESERVED_BUCKET, RESTORED_MARK, Record, Request, RowView, ScanRow, ScanRows, SetView, Shard, ShardBytes, ShardName, SlotOwner, Space,
-    Step, Want, WriteId, behind_prefix, common_prefix_bytes, may_be_delete_marker,
+    StagePart, Step, Want, WriteId, behind_prefix, common_prefix_bytes, may_be_delete_marker,
 };
 pub use repair::gaps::HealProgress;
 pub use repair::scrub_progress::ScrubProgress;

@@ -24,7 +24,7 @@ pub use common_prefix::{behind_prefix, common_prefix_bytes};
 pub use handoff::{HandoffState, HandoffStatus, Residence, Route};
 pub use key::{Key, LOCAL_BUCKET, RESERVED_BUCKET, Space};
 pub use key_state::{Head, KeyState, ScanRow};
-pub use message::{Answer, Covers, MAX_INLINE_SHARDS, Request, ShardBytes, ShardName, Want};
+pub use message::{Answer, Covers, MAX_INLINE_SHARDS, Request, ShardBytes, ShardName, StagePart, Want};
 pub use record::{ADDITION_MARK, Coding, Kind, Record, Shard, may_be_delete_marker};
 pub(crate) use scan_rows::RowPacker;
 pub use scan_rows::{RowView, ScanRows};

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use openlake_drive::{
-    Adoption, Answer, Ballot, Chunk, Coding, Drive, DriveOptions, Key, Kind, MountCheck, OpenError, Record, Request, Shard, Space, Want,
-    WriteId,
+    Adoption, Answer, Ballot, Chunk, Coding, Drive, DriveOptions, Key, Kind, MountCheck, OpenError, Record, Request, Shard, Space,
+    StagePart, Want, WriteId,
 };
 use openlake_io::{EngineKind, Runtime};
 use std::path::PathBuf;
@@ -128,14 +128,14 @@ async fn store(runtime: &Runtime, drive: &Drive) {
         assert_eq!(drive.handle(Request::Accept { key: key(number), record }).await, Answer::Ack);
     }
     let bytes = payload(99, 3 << 20);
-    let stage = Request::Stage {
+    let stage = Request::Stage(StagePart {
         key: key(99),
         write_id: WriteId([99; 16]),
         block_shift: 16,
         shard_length: bytes.len() as u64,
         offset: 0,
         chunk: Chunk::new(&bytes, 16),
-    };
+    });
     assert!(matches!(drive.handle(stage).await, Answer::Staged { .. }));
     let length = bytes.len() as u64;
     let record = record(runtime, 99, length, Shard::Staged { length });

@@ -6,7 +6,7 @@ use crate::support::run;
 use crate::support::upload::{KEY, metadata, part};
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, join, ready};
-use openlake_drive::{Answer, Ballot, HandoffState, Move, Placement, Placements, Position, Request, Residence, Route, Seal};
+use openlake_drive::{Answer, Ballot, HandoffState, Move, Placement, Placements, Position, Request, Residence, Route, Seal, StagePart};
 use openlake_io::Runtime;
 use openlake_object::{
     Access, BucketView, Condition, Listing, NodeState, ObjectInfo, PartRange, PutTarget, Slots, Store, StoreError, StoreOptions,
@@ -111,9 +111,11 @@ impl Sets {
         let state = self.source.borrow();
         let is_gated = slot.set == 0 && state.sequence > 0;
         let redirect = || Answer::Redirect(Box::new(state.cursors()));
-        let is_stage = matches!(request, Request::Stage { .. });
-        if let Request::Read { key, .. } | Request::Prepare { key, .. } | Request::Accept { key, .. } | Request::Stage { key, .. } =
-            &request
+        let is_stage = matches!(request, Request::Stage(_));
+        if let Request::Read { key, .. }
+        | Request::Prepare { key, .. }
+        | Request::Accept { key, .. }
+        | Request::Stage(StagePart { key, .. }) = &request
             && is_gated
         {
             match state.residence(0, key) {

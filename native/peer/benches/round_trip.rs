@@ -9,7 +9,7 @@ mod ca;
 use bytes::Bytes;
 use ca::{Ca, ready};
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Chunk, Key, KeyState, Request, Route, Space, Want, WriteId};
+use openlake_drive::{Answer, Ballot, Chunk, Key, KeyState, Request, Route, Space, StagePart, Want, WriteId};
 use openlake_io::{EngineKind, Runtime, process_time};
 use openlake_peer::{
     Answering, Clock, ClusterLayout, Fences, LocalDrive, Mesh, MeshOptions, NodeAddress, PeerTls, SetLayout, SlotId, SlotPlace, SlotServer,
@@ -133,14 +133,14 @@ async fn measure(runtime: &Runtime, kind: &str, tls: Option<PeerTls>) {
         }
     }
     let bytes = Bytes::from(vec![7; 1 << 20]);
-    let stage = Request::Stage {
+    let stage = Request::Stage(StagePart {
         key,
         write_id: WriteId([0; 16]),
         block_shift: 16,
         shard_length: 0,
         offset: 0,
         chunk: Chunk::new(&bytes, 16),
-    };
+    });
     let start = process_time();
     for _ in 0..100 {
         let calls = (0..4).map(|_| meshes[0].call(slot(1), None, stage.clone(), Duration::from_secs(5)));

@@ -8,7 +8,7 @@ mod stub;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Chunk, Key, Request, Space, Want, WriteId};
+use openlake_drive::{Answer, Chunk, Key, Request, Space, StagePart, Want, WriteId};
 use openlake_io::{PortCounts, Runtime, SimOptions, SimPort, SimWorld};
 use openlake_peer::{Mesh, PortStatus, SharedPort, SlotId, Urgency};
 use std::cell::{Cell, RefCell};
@@ -185,14 +185,14 @@ impl Clients {
                     (slot, blocks, grant)
                 }
                 Load::Uploads => {
-                    let stage = Request::Stage {
+                    let stage = Request::Stage(StagePart {
                         key: key(),
                         write_id,
                         block_shift: 17,
                         shard_length: 0,
                         offset: index << 17,
                         chunk: self.chunk.clone(),
-                    };
+                    });
                     (SlotId { set: 0, slot: 0 }, stage, None)
                 }
             };

@@ -199,7 +199,7 @@ fn a_reopened_slot_is_empty() {
 #[test]
 fn a_write_whose_body_is_lost_evicts_the_key() {
     check(Mutation::CacheDeclineKeeps, (false, true), || {
-        serves_old_after_loss(STAGED, |request| matches!(request, Request::Stage { .. }))
+        serves_old_after_loss(STAGED, |request| matches!(request, Request::Stage(_)))
     });
 }
 

@@ -5,7 +5,7 @@ use crate::drive::phase::DriveBenchOptions;
 use crate::report::OperationReport;
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Chunk, Coding, Covers, Drive, Key, Kind, Record, Request, Shard, Space, Want, WriteId};
+use openlake_drive::{Answer, Ballot, Chunk, Coding, Covers, Drive, Key, Kind, Record, Request, Shard, Space, StagePart, Want, WriteId};
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 
@@ -162,14 +162,14 @@ impl<'load> Load<'load> {
         let bytes = &aligned(BULK_BYTES as u64);
         let append = |number: u64| async move {
             let number = self.options.count + number;
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: key(number),
                 write_id: write_id(number),
                 block_shift: BLOCK_SHIFT,
                 shard_length: bytes.len() as u64,
                 offset: 0,
                 chunk: Chunk::new(bytes, BLOCK_SHIFT),
-            };
+            });
             match self.drive.handle(stage).await {
                 Answer::Staged { .. } => {}
                 other => return Err(format!("stage returned {other:?}")),

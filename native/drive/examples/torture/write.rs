@@ -4,7 +4,7 @@ use crate::content::{BLOCK_SHIFT, INLINE_LIMIT_BYTES, coding, key, keys, mix, pa
 use crate::{open, runtime};
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Chunk, Drive, Kind, Record, Request, Shard, WriteId};
+use openlake_drive::{Answer, Ballot, Chunk, Drive, Kind, Record, Request, Shard, StagePart, WriteId};
 use openlake_io::{Instant, Runtime};
 use std::cell::Cell;
 use std::io::Write;
@@ -171,14 +171,14 @@ pub async fn publish(runtime: &Runtime, drive: &Drive, Version { number, version
         0 => Shard::None,
         1..=INLINE_LIMIT_BYTES => Shard::Inline(bytes),
         _ => {
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: key(number),
                 write_id,
                 block_shift: BLOCK_SHIFT,
                 shard_length: length,
                 offset: 0,
                 chunk: Chunk::new(&bytes, BLOCK_SHIFT),
-            };
+            });
             match drive.handle(stage).await {
                 Answer::Staged { .. } => Shard::Staged { length },
                 other => return other,

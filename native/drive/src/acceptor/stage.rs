@@ -1,12 +1,12 @@
 //! `Stage`: bytes of a shard before its record; the answer reports the key's minimum ballot (protocol.md, "Staging").
 
 use crate::acceptor::Acceptor;
-use crate::protocol::{Answer, Key, RESERVED_BUCKET, Space};
-use crate::volume::staged::StagePart;
+use crate::protocol::{Answer, RESERVED_BUCKET, Space, StagePart};
 
 impl Acceptor {
     /// Writes part of a shard to space of its own; answers when the device has it (not yet durably).
-    pub async fn stage(&self, key: Key, part: StagePart) -> Answer {
+    pub async fn stage(&self, part: StagePart) -> Answer {
+        let key = part.key.clone();
         if let Some(text) = self.health.failure() {
             return Answer::Failed(text);
         }

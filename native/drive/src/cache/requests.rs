@@ -3,7 +3,6 @@
 use crate::cache::{CacheBuckets, Refusal};
 use crate::handoff::gate::PageRequest;
 use crate::protocol::{Answer, CacheUsage, MAX_LOOKUPS, Request, Route};
-use crate::volume::staged::StagePart;
 use std::rc::Rc;
 
 fn at_most_lookups(what: &str, count: usize) -> Result<(), Refusal> {
@@ -32,7 +31,7 @@ impl CacheBuckets {
     }
     /// Answers any request that it serves.
     pub async fn answer(self: &Rc<Self>, route: Route, request: Request) -> Answer {
-        if let Request::Read { .. } | Request::Blocks { .. } | Request::Stage { .. } | Request::Accept { .. } = &request {
+        if let Request::Read { .. } | Request::Blocks { .. } | Request::Stage(_) | Request::Accept { .. } = &request {
             self.health.counters.requests.add(1);
         }
         let result = match request {
@@ -43,23 +42,7 @@ impl CacheBuckets {
                 first,
                 count,
             } => self.read_by_write_id(&key, write_id, first, count).await,
-            Request::Stage {
-                key,
-                write_id,
-                block_shift,
-                shard_length,
-                offset,
-                chunk,
-            } => {
-                let part = StagePart {
-                    write_id,
-                    block_shift,
-                    shard_length,
-                    offset,
-                    chunk,
-                };
-                self.stage(route, &key, &part).await
-            }
+            Request::Stage(part) => self.stage(route, &part).await,
             Request::Accept { key, record } => self.accept(route, &key, &record).await,
             // A lookup of no keys only delivers the limits.
             Request::CacheLookup { bucket, names } if names.is_empty() => {

@@ -6,9 +6,8 @@ use crate::cache::version::{Body, Piece, Version, digest};
 use crate::cache::{CacheBuckets, Refusal};
 use crate::loans::{Loan, NotStored};
 use crate::protocol::chunk::STAGED_BLOCK_SHIFTS;
-use crate::protocol::{Answer, Ballot, Block, Chunk, Key, Kind, Record, Route, Shard, Space};
+use crate::protocol::{Answer, Ballot, Block, Chunk, Key, Kind, Record, Route, Shard, Space, StagePart};
 use crate::shards::stage::why_malformed;
-use crate::volume::staged::StagePart;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -66,7 +65,8 @@ fn check_space(key: &Key) -> Result<(), Refusal> {
 
 impl CacheBuckets {
     /// Answers `Stage`. Whether the chunk was stored shows only at the `Accept`.
-    pub(super) async fn stage(self: &Rc<Self>, route: Route, key: &Key, part: &StagePart) -> Result<Answer, Refusal> {
+    pub(super) async fn stage(self: &Rc<Self>, route: Route, part: &StagePart) -> Result<Answer, Refusal> {
+        let key = &part.key;
         check_space(key)?;
         let now = self.admit(route, key)?.now;
         if let Some(text) = why_malformed(part) {

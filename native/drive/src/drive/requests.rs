@@ -5,7 +5,6 @@ use crate::drive::handoff::OWN_ROUTE;
 use crate::handoff::gate::{PageRequest, omitting};
 use crate::protocol::{Answer, Request, Route, Want};
 use crate::queries::copy::HeldBlocks;
-use crate::volume::staged::StagePart;
 use futures_util::future::LocalBoxFuture;
 
 impl Drive {
@@ -99,7 +98,7 @@ impl Drive {
                     other => return drive.answer_routed_in_memory(route, &other).unwrap_or(Answer::Failed(text)),
                 }
             }
-            if let Request::Read { .. } | Request::Blocks { .. } | Request::Stage { .. } | Request::Accept { .. } = &request {
+            if let Request::Read { .. } | Request::Blocks { .. } | Request::Stage(_) | Request::Accept { .. } = &request {
                 parts.health.counters.requests.add(1);
             }
             let (acceptor, queries, handoff) = (&parts.acceptor, &parts.queries, &parts.handoff);
@@ -119,23 +118,7 @@ impl Drive {
                     first,
                     count,
                 } => Box::pin(queries.read_by_write_id(key, write_id, first, count)).await,
-                Request::Stage {
-                    key,
-                    write_id,
-                    block_shift,
-                    shard_length,
-                    offset,
-                    chunk,
-                } => {
-                    let part = StagePart {
-                        write_id,
-                        block_shift,
-                        shard_length,
-                        offset,
-                        chunk,
-                    };
-                    Box::pin(acceptor.stage(key, part)).await
-                }
+                Request::Stage(part) => Box::pin(acceptor.stage(part)).await,
                 Request::StageCopy {
                     key,
                     write_id,

@@ -3,7 +3,7 @@
 use crate::handoff::{Handoff, Knowledge, unknown};
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::handoff::is_handoff_key;
-use crate::protocol::{Answer, Ballot, Covers, HandoffState, Key, Request, Residence, Route, Space};
+use crate::protocol::{Answer, Ballot, Covers, HandoffState, Key, Request, Residence, Route, Space, StagePart};
 use crate::queries::Queries;
 use crate::queries::page::Omits;
 use bytes::Bytes;
@@ -74,7 +74,7 @@ impl Handoff {
         match request {
             Request::Read { key, .. } => self.why_unreadable(route, key),
             Request::Prepare { key, .. } | Request::Accept { key, .. } => self.why_unavailable(route, key, false),
-            Request::Stage { key, .. } | Request::StageCopy { key, .. } | Request::StageShare { key, .. } => {
+            Request::Stage(StagePart { key, .. }) | Request::StageCopy { key, .. } | Request::StageShare { key, .. } => {
                 self.why_unavailable(route, key, true)
             }
             Request::NextSpace { .. } => self.why_unsealed(route),

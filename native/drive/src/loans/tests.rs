@@ -6,7 +6,7 @@ mod storing;
 
 use crate::drive::Drive;
 use crate::loans::{Loan, NotStored};
-use crate::protocol::{Answer, Block, Chunk, Request, Shard};
+use crate::protocol::{Answer, Block, Chunk, Request, Shard, StagePart};
 use crate::tests::harness::*;
 use bytes::Bytes;
 use openlake_io::{Runtime, SimOptions, SimWorld};
@@ -101,14 +101,14 @@ impl Fixture {
     fn write_durable(&self, number: u64) -> Answer {
         self.run(async move |drive| {
             let (name, length) = (format!("durable {number}"), SEGMENT_BYTES as u64);
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: key(&name),
                 write_id: write_id(number),
                 block_shift: 16,
                 shard_length: length,
                 offset: 0,
                 chunk: Chunk::new(&Bytes::from(durable_bytes(number)), 16),
-            };
+            });
             let staged = drive.handle(stage).await;
             if !matches!(staged, Answer::Staged { .. }) {
                 return staged;

@@ -31,6 +31,19 @@ pub struct ShardName {
     pub write_id: WriteId,
 }
 
+/// Bytes of a bulk shard, staged invisibly. Every part but the last of a shard carries whole blocks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StagePart {
+    pub key: Key,
+    pub write_id: WriteId,
+    pub block_shift: u8,
+    /// The final length if known, else 0.
+    pub shard_length: u64,
+    /// A multiple of the block size.
+    pub offset: u64,
+    pub chunk: Chunk,
+}
+
 /// The most shards in one `InlineShards` request.
 pub const MAX_INLINE_SHARDS: usize = 64;
 
@@ -48,16 +61,7 @@ pub enum Request {
         first: u32,
         count: u32,
     },
-    /// Bytes of a bulk shard, staged invisibly. `offset` is a multiple of the block size; every call but the last of a shard
-    /// carries whole blocks. `shard_length` is the final length if known, else 0.
-    Stage {
-        key: Key,
-        write_id: WriteId,
-        block_shift: u8,
-        shard_length: u64,
-        offset: u64,
-        chunk: Chunk,
-    },
+    Stage(StagePart),
     /// Stages blocks that the drive holds of another version at the same place of this one: a copy within the set.
     StageCopy {
         key: Key,

@@ -2,10 +2,9 @@
 //! same object it stages a reference, and copies nothing.
 
 use crate::format::Feature;
-use crate::protocol::{Answer, Chunk, Key, WriteId};
+use crate::protocol::{Answer, Chunk, Key, StagePart, WriteId};
 use crate::queries::Queries;
 use crate::volume::shared::SharedShard;
-use crate::volume::staged::StagePart;
 use bytes::Bytes;
 
 /// Most bytes that one request copies: they are in memory meanwhile.
@@ -39,13 +38,14 @@ impl Queries {
             return Answer::Gone;
         };
         let part = StagePart {
+            key,
             write_id,
             block_shift,
             shard_length: entry.shard_length,
             offset: u64::from(source.first) << block_shift,
             chunk: Chunk { blocks },
         };
-        self.acceptor.stage(key, part).await
+        self.acceptor.stage(part).await
     }
     /// Stages the whole shard of `source` by reference under `write_id`, which is for `key`. [`Answer::Gone`]: the drive does not hold it,
     /// or it is inline.
@@ -65,13 +65,14 @@ impl Queries {
         let block_shift = entry.head.coding.block_shift;
         // An empty part stages nothing: it reports the key's minimum ballot, or why the drive takes no such shard.
         let nothing = StagePart {
+            key,
             write_id,
             block_shift,
             shard_length: entry.shard_length,
             offset: 0,
             chunk: Chunk::default(),
         };
-        let answer = self.acceptor.stage(key, nothing).await;
+        let answer = self.acceptor.stage(nothing).await;
         if !matches!(answer, Answer::Staged { .. }) {
             return answer;
         }

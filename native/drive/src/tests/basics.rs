@@ -3,7 +3,7 @@
 use super::harness::*;
 use crate::drive::Drive;
 use crate::health::state::DriveState;
-use crate::protocol::{Answer, Chunk, Covers, Request, Shard, Space};
+use crate::protocol::{Answer, Chunk, Covers, Request, Shard, Space, StagePart};
 use bytes::Bytes;
 use futures_util::future::join_all;
 
@@ -97,14 +97,14 @@ fn staged_bytes_become_a_version_and_a_held_one_shares_them() {
         let now = runtime.wall_ms();
         let bytes = pattern(9, 300_001);
         for (at, part) in bytes.chunks(128 << 10).enumerate() {
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: key("b"),
                 write_id: write_id(9),
                 block_shift: 16,
                 shard_length: if at == 0 { 0 } else { bytes.len() as u64 },
                 offset: at as u64 * (128 << 10),
                 chunk: Chunk::new(&Bytes::copy_from_slice(part), 16),
-            };
+            });
             assert!(matches!(drive.handle(stage).await, Answer::Staged { .. }));
         }
         let mut staged = record(ballot(now, 1), 9, b"");

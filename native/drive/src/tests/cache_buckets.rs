@@ -7,7 +7,9 @@ mod uploads;
 
 use super::harness::*;
 use crate::drive::Drive;
-use crate::protocol::{Answer, Ballot, CacheRoute, CacheUsage, Chunk, Key, Kind, Record, Request, Route, Shard, ShardBytes, Space, Want};
+use crate::protocol::{
+    Answer, Ballot, CacheRoute, CacheUsage, Chunk, Key, Kind, Record, Request, Route, Shard, ShardBytes, Space, StagePart, Want,
+};
 use bytes::Bytes;
 use openlake_io::{SimOptions, SimWorld};
 use std::cell::Cell;
@@ -73,14 +75,14 @@ impl Client {
         }
     }
     async fn stage(&self, key: &Key, record: &Record, first: usize, bytes: &[u8]) -> Answer {
-        self.ask(Request::Stage {
+        self.ask(Request::Stage(StagePart {
             key: key.clone(),
             write_id: record.write_id,
             block_shift: 16,
             shard_length: 0,
             offset: (first * BLOCK) as u64,
             chunk: Chunk::new(&Bytes::copy_from_slice(bytes), 16),
-        })
+        }))
         .await
     }
     pub async fn accept(&self, key: &Key, record: &Record) -> Answer {

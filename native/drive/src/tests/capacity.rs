@@ -4,20 +4,20 @@ use super::cleaning::describe;
 use super::harness::*;
 use crate::device::options::Tuning;
 use crate::drive::Drive;
-use crate::protocol::{Answer, Ballot, Chunk, Key, Kind, Request, Shard, Space};
+use crate::protocol::{Answer, Ballot, Chunk, Key, Kind, Request, Shard, Space, StagePart};
 use bytes::Bytes;
 
 pub async fn put_bulk(drive: &Drive, name: &str, ballot: crate::protocol::ballot::Ballot, id: u64, payload: &[u8]) -> Answer {
     let bytes = Bytes::copy_from_slice(payload);
     let shard_length = bytes.len() as u64;
-    let stage = Request::Stage {
+    let stage = Request::Stage(StagePart {
         key: key(name),
         write_id: write_id(id),
         block_shift: 16,
         shard_length,
         offset: 0,
         chunk: Chunk::new(&bytes, 16),
-    };
+    });
     match drive.handle(stage).await {
         Answer::Staged { .. } => {}
         other => return other,
@@ -61,14 +61,14 @@ fn unstaged_space_is_used_again() {
         let drive = open(&runtime, folder.path()).await;
         for id in 0..50 {
             let (bytes, shard_length) = (Bytes::from(pattern(id, 1 << 20)), 3 << 20);
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: key("k"),
                 write_id: write_id(id),
                 block_shift: 16,
                 shard_length,
                 offset: 0,
                 chunk: Chunk::new(&bytes, 16),
-            };
+            });
             assert!(matches!(drive.handle(stage).await, Answer::Staged { .. }));
             assert_eq!(drive.handle(Request::Unstage { write_id: write_id(id) }).await, Answer::Nothing);
         }
@@ -155,14 +155,14 @@ fn a_full_drive_takes_the_manifests_of_parts_that_it_holds() {
             let (key, mut manifest) = object(2 * id + 1, b"");
             let bytes = Bytes::from(pattern(id, 70_000));
             let shard_length = bytes.len() as u64;
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: upload(&key),
                 write_id: manifest.write_id,
                 block_shift: 16,
                 shard_length,
                 offset: 0,
                 chunk: Chunk::new(&bytes, 16),
-            };
+            });
             let staged = drive.handle(stage).await;
             assert!(matches!(staged, Answer::Staged { .. }), "{id}: {staged:?} {}", describe(&drive));
             (manifest.shard, manifest.payload_size) = (Shard::Staged { length: shard_length }, shard_length);

@@ -5,7 +5,7 @@ use super::harness::*;
 use crate::drive::Drive;
 use crate::format::Extent;
 use crate::health::state::DriveState;
-use crate::protocol::{Answer, Chunk, Kind, Request, Shard};
+use crate::protocol::{Answer, Chunk, Kind, Request, Shard, StagePart};
 use crate::recovery::open::recovered;
 use bytes::Bytes;
 use openlake_io::{DurabilityClass, Runtime, SimOptions, SimWorld};
@@ -25,14 +25,14 @@ async fn write(drive: &Drive, now: u64, number: u64, reported: &Reported) {
     let (payload, answer) = match number % 5 {
         0 => {
             let payload = pattern(number, 70_000);
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: key(&name),
                 write_id: write_id(number),
                 block_shift: 14,
                 shard_length: payload.len() as u64,
                 offset: 0,
                 chunk: Chunk::new(&Bytes::from(payload.clone()), 14),
-            };
+            });
             drive.handle(stage).await;
             let mut staged = record(at, number, b"");
             staged.coding.block_shift = 14;

@@ -6,7 +6,7 @@ use super::model::Model;
 use crate::device::options::Tuning;
 use crate::drive::Drive;
 use crate::health::state::DriveState;
-use crate::protocol::{Answer, Ballot, Chunk, Covers, KeyState, Kind, Request, Shard, Want};
+use crate::protocol::{Answer, Ballot, Chunk, Covers, KeyState, Kind, Request, Shard, StagePart, Want};
 use bytes::Bytes;
 use openlake_io::{DurabilityClass, Runtime, SimOptions, SimWorld};
 use std::cell::RefCell;
@@ -334,14 +334,14 @@ async fn publish_staged(drive: &Drive, model: &RefCell<Model>, dice: &Dice, name
     let shard_length = if dice.below(2) == 0 { payload.len() as u64 } else { 0 };
     for (at, part) in payload.chunks(step).enumerate() {
         let (offset, bytes) = ((at * step) as u64, Bytes::copy_from_slice(part));
-        let request = Request::Stage {
+        let request = Request::Stage(StagePart {
             key: key(name),
             write_id: write_id(id),
             block_shift,
             shard_length,
             offset,
             chunk: Chunk::new(&bytes, block_shift),
-        };
+        });
         if !matches!(drive.handle(request).await, Answer::Staged { .. }) {
             return;
         }

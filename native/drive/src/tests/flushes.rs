@@ -3,7 +3,7 @@
 use super::harness::*;
 use crate::device::options::Tuning;
 use crate::drive::Drive;
-use crate::protocol::{Answer, Chunk, Request, Shard};
+use crate::protocol::{Answer, Chunk, Request, Shard, StagePart};
 use bytes::Bytes;
 use openlake_io::{DurabilityClass, Runtime, SimOptions, SimWorld};
 use std::path::Path;
@@ -28,14 +28,14 @@ fn life(world: &SimWorld) -> (Runtime, Drive) {
 
 /// Stages the whole shard of a write.
 async fn stage(drive: &Drive, id: u64) -> Answer {
-    let request = Request::Stage {
+    let request = Request::Stage(StagePart {
         key: key("bulk"),
         write_id: write_id(id),
         block_shift: 16,
         shard_length: BYTES as u64,
         offset: 0,
         chunk: Chunk::new(&Bytes::from(pattern(id, BYTES)), 16),
-    };
+    });
     drive.handle(request).await
 }
 

@@ -5,7 +5,7 @@ use crate::acceptor::fill::Filling;
 use crate::device::options::Adoption;
 use crate::drive::Drive;
 use crate::health::state::OpenError;
-use crate::protocol::{Answer, Chunk, Covers, Key, Kind, Record, Request, Shard, Space};
+use crate::protocol::{Answer, Chunk, Covers, Key, Kind, Record, Request, Shard, Space, StagePart};
 use bytes::Bytes;
 use openlake_io::Runtime;
 use std::path::Path;
@@ -306,14 +306,14 @@ async fn damaged_and_repaired(runtime: &Runtime, folder: &Folder, length: usize)
     let now = runtime.wall_ms();
     let content = pattern(1, length);
     let staged = async |drive: &Drive| {
-        let stage = Request::Stage {
+        let stage = Request::Stage(StagePart {
             key: key("k"),
             write_id: write_id(1),
             block_shift: 16,
             shard_length: length as u64,
             offset: 0,
             chunk: Chunk::new(&Bytes::from(content.clone()), 16),
-        };
+        });
         assert!(matches!(drive.handle(stage).await, Answer::Staged { .. }));
     };
     let mut record = record(ballot(now, 1), 1, &content);

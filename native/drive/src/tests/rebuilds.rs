@@ -5,7 +5,7 @@ use crate::drive::Drive;
 use crate::format::{Extent, Geometry};
 use crate::health::state::DriveState;
 use crate::offline::verify::verify;
-use crate::protocol::{Answer, Ballot, Chunk, Kind, Request, Shard, Want};
+use crate::protocol::{Answer, Ballot, Chunk, Kind, Request, Shard, StagePart, Want};
 use crate::recovery::open::recovered;
 use crate::space::Space;
 use bytes::Bytes;
@@ -56,14 +56,14 @@ async fn write(drive: &Drive, now: u64, round: u64, number: u64) -> Option<(Stri
     if is_tombstone {
         record.kind = Kind::Tombstone;
     } else if payload.len() > 65_536 {
-        let stage = Request::Stage {
+        let stage = Request::Stage(StagePart {
             key: key(&name),
             write_id: write_id(id),
             block_shift: 14,
             shard_length: payload.len() as u64,
             offset: 0,
             chunk: Chunk::new(&Bytes::from(payload.clone()), 14),
-        };
+        });
         assert!(matches!(drive.handle(stage).await, Answer::Staged { .. }));
         let length = payload.len() as u64;
         record.coding.block_shift = 14;

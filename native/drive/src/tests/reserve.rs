@@ -4,7 +4,7 @@ use super::cleaning::describe;
 use super::harness::*;
 use crate::device::options::Tuning;
 use crate::drive::Drive;
-use crate::protocol::{ADDITION_MARK, Answer, Chunk, Key, Kind, RESERVED_BUCKET, Record, Request, Shard, Space};
+use crate::protocol::{ADDITION_MARK, Answer, Chunk, Key, Kind, RESERVED_BUCKET, Record, Request, Shard, Space, StagePart};
 use bytes::Bytes;
 use openlake_io::Runtime;
 use std::cell::Cell;
@@ -40,14 +40,14 @@ impl Writer {
         let ballot = ballot(self.now_ms, id);
         let mut record = record(ballot, id, &vec![7; shard_bytes]);
         if let (Shard::Inline(bytes), true) = (record.shard.clone(), shard_bytes > 64 << 10) {
-            let stage = Request::Stage {
+            let stage = Request::Stage(StagePart {
                 key: key.clone(),
                 write_id: record.write_id,
                 block_shift: 16,
                 shard_length: record.size,
                 offset: 0,
                 chunk: Chunk::new(&bytes, 16),
-            };
+            });
             match self.drive.handle(stage).await {
                 Answer::Staged { .. } => record.shard = Shard::Staged { length: record.size },
                 refusal => return refusal,

@@ -6,7 +6,7 @@ use super::harness::*;
 use super::rebuilds::order_rebuild;
 use crate::device::options::Tuning;
 use crate::drive::Drive;
-use crate::protocol::{Answer, Ballot, Chunk, Request, Shard};
+use crate::protocol::{Answer, Ballot, Chunk, Request, Shard, StagePart};
 use bytes::Bytes;
 
 const LENGTH: usize = 1 << 20;
@@ -125,14 +125,14 @@ fn bytes_staged_under_the_write_id_of_a_reference_do_not_reach_the_shared_shard(
         let (now, bytes) = (runtime.wall_ms(), pattern(1, LENGTH));
         assert_eq!(put_bulk(&drive, "a", ballot(now, 1), 1, &bytes).await, Answer::Ack);
         assert!(matches!(stage_share(&drive, ("b", 2), ("a", 1)).await, Answer::Staged { .. }));
-        let stage = Request::Stage {
+        let stage = Request::Stage(StagePart {
             key: key("b"),
             write_id: write_id(2),
             block_shift: 16,
             shard_length: LENGTH as u64,
             offset: 0,
             chunk: Chunk::new(&Bytes::from(pattern(2, 64 << 10)), 16),
-        };
+        });
         assert!(matches!(drive.handle(stage).await, Answer::Staged { .. }));
         assert!(read_all(&drive, "a").await == Some(bytes));
         remove(&drive, "a", ballot(now, 2)).await;

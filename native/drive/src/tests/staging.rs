@@ -2,20 +2,20 @@
 
 use super::harness::*;
 use crate::drive::Drive;
-use crate::protocol::{Answer, Chunk, Request, Shard};
+use crate::protocol::{Answer, Chunk, Request, Shard, StagePart};
 use bytes::Bytes;
 
 const BLOCK: usize = 64 << 10;
 
 async fn stage(drive: &Drive, id: u64, offset: usize, bytes: &[u8], shard_length: u64) -> Answer {
-    let request = Request::Stage {
+    let request = Request::Stage(StagePart {
         key: key("k"),
         write_id: write_id(id),
         block_shift: 16,
         shard_length,
         offset: offset as u64,
         chunk: Chunk::new(&Bytes::copy_from_slice(bytes), 16),
-    };
+    });
     drive.handle(request).await
 }
 

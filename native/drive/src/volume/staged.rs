@@ -4,7 +4,7 @@
 use crate::device::io::DriveIo;
 use crate::format::{block_count, pieces, round_to_page};
 use crate::mutation::{Mutation, is_on};
-use crate::protocol::{Chunk, WriteId};
+use crate::protocol::{StagePart, WriteId};
 use crate::space::ExtentSet;
 use crate::volume::extent_io::{aligned, cut_writes};
 use bytes::Bytes;
@@ -224,16 +224,6 @@ impl StagedShards {
         self.shards
             .retain(|_, staged| now.0.saturating_sub(staged.touched.get().0) < lifetime);
     }
-}
-
-/// Bytes of one `Stage` request and where they belong.
-pub(crate) struct StagePart {
-    pub write_id: WriteId,
-    pub block_shift: u8,
-    /// 0: not known yet.
-    pub shard_length: u64,
-    pub offset: u64,
-    pub chunk: Chunk,
 }
 
 async fn write_pieces(io: &DriveIo, targets: Vec<(u32, u32, u64)>, buffers: Vec<Bytes>) -> io::Result<()> {

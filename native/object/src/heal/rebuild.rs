@@ -9,7 +9,7 @@ use crate::set::operation::Operation;
 use crate::set::slot_mask::bit;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use openlake_drive::{Answer, Chunk, Head, Key, Request, Shard};
+use openlake_drive::{Answer, Chunk, Head, Key, Request, Shard, StagePart};
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -97,14 +97,14 @@ async fn stage_span(context: &DriveContext, key: &Key, located: &Located, stripe
     if chunk.is_empty() {
         return Ok(());
     }
-    let stage = Request::Stage {
+    let stage = Request::Stage(StagePart {
         key: key.clone(),
         write_id: head.write_id,
         block_shift: head.coding.block_shift,
         shard_length: geometry.shard_length(usize::from(context.slot.slot)),
         offset,
         chunk,
-    };
+    });
     context.pace.note_own(1);
     match context.drive.handle(stage).await {
         Answer::Staged { .. } => Ok(()),

@@ -5,7 +5,7 @@ use crate::body::stripe::INLINE_BYTES;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit, count};
-use openlake_drive::{Answer, Chunk, Head, Kind, Request, Shard, WriteId};
+use openlake_drive::{Answer, Chunk, Head, Kind, Request, Shard, StagePart, WriteId};
 use std::rc::Rc;
 
 /// The form in which each slot gets the version of `head`. `None`: the slot is left out.
@@ -66,14 +66,14 @@ pub(crate) async fn stage_reconstructed(
         version.operation.deadline.restart();
         let blocks = version.blocks(index, taking).await?;
         let calls = blocks.into_iter().filter(|(_, bytes)| !bytes.is_empty()).map(|(slot, bytes)| {
-            let request = Request::Stage {
+            let request = Request::Stage(StagePart {
                 key: operation.key.clone(),
                 write_id,
                 block_shift: version.head.coding.block_shift,
                 shard_length: version.geometry.shard_length(usize::from(slot)),
                 offset: index * version.geometry.block(),
                 chunk: Chunk::new(&bytes, version.head.coding.block_shift),
-            };
+            });
             let call = operation.call(slot, request);
             async move { (slot, call.await) }
         });

@@ -116,7 +116,7 @@ impl Target {
             (Target::CacheSlot(_), _) => left,
             // The drive may have to free space first, and a slot that misses one part of a body is lost for all of it. If enough others are
             // faster, the sender continues without it.
-            (Target::Quorum, Request::Stage { .. } | Request::StageCopy { .. }) => left,
+            (Target::Quorum, Request::Stage(_) | Request::StageCopy { .. }) => left,
             // On a contended key a prepare may wait behind others, as long as enough time is left for the accept.
             (Target::Quorum, Request::Prepare { .. }) => left.saturating_sub(share).max(share).min(left),
             (Target::Quorum, _) => share.min(left),

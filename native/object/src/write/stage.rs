@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, pending, select};
 use openlake_checksum::combine;
-use openlake_drive::{Answer, Ballot, Block, Chunk, Coding, Request, Shard, WriteId};
+use openlake_drive::{Answer, Ballot, Block, Chunk, Coding, Request, Shard, StagePart, WriteId};
 use openlake_io::Instant;
 use openlake_peer::CallError;
 use std::pin::pin;
@@ -208,14 +208,14 @@ impl Lanes {
             if self.alive & bit(slot) == 0 || chunk.is_empty() {
                 continue;
             }
-            let request = Request::Stage {
+            let request = Request::Stage(StagePart {
                 key: self.operation.key.clone(),
                 write_id: self.write_id,
                 block_shift: self.coding.block_shift,
                 shard_length: self.cut.map_or(0, |cut| cut.shard_length(usize::from(slot))),
                 offset: self.sent_stripes << self.coding.block_shift,
                 chunk,
-            };
+            });
             let call = self.operation.call(slot, request);
             self.replies.push(async move { (slot, stripes, call.await) }.boxed_local());
             if let Some(behind) = self.behind.get_mut(usize::from(slot)) {

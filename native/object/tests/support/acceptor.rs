@@ -4,7 +4,7 @@ mod reads;
 mod usage;
 use bytes::{Bytes, BytesMut};
 use openlake_drive::{
-    Answer, Ballot, Covers, Head, Key, KeyState, Kind, Record, Request, ScanRow, Shard, Space, WriteId, common_prefix_bytes,
+    Answer, Ballot, Covers, Head, Key, KeyState, Kind, Record, Request, ScanRow, Shard, Space, StagePart, WriteId, common_prefix_bytes,
     may_be_delete_marker,
 };
 use std::collections::{BTreeMap, HashMap};
@@ -121,13 +121,13 @@ impl Acceptor {
                 let found = self.held(&key, write_id);
                 found.map_or(Answer::Gone, |version| Answer::Blocks(self.blocks(version, first, count)))
             }
-            Request::Stage {
+            Request::Stage(StagePart {
                 key,
                 write_id,
                 offset,
                 chunk,
                 ..
-            } => {
+            }) => {
                 self.staged.entry(write_id).or_default().insert(offset, chunk.concat());
                 Answer::Staged {
                     min_ballot: self.min_ballot(&key),

@@ -1,6 +1,6 @@
 //! Requests and answers in short, for the log of a world.
 
-use openlake_drive::{Answer, KeyState, Request, Space};
+use openlake_drive::{Answer, KeyState, Request, Space, StagePart};
 
 pub fn describe_request(request: &Request) -> String {
     let key = match request {
@@ -30,7 +30,7 @@ fn describe_other(request: &Request) -> String {
         Request::Drop { ballot, .. } => format!("drop {ballot}"),
         Request::Read { .. } => "read".to_owned(),
         Request::Blocks { write_id, .. } => format!("blocks of {:02x}", write_id.0[0]),
-        Request::Stage { write_id, .. } => format!("stage {:02x}", write_id.0[0]),
+        Request::Stage(StagePart { write_id, .. }) => format!("stage {:02x}", write_id.0[0]),
         Request::Unstage { write_id } => format!("unstage {:02x}", write_id.0[0]),
         Request::Scan { .. } => "scan".to_owned(),
         Request::List { .. } => "list".to_owned(),

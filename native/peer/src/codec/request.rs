@@ -105,20 +105,7 @@ impl Wire for Request {
                 writer.u32(*first);
                 writer.u32(*count);
             }
-            Request::Stage {
-                key,
-                write_id,
-                block_shift,
-                shard_length,
-                offset,
-                chunk,
-            } => encode_stage(writer, chunk, |writer| {
-                key.encode(writer);
-                write_id.encode(writer);
-                writer.u8(*block_shift);
-                writer.u64(*shard_length);
-                writer.u64(*offset);
-            }),
+            Request::Stage(part) => encode_stage(writer, part),
             Request::StageCopy { key, write_id, .. } if writer.version() < COPIES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
             Request::StageCopy {
                 key,

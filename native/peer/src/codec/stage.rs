@@ -3,24 +3,28 @@
 use super::frame::STAGED_BLOCKS_SINCE;
 use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_checksum::crc64;
-use openlake_drive::{Block, Chunk, Request};
+use openlake_drive::{Block, Chunk, Request, StagePart};
 
-/// Appends the request: its tag, the `fields` that both forms have, and the chunk.
-pub fn encode_stage(writer: &mut Writer<'_>, chunk: &Chunk, fields: impl FnOnce(&mut Writer<'_>)) {
+/// Appends the request: its tag, the fields that both forms have, and the chunk.
+pub fn encode_stage(writer: &mut Writer<'_>, part: &StagePart) {
     let has_blocks = writer.version() >= STAGED_BLOCKS_SINCE;
     writer.u8(if has_blocks { 21 } else { 3 });
-    fields(writer);
+    part.key.encode(writer);
+    part.write_id.encode(writer);
+    writer.u8(part.block_shift);
+    writer.u64(part.shard_length);
+    writer.u64(part.offset);
     if !has_blocks {
-        return writer.joined_bulk(chunk.blocks.iter().map(|block| &block.bytes));
+        return writer.joined_bulk(part.chunk.blocks.iter().map(|block| &block.bytes));
     }
     writer.declare_checked_bulk();
-    chunk.blocks.encode(writer);
+    part.chunk.blocks.encode(writer);
 }
 
 /// Reads the request after its tag. Blocks are verified here, while their bytes are in the CPU cache, and the drive does not read them again.
 pub fn decode_stage(cursor: &mut Cursor<'_>, has_blocks: bool) -> Result<Request, DecodeError> {
     let (key, write_id, block_shift) = (Wire::decode(cursor)?, Wire::decode(cursor)?, cursor.u8()?);
-    Ok(Request::Stage {
+    Ok(Request::Stage(StagePart {
         key,
         write_id,
         block_shift,
@@ -31,7 +35,7 @@ pub fn decode_stage(cursor: &mut Cursor<'_>, has_blocks: bool) -> Result<Request
         } else {
             Chunk::new(&cursor.bulk()?, block_shift)
         },
-    })
+    }))
 }
 
 fn verified(mut blocks: Vec<Block>) -> Result<Chunk, DecodeError> {

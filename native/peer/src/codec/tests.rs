@@ -14,7 +14,8 @@ use super::*;
 use crate::{Fence, NodeAnswer, NodeRequest, Signer, SlotId};
 use bytes::Bytes;
 use openlake_drive::{
-    Answer, Block, Chunk, Coding, Covers, Head, Key, KeyState, Kind, Record, Request, Route, ScanRow, Shard, ShardBytes, Space, Want,
+    Answer, Block, Chunk, Coding, Covers, Head, Key, KeyState, Kind, Record, Request, Route, ScanRow, Shard, ShardBytes, Space, StagePart,
+    Want,
 };
 use proptest::collection::vec;
 use proptest::option;
@@ -136,14 +137,14 @@ fn request() -> impl Strategy<Value = Request> {
             count
         }),
         (key(), write_id(), any::<u8>(), any::<u64>(), any::<u64>(), bytes()).prop_map(
-            |(key, write_id, block_shift, shard_length, offset, bytes)| Request::Stage {
+            |(key, write_id, block_shift, shard_length, offset, bytes)| Request::Stage(StagePart {
                 key,
                 write_id,
                 block_shift,
                 shard_length,
                 offset,
                 chunk: Chunk::new(&bytes, block_shift)
-            }
+            })
         ),
         ([key(), key()], [write_id(), write_id()], any::<(u32, u32)>()).prop_map(
             |([key, source], [write_id, source_write_id], (first, count))| {

@@ -63,7 +63,7 @@ impl Drop for Place {
 /// Bytes of objects that a request brings.
 pub fn bulk_bytes(request: &Request) -> usize {
     match request {
-        Request::Stage { chunk, .. } => chunk.len(),
+        Request::Stage(part) => part.chunk.len(),
         Request::Accept { record, .. } => match &record.shard {
             Shard::Inline(bytes) | Shard::Copied(bytes) => bytes.len(),
             _ => 0,

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use openlake_drive::{
-    Answer, Ballot, Block, Chunk, Coding, Covers, Key, KeyState, Kind, Record, Request, Route, ScanRow, Shard, ShardBytes, Space, Want,
-    WriteId,
+    Answer, Ballot, Block, Chunk, Coding, Covers, Key, KeyState, Kind, Record, Request, Route, ScanRow, Shard, ShardBytes, Space,
+    StagePart, Want, WriteId,
 };
 use openlake_io::{EngineKind, Runtime};
 use openlake_peer::{
@@ -54,8 +54,8 @@ impl SlotServer for Slot {
                     let blocks = (first..first + count).map(|index| Some(checked(index))).collect();
                     Answer::Blocks(ShardBytes { write_id, first, blocks })
                 }
-                Request::Stage { shard_length: NEVER, .. } => std::future::pending().await,
-                Request::Stage { .. } => Answer::Staged { min_ballot: Ballot::ZERO },
+                Request::Stage(StagePart { shard_length: NEVER, .. }) => std::future::pending().await,
+                Request::Stage(_) => Answer::Staged { min_ballot: Ballot::ZERO },
                 Request::Unstage { .. } | Request::MarkCommitted { .. } => Answer::Nothing,
                 Request::Prepare { .. } => std::future::pending().await,
                 Request::Accept { record, .. } => {
@@ -121,14 +121,14 @@ pub fn read() -> Request {
 }
 
 pub fn stage(bytes: Bytes) -> Request {
-    Request::Stage {
+    Request::Stage(StagePart {
         key: key(),
         write_id: WriteId([1; 16]),
         block_shift: 16,
         shard_length: 0,
         offset: 0,
         chunk: Chunk::new(&bytes, 16),
-    }
+    })
 }
 
 /// Small, and answered a moment later.

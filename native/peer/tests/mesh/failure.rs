@@ -5,7 +5,7 @@ use crate::cluster::{
 };
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Chunk, Request};
+use openlake_drive::{Answer, Ballot, Chunk, Request, StagePart};
 use openlake_io::{EngineKind, Runtime};
 use openlake_peer::{CallError, NodeRequest};
 use std::cell::Cell;
@@ -103,24 +103,24 @@ fn a_stalled_drive_blocks_only_bulk() {
         let nodes = cluster(&runtime, 2).await;
         let (bytes, ended) = (Bytes::from(vec![1; 1 << 20]), Cell::new(0));
         let never = || {
-            let Request::Stage {
+            let Request::Stage(StagePart {
                 key,
                 write_id,
                 block_shift,
                 offset,
                 ..
-            } = stage(Bytes::new())
+            }) = stage(Bytes::new())
             else {
                 unreachable!("a stage")
             };
-            Request::Stage {
+            Request::Stage(StagePart {
                 key,
                 write_id,
                 block_shift,
                 shard_length: NEVER,
                 offset,
                 chunk: Chunk::new(&bytes, block_shift),
-            }
+            })
         };
         let bulk = join_all((0..100).map(|_| async {
             let answer = nodes[0].ask(1, never()).await;

@@ -4,7 +4,7 @@ use crate::ca::Ca;
 use crate::cluster::{BLOCK_BYTES, Identity, Node, SECOND, block, key, slot, stage};
 use crate::simulated::{World, on_seeds};
 use bytes::Bytes;
-use openlake_drive::{Answer, Ballot, Request, ShardBytes, WriteId};
+use openlake_drive::{Answer, Ballot, Request, ShardBytes, StagePart, WriteId};
 use openlake_fabric::{LocalRegion, LocalRegions, RegionPool, Regions, SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime};
 use openlake_peer::{ClientCredit, ClientRegion, Delivered, RemoteMemory, Versions};
@@ -44,7 +44,7 @@ fn exchange(world: &World, round: u8) {
     let staged = world.ask(2, stage(body.clone()), 5 * SECOND);
     assert_eq!(staged, Ok(Answer::Staged { min_ballot: Ballot::ZERO }));
     let seen = world.nodes[1].seen.borrow();
-    assert!(matches!(seen.last(), Some(Request::Stage { chunk, .. }) if chunk.concat() == body));
+    assert!(matches!(seen.last(), Some(Request::Stage(StagePart { chunk, .. })) if chunk.concat() == body));
 }
 
 #[test]

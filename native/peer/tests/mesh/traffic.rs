@@ -3,7 +3,7 @@
 use crate::cluster::{BLOCK_BYTES, SECOND, block, cluster, key, on_every_engine, read, slot, stage, stop, until};
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Covers, KeyState, Request, Space, WriteId};
+use openlake_drive::{Answer, Ballot, Covers, KeyState, Request, Space, StagePart, WriteId};
 use openlake_peer::{CallError, Fence, NodeAnswer, NodeRequest};
 use std::cell::Cell;
 use std::rc::Rc;
@@ -68,7 +68,7 @@ fn long_bytes_arrive_whole_and_aligned() {
         let seen = nodes[1].seen.borrow();
         assert_eq!(seen.len(), bodies.len());
         for (request, body) in seen.iter().zip(&bodies) {
-            let Request::Stage { chunk, .. } = request else {
+            let Request::Stage(StagePart { chunk, .. }) = request else {
                 panic!("not a stage: {request:?}")
             };
             assert!(chunk.concat() == body, "{} bytes differ", body.len());

@@ -6,7 +6,7 @@ use super::payload::Payload;
 use super::requests::{self, record};
 use super::shift::{id, show};
 use super::worker::Worker;
-use openlake_drive::{Answer, Chunk, Key, Kind, Record, Request, Shard, WriteId};
+use openlake_drive::{Answer, Chunk, Key, Kind, Record, Request, Shard, StagePart, WriteId};
 use std::time::Duration;
 
 impl Worker {
@@ -98,14 +98,14 @@ impl Worker {
         }
         for offset in offsets {
             let bytes = all.slice(offset..(offset + step).min(all.len()));
-            let request = Request::Stage {
+            let request = Request::Stage(StagePart {
                 key: key.clone(),
                 write_id: write.0,
                 block_shift,
                 shard_length,
                 offset: offset as u64,
                 chunk: Chunk::new(&bytes, block_shift),
-            };
+            });
             let text = format!("stages {} at {offset} of {}", id(write.0), all.len());
             if !matches!(self.shift.ask(self.number, request, text).await, Answer::Staged { .. }) {
                 return false;
@@ -125,14 +125,14 @@ impl Worker {
         // Another worker may be supplying the same bytes, and reach a part of them.
         let block = 1_usize << record.coding.block_shift;
         if self.random.percent(30) && (12..=30).contains(&record.coding.block_shift) && payload.length > block {
-            let request = Request::Stage {
+            let request = Request::Stage(StagePart {
                 key: key.clone(),
                 write_id: record.write_id,
                 block_shift: record.coding.block_shift,
                 shard_length: payload.length as u64,
                 offset: 0,
                 chunk: Chunk::new(&payload.bytes().slice(..block), record.coding.block_shift),
-            };
+            });
             let text = format!("stages the beginning of {} again", id(record.write_id));
             self.shift.ask(self.number, request, text).await;
         }

@@ -41,7 +41,7 @@ impl SlotServer for Stub {
                     let blocks = vec![Some(block); count as usize];
                     Answer::Blocks(ShardBytes { write_id, first, blocks })
                 }
-                Request::Stage { .. } => {
+                Request::Stage(_) => {
                     runtime.sleep(Duration::from_micros(delay)).await;
                     Answer::Staged { min_ballot: Ballot::ZERO }
                 }

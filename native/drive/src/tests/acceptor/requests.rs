@@ -5,7 +5,7 @@ use super::super::harness::{key, pattern, record, write_id};
 use super::expected::{Acceptor, Sent, met};
 use crate::acceptor::fill::Filling;
 use crate::drive::Drive;
-use crate::protocol::{Answer, Ballot, BucketUsage, Chunk, KeyState, Kind, Record, Request, Shard, Want, WriteId};
+use crate::protocol::{Answer, Ballot, BucketUsage, Chunk, KeyState, Kind, Record, Request, Shard, StagePart, Want, WriteId};
 use bytes::Bytes;
 use openlake_checksum::crc64;
 use openlake_io::Runtime;
@@ -177,14 +177,14 @@ impl Caller {
     }
     async fn stage(&mut self, name: &str, id: WriteId, payload: &[u8]) {
         for (number, bytes) in payload.chunks(3 * BLOCK).enumerate() {
-            let request = Request::Stage {
+            let request = Request::Stage(StagePart {
                 key: key(name),
                 write_id: id,
                 block_shift: 12,
                 shard_length: payload.len() as u64,
                 offset: (number * 3 * BLOCK) as u64,
                 chunk: Chunk::new(&Bytes::copy_from_slice(bytes), 12),
-            };
+            });
             let answer = self.drive.handle(request).await;
             let min_ballot = self.acceptor.min_ballot(name);
             self.expect("staged", &answer, &Answer::Staged { min_ballot }, "stages");

@@ -3,7 +3,7 @@
 use super::*;
 use crate::Filling;
 use crate::protocol::handoff::handoff_key;
-use crate::protocol::{Ballot, Chunk, Covers, Kind, Record};
+use crate::protocol::{Ballot, Chunk, Covers, Kind, Record, StagePart};
 use futures_util::future::{join, join_all};
 
 /// Read, Prepare, Accept and Stage.
@@ -19,14 +19,14 @@ fn requests(key: &Key, ballot: Ballot) -> [Request; 4] {
             key: key(),
             record: record(ballot, 2, b"new"),
         },
-        Request::Stage {
+        Request::Stage(StagePart {
             key: key(),
             write_id: write_id(3),
             block_shift: 16,
             shard_length: 0,
             offset: 0,
             chunk: Chunk::default(),
-        },
+        }),
     ]
 }
 

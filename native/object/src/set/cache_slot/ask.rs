@@ -52,7 +52,7 @@ pub(in crate::set) async fn ask_home(caller: Caller<'_>, home: &CacheHome, reque
     }
     let timeout = match request {
         // The home declines a body of which it misses a part.
-        Request::Stage { .. } => caller.deadline.remaining(),
+        Request::Stage(_) => caller.deadline.remaining(),
         // The response may have begun, and giving up would break its connection.
         Request::Blocks { .. } => caller.coordinator.deadline,
         _ => READ_TIMEOUT.min(caller.coordinator.deadline / 4),
@@ -87,7 +87,7 @@ pub(in crate::set) fn answer_of_empty(request: &Request) -> Result<Answer, CallE
             covers: Covers::End,
             backfilling: false,
         },
-        Request::Stage { .. } => Answer::Staged { min_ballot: Ballot::ZERO },
+        Request::Stage(_) => Answer::Staged { min_ballot: Ballot::ZERO },
         Request::CacheLookup { names, .. } => Answer::Found(vec![0; names.len().div_ceil(8)].into()),
         _ => return Err(CallError::Unreachable("the home of the cached key does not answer".to_owned())),
     })

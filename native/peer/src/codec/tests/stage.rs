@@ -3,7 +3,7 @@
 use super::*;
 
 fn stage(bytes: &Bytes) -> Request {
-    Request::Stage {
+    Request::Stage(StagePart {
         key: Key {
             bucket: 1,
             space: Space::Object,
@@ -14,7 +14,7 @@ fn stage(bytes: &Bytes) -> Request {
         shard_length: 0,
         offset: 0,
         chunk: Chunk::new(bytes, 16),
-    }
+    })
 }
 
 #[test]
@@ -25,7 +25,7 @@ fn blocks_are_shared_not_copied() {
     assert!(head.len() < 100);
     let starts = [bytes.as_ptr(), bytes[1 << 16..].as_ptr()];
     assert!(bulk.iter().map(|part| part.as_ptr()).eq(starts));
-    let Ok(Request::Stage { chunk, .. }) = decode_all(&head, bytes.clone()) else {
+    let Ok(Request::Stage(StagePart { chunk, .. })) = decode_all(&head, bytes.clone()) else {
         panic!("not a stage")
     };
     assert!(chunk.blocks.iter().map(|block| block.bytes.as_ptr()).eq(starts));
