@@ -26,11 +26,7 @@ fn common_prefix<'key>(listing: &Listing, key: &'key [u8]) -> Option<&'key [u8]>
 
 /// A page of keys.
 pub(crate) fn list(shared: &Shared, listing: &Listing) -> Result<ListPage, StoreError> {
-    let mut page = ListPage {
-        rows: Vec::new(),
-        prefixes: Vec::new(),
-        next: None,
-    };
+    let mut page = ListPage::default();
     let Some(start) = start_of(listing).filter(|_| listing.limit > 0) else {
         return Ok(page);
     };

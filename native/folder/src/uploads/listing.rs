@@ -22,11 +22,7 @@ pub(crate) fn list_uploads(shared: &Shared, listing: &Listing) -> Result<ListPag
         .map(|(id, upload)| (place(&upload.key, id), id, upload))
         .collect();
     uploads.sort_by(|one, other| one.0.cmp(&other.0));
-    let mut page = ListPage {
-        rows: Vec::new(),
-        prefixes: Vec::new(),
-        next: None,
-    };
+    let mut page = ListPage::default();
     let Some(start) = start_of_uploads(listing) else { return Ok(page) };
     let mut last = after.clone();
     for (name, id, upload) in uploads {

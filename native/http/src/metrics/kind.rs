@@ -41,17 +41,9 @@ impl RequestKind {
         RequestKind::Refused,
         RequestKind::Live,
     ];
-    /// Operations of the data plane on a single object; the first ones of `ALL`.
-    pub(crate) const HOT: [RequestKind; 8] = [
-        RequestKind::GetObject,
-        RequestKind::HeadObject,
-        RequestKind::PutObject,
-        RequestKind::DeleteObject,
-        RequestKind::UploadPart,
-        RequestKind::CopyObject,
-        RequestKind::UploadPartCopy,
-        RequestKind::PostObject,
-    ];
+    /// Operations of the data plane on a single object: those before the batch reads.
+    pub(crate) const HOT: &[RequestKind] = RequestKind::ALL.split_at(RequestKind::GetObjects as usize).0;
+
     pub(crate) fn is_operation(self) -> bool {
         !matches!(self, RequestKind::Refused | RequestKind::Live)
     }

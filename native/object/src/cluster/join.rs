@@ -20,6 +20,8 @@ use openlake_drive::mutation::{Mutation, is_on};
 use std::collections::HashSet;
 use std::rc::Rc;
 
+/// The name of the record, and of its pair.
+const CLUSTER: &str = "cluster";
 /// Longest pause between tries, in which it doubles.
 const LONGEST_PAUSE_MS: u64 = 2_000;
 
@@ -74,15 +76,7 @@ async fn attempt(
     let coordinator = &buckets.coordinator;
     state.set_join_status("reading the cluster record".to_owned());
     restore_records(coordinator).await?;
-    let found = agree(coordinator, "cluster".to_owned(), &[("cluster", hex(&cluster))], bootstrap).await?;
-    if let Some(found) = found {
-        let text = format!(
-            "cluster: the drives belong to cluster {}, this node is configured for {}",
-            found.join(" "),
-            hex(&cluster)
-        );
-        return Err(StoreError::Invalid(text));
-    }
+    agree(coordinator, hex(&cluster), bootstrap).await?;
     for local in slots {
         register(coordinator, state, local).await?;
     }
@@ -110,26 +104,18 @@ pub(super) async fn load_buckets(buckets: &Rc<Buckets>, state: &NodeState) -> Re
     Ok(())
 }
 
-/// Compares a record with `pairs`. `None`: it matches; otherwise its values. Creates a missing one if that is allowed.
-async fn agree(
-    coordinator: &Rc<Coordinator>,
-    name: String,
-    pairs: &[(&str, String)],
-    create: bool,
-) -> Result<Option<Vec<String>>, StoreError> {
-    match read_head(coordinator, &name).await {
-        Ok(head) => {
-            let metadata = Metadata::decode(&head.metadata);
-            let found: Vec<String> = pairs.iter().map(|(name, _)| metadata.get(name).unwrap_or("?").to_owned()).collect();
-            let same = pairs.iter().zip(&found).all(|((_, value), found)| value == found);
-            Ok(if same { None } else { Some(found) })
-        }
-        Err(StoreError::NoSuchKey) if create => {
-            write_record(coordinator, &name, pairs, &Condition::Absent).await?;
-            Ok(None)
-        }
+/// Compares the cluster's record with the id `cluster`. Creates a missing one if that is allowed.
+async fn agree(coordinator: &Rc<Coordinator>, cluster: String, create: bool) -> Result<(), StoreError> {
+    match read_head(coordinator, CLUSTER).await {
+        Ok(head) => match Metadata::decode(&head.metadata).get(CLUSTER).unwrap_or("?") {
+            found if found == cluster => Ok(()),
+            found => Err(StoreError::Invalid(format!(
+                "cluster: the drives belong to cluster {found}, this node is configured for {cluster}"
+            ))),
+        },
+        Err(StoreError::NoSuchKey) if create => write_record(coordinator, CLUSTER, &[(CLUSTER, cluster)], &Condition::Absent).await,
         Err(StoreError::NoSuchKey) => Err(StoreError::Invalid(format!(
-            "there is no record `{name}`: the cluster was never bootstrapped, or these drives belong to another cluster"
+            "there is no record `{CLUSTER}`: the cluster was never bootstrapped, or these drives belong to another cluster"
         ))),
         Err(error) => Err(error),
     }

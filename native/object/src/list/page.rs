@@ -50,7 +50,7 @@ impl ListRow {
 }
 
 /// A page of a list, in byte order over all sets.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ListPage {
     pub rows: Vec<ListRow>,
     pub prefixes: Vec<Bytes>,

@@ -18,7 +18,7 @@ use crate::read::version::{Located, ReadError, Version};
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
-use crate::store::object_body::ObjectBody;
+use crate::store::object_body::{ObjectBody, Source};
 use crate::write::put::needed_to_store;
 use openlake_drive::{Head, Key};
 use openlake_encryption::sealed_length;
@@ -114,12 +114,12 @@ pub(crate) async fn get(
                 // Of the manifest, only the parts of the range stay in memory.
                 let unused = (head.payload_size as usize).saturating_sub(reader.list_bytes());
                 place.shrink_to(place.bytes.saturating_sub(unused));
-                ObjectBody::of_parts(reader, opening, place)
+                ObjectBody::new(Source::Parts(Box::new(reader)), opening, place)
             })
         } else {
             let with_key = opening.clone().map(|opening| (opening, None));
             let reader = PayloadReader::open(Version::new(&operation, located), with_key, (first, length), brought, to_region).await;
-            reader.map(|reader| ObjectBody::of_payload(reader, opening, place))
+            reader.map(|reader| ObjectBody::new(Source::Payload(reader), opening, place))
         };
         match body {
             Ok(body) => return Ok((head, first, length, body)),

@@ -28,7 +28,7 @@ pub struct ObjectBody {
     given_back: usize,
 }
 
-enum Source {
+pub(super) enum Source {
     Empty,
     Payload(PayloadReader),
     Parts(Box<PartReader>),
@@ -43,17 +43,9 @@ impl ObjectBody {
             given_back: 0,
         }
     }
-    pub(crate) fn of_payload(reader: PayloadReader, opening: Option<Rc<Opening>>, place: Hold) -> ObjectBody {
+    pub(super) fn new(source: Source, opening: Option<Rc<Opening>>, place: Hold) -> ObjectBody {
         ObjectBody {
-            source: Source::Payload(reader),
-            opening,
-            place: Some(place),
-            given_back: 0,
-        }
-    }
-    pub(crate) fn of_parts(reader: PartReader, opening: Option<Rc<Opening>>, place: Hold) -> ObjectBody {
-        ObjectBody {
-            source: Source::Parts(Box::new(reader)),
+            source,
             opening,
             place: Some(place),
             given_back: 0,
