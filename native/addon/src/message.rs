@@ -73,10 +73,10 @@ pub fn message_object(Asked { id, message }: Asked) -> RawMessage {
         ControlMessage::Request(request) => raw.request = Some(request_object(*request)),
         ControlMessage::LogTarget { bucket, prefix } => raw.log_target = Some(LogTarget { bucket, prefix }),
         ControlMessage::ServiceKey(WantedKey::New { name }) => raw.service_key = Some(WantedServiceKey { name, sealed: None }),
-        ControlMessage::ServiceKey(WantedKey::Sealed { name, sealed }) => {
+        ControlMessage::ServiceKey(WantedKey::Wrapped { name, ciphertext }) => {
             raw.service_key = Some(WantedServiceKey {
                 name,
-                sealed: Some(sealed),
+                sealed: Some(ciphertext),
             });
         }
         ControlMessage::KeyUse(key) => {

@@ -181,8 +181,8 @@ pub async fn create_upload(
     let has_room = |(name, value): &&(String, String)| metadata.encode().len() + name.len() + value.len() <= METADATA_BYTES;
     let initiator = initiator.filter(has_room).cloned();
     metadata.pairs.extend(initiator);
-    let sealing = serving.storage.encryption_of_new((&name, bucket), &key, encryption).await?;
-    metadata.pairs.extend(sealing.into_iter().flat_map(|sealing| sealing.pairs));
+    let new_encryption = serving.storage.encryption_of_new((&name, bucket), &key, encryption).await?;
+    metadata.pairs.extend(new_encryption.into_iter().flat_map(|new| new.pairs));
     let header = |name: &str| Some((name.to_owned(), metadata.get(name)?.to_owned()));
     let encryption = ENCRYPTION_REPLY_HEADERS.into_iter().filter_map(header).collect();
     let upload = serving.storage.create_upload(bucket, &key, metadata).await?;

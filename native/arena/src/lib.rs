@@ -28,4 +28,4 @@ pub use cuda::Gpu;
 pub use error::ArenaError;
 pub use memory::DeviceMemory;
 pub use nics::{Provider, nearest_first, open_rails};
-pub use rail::{Lease, Need, Rail, RailStats};
+pub use rail::{Need, Rail, RailStats, SlotLease};

@@ -141,7 +141,7 @@ impl Rail {
     }
 
     /// `None` if all slots stayed in use for one [`TICK`].
-    pub fn lease(&self, need: Need) -> Result<Option<Lease<'_>>> {
+    pub fn lease(&self, need: Need) -> Result<Option<SlotLease<'_>>> {
         let waited = self
             .returned
             .wait_timeout_while(lock(&self.state), TICK, |state| state.leased >= self.max_leases);
@@ -151,7 +151,7 @@ impl Rail {
         }
         state.leased += 1;
         drop(state);
-        let mut lease = Lease {
+        let mut lease = SlotLease {
             rail: self,
             slot: None,
             endpoint: None,
@@ -248,14 +248,14 @@ fn is_on(slot: &Slot, endpoint: Option<&Arc<Endpoint>>) -> bool {
 }
 
 /// One request's use of a slot. Dropping it while it is exposed revokes the slot.
-pub struct Lease<'a> {
+pub struct SlotLease<'a> {
     rail: &'a Rail,
     slot: Option<Slot>,
     endpoint: Option<Arc<Endpoint>>,
     is_exposed: bool,
 }
 
-impl Lease<'_> {
+impl SlotLease<'_> {
     fn slot(&mut self) -> &mut Slot {
         assert!(!self.is_exposed, "nodes may still access the slot");
         self.slot.as_mut().expect("a lease has its slot until it is dropped")
@@ -265,7 +265,7 @@ impl Lease<'_> {
         self.rail.credit_bytes
     }
 
-    /// The token for the first `length` bytes. Nodes may access them until [`Lease::settle`].
+    /// The token for the first `length` bytes. Nodes may access them until [`SlotLease::settle`].
     pub fn expose(&mut self, length: usize) -> String {
         let registration = self.slot().registration.as_ref().expect("only an RDMA rail is exposed");
         let region = RemoteRegion {
@@ -355,7 +355,7 @@ impl Lease<'_> {
     }
 }
 
-impl Drop for Lease<'_> {
+impl Drop for SlotLease<'_> {
     fn drop(&mut self) {
         if let Some(slot) = self.slot.take_if(|_| self.is_exposed) {
             slot.revoke();

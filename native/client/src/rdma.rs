@@ -12,14 +12,14 @@ use crate::pieces::Piece;
 use crate::request::Request;
 use crate::session::Session;
 use crate::transports::{lease, unavailable, wants_rdma};
-use openlake_arena::{Buffer, Gpu, Lease, Need, Rail};
+use openlake_arena::{Buffer, Gpu, Need, Rail, SlotLease};
 use openlake_checksum::Crc64;
 use std::sync::Arc;
 
 /// One request tries a new endpoint or another NIC this often.
 const MAX_DECLINES: usize = 3;
 
-type Attempt<'a, T> = &'a mut dyn FnMut(Wait<'_>, &Target, &mut Lease<'_>) -> Result<T>;
+type Attempt<'a, T> = &'a mut dyn FnMut(Wait<'_>, &Target, &mut SlotLease<'_>) -> Result<T>;
 /// Validates a response, and returns the length of its range and its object.
 type Describe<'a> = &'a dyn Fn(&Head, &Piece<'_>) -> Result<(u64, ObjectInfo)>;
 
@@ -78,7 +78,7 @@ fn exchange(
     session: &Session,
     wait: Wait<'_>,
     target: &Target,
-    lease: &mut Lease<'_>,
+    lease: &mut SlotLease<'_>,
     request: Request<'_>,
     length: usize,
 ) -> Result<Head> {

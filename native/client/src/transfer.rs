@@ -12,7 +12,7 @@ use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
 use crate::transports::{lease, wants_rdma};
-use openlake_arena::{Buffer, BufferMut, Gpu, Lease, Need};
+use openlake_arena::{Buffer, BufferMut, Gpu, Need, SlotLease};
 use openlake_checksum::Crc64;
 use std::sync::Arc;
 
@@ -59,7 +59,7 @@ pub(crate) fn download(session: &Arc<Session>, call: &Call<'_>, source: Source<'
 }
 
 /// Pinned host memory for an HTTP transfer to or from a GPU.
-fn stage<'a>(session: &'a Session, call: &Call<'_>, gpu: Option<&'static Gpu>, bytes: usize) -> Result<Option<Lease<'a>>> {
+fn stage<'a>(session: &'a Session, call: &Call<'_>, gpu: Option<&'static Gpu>, bytes: usize) -> Result<Option<SlotLease<'a>>> {
     let need = Need {
         bytes,
         gpu,
@@ -96,7 +96,7 @@ fn download_as_batch(
     call: &Call<'_>,
     source: Source<'_>,
     piece: &mut Piece<'_>,
-    staging: &mut Option<Lease<'_>>,
+    staging: &mut Option<SlotLease<'_>>,
 ) -> Result<Option<Downloaded>> {
     let entry = format!("{}?range={}-{}\n", encode_key(source.location.key), piece.start, piece.end() - 1);
     let result = session.send(call, &batch::request(source.location.bucket, &entry), &mut |response| {
@@ -137,7 +137,7 @@ fn download_as_get(
     source: Source<'_>,
     version_id: Option<&str>,
     piece: &mut Piece<'_>,
-    staging: &mut Option<Lease<'_>>,
+    staging: &mut Option<SlotLease<'_>>,
 ) -> Result<Downloaded> {
     let mut request = ranged_request(source, version_id, piece);
     if piece.start == 0 && !source.is_combined {
@@ -203,7 +203,7 @@ fn check_length(piece: &Piece<'_>, length: u64, info: &ObjectInfo) -> Result<()>
 fn receive(
     response: &mut Response<'_>,
     piece: &mut Piece<'_>,
-    staging: &mut Option<Lease<'_>>,
+    staging: &mut Option<SlotLease<'_>>,
     length: u64,
     digest: &mut dyn FnMut(&[u8]),
 ) -> Result<()> {

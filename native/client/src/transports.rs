@@ -3,7 +3,7 @@
 use crate::call::{Call, lock};
 use crate::config::{Config, Endpoint, Transport};
 use crate::error::{Error, Kind, Result};
-use openlake_arena::{Gpu, Lease, Need, Provider, Rail, RailStats, nearest_first, open_rails};
+use openlake_arena::{Gpu, Need, Provider, Rail, RailStats, SlotLease, nearest_first, open_rails};
 use openlake_io::blocking;
 use std::collections::HashMap;
 use std::sync::{Mutex, OnceLock};
@@ -96,7 +96,7 @@ pub(crate) fn unavailable(transport: Transport, reason: &str) -> Error {
 }
 
 /// Waits for a slot.
-pub(crate) fn lease<'a>(call: &Call<'_>, rail: &'a Rail, need: Need) -> Result<Lease<'a>> {
+pub(crate) fn lease<'a>(call: &Call<'_>, rail: &'a Rail, need: Need) -> Result<SlotLease<'a>> {
     loop {
         call.check()?;
         if let Some(lease) = rail.lease(need)? {

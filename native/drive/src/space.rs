@@ -21,7 +21,7 @@ pub(crate) use claim::{Claim, Supply};
 pub(crate) use extent_set::{ExtentRegistry, ExtentSet};
 pub(crate) use free::{BorrowedExtent, FreeSegments};
 pub(crate) use image::{BitmapImage, SpaceImage};
-pub(crate) use leases::{Lease, Leases};
+pub(crate) use leases::{SegmentLease, SegmentLeases};
 pub(crate) use ledger::Ledger;
 pub(crate) use rules::{WITHHELD_FROM_INDEX, WITHHELD_FROM_LOG, WITHHELD_FROM_MERGES, packed_percent, reserve_segments};
 pub(crate) use segment::{Segment, SegmentClass};

@@ -13,7 +13,7 @@ use crate::health::Health;
 use crate::health::state::Concern;
 use crate::protocol::{Answer, Key, StagePart, WriteId};
 use crate::signal::Signal;
-use crate::space::{ExtentRegistry, ExtentSet, Lease, Leases, Space, Supply};
+use crate::space::{ExtentRegistry, ExtentSet, SegmentLease, SegmentLeases, Space, Supply};
 use crate::versions::{Entry, RetiredVersions};
 use crate::volume::flushes::Flushes;
 use crate::volume::shared::{SharedShard, SharedShards};
@@ -43,7 +43,7 @@ pub(crate) struct Volume {
     health: Rc<Health>,
     space: RefCell<Space>,
     extents: Rc<ExtentRegistry>,
-    leases: Rc<Leases>,
+    leases: Rc<SegmentLeases>,
     staged: RefCell<StagedShards>,
     shared: SharedShards,
     retired: RefCell<RetiredVersions>,
@@ -102,7 +102,7 @@ impl Volume {
         *self.space_mut() = Space::new(*self.io.geometry(), self.io.made_segments());
     }
     /// Keeps a log segment from being used again while the lease is held.
-    pub fn lease(&self, segment: u32) -> Lease {
+    pub fn lease(&self, segment: u32) -> SegmentLease {
         self.leases.take(segment)
     }
     /// Whether a log segment has readers.

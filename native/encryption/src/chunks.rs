@@ -7,16 +7,16 @@
 pub const CHUNK_BYTES: usize = 64 << 10;
 /// What each chunk grows by.
 pub const TAG_BYTES: usize = 16;
-const SEALED_CHUNK_BYTES: u64 = (CHUNK_BYTES + TAG_BYTES) as u64;
+const ENCRYPTED_CHUNK_BYTES: u64 = (CHUNK_BYTES + TAG_BYTES) as u64;
 
 /// Length of a plaintext once it is encrypted.
-pub fn sealed_length(plain: u64) -> u64 {
+pub fn encrypted_length(plain: u64) -> u64 {
     plain.saturating_add(plain.div_ceil(CHUNK_BYTES as u64).saturating_mul(TAG_BYTES as u64))
 }
 
 /// The chunks that hold a range of the plaintext.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SealedSpan {
+pub struct EncryptedSpan {
     /// Number of the first chunk.
     pub chunk: u64,
     /// Where it begins in the encrypted payload, and how many bytes to read from there.
@@ -26,19 +26,19 @@ pub struct SealedSpan {
     pub skip: u64,
 }
 
-impl SealedSpan {
+impl EncryptedSpan {
     /// For plaintext bytes `first..first + length` of `size`.
-    pub fn of(first: u64, length: u64, size: u64) -> SealedSpan {
+    pub fn of(first: u64, length: u64, size: u64) -> EncryptedSpan {
         let chunk_bytes = CHUNK_BYTES as u64;
         let chunk = first / chunk_bytes;
         let end = first.saturating_add(length).min(size);
         // The range's last chunk, to its end.
         let plain_end = end.div_ceil(chunk_bytes).saturating_mul(chunk_bytes).min(size);
-        let start = chunk.saturating_mul(SEALED_CHUNK_BYTES);
-        SealedSpan {
+        let start = chunk.saturating_mul(ENCRYPTED_CHUNK_BYTES);
+        EncryptedSpan {
             chunk,
             first: start,
-            length: sealed_length(plain_end).saturating_sub(start),
+            length: encrypted_length(plain_end).saturating_sub(start),
             skip: first % chunk_bytes,
         }
     }
@@ -51,18 +51,18 @@ mod tests {
 
     #[test]
     fn a_range_is_read_with_the_chunks_around_it() {
-        let (chunk, sealed) = (CHUNK_BYTES as u64, SEALED_CHUNK_BYTES);
-        let span = |chunk, first, length, skip| SealedSpan {
+        let (chunk, encrypted) = (CHUNK_BYTES as u64, ENCRYPTED_CHUNK_BYTES);
+        let span = |chunk, first, length, skip| EncryptedSpan {
             chunk,
             first,
             length,
             skip,
         };
-        assert_eq!(SealedSpan::of(0, 10, 10), span(0, 0, 26, 0));
-        assert_eq!(SealedSpan::of(3, 1, 10), span(0, 0, 26, 3));
-        assert_eq!(SealedSpan::of(chunk, 1, 3 * chunk), span(1, sealed, sealed, 0));
-        assert_eq!(SealedSpan::of(chunk - 1, 2, 3 * chunk), span(0, 0, 2 * sealed, chunk - 1));
-        assert_eq!(SealedSpan::of(2 * chunk, 5, 2 * chunk + 5), span(2, 2 * sealed, 21, 0));
+        assert_eq!(EncryptedSpan::of(0, 10, 10), span(0, 0, 26, 0));
+        assert_eq!(EncryptedSpan::of(3, 1, 10), span(0, 0, 26, 3));
+        assert_eq!(EncryptedSpan::of(chunk, 1, 3 * chunk), span(1, encrypted, encrypted, 0));
+        assert_eq!(EncryptedSpan::of(chunk - 1, 2, 3 * chunk), span(0, 0, 2 * encrypted, chunk - 1));
+        assert_eq!(EncryptedSpan::of(2 * chunk, 5, 2 * chunk + 5), span(2, 2 * encrypted, 21, 0));
     }
 
     proptest! {
@@ -70,8 +70,8 @@ mod tests {
         fn spans_are_within_the_payload_and_cover_their_range(size in 1u64..1 << 40, first: u64, length: u64) {
             let first = first % size;
             let length = 1 + length % (size - first);
-            let span = SealedSpan::of(first, length, size);
-            prop_assert!(span.first + span.length <= sealed_length(size));
+            let span = EncryptedSpan::of(first, length, size);
+            prop_assert!(span.first + span.length <= encrypted_length(size));
             prop_assert!(span.skip + length + TAG_BYTES as u64 <= span.length);
             prop_assert_eq!(span.chunk * CHUNK_BYTES as u64 + span.skip, first);
         }

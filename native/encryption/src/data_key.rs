@@ -53,8 +53,8 @@ impl DataKey {
         &self.bytes
     }
     /// Encrypts a chunk in place, and appends its tag.
-    pub fn seal(&self, chunk: u64, is_last: bool, bytes: &mut Vec<u8>) {
-        seal(&self.cipher, nonce_of(chunk, is_last), &[], bytes);
+    pub fn encrypt(&self, chunk: u64, is_last: bool, bytes: &mut Vec<u8>) {
+        encrypt(&self.cipher, nonce_of(chunk, is_last), &[], bytes);
     }
     /// Decrypts a chunk: `bytes[from..]`, its tag included. The plaintext moves to the start of `bytes`; returns its length.
     pub fn open(&self, chunk: u64, is_last: bool, bytes: &mut [u8], from: usize) -> Result<usize, NotOpened> {
@@ -77,7 +77,7 @@ pub(crate) fn cipher(key: &[u8; 32]) -> LessSafeKey {
 }
 
 /// `context`: bytes that opening must name again.
-pub(crate) fn seal(cipher: &LessSafeKey, nonce: [u8; NONCE_LEN], context: &[u8], bytes: &mut Vec<u8>) {
+pub(crate) fn encrypt(cipher: &LessSafeKey, nonce: [u8; NONCE_LEN], context: &[u8], bytes: &mut Vec<u8>) {
     bytes.reserve(TAG_BYTES);
     cipher
         .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(context), bytes)
@@ -91,11 +91,11 @@ mod tests {
     #[test]
     fn a_chunk_opens_only_in_its_place() {
         let key = DataKey::new([7; 32]);
-        let mut sealed = b"0123456789".to_vec();
-        key.seal(3, false, &mut sealed);
-        assert_eq!(sealed.len(), 10 + TAG_BYTES);
+        let mut encrypted = b"0123456789".to_vec();
+        key.encrypt(3, false, &mut encrypted);
+        assert_eq!(encrypted.len(), 10 + TAG_BYTES);
         let open = |key: &DataKey, chunk, is_last| {
-            let mut bytes = [b"junk".as_slice(), &sealed].concat();
+            let mut bytes = [b"junk".as_slice(), &encrypted].concat();
             let length = key.open(chunk, is_last, &mut bytes, 4)?;
             bytes.truncate(length);
             Ok(bytes)

@@ -13,7 +13,7 @@
 //!
 //! Form `1` has no salt, and the named key wraps. AES-GCM allows 2^32 such uses of a key with random nonces (NIST SP 800-38D, 8.3).
 
-use crate::data_key::{DataKey, NotOpened, cipher, seal};
+use crate::data_key::{DataKey, NotOpened, cipher, encrypt};
 use openlake_checksum::base64;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
 use ring::hkdf::{HKDF_SHA256, Prk};
@@ -35,7 +35,7 @@ pub enum Wrapping {
     /// A key that only the customer has.
     Customer,
     /// A key of a key management service: the name of what opens it, and its form that can be stored. Both without blanks.
-    Service { name: String, sealed: String },
+    Service { name: String, ciphertext: String },
 }
 
 /// A wrapped data key.
@@ -56,26 +56,26 @@ fn wrapping_key(key: &[u8; 32], salt: Option<&[u8; SALT_BYTES]>) -> LessSafeKey 
 
 impl Envelope {
     /// `salt` and `nonce`: random; no salt gives form 1. `place`: names the object, and has to be the same for [`Envelope::open`].
-    pub fn seal(
+    pub fn encrypt(
         wrapping: Wrapping,
         (key, salt, nonce): (&[u8; 32], Option<[u8; SALT_BYTES]>, [u8; NONCE_LEN]),
         place: &[u8],
         data_key: &DataKey,
     ) -> Envelope {
-        let mut sealed = data_key.bytes().to_vec();
-        seal(&wrapping_key(key, salt.as_ref()), nonce, place, &mut sealed);
+        let mut ciphertext = data_key.bytes().to_vec();
+        encrypt(&wrapping_key(key, salt.as_ref()), nonce, place, &mut ciphertext);
         Envelope {
             wrapping,
             salt,
-            wrapped: [nonce.as_slice(), &sealed].concat(),
+            wrapped: [nonce.as_slice(), &ciphertext].concat(),
         }
     }
     /// The data key, by the key that wrapped it.
     pub fn open(&self, key: &[u8; 32], place: &[u8]) -> Result<DataKey, NotOpened> {
-        let (nonce, sealed) = self.wrapped.split_first_chunk::<NONCE_LEN>().ok_or(NotOpened)?;
-        let mut sealed = sealed.to_vec();
+        let (nonce, ciphertext) = self.wrapped.split_first_chunk::<NONCE_LEN>().ok_or(NotOpened)?;
+        let mut ciphertext = ciphertext.to_vec();
         let nonce = Nonce::assume_unique_for_key(*nonce);
-        let opened = wrapping_key(key, self.salt.as_ref()).open_in_place(nonce, Aad::from(place), &mut sealed);
+        let opened = wrapping_key(key, self.salt.as_ref()).open_in_place(nonce, Aad::from(place), &mut ciphertext);
         let bytes: [u8; 32] = opened.map_err(|_| NotOpened)?.as_ref().try_into().map_err(|_| NotOpened)?;
         Ok(DataKey::new(bytes))
     }
@@ -87,7 +87,7 @@ impl Envelope {
         match &self.wrapping {
             Wrapping::Master(id) => format!("{form} {MASTER} {id} {wrapped}"),
             Wrapping::Customer => format!("{form} {CUSTOMER} {wrapped}"),
-            Wrapping::Service { name, sealed } => format!("{form} {SERVICE} {name} {sealed} {wrapped}"),
+            Wrapping::Service { name, ciphertext } => format!("{form} {SERVICE} {name} {ciphertext} {wrapped}"),
         }
     }
     /// Whether a text is an envelope that only the customer's key opens. Most are not, which their second word shows.
@@ -100,9 +100,9 @@ impl Envelope {
         let (wrapping, wrapped) = match words[..] {
             [_, MASTER, id, wrapped] => (Wrapping::Master(id.to_owned()), wrapped),
             [_, CUSTOMER, wrapped] => (Wrapping::Customer, wrapped),
-            [_, SERVICE, name, sealed, wrapped] => {
-                let (name, sealed) = (name.to_owned(), sealed.to_owned());
-                (Wrapping::Service { name, sealed }, wrapped)
+            [_, SERVICE, name, ciphertext, wrapped] => {
+                let (name, ciphertext) = (name.to_owned(), ciphertext.to_owned());
+                (Wrapping::Service { name, ciphertext }, wrapped)
             }
             _ => return None,
         };
@@ -131,7 +131,7 @@ mod tests {
         let derived =
             "2 customer BAQEBAQEBAQEBAQEBAQEBAQEBAQCAgICAgICAgICAgLPeFAJX2DwUa8kWPA84B4WaRhPVHkpZmnvf9/XqFuoAwGilcYPKfAbrgXDWvl9IgY=";
         for (salt, text) in [(None, direct), (Some([4; SALT_BYTES]), derived)] {
-            let envelope = Envelope::seal(Wrapping::Customer, (&[1; 32], salt, [2; 12]), b"models/a", &DataKey::new([9; 32]));
+            let envelope = Envelope::encrypt(Wrapping::Customer, (&[1; 32], salt, [2; 12]), b"models/a", &DataKey::new([9; 32]));
             assert_eq!(envelope.to_text(), text);
             assert_eq!(Envelope::parse(text), Some(envelope));
         }
@@ -142,14 +142,14 @@ mod tests {
         let data_key = DataKey::new([9; 32]);
         let service = Wrapping::Service {
             name: "models".to_owned(),
-            sealed: "vault:v1:AAAA".to_owned(),
+            ciphertext: "vault:v1:AAAA".to_owned(),
         };
         let wrappings = [Wrapping::Master("2026-12".to_owned()), Wrapping::Customer, service];
         for (wrapping, salt) in wrappings
             .into_iter()
             .flat_map(|one| [(one.clone(), None), (one, Some([4; SALT_BYTES]))])
         {
-            let text = Envelope::seal(wrapping.clone(), (&[1; 32], salt, [2; 12]), b"models/a", &data_key).to_text();
+            let text = Envelope::encrypt(wrapping.clone(), (&[1; 32], salt, [2; 12]), b"models/a", &data_key).to_text();
             let envelope = Envelope::parse(&text).unwrap();
             assert_eq!(envelope.wrapping, wrapping);
             assert_eq!(Envelope::needs_customer(&text), wrapping == Wrapping::Customer);

@@ -14,7 +14,7 @@ mod data_key;
 mod envelope;
 mod key_ring;
 
-pub use chunks::{CHUNK_BYTES, SealedSpan, TAG_BYTES, sealed_length};
+pub use chunks::{CHUNK_BYTES, EncryptedSpan, TAG_BYTES, encrypted_length};
 pub use data_key::{DataKey, NotOpened};
 pub use envelope::{Envelope, SALT_BYTES, Wrapping};
 pub use key_ring::{KeyRing, MasterKey};

@@ -41,7 +41,7 @@ pub(crate) struct VerifiedLabels(Mutex<HashMap<(u64, u64), Content>>);
 
 impl VerifiedLabels {
     /// Declares that the label of a file fits its content. Without a seal, the file is verified more often: so errors are ignored.
-    pub(crate) fn seal(&self, file: &Entry) {
+    pub(crate) fn mark_verified(&self, file: &Entry) {
         let Some(mut status) = file.status().ok().filter(|status| status.kind == EntryKind::File) else {
             return;
         };
@@ -65,11 +65,15 @@ impl VerifiedLabels {
             _ if status.kind != EntryKind::File => return Ok(Some(label)),
             Some(Content::Same(changed_ns)) if changed_ns == status.changed_ns => return Ok(Some(label)),
             Some(Content::Edited(changed_ns)) if changed_ns == status.changed_ns => return Ok(None),
-            None if is_sealed(entry, status) => return Ok(Some(label)),
+            None if is_marked_verified(entry, status) => return Ok(Some(label)),
             _ => {}
         }
         if status.size_bytes > VERIFIED_BYTES {
-            return Ok(Some(if is_sealed(entry, status) { label } else { without_checksum(label) }));
+            return Ok(Some(if is_marked_verified(entry, status) {
+                label
+            } else {
+                without_checksum(label)
+            }));
         }
         let was_settled = status.is_settled();
         match matches_checksum(entry, status, &label).map_err(fault)? {
@@ -83,7 +87,11 @@ impl VerifiedLabels {
                 self.record(status, Content::Edited(status.changed_ns));
                 Ok(None)
             }
-            None => Ok(Some(if is_sealed(entry, status) { label } else { without_checksum(label) })),
+            None => Ok(Some(if is_marked_verified(entry, status) {
+                label
+            } else {
+                without_checksum(label)
+            })),
         }
     }
 
@@ -108,7 +116,7 @@ impl VerifiedLabels {
 }
 
 /// Whether nothing has changed the file since the server wrote it.
-fn is_sealed(file: &Entry, status: &EntryStatus) -> bool {
+fn is_marked_verified(file: &Entry, status: &EntryStatus) -> bool {
     match file.attribute(SEAL).ok().flatten().and_then(|seal| seal.try_into().ok()) {
         Some(seal) => status.changed_ns <= i64::from_le_bytes(seal),
         None => status.size_bytes > VERIFIED_BYTES && status.changed_ns <= status.modified_ns.saturating_add(UNSEALED_MARGIN_NS),

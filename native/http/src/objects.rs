@@ -2,8 +2,9 @@
 
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, Lease, ObjectBody,
-    ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, UploadInfo, VersionId,
+    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, MemoryLease,
+    NewEncryption, ObjectBody, ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, Store, StoreError, StoredBytes, UploadInfo,
+    VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
@@ -43,7 +44,7 @@ pub trait ObjectReader {
         Duration::ZERO
     }
     /// On which terms it has its memory.
-    fn lease(&mut self) -> Weak<Lease> {
+    fn lease(&mut self) -> Weak<MemoryLease> {
         Weak::new()
     }
 }
@@ -132,7 +133,7 @@ pub trait Objects: Clone + 'static {
         _bucket: (&str, BucketView),
         _key: &Bytes,
         asked: AskedEncryption,
-    ) -> impl Future<Output = Result<Option<Sealing>, StoreError>> {
+    ) -> impl Future<Output = Result<Option<NewEncryption>, StoreError>> {
         async move { asked.where_there_is_none() }
     }
     /// The ETag algorithm of a new object or part. A store without bucket settings has only MD5.
@@ -196,7 +197,7 @@ impl ObjectReader for ObjectBody {
     fn memory_wait(&self) -> Duration {
         ObjectBody::memory_wait(self)
     }
-    fn lease(&mut self) -> Weak<Lease> {
+    fn lease(&mut self) -> Weak<MemoryLease> {
         ObjectBody::lease(self)
     }
 }
@@ -243,7 +244,7 @@ impl Objects for Store {
         bucket: (&str, BucketView),
         key: &Bytes,
         asked: AskedEncryption,
-    ) -> Result<Option<Sealing>, StoreError> {
+    ) -> Result<Option<NewEncryption>, StoreError> {
         Store::encryption_of_new(self, bucket, key, asked).await
     }
     async fn etag_of_new(&self, bucket: &str, has_customer_key: bool) -> Result<EtagAlgorithm, StoreError> {

@@ -5,8 +5,8 @@ use openlake_folder::Folder;
 use openlake_http::Objects;
 use openlake_object::{
     AskedEncryption, AskedLock, BodyError, BucketQuery, BucketReport, BucketSettings, BucketView, CacheLimits, CompletePart, Condition,
-    ListPage, Listing, LockChange, Metadata, MetadataChange, ObjectInfo, PartInfo, PartList, PartRange, PutTarget, RemainsKind, Removed,
-    Sealing, Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
+    ListPage, Listing, LockChange, Metadata, MetadataChange, NewEncryption, ObjectInfo, PartInfo, PartList, PartRange, PutTarget,
+    RemainsKind, Removed, Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
 };
 
 /// One core's access to the objects. [`Store`] documents the guarantees of each operation.
@@ -192,7 +192,7 @@ impl Storage {
         bucket: (&str, BucketView),
         key: &Bytes,
         asked: AskedEncryption,
-    ) -> Result<Option<Sealing>, StoreError> {
+    ) -> Result<Option<NewEncryption>, StoreError> {
         either!(self, encryption_of_new(bucket, key, asked))
     }
     pub async fn write_object_lock(&self, bucket: &str, text: Bytes) -> Result<(), StoreError> {

@@ -48,9 +48,9 @@ mod versions;
 mod write;
 
 pub use body::checksum_kind::ChecksumKind;
-pub use body::encryption::{AskedEncryption, CustomerKey, Sealing};
+pub use body::encryption::{AskedEncryption, CustomerKey, NewEncryption};
 pub use body::held_memory::HeldMemory;
-pub use body::lease::{Lease, Revoked};
+pub use body::lease::{MemoryLease, Revoked};
 pub use body::stored::StoredBytes;
 pub use body::stream::{Body, Finish, SpareMemory};
 pub use body::wrapping_keys::{KMS_KEY_NOT_FOUND, KeyService, ServiceKey, WantedKey};

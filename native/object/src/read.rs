@@ -1,5 +1,6 @@
 //! Reads one key: finds the version that may be returned, resolves it if it is in doubt, and reads its bytes.
 
+pub(crate) mod decrypting_reader;
 pub(crate) mod fetches;
 pub(crate) mod find;
 pub(crate) mod gather;
@@ -11,7 +12,6 @@ pub(crate) mod rdma;
 pub(crate) mod reconstruct;
 pub(crate) mod resolve;
 pub(crate) mod route;
-pub(crate) mod sealed_reader;
 pub(crate) mod span;
 pub(crate) mod span_workers;
 pub(crate) mod stripe_reader;

@@ -40,9 +40,9 @@ fn target(bucket: BucketView) -> PutTarget {
 }
 
 async fn body(store: &Store, bucket: BucketView, asked: AskedEncryption, bytes: &[u8]) -> TestBody {
-    let sealing = store.encryption_of_new(("bucket", bucket), &KEY, asked).await.expect("encryption");
+    let encryption = store.encryption_of_new(("bucket", bucket), &KEY, asked).await.expect("encryption");
     let mut body = TestBody::new(bytes, 70_000, openlake_checksum::md5::digest(bytes));
-    body.sealing = sealing;
+    body.encryption = encryption;
     body
 }
 
@@ -161,13 +161,13 @@ fn parts_are_encrypted_as_their_upload_was_begun() {
         let customer = CustomerKey([7; 32]);
         for asked in [AskedEncryption::Cluster, AskedEncryption::Customer(customer.clone())] {
             let is_customers = asked != AskedEncryption::Cluster;
-            let sealing = store
+            let encryption = store
                 .encryption_of_new(("bucket", bucket), &KEY, asked)
                 .await
                 .expect("encryption")
                 .expect("asked for");
             let upload = store
-                .create_upload(bucket, &KEY, Metadata { pairs: sealing.pairs })
+                .create_upload(bucket, &KEY, Metadata { pairs: encryption.pairs })
                 .await
                 .expect("upload");
             let bytes = [pattern(1, 5 << 20), pattern(2, (5 << 20) + 77), pattern(3, 1000)];

@@ -126,7 +126,7 @@ fn the_etag_of_a_customers_object_never_shows_its_crcs() {
             for _ in 0..2 {
                 let asked = AskedEncryption::Customer(CustomerKey([7; 32]));
                 let mut body = crc_body(b"4711");
-                body.sealing = store.encryption_of_new(("bucket", bucket), &KEY, asked).await.expect("encryption");
+                body.encryption = store.encryption_of_new(("bucket", bucket), &KEY, asked).await.expect("encryption");
                 let info = store.put(target(bucket), &mut body).await.expect("put");
                 assert!(info.etag_parts == 1 && !etags.contains(&info.etag), "version {version}");
                 etags.push(info.etag);

@@ -8,10 +8,10 @@
 mod call;
 mod cluster;
 mod codec;
+mod core_state;
 mod event;
 mod flow;
 mod handshake;
-mod home;
 mod link;
 mod local;
 mod mesh;

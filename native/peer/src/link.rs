@@ -16,9 +16,9 @@ mod watch;
 
 use crate::codec::frame::FrameKind;
 use crate::codec::{RequestEnvelope, Wire};
+use crate::core_state::CoreState;
 use crate::flow::lane::{Lanes, answer_bytes, bulk_bytes};
 use crate::handshake::key_id;
-use crate::home::Home;
 use crate::link::estimate::Estimate;
 use crate::link::pending::{AnyAnswer, Pending};
 use crate::link::piggyback::Piggyback;
@@ -90,7 +90,7 @@ pub struct LinkState {
 
 /// The link to one peer.
 pub struct Link {
-    home: Rc<Home>,
+    shared: Rc<CoreState>,
     node: u32,
     pub address: SocketAddr,
     since: Instant,
@@ -121,13 +121,13 @@ pub struct Link {
 
 impl Link {
     /// Starts connecting to a node.
-    pub fn start(home: &Rc<Home>, node: u32, address: SocketAddr) -> Rc<Link> {
+    pub fn start(shared: &Rc<CoreState>, node: u32, address: SocketAddr) -> Rc<Link> {
         let change = Rc::new(Notify::default());
         let link = Rc::new(Link {
-            home: home.clone(),
+            shared: shared.clone(),
             node,
             address,
-            since: home.runtime.now(),
+            since: shared.runtime.now(),
             line: RefCell::default(),
             silent: Cell::new(false),
             attempted: Cell::new(false),
@@ -146,7 +146,7 @@ impl Link {
             machine: RefCell::default(),
             counted: Cell::default(),
         });
-        home.runtime.spawn(link.clone().run());
+        shared.runtime.spawn(link.clone().run());
         link
     }
 
@@ -164,7 +164,7 @@ impl Link {
     /// Ends the link: requests that wait end as `Lost`.
     pub fn close(&self, reason: &str) {
         self.closed.set(true);
-        self.home.linked_boots.borrow_mut().remove(&self.node);
+        self.shared.linked_boots.borrow_mut().remove(&self.node);
         self.reason.replace(reason.to_owned());
         if let Some(line) = self.line.take() {
             line.outgoing.close();
@@ -185,8 +185,8 @@ impl Link {
     }
 
     fn is_outdated(&self) -> bool {
-        let secrets = self.home.secrets.borrow();
-        let tls_id = self.home.tls.borrow().as_ref().map(PeerTls::id);
+        let secrets = self.shared.secrets.borrow();
+        let tls_id = self.shared.tls.borrow().as_ref().map(PeerTls::id);
         let line = self.line.borrow();
         line.as_ref()
             .zip(secrets.first())
@@ -232,7 +232,7 @@ impl Link {
         timed: bool,
         deadline: Duration,
     ) -> Result<AnyAnswer, CallError> {
-        let runtime = &self.home.runtime;
+        let runtime = &self.shared.runtime;
         let now = runtime.now();
         self.piggyback.note_request(now);
         let (bytes, end) = (bulk_bytes(&message.1), now.after(deadline));
@@ -278,7 +278,7 @@ impl Link {
 
     /// Awaits the outcome of a request that was just queued.
     async fn outcome(&self, line: &Line, id: u64, bytes: usize, timed: bool, end: Instant) -> Result<AnyAnswer, CallError> {
-        let runtime = &self.home.runtime;
+        let runtime = &self.shared.runtime;
         let ticket = line.pending.enter(id, bytes, runtime.now(), timed);
         match select(ticket, pin!(runtime.sleep_until(end))).await {
             Either::Left((outcome, _)) => outcome,
@@ -297,7 +297,7 @@ impl Link {
 
     /// Like `notice`, but on a busy link the message waits briefly for the next request.
     pub fn piggyback(&self, message: &impl Wire) -> bool {
-        let until = self.piggyback.note_notice(self.home.runtime.now());
+        let until = self.piggyback.note_notice(self.shared.runtime.now());
         match until.zip(self.line.borrow().as_ref()) {
             Some((until, line)) => line.outgoing.hold_back(until, || self.notice(message)),
             None => self.notice(message),
@@ -305,7 +305,7 @@ impl Link {
     }
 
     fn left(&self, end: Instant) -> Duration {
-        Duration::from_nanos(end.0.saturating_sub(self.home.runtime.now().0))
+        Duration::from_nanos(end.0.saturating_sub(self.shared.runtime.now().0))
     }
 
     /// The connection, once it may take another request. One without bulk is let in beyond the bound: it takes next to nothing, and must
@@ -323,7 +323,7 @@ impl Link {
                     }
                 }
                 None => {
-                    let first = FIRST_ATTEMPT.saturating_sub(Duration::from_nanos(self.home.runtime.now().0 - self.since.0));
+                    let first = FIRST_ATTEMPT.saturating_sub(Duration::from_nanos(self.shared.runtime.now().0 - self.since.0));
                     if self.attempted.get() || self.closed.get() || first.is_zero() {
                         return Err(CallError::Unreachable(self.reason.borrow().clone()));
                     }
@@ -334,7 +334,7 @@ impl Link {
             if left.is_zero() {
                 return Err(CallError::Timeout);
             }
-            let _ = self.home.runtime.timeout(wait.min(left), change).await;
+            let _ = self.shared.runtime.timeout(wait.min(left), change).await;
         }
     }
 }

@@ -6,8 +6,8 @@ mod rdma;
 mod replacement;
 
 use crate::cluster::fence::CoreFences;
+use crate::core_state::CoreState;
 use crate::handshake::key_id;
-use crate::home::Home;
 use crate::link::Link;
 use crate::local::LocalDrive;
 use crate::notify::Notify;
@@ -63,7 +63,7 @@ pub struct MeshOptions {
 /// One core's access to every slot and node. Cheap to clone.
 #[derive(Clone)]
 pub struct Mesh {
-    home: Rc<Home>,
+    shared: Rc<CoreState>,
     links: Rc<RefCell<BTreeMap<u32, Rc<Link>>>>,
     sessions: Rc<Sessions>,
     local_address: Rc<Cell<Option<SocketAddr>>>,
@@ -81,7 +81,7 @@ struct Newest {
 impl Mesh {
     /// Starts listening and connecting. Fails when the address to listen on cannot be had.
     pub fn start(runtime: &Runtime, options: MeshOptions) -> std::io::Result<Mesh> {
-        let home = Rc::new(Home {
+        let shared = Rc::new(CoreState {
             runtime: runtime.clone(),
             cluster: options.cluster,
             node: options.node,
@@ -115,16 +115,16 @@ impl Mesh {
             events: RefCell::default(),
             arrived: Notify::default(),
         });
-        options.drives.into_iter().for_each(|drive| home.put_drive(drive));
+        options.drives.into_iter().for_each(|drive| shared.put_drive(drive));
         let sessions = Rc::new(Sessions::default());
         let local_address = Rc::new(Cell::new(None));
         if let Some(address) = options.listen {
             let listener = runtime.listen(address, true)?;
             local_address.set(Some(listener.local_address()?));
-            runtime.spawn(sessions.clone().accept(home.clone(), listener));
+            runtime.spawn(sessions.clone().accept(shared.clone(), listener));
         }
         let mesh = Mesh {
-            home,
+            shared,
             links: Rc::default(),
             sessions,
             local_address,
@@ -142,27 +142,27 @@ impl Mesh {
 
     /// The current layout.
     pub fn layout(&self) -> Arc<ClusterLayout> {
-        self.home.layout.borrow().clone()
+        self.shared.layout.borrow().clone()
     }
 
     /// Called on every `Touched` that arrives (marks the table row stale).
     pub fn on_touched(&self, listener: impl Fn(&str, u64, Ballot) + 'static) {
-        self.home.touched.borrow_mut().push(Rc::new(listener));
+        self.shared.touched.borrow_mut().push(Rc::new(listener));
     }
 
     /// Sets the source of the responses to `Latency`.
     pub fn report_latency(&self, source: Box<dyn Fn() -> Vec<u64>>) {
-        *self.home.latency.borrow_mut() = Some(source);
+        *self.shared.latency.borrow_mut() = Some(source);
     }
 
     /// Called on everything about links that is worth a line in the log.
     pub fn on_event(&self, listener: impl Fn(&PeerEvent) + 'static) {
-        self.home.events.borrow_mut().push(Rc::new(listener));
+        self.shared.events.borrow_mut().push(Rc::new(listener));
     }
 
     /// The state of every link and of every rejected peer.
     pub fn peers(&self) -> Vec<PeerStatus> {
-        let refusals = self.home.refusals.borrow();
+        let refusals = self.shared.refusals.borrow();
         let links = self.links.borrow();
         let linked = links.iter().map(|(node, link)| {
             let state = link.state();
@@ -194,16 +194,16 @@ impl Mesh {
     /// secret is no longer accepted closes immediately.
     pub fn reload(&self, secrets: Vec<Vec<u8>>, layout: Arc<ClusterLayout>) {
         self.follow_incarnations();
-        if self.home.closed.get() {
+        if self.shared.closed.get() {
             return;
         }
         let accepted: Vec<[u8; 8]> = secrets.iter().map(|secret| key_id(secret)).collect();
-        self.home.secrets.replace(secrets);
-        self.home.layout.replace(layout.clone());
-        self.home.skew.borrow_mut().retain(|node| layout.has_node(node));
+        self.shared.secrets.replace(secrets);
+        self.shared.layout.replace(layout.clone());
+        self.shared.skew.borrow_mut().retain(|node| layout.has_node(node));
         self.newest.borrow_mut().retain(|slot, _| layout.place(*slot).is_some());
         // A peer that is still misconfigured is rejected again.
-        self.home.refusals.borrow_mut().clear();
+        self.shared.refusals.borrow_mut().clear();
         self.sessions
             .close(|session| !layout.has_node(session.peer.node) || !accepted.contains(&session.peer.key_id));
         self.relink("the layout removed the node or changed its address");
@@ -219,19 +219,19 @@ impl Mesh {
                 None => tls.is_required(),
             });
         }
-        self.home.tls.replace(tls);
-        self.home.refusals.borrow_mut().clear();
+        self.shared.tls.replace(tls);
+        self.shared.refusals.borrow_mut().clear();
         self.links.borrow().values().for_each(|link| link.renew());
     }
 
     /// Adds a drive of this node, or replaces the one of the same slot.
     pub fn put_drive(&self, drive: LocalDrive) {
-        self.home.put_drive(drive);
+        self.shared.put_drive(drive);
     }
 
     /// Removes a drive. Further requests for its slot get `Wrong`.
     pub fn remove_drive(&self, slot: SlotId) {
-        self.home.remove_drive(slot);
+        self.shared.remove_drive(slot);
     }
 
     /// Sends what the links have queued, such as commit marks that wait for another request, and then shuts down.
@@ -244,13 +244,13 @@ impl Mesh {
 
     /// Stops listening and closes all links at once. Queued frames are lost.
     pub fn shutdown(&self) {
-        self.home.closed.set(true);
+        self.shared.closed.set(true);
         self.sessions.stop.notify();
         self.sessions.close(|_| true);
         let links = std::mem::take(&mut *self.links.borrow_mut());
         links.values().for_each(|link| link.close(SHUTTING_DOWN));
-        let slots: Vec<SlotId> = self.home.drives.borrow().keys().copied().collect();
-        slots.into_iter().for_each(|slot| self.home.remove_drive(slot));
+        let slots: Vec<SlotId> = self.shared.drives.borrow().keys().copied().collect();
+        slots.into_iter().for_each(|slot| self.shared.remove_drive(slot));
     }
 
     /// Makes links fit the layout.
@@ -264,19 +264,19 @@ impl Mesh {
             }
             keep
         });
-        for node in layout.nodes.iter().filter(|node| node.id != self.home.node) {
+        for node in layout.nodes.iter().filter(|node| node.id != self.shared.node) {
             links
                 .entry(node.id)
-                .or_insert_with(|| Link::start(&self.home, node.id, node.address));
+                .or_insert_with(|| Link::start(&self.shared, node.id, node.address));
         }
     }
 
     async fn watch(self) {
-        let runtime = self.home.runtime.clone();
+        let runtime = self.shared.runtime.clone();
         let mut last = runtime.now();
         loop {
             runtime.sleep(WATCH_EVERY).await;
-            if self.home.closed.get() {
+            if self.shared.closed.get() {
                 return;
             }
             let now = runtime.now();

@@ -11,10 +11,10 @@ mod session;
 use crate::PeerEvent;
 use crate::codec::frame::{BulkPlace, FrameKind, MAX_HANDSHAKE_BYTES};
 use crate::codec::{NodeEnvelope, RequestEnvelope, decode_all};
+use crate::core_state::CoreState;
 use crate::flow::credit::{Allowance, Grants};
 use crate::flow::schedule::{GRANTS_SINCE, Schedule};
 use crate::handshake::{Credentials, HANDSHAKE_TIMEOUT, KnownBoots, Peer, Refusal, opening, respond};
-use crate::home::Home;
 use crate::local::{self, Reply};
 use crate::notify::Notify;
 use crate::transport::incoming::{Incoming, Received};
@@ -56,18 +56,18 @@ pub struct Sessions {
 
 impl Sessions {
     /// Accepts until `close`.
-    pub async fn accept(self: Rc<Self>, home: Rc<Home>, listener: Listener) {
-        while !home.closed.get() {
+    pub async fn accept(self: Rc<Self>, shared: Rc<CoreState>, listener: Listener) {
+        while !shared.closed.get() {
             let stop = std::pin::pin!(self.stop.wait());
             match futures_util::future::select(std::pin::pin!(listener.accept()), stop).await {
                 futures_util::future::Either::Left((Ok((socket, address)), _)) => {
                     // Drop connections beyond the limit of concurrent handshakes. A real peer retries.
                     if self.unauthenticated.get() < MAX_HANDSHAKES {
                         self.unauthenticated.set(self.unauthenticated.get() + 1);
-                        home.runtime.spawn(self.clone().serve(home.clone(), socket, address));
+                        shared.runtime.spawn(self.clone().serve(shared.clone(), socket, address));
                     }
                 }
-                futures_util::future::Either::Left((Err(_), _)) => home.runtime.sleep(ACCEPT_AGAIN).await,
+                futures_util::future::Either::Left((Err(_), _)) => shared.runtime.sleep(ACCEPT_AGAIN).await,
                 futures_util::future::Either::Right(_) => return,
             }
         }
@@ -105,18 +105,18 @@ impl Sessions {
     }
 
     /// TLS, if there is to be any, and the handshake.
-    async fn greet(&self, home: &Rc<Home>, socket: Socket, address: SocketAddr) -> Result<(Stream, Incoming, Peer), Refusal> {
-        let me: Credentials = home.credentials();
+    async fn greet(&self, shared: &Rc<CoreState>, socket: Socket, address: SocketAddr) -> Result<(Stream, Incoming, Peer), Refusal> {
+        let me: Credentials = shared.credentials();
         let known = |node| KnownBoots {
             newest_session: self.newest_boot(node),
-            at_address: home.linked_boots.borrow().get(&node).copied(),
+            at_address: shared.linked_boots.borrow().get(&node).copied(),
         };
-        let stream = match opening::accept(&home.runtime, socket, &me).await {
+        let stream = match opening::accept(&shared.runtime, socket, &me).await {
             Ok(Some(stream)) => stream,
             Ok(None) => return Err(Refusal::of_probe()),
             // The peer has not identified itself, so attribute the failure to the node that the layout has at this address.
             Err(reason) => {
-                let (node, address) = (home.node_at(address.ip()), address.ip());
+                let (node, address) = (shared.node_at(address.ip()), address.ip());
                 let there = node.map(|node| format!(", where the layout has node {node}")).unwrap_or_default();
                 return Err(Refusal {
                     node,
@@ -125,26 +125,26 @@ impl Sessions {
                 });
             }
         };
-        let mut incoming = Incoming::new(&home.runtime, &stream, MAX_HANDSHAKE_BYTES, MAX_HANDSHAKE_BYTES);
-        let peer = respond(&home.runtime, &stream, &mut incoming, &me, home.credit_bytes(), known).await?;
+        let mut incoming = Incoming::new(&shared.runtime, &stream, MAX_HANDSHAKE_BYTES, MAX_HANDSHAKE_BYTES);
+        let peer = respond(&shared.runtime, &stream, &mut incoming, &me, shared.credit_bytes(), known).await?;
         Ok((stream, incoming, peer))
     }
 
-    async fn serve(self: Rc<Self>, home: Rc<Home>, socket: Socket, address: SocketAddr) {
-        let handshake = self.greet(&home, socket, address);
-        let result = home.runtime.timeout(HANDSHAKE_TIMEOUT, handshake).await;
+    async fn serve(self: Rc<Self>, shared: Rc<CoreState>, socket: Socket, address: SocketAddr) {
+        let handshake = self.greet(&shared, socket, address);
+        let result = shared.runtime.timeout(HANDSHAKE_TIMEOUT, handshake).await;
         self.unauthenticated.set(self.unauthenticated.get() - 1);
         let (stream, mut incoming, peer) = match result {
             Ok(Ok(greeted)) => greeted,
-            Ok(Err(refusal)) => return home.refused(refusal.node, refusal.reason),
-            Err(_) => return home.refused(None, format!("{address} did not finish its handshake within {HANDSHAKE_TIMEOUT:?}")),
+            Ok(Err(refusal)) => return shared.refused(refusal.node, refusal.reason),
+            Err(_) => return shared.refused(None, format!("{address} did not finish its handshake within {HANDSHAKE_TIMEOUT:?}")),
         };
         // The layout may have changed during the handshake.
-        if home.closed.get() || !home.layout.borrow().has_node(peer.node) {
+        if shared.closed.get() || !shared.layout.borrow().has_node(peer.node) {
             return;
         }
-        home.refusals.borrow_mut().remove(&peer.node);
-        home.arrived.notify();
+        shared.refusals.borrow_mut().remove(&peer.node);
+        shared.arrived.notify();
         let room = Rc::new(Notify::default());
         let session = Rc::new(Session {
             peer,
@@ -156,7 +156,7 @@ impl Sessions {
             deliveries: RefCell::default(),
             delivering: Cell::default(),
             exposed: incoming.exposed(),
-            home: home.clone(),
+            shared: shared.clone(),
             running: Cell::default(),
             places: RefCell::default(),
             first_place: Cell::new(0),
@@ -169,9 +169,9 @@ impl Sessions {
         self.last.set(self.last.get() + 1);
         let id = self.last.get();
         self.open.borrow_mut().insert(id, session.clone());
-        home.sessions.set(self.open.borrow().len());
-        let (runtime, sending) = (home.runtime.clone(), session.clone());
-        home.runtime.spawn(async move {
+        shared.sessions.set(self.open.borrow().len());
+        let (runtime, sending) = (shared.runtime.clone(), session.clone());
+        shared.runtime.spawn(async move {
             if sending.outgoing.run(&runtime, &sending.stream).await.is_err() {
                 sending.outgoing.close();
                 sending.stream.shutdown();
@@ -179,16 +179,16 @@ impl Sessions {
             }
         });
         if peer.version >= GRANTS_SINCE {
-            home.runtime.spawn(session.clone().send_grants());
+            shared.runtime.spawn(session.clone().send_grants());
         }
-        if let Err(reason) = session.clone().take_requests(&home, &mut incoming).await {
-            home.emit(&PeerEvent::Disconnected {
+        if let Err(reason) = session.clone().take_requests(&shared, &mut incoming).await {
+            shared.emit(&PeerEvent::Disconnected {
                 node: peer.node,
                 reason: format!("inbound connection failed: {reason}"),
             });
         }
         self.open.borrow_mut().remove(&id);
-        home.sessions.set(self.open.borrow().len());
+        shared.sessions.set(self.open.borrow().len());
         session.outgoing.close();
         session.granting.end();
         session.deliveries.borrow_mut().clear();
@@ -197,7 +197,7 @@ impl Sessions {
 }
 
 impl Session {
-    async fn take_requests(self: Rc<Self>, home: &Rc<Home>, incoming: &mut Incoming) -> Result<(), String> {
+    async fn take_requests(self: Rc<Self>, shared: &Rc<CoreState>, incoming: &mut Incoming) -> Result<(), String> {
         loop {
             loop {
                 if self.outgoing.is_closed() {
@@ -221,15 +221,15 @@ impl Session {
                 return Ok(());
             }
             // The peer may still count the drives of a replaced machine. It learns of that when it reconnects.
-            if self.peer.revision < home.incarnations().enforced_revision() {
+            if self.peer.revision < shared.incarnations().enforced_revision() {
                 return Ok(());
             }
-            self.take(home, &received, incoming.head(&received))?;
+            self.take(shared, &received, incoming.head(&received))?;
         }
     }
 
     /// Starts one request. An error is a protocol violation by the peer.
-    fn take(self: &Rc<Self>, home: &Rc<Home>, received: &Received, head: &[u8]) -> Result<(), String> {
+    fn take(self: &Rc<Self>, shared: &Rc<CoreState>, received: &Received, head: &[u8]) -> Result<(), String> {
         let id = received.header.request;
         let bulk = received.bulk.clone();
         // Bulk that arrived by RDMA used no credit.
@@ -249,20 +249,20 @@ impl Session {
                 let running = self.clone().running(head.len() + received.bulk.len(), credited);
                 let asker = (received.header.kind == FrameKind::Request).then(|| self.asker(id));
                 self.exposed.give_back(id);
-                self.slot_request(home, asker, envelope, request, running);
+                self.slot_request(shared, asker, envelope, request, running);
                 Ok(())
             }
             FrameKind::Region => self.take_offer(id, decode_all(head, bulk).map(Offered::Region)),
             FrameKind::Destination => self.take_offer(id, decode_all(head, bulk).map(Offered::Destination)),
             FrameKind::NodeRequest => {
                 let (envelope, request): (NodeEnvelope, crate::NodeRequest) = decode_all(head, bulk).map_err(unreadable)?;
-                home.merge_clock(self.peer.node, envelope.clock);
+                shared.merge_clock(self.peer.node, envelope.clock);
                 if let crate::NodeRequest::Region { bytes } = request {
-                    self.expose(home, id, bytes);
+                    self.expose(shared, id, bytes);
                     return Ok(());
                 }
-                let answer = home.answer(&request);
-                let envelope = home.node_envelope();
+                let answer = shared.answer(&request);
+                let envelope = shared.node_envelope();
                 let pushed = self.outgoing.push(FrameKind::NodeAnswer, id, &(envelope, answer));
                 pushed.map(|_| ()).map_err(|error| error.to_string())
             }
@@ -279,13 +279,20 @@ impl Session {
     }
 
     /// `asker`: waits for the answer; a notice has none.
-    fn slot_request(self: &Rc<Self>, home: &Rc<Home>, asker: Option<Asker>, envelope: RequestEnvelope, request: Request, running: Running) {
-        home.merge_clock(self.peer.node, envelope.clock);
-        let (drive, passage) = match home.admit(&envelope, &request) {
+    fn slot_request(
+        self: &Rc<Self>,
+        shared: &Rc<CoreState>,
+        asker: Option<Asker>,
+        envelope: RequestEnvelope,
+        request: Request,
+        running: Running,
+    ) {
+        shared.merge_clock(self.peer.node, envelope.clock);
+        let (drive, passage) = match shared.admit(&envelope, &request) {
             Ok(admitted) => admitted,
             Err(answer) => {
                 return self.answer(
-                    home,
+                    shared,
                     asker,
                     Reply {
                         generation: 0,
@@ -295,9 +302,9 @@ impl Session {
             }
         };
         if let Some(reply) = local::reply_in_memory(&drive, &envelope, &request) {
-            return self.answer(home, asker, reply);
+            return self.answer(shared, asker, reply);
         }
-        let (answering, session, now) = (home.clone(), self.clone(), home.runtime.now());
+        let (answering, session, now) = (shared.clone(), self.clone(), shared.runtime.now());
         self.let_go_of_overdue(now);
         let place = self.count_until(now.after(COUNTED_FOR), running);
         let deadline = Duration::from_millis(envelope.deadline_ms.into());
@@ -309,6 +316,6 @@ impl Session {
             }
             drop(place);
         };
-        local::start(&home.runtime, &drive, home.address(envelope.slot), &envelope, request, done);
+        local::start(&shared.runtime, &drive, shared.address(envelope.slot), &envelope, request, done);
     }
 }

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use openlake_fabric::SimRegions;
 use openlake_io::Runtime;
 use openlake_object::{
-    AskedEncryption, BucketView, Condition, ObjectBody, ObjectInfo, Purpose, PutTarget, Range, Sealing, Store, StoreError,
+    AskedEncryption, BucketView, Condition, NewEncryption, ObjectBody, ObjectInfo, Purpose, PutTarget, Range, Store, StoreError,
 };
 use std::rc::Rc;
 
@@ -88,16 +88,16 @@ impl Client {
     }
 
     /// Some values are stored encrypted, whatever else happens to them.
-    pub(crate) async fn sealing(&self, bucket: BucketView, key: usize, value: Value) -> Option<Sealing> {
+    pub(crate) async fn encryption(&self, bucket: BucketView, key: usize, value: Value) -> Option<NewEncryption> {
         if !value.is_multiple_of(ENCRYPTED_IN) {
             return None;
         }
         let name = self.key(key);
-        let sealing = self
+        let encryption = self
             .store
             .encryption_of_new((BUCKET, bucket), &name, AskedEncryption::Cluster)
             .await;
-        sealing.unwrap_or_else(|error| {
+        encryption.unwrap_or_else(|error| {
             self.problem(format!("encrypting value {value}: {error:?}"));
             None
         })
@@ -107,8 +107,8 @@ impl Client {
     pub async fn put(&self, key: usize, when: When, upload: Upload) -> bool {
         let Some(bucket) = self.bucket().await else { return false };
         let value = self.values.create(upload.size);
-        let sealing = self.sealing(bucket, key, value).await;
-        let mut body = ValueBody::new(value, upload.size, upload.piece_bytes).sealed(sealing);
+        let encryption = self.encryption(bucket, key, value).await;
+        let mut body = ValueBody::new(value, upload.size, upload.piece_bytes).encrypted(encryption);
         if let Some(position) = upload.breaks_at {
             body = body.breaking_at(position);
         }

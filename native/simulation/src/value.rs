@@ -6,7 +6,7 @@ use crate::random::mix;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-use openlake_object::{Body, BodyError, DataKey, Finish, Metadata, Sealing, StoredBytes};
+use openlake_object::{Body, BodyError, DataKey, Finish, Metadata, NewEncryption, StoredBytes};
 
 /// How a body is sent.
 #[derive(Clone, Copy, Debug)]
@@ -72,7 +72,7 @@ pub struct ValueBody {
     piece_bytes: u64,
     /// At this position the client fails instead of going on.
     breaks_at: Option<u64>,
-    sealing: Option<Sealing>,
+    encryption: Option<NewEncryption>,
     stored: Option<StoredBytes>,
 }
 
@@ -85,13 +85,13 @@ impl ValueBody {
             position: 0,
             piece_bytes: piece_bytes.max(1),
             breaks_at: None,
-            sealing: None,
+            encryption: None,
             stored: None,
         }
     }
     /// The same, to be stored encrypted.
-    pub fn sealed(mut self, sealing: Option<Sealing>) -> ValueBody {
-        self.sealing = sealing;
+    pub fn encrypted(mut self, encryption: Option<NewEncryption>) -> ValueBody {
+        self.encryption = encryption;
         self
     }
     /// The same, as the copy of an object that has these bytes.
@@ -128,7 +128,7 @@ impl Body for ValueBody {
     }
 
     fn data_key(&self) -> Option<DataKey> {
-        self.sealing.as_ref().map(|sealing| sealing.key.clone())
+        self.encryption.as_ref().map(|encryption| encryption.key.clone())
     }
 
     fn stored(&self) -> Option<StoredBytes> {
@@ -137,7 +137,9 @@ impl Body for ValueBody {
 
     fn finish(&mut self) -> Finish {
         let mut metadata = metadata(self.value);
-        metadata.pairs.extend(self.sealing.iter().flat_map(|sealing| sealing.pairs.clone()));
+        metadata
+            .pairs
+            .extend(self.encryption.iter().flat_map(|encryption| encryption.pairs.clone()));
         Finish {
             etag: etag(self.value),
             metadata: metadata.encode(),

@@ -65,7 +65,7 @@ pub(crate) struct BatchHeader {
 impl BatchHeader {
     /// Writes the header over the first bytes of a batch whose records are in place (`bytes` reaches to `used` at least) and which will be
     /// stored at `place`; returns its crc.
-    pub fn seal(&self, bytes: &mut [u8], place: Place, seed: &DriveSeed) -> u64 {
+    pub fn finish(&self, bytes: &mut [u8], place: Place, seed: &DriveSeed) -> u64 {
         let kind = match self.kind {
             BatchKind::Open => 1,
             BatchKind::Data => 2,

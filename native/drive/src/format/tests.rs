@@ -169,7 +169,7 @@ proptest! {
         let seed = DriveSeed { salt: 3, drive: [4; 16] };
         let (length, used) = (bytes.len() as u32, used as u32);
         let header = BatchHeader { kind: BatchKind::Data, segment: 7, records: 1, generation, sequence, length, used, previous, acknowledged };
-        let crc = header.seal(&mut bytes, Place::new(7, 8192), &seed);
+        let crc = header.finish(&mut bytes, Place::new(7, 8192), &seed);
         prop_assert_eq!(BatchHeader::peek(&bytes), Some(header));
         prop_assert_eq!(header.verify(&bytes, Place::new(7, 8192), &seed), Some(crc));
         prop_assert_eq!(header.verify(&bytes, Place::new(7, 4096), &seed), None);

@@ -2,7 +2,7 @@
 
 use crate::format::{BatchKind, LogEnd};
 use crate::log::append::{Log, Outcome};
-use crate::log::batch::SealedBatch;
+use crate::log::batch::ClosedBatch;
 use crate::mutation::{Mutation, is_on};
 
 impl<E> Log<E> {
@@ -19,7 +19,7 @@ impl<E> Log<E> {
         }
     }
     /// Acknowledges the oldest batch in flight, if it is durable.
-    pub fn acknowledge_next(&mut self) -> Option<SealedBatch<E>> {
+    pub fn acknowledge_next(&mut self) -> Option<ClosedBatch<E>> {
         let batch = self.in_flight.pop_front_if(|flight| flight.outcome == Outcome::Done)?.batch;
         if batch.kind == BatchKind::Open {
             let (segment, generation) = (batch.place.segment(), self.durable_head.generation + 1);
@@ -37,7 +37,7 @@ impl<E> Log<E> {
         Some(batch)
     }
     /// Reuses the memory of a batch that has taken effect.
-    pub fn recycle(&mut self, batch: SealedBatch<E>) {
+    pub fn recycle(&mut self, batch: ClosedBatch<E>) {
         self.open.reuse_effects(batch.effects);
     }
     /// Wakes those whose batches are decided; call after the effects of acknowledged batches were applied.
@@ -57,7 +57,7 @@ impl<E> Log<E> {
         if opening_failed {
             return false;
         }
-        let behind: Vec<SealedBatch<E>> = self
+        let behind: Vec<ClosedBatch<E>> = self
             .in_flight
             .drain(..)
             .map(|flight| flight.batch)

@@ -10,7 +10,7 @@
 use crate::format::{
     AcceptorState, BATCH_HEADER_BYTES, BATCH_LIMIT_BYTES, BatchKind, DriveSeed, LogEnd, PAGE_BYTES, Place, SEGMENT_OPEN_BYTES, SegmentOpen,
 };
-use crate::log::batch::{BatchPosition, OpenBatch, SealedBatch};
+use crate::log::batch::{BatchPosition, ClosedBatch, OpenBatch};
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::task::Waker;
@@ -31,7 +31,7 @@ pub(super) enum Outcome {
 }
 
 pub(super) struct InFlight<E> {
-    pub batch: SealedBatch<E>,
+    pub batch: ClosedBatch<E>,
     pub outcome: Outcome,
 }
 
@@ -58,7 +58,7 @@ pub(crate) struct Log<E> {
     pub(super) hurries: bool,
     pub(super) next_ordinal: u64,
     pub(super) durable_ordinal: u64,
-    pub(super) closed: VecDeque<SealedBatch<E>>,
+    pub(super) closed: VecDeque<ClosedBatch<E>>,
     pub(super) in_flight: VecDeque<InFlight<E>>,
     /// Segments to be named as `next`, in order.
     pub(super) ready: VecDeque<u32>,
@@ -267,11 +267,11 @@ impl<E> Log<E> {
             acknowledged: self.durable_head.sequence,
             next,
         };
-        let sealed = batch.seal(position, &self.seed);
-        self.head.offset += sealed.bytes.len() as u32;
-        self.head.sequence = sealed.sequence;
-        self.head.crc = sealed.crc;
-        self.closed.push_back(sealed);
+        let closed = batch.close(position, &self.seed);
+        self.head.offset += closed.bytes.len() as u32;
+        self.head.sequence = closed.sequence;
+        self.head.crc = closed.crc;
+        self.closed.push_back(closed);
     }
     /// Continues in the next segment; false when no segment is ready to follow that one.
     pub fn roll(&mut self) -> bool {

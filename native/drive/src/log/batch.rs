@@ -17,7 +17,7 @@ pub(crate) struct OpenBatch<E> {
 }
 
 /// A batch that is ready to be written, is being written, or was.
-pub(crate) struct SealedBatch<E> {
+pub(crate) struct ClosedBatch<E> {
     pub ordinal: u64,
     pub kind: BatchKind,
     pub place: Place,
@@ -93,7 +93,7 @@ impl<E> OpenBatch<E> {
         }
     }
     /// Closes the batch for its place.
-    pub fn seal(mut self, position: BatchPosition, seed: &DriveSeed) -> SealedBatch<E> {
+    pub fn close(mut self, position: BatchPosition, seed: &DriveSeed) -> ClosedBatch<E> {
         let used = self.buffer.len();
         self.buffer.extend_zeroed(round_to_page(used) - used);
         let length = self.buffer.len() as u32;
@@ -108,8 +108,8 @@ impl<E> OpenBatch<E> {
             previous: position.previous,
             acknowledged: position.acknowledged,
         };
-        let crc = header.seal(self.buffer.as_mut_slice(), position.place, seed);
-        SealedBatch {
+        let crc = header.finish(self.buffer.as_mut_slice(), position.place, seed);
+        ClosedBatch {
             ordinal: self.ordinal,
             kind: position.kind,
             place: position.place,
@@ -125,7 +125,7 @@ impl<E> OpenBatch<E> {
     }
 }
 
-impl<E> SealedBatch<E> {
+impl<E> ClosedBatch<E> {
     /// The same records, to be written elsewhere.
     pub fn reopen(self) -> OpenBatch<E> {
         let mut buffer = AlignedBuffer::with_stale_capacity(self.bytes.len());

@@ -5,7 +5,7 @@ use crate::format::{DriveSeed, Place};
 use crate::health::Health;
 use crate::health::state::DriveState;
 use crate::log::append::{Log, LogFailed, LogWrite};
-use crate::log::batch::SealedBatch;
+use crate::log::batch::ClosedBatch;
 use crate::protocol::Answer;
 use crate::signal::Signal;
 use crate::versions::Effect;
@@ -26,7 +26,7 @@ pub(crate) trait LogOwner: 'static {
     /// A batch is about to leave: what can wait may ride along.
     fn fill_batch(&self);
     /// A batch is durable: takes its effects out and applies them.
-    fn take_effect(&self, batch: &mut SealedBatch<Effect>);
+    fn take_effect(&self, batch: &mut ClosedBatch<Effect>);
     /// All batches that one write made durable have taken effect.
     fn after_effects(self: &Rc<Self>);
 }

@@ -1,7 +1,7 @@
 //! Dispatches records that became durable to the parts that they affect.
 
 use crate::format::{BatchKind, Place};
-use crate::log::batch::SealedBatch;
+use crate::log::batch::ClosedBatch;
 use crate::log::writer::LogOwner;
 use crate::parts::Parts;
 use crate::versions::Effect;
@@ -12,7 +12,7 @@ impl LogOwner for Parts {
         self.marks.append_waiting();
         self.acceptor.append_bound_ahead();
     }
-    fn take_effect(&self, batch: &mut SealedBatch<Effect>) {
+    fn take_effect(&self, batch: &mut ClosedBatch<Effect>) {
         let counters = &self.health.counters;
         counters.batches.add(1);
         counters.records.add(u64::from(batch.records));

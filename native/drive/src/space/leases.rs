@@ -9,21 +9,21 @@ use std::rc::Rc;
 
 /// Readers by segment.
 #[derive(Default)]
-pub(crate) struct Leases {
+pub(crate) struct SegmentLeases {
     readers: RefCell<BTreeMap<u32, u32>>,
 }
 
 /// Keeps one segment from being used again.
-pub(crate) struct Lease {
-    leases: Rc<Leases>,
+pub(crate) struct SegmentLease {
+    leases: Rc<SegmentLeases>,
     segment: u32,
 }
 
-impl Leases {
+impl SegmentLeases {
     /// A lease on `segment`, until it is dropped.
-    pub fn take(self: &Rc<Leases>, segment: u32) -> Lease {
+    pub fn take(self: &Rc<SegmentLeases>, segment: u32) -> SegmentLease {
         *self.readers.borrow_mut().entry(segment).or_default() += 1;
-        Lease {
+        SegmentLease {
             leases: self.clone(),
             segment,
         }
@@ -34,7 +34,7 @@ impl Leases {
     }
 }
 
-impl Drop for Lease {
+impl Drop for SegmentLease {
     fn drop(&mut self) {
         let mut readers = self.leases.readers.borrow_mut();
         if let Some(count) = readers.get_mut(&self.segment) {

@@ -1,7 +1,7 @@
 //! Dropped bulk versions, kept a while for the GETs that still read them by write id.
 
 use crate::protocol::WriteId;
-use crate::space::{Lease, Leases};
+use crate::space::{SegmentLease, SegmentLeases};
 use crate::versions::entry::Entry;
 use openlake_io::Instant;
 use std::collections::{HashMap, VecDeque};
@@ -17,14 +17,14 @@ const LIMIT: usize = 16_384;
 #[derive(Default)]
 pub(crate) struct RetiredVersions {
     /// With a lease on the segment of the record: block checksums are read from there.
-    by_time: VecDeque<(Instant, Rc<Entry>, Option<Lease>)>,
+    by_time: VecDeque<(Instant, Rc<Entry>, Option<SegmentLease>)>,
     by_write_id: HashMap<WriteId, Rc<Entry>>,
 }
 
 impl RetiredVersions {
     /// Takes in versions that leave the index, in that very step: a GET must find them in one of the two. Inline ones are let go:
     /// their bytes were read with their head.
-    pub fn add(&mut self, entries: &[Rc<Entry>], leases: &Rc<Leases>, now: Instant) {
+    pub fn add(&mut self, entries: &[Rc<Entry>], leases: &Rc<SegmentLeases>, now: Instant) {
         while self.by_time.len() + entries.len() > LIMIT && !self.by_time.is_empty() {
             self.let_go_of_oldest();
         }

@@ -195,7 +195,7 @@ fn change_metadata(shared: &Shared, key: &[u8], known: &ObjectInfo, metadata: &M
             "does not support tags on a file system without extended attributes",
         ));
     }
-    shared.labels.seal(&entry);
+    shared.labels.mark_verified(&entry);
     entry.sync().map_err(fault)?;
     Ok(Some(ObjectInfo {
         metadata: metadata.clone(),

@@ -53,7 +53,7 @@ pub(crate) fn commit(
             Err(error) => return Err(fault(error)),
         }
         staged.is_kept = true;
-        shared.labels.seal(&staged.file);
+        shared.labels.mark_verified(&staged.file);
         drop(lock);
         parent.sync().map_err(fault)?;
         let status = staged.file.status().map_err(fault)?;

@@ -10,7 +10,7 @@ use crate::request::copy_source::CopySource;
 use crate::request::{Request, encryption};
 use crate::state::ServerState;
 use bytes::Bytes;
-use openlake_object::{AskedEncryption, BucketView, CustomerKey, Metadata, ObjectInfo, SERVICE_KEY, Sealing};
+use openlake_object::{AskedEncryption, BucketView, CustomerKey, Metadata, NewEncryption, ObjectInfo, SERVICE_KEY};
 use openlake_policy::{Decision, PolicyDecision, kms_key_name};
 
 const DECRYPT: &str = "kms:Decrypt";
@@ -116,13 +116,13 @@ pub(crate) async fn authorize_source<O: Objects>(
 }
 
 /// The encryption of a new object, if the caller may use the KMS key that the request or the bucket's default selects.
-pub(crate) async fn authorized_sealing<O: Objects>(
+pub(crate) async fn authorized_encryption<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
     bucket: BucketView,
     key: &Bytes,
     asked: AskedEncryption,
-) -> Result<Option<Sealing>, Failure> {
+) -> Result<Option<NewEncryption>, Failure> {
     let authorize = |key: &str| evaluator_of(request).map_or(Ok(()), |evaluator| authorize_key(evaluator, GENERATE_DATA_KEY, key));
     // Before the service is asked, whose errors would show which keys exist.
     if let AskedEncryption::Service(name) = &asked
@@ -131,12 +131,12 @@ pub(crate) async fn authorized_sealing<O: Objects>(
         authorize(name)?;
     }
     let name = request.address.bucket.as_deref().unwrap_or_default();
-    let sealing = state.objects.encryption_of_new((name, bucket), key, asked).await?;
-    let mut pairs = sealing.iter().flat_map(|sealing| &sealing.pairs);
+    let new_encryption = state.objects.encryption_of_new((name, bucket), key, asked).await?;
+    let mut pairs = new_encryption.iter().flat_map(|new| &new.pairs);
     pairs
         .find(|(name, _)| name == SERVICE_KEY)
         .map_or(Ok(()), |(_, key)| authorize(key))?;
-    Ok(sealing)
+    Ok(new_encryption)
 }
 
 /// Checks the KMS key of the operations that do not learn it here: those of multipart uploads, and GetObjectAttributes. It reads the upload or
@@ -170,8 +170,8 @@ pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, req
         }
         _ if has("uploadId") => state.objects.head_upload(bucket, &key, request.upload_id()?).await?.metadata,
         _ => {
-            let sealing = authorized_sealing(state, request, bucket, &key, encryption::read(&request.fields)?).await?;
-            let pairs = sealing.map(|sealing| sealing.pairs).unwrap_or_default();
+            let new_encryption = authorized_encryption(state, request, bucket, &key, encryption::read(&request.fields)?).await?;
+            let pairs = new_encryption.map(|new| new.pairs).unwrap_or_default();
             Metadata { pairs }
         }
     };

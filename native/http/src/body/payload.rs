@@ -18,7 +18,7 @@ use futures_util::future::LocalBoxFuture;
 use futures_util::stream::LocalBoxStream;
 use futures_util::{FutureExt, StreamExt};
 use openlake_checksum::Algorithm;
-use openlake_object::{Body, BodyError, CustomerKey, DataKey, EtagAlgorithm, Finish, Lease, Metadata, Sealing, SpareMemory};
+use openlake_object::{Body, BodyError, CustomerKey, DataKey, EtagAlgorithm, Finish, MemoryLease, Metadata, NewEncryption, SpareMemory};
 use std::rc::Weak;
 use std::time::Duration;
 
@@ -110,8 +110,8 @@ impl<'c> Payload<'c> {
     }
 
     /// Sets the encryption of the object.
-    pub(crate) fn seal(&mut self, sealing: Option<Sealing>) {
-        if let Some(Sealing { key, pairs }) = sealing {
+    pub(crate) fn encrypt(&mut self, new_encryption: Option<NewEncryption>) {
+        if let Some(NewEncryption { key, pairs }) = new_encryption {
             self.data_key = Some(key);
             self.metadata.pairs.extend(pairs);
         }
@@ -255,7 +255,7 @@ impl Body for Payload<'_> {
     fn note_memory_wait(&mut self, waited: Duration) {
         self.input.memory += waited;
     }
-    fn use_lease(&mut self, lease: Weak<Lease>) {
+    fn use_lease(&mut self, lease: Weak<MemoryLease>) {
         self.input.use_lease(lease);
     }
     fn use_spare_memory(&mut self, memory: SpareMemory) {

@@ -1,6 +1,6 @@
 //! CopyObject.
 
-use crate::access::object::authorized_sealing;
+use crate::access::object::authorized_encryption;
 use crate::errors::{Failure, code};
 use crate::message::reply::Reply;
 use crate::objects::Objects;
@@ -48,7 +48,7 @@ pub(crate) async fn copy_object<O: Objects>(
     }
     for _ in 0..RESTARTS {
         // No two bodies have the same key, so each try gets a new one. It may be denied, so it precedes the read of the source.
-        let sealing = authorized_sealing(state, request, bucket, &key, encryption.clone()).await?;
+        let new_encryption = authorized_encryption(state, request, bucket, &key, encryption.clone()).await?;
         let (opened, reader) = open_source(state, request, &source, None, settings.tables.limits.object_bytes).await?;
         let info = &opened.info;
         if is_itself && !condition.holds(Some((info.etag, info.etag_parts))) {
@@ -58,18 +58,18 @@ pub(crate) async fn copy_object<O: Objects>(
         let mut metadata = attributes.over(&info.metadata)?;
         metadata.pairs.extend_from_slice(&lock.pairs);
         // A copy onto itself is how an object gets its bucket's default encryption, or loses an encryption or a storage class.
-        if asks_for_nothing && sealing.is_none() && !loses_in_copy(&info.metadata) {
+        if asks_for_nothing && new_encryption.is_none() && !loses_in_copy(&info.metadata) {
             return Err(Failure::new(
                 code::InvalidRequest,
                 "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
             ));
         }
-        metadata.pairs.extend(sealing.iter().flat_map(|sealing| sealing.pairs.clone()));
+        metadata.pairs.extend(new_encryption.iter().flat_map(|new| new.pairs.clone()));
         let copy = CopyTarget {
             metadata,
             checksum: Some(checksum),
             etag_algorithm,
-            data_key: sealing.map(|sealing| sealing.key),
+            data_key: new_encryption.map(|new| new.key),
             customer_key: None,
         };
         let mut body = copying::body(state, &opened, reader, copy);

@@ -12,7 +12,7 @@
 
 use crate::access::authorize::authorize;
 use crate::access::identify::{note_use, of_key};
-use crate::access::object::authorized_sealing;
+use crate::access::object::authorized_encryption;
 use crate::auth::form_signature::{access_key_of_form, missing, signature_of_form, verify};
 use crate::auth::payload_hash::PayloadHash;
 use crate::body::expected_digests::ExpectedDigests;
@@ -139,7 +139,7 @@ pub(crate) async fn post_object<O: Objects>(
         let objects = &state.objects;
         payload.carry(object_lock::of_new(objects, &bucket, target.bucket, lock).await?);
         payload.use_etag(objects.etag_of_new(&bucket, encryption.has_customer_key()).await?);
-        payload.seal(authorized_sealing(state, &upload, target.bucket, &target.key, encryption).await?);
+        payload.encrypt(authorized_encryption(state, &upload, target.bucket, &target.key, encryption).await?);
         Ok::<_, Failure>(objects.put(target, None, &mut payload).await?)
     };
     let info = store.await.map_err(in_object)?;

@@ -1,6 +1,6 @@
 //! PutObject.
 
-use crate::access::object::authorized_sealing;
+use crate::access::object::authorized_encryption;
 use crate::body::payload::Payload;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
@@ -36,7 +36,7 @@ pub(crate) async fn put_object<'c, O: Objects>(
     let name = request.address.bucket.as_deref().unwrap_or_default();
     payload.carry(object_lock::of_new(&state.objects, name, bucket, lock).await?);
     payload.use_etag(state.objects.etag_of_new(name, encryption.has_customer_key()).await?);
-    payload.seal(authorized_sealing(state, request, bucket, &key, encryption).await?);
+    payload.encrypt(authorized_encryption(state, request, bucket, &key, encryption).await?);
     let Some(condition) = condition else {
         return Err(unmet_condition(&state.objects, bucket, &key).await);
     };

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_checksum::md5;
 use openlake_object::{
-    AskedEncryption, AskedLock, Body, BodyError, Condition, DataKey, EtagAlgorithm, Finish, Metadata, PutTarget, Sealing, StoreError,
+    AskedEncryption, AskedLock, Body, BodyError, Condition, DataKey, EtagAlgorithm, Finish, Metadata, NewEncryption, PutTarget, StoreError,
 };
 use std::rc::Rc;
 use std::time::Duration;
@@ -122,11 +122,11 @@ async fn write<O: Objects>(state: &ServerState<O>, place: &LogPlace, lines: Byte
     metadata
         .pairs
         .extend(state.objects.lock_of_new(&place.bucket, bucket, AskedLock::default()).await?);
-    let sealing = state
+    let new_encryption = state
         .objects
         .encryption_of_new((&place.bucket, bucket), &key, AskedEncryption::ByBucket)
         .await?;
-    let data_key = sealing.map(|Sealing { key, pairs }| {
+    let data_key = new_encryption.map(|NewEncryption { key, pairs }| {
         metadata.pairs.extend(pairs);
         key
     });

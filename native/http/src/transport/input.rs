@@ -15,7 +15,7 @@ use crate::transport::stream::{Cipher, Client, Stream};
 use crate::transport::timer::Timer;
 use bytes::Bytes;
 use openlake_io::{AlignedBuffer, Elapsed, Instant, Runtime};
-use openlake_object::Lease;
+use openlake_object::MemoryLease;
 use std::cell::Cell;
 use std::io;
 use std::pin::pin;
@@ -84,7 +84,7 @@ pub(crate) struct Input {
     /// How fast the current body comes.
     pub pace: Pace,
     /// On which terms the current body has its memory.
-    lease: Weak<Lease>,
+    lease: Weak<MemoryLease>,
     /// How long the body waited for memory.
     pub memory: Duration,
     /// The caller of the current request.
@@ -189,7 +189,7 @@ impl Input {
     }
 
     /// The current body is an object's, and has memory on these terms.
-    pub(crate) fn use_lease(&mut self, lease: Weak<Lease>) {
+    pub(crate) fn use_lease(&mut self, lease: Weak<MemoryLease>) {
         self.lease = lease;
         self.pace.allow_pauses();
     }

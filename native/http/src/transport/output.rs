@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, pending, select};
 use openlake_io::{Elapsed, Runtime};
-use openlake_object::Lease;
+use openlake_object::MemoryLease;
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -85,7 +85,12 @@ impl Output {
     }
 
     /// Sends `head` and bytes that cannot be read again. If the client pauses, `on_pause` returns the lease on their memory.
-    pub(crate) async fn send_parts(&self, head: Bytes, parts: Vec<Bytes>, on_pause: impl FnOnce() -> Weak<Lease>) -> Result<(), SendError> {
+    pub(crate) async fn send_parts(
+        &self,
+        head: Bytes,
+        parts: Vec<Bytes>,
+        on_pause: impl FnOnce() -> Weak<MemoryLease>,
+    ) -> Result<(), SendError> {
         let mut unsent = Unsent::new(head);
         parts.into_iter().for_each(|part| unsent.push(part));
         if self.send_until_stall(&mut unsent).await? {
@@ -180,7 +185,7 @@ impl Output {
     }
 
     /// Sends all of `unsent`, unless the pause is too long or the lease is revoked.
-    async fn send_after_pause(&self, unsent: &mut Unsent, lease: Weak<Lease>) -> Result<(), SendError> {
+    async fn send_after_pause(&self, unsent: &mut Unsent, lease: Weak<MemoryLease>) -> Result<(), SendError> {
         let began = self.runtime.now();
         let pause = self.timer.body_timeout.get() * LONGEST_PAUSE;
         let send = self.timer.limit(began.after(pause), self.stream.send(unsent.buffers()));

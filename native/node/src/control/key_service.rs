@@ -23,8 +23,8 @@ fn read_reply(reply: &ControlReply) -> Result<ServiceKey, StoreError> {
             .find(|(known, _)| known == name)
             .map(|(_, value)| value.clone())
     };
-    if let (200, Some(name), Some(sealed), Some(secret)) = (reply.status, value("name"), value("sealed"), read_secret(&reply.body)) {
-        return Ok(ServiceKey { name, sealed, secret });
+    if let (200, Some(name), Some(ciphertext), Some(secret)) = (reply.status, value("name"), value("sealed"), read_secret(&reply.body)) {
+        return Ok(ServiceKey { name, ciphertext, secret });
     }
     let message = String::from_utf8_lossy(&reply.body).into_owned();
     let refused = |code| Err(StoreError::Body(BodyError::new(code, message.clone())));

@@ -5,7 +5,7 @@
 
 use crate::body::wrapping_keys::{WantedKey, WrappingKeys};
 use crate::error::{BodyError, StoreError};
-use crate::metadata::encryption::SEALED;
+use crate::metadata::encryption::ENVELOPE;
 use crate::metadata::value_of;
 use openlake_drive::{Key, WriteId};
 use openlake_encryption::{DataKey, Envelope, SALT_BYTES, Wrapping};
@@ -47,7 +47,7 @@ impl AskedEncryption {
         matches!(self, AskedEncryption::Customer(_))
     }
     /// The encryption of an object in a store that has none. Refuses to drop what was asked for.
-    pub fn where_there_is_none(self) -> Result<Option<Sealing>, StoreError> {
+    pub fn where_there_is_none(self) -> Result<Option<NewEncryption>, StoreError> {
         match self {
             AskedEncryption::ByBucket => Ok(None),
             AskedEncryption::Cluster | AskedEncryption::Customer(_) | AskedEncryption::Service(_) => Err(StoreError::Body(BodyError::new(
@@ -60,7 +60,7 @@ impl AskedEncryption {
 
 /// How a new object is encrypted.
 #[derive(Clone, Debug)]
-pub struct Sealing {
+pub struct NewEncryption {
     /// Encrypts its bytes.
     pub key: DataKey,
     /// The metadata pairs that record it.
@@ -73,7 +73,13 @@ pub(crate) fn place_of(bucket: u64, object: &[u8]) -> Vec<u8> {
 }
 
 /// A new data key, and the text that opens it: wrapped by a key, for this place.
-pub(crate) fn seal_new(runtime: &Runtime, cluster_version: u8, wrapping: Wrapping, secret: &[u8; 32], place: &[u8]) -> (DataKey, String) {
+pub(crate) fn new_data_key(
+    runtime: &Runtime,
+    cluster_version: u8,
+    wrapping: Wrapping,
+    secret: &[u8; 32],
+    place: &[u8],
+) -> (DataKey, String) {
     let mut random = [0; 32 + SALT_BYTES + 12];
     runtime.fill_random(&mut random);
     let (mut bytes, mut salt, mut nonce) = ([0; 32], [0; SALT_BYTES], [0; 12]);
@@ -82,7 +88,7 @@ pub(crate) fn seal_new(runtime: &Runtime, cluster_version: u8, wrapping: Wrappin
     nonce.copy_from_slice(&random[32 + SALT_BYTES..]);
     let salt = (cluster_version >= DERIVED_SINCE).then_some(salt);
     let data_key = DataKey::new(bytes);
-    let envelope = Envelope::seal(wrapping, (secret, salt, nonce), place, &data_key);
+    let envelope = Envelope::encrypt(wrapping, (secret, salt, nonce), place, &data_key);
     (data_key, envelope.to_text())
 }
 
@@ -97,7 +103,7 @@ pub(crate) struct Opening {
 impl Opening {
     /// For the record under `key`, or a part or version of that object, from its encoded metadata. `None`: it is not encrypted.
     pub async fn of(keys: &WrappingKeys, key: &Key, metadata: &[u8]) -> Result<Option<Rc<Opening>>, StoreError> {
-        match value_of(metadata, SEALED) {
+        match value_of(metadata, ENVELOPE) {
             Some(text) => Box::pin(Opening::read(keys, place_of(key.bucket, key.placement_name()), text))
                 .await
                 .map(Some),
@@ -126,8 +132,8 @@ impl Opening {
                 return Err(StoreError::Unavailable(text));
             }
         }
-        if let Wrapping::Service { name, sealed } = opening.envelope.wrapping.clone() {
-            let key = keys.of_service(WantedKey::Sealed { name, sealed }).await?;
+        if let Wrapping::Service { name, ciphertext } = opening.envelope.wrapping.clone() {
+            let key = keys.of_service(WantedKey::Wrapped { name, ciphertext }).await?;
             if !opening.open_with(&key.secret) {
                 return Err(unreadable());
             }

@@ -1,6 +1,6 @@
 //! Memory for a body that the caller buffers instead of storing, such as a document for the control plane.
 
-use crate::body::lease::{Client, Lease};
+use crate::body::lease::{Client, MemoryLease};
 use crate::body::memory::Hold;
 use std::rc::Weak;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use std::time::Duration;
 pub struct HeldMemory {
     hold: Hold,
     /// On which terms the client that sends the body has it.
-    pub lease: Weak<Lease>,
+    pub lease: Weak<MemoryLease>,
 }
 
 impl HeldMemory {

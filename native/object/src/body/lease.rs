@@ -52,8 +52,8 @@ const SPEED_STEP: u64 = 4 << 10;
 pub struct Revoked;
 
 /// A body's claim to its memory.
-pub struct Lease {
-    leases: Rc<Leases>,
+pub struct MemoryLease {
+    leases: Rc<MemoryLeases>,
     bytes: usize,
     client: Client,
     is_revoked: Cell<bool>,
@@ -67,9 +67,9 @@ pub struct Lease {
     waker: RefCell<Option<Waker>>,
 }
 
-impl Lease {
-    pub(crate) fn new(leases: &Rc<Leases>, bytes: usize, client: Client) -> Rc<Lease> {
-        Rc::new(Lease {
+impl MemoryLease {
+    pub(crate) fn new(leases: &Rc<MemoryLeases>, bytes: usize, client: Client) -> Rc<MemoryLease> {
+        Rc::new(MemoryLease {
             leases: leases.clone(),
             bytes,
             client,
@@ -84,7 +84,7 @@ impl Lease {
     }
 
     /// Waits for the client, unless it is so slow that the lease ends.
-    pub async fn while_it_lasts<T>(self: &Rc<Lease>, runtime: &Runtime, client: impl Future<Output = T>) -> Result<T, Revoked> {
+    pub async fn while_it_lasts<T>(self: &Rc<MemoryLease>, runtime: &Runtime, client: impl Future<Output = T>) -> Result<T, Revoked> {
         let mut client = pin!(client);
         let result = poll_fn(|context| {
             if let Poll::Ready(result) = client.as_mut().poll(context) {
@@ -148,10 +148,10 @@ impl Lease {
 
 /// The leases of bodies that had to wait for their clients. Some may have ended.
 #[derive(Default)]
-pub(crate) struct Leases(RefCell<Vec<Weak<Lease>>>);
+pub(crate) struct MemoryLeases(RefCell<Vec<Weak<MemoryLease>>>);
 
-impl Leases {
-    fn add(&self, lease: &Rc<Lease>) {
+impl MemoryLeases {
+    fn add(&self, lease: &Rc<MemoryLease>) {
         let mut leases = self.0.borrow_mut();
         if leases.len() == leases.capacity() {
             leases.retain(|lease| lease.strong_count() > 0);
@@ -161,7 +161,7 @@ impl Leases {
 
     /// Revokes leases of slow clients, the slowest first, until `bytes` will be free.
     pub(crate) fn make_room(&self, now: Instant, bytes: usize) {
-        let leases: Vec<Rc<Lease>> = self.0.borrow().iter().filter_map(Weak::upgrade).collect();
+        let leases: Vec<Rc<MemoryLease>> = self.0.borrow().iter().filter_map(Weak::upgrade).collect();
         let mut slow: Vec<_> = leases.iter().filter_map(|lease| Some((lease.slowness(now)?, lease))).collect();
         slow.sort_by_key(|(slowness, _)| *slowness);
         let mut freed = 0;

@@ -4,7 +4,7 @@
 //! finish. Only while others wait do the slowest clients lose their memory (`lease.rs`). Memory for read-ahead or healing is taken only if
 //! it is spare.
 
-use crate::body::lease::{Client, Lease, Leases};
+use crate::body::lease::{Client, MemoryLease, MemoryLeases};
 use futures_channel::oneshot;
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
@@ -33,7 +33,7 @@ pub(crate) struct BodyBudget {
     /// Used to read ahead.
     ahead: Cell<usize>,
     waiting: RefCell<VecDeque<Waiting>>,
-    leases: Rc<Leases>,
+    leases: Rc<MemoryLeases>,
 }
 
 struct Waiting {
@@ -48,7 +48,7 @@ pub(crate) struct Hold {
     /// How long it took to get it.
     pub waited: Duration,
     is_ahead: bool,
-    lease: Option<Rc<Lease>>,
+    lease: Option<Rc<MemoryLease>>,
 }
 
 impl BodyBudget {
@@ -151,8 +151,8 @@ impl BodyBudget {
 
 impl Hold {
     /// Leases the memory to a client, who may have to give it back early. The result is void once the memory is given back.
-    pub fn lease_to(&mut self, client: Client) -> Weak<Lease> {
-        let lease = Lease::new(&self.budget.leases, self.bytes, client);
+    pub fn lease_to(&mut self, client: Client) -> Weak<MemoryLease> {
+        let lease = MemoryLease::new(&self.budget.leases, self.bytes, client);
         let result = Rc::downgrade(&lease);
         self.lease = Some(lease);
         result

@@ -1,7 +1,7 @@
 //! A body that a client sends, as a stream of shared bytes.
 
 use crate::body::encryption::CustomerKey;
-use crate::body::lease::Lease;
+use crate::body::lease::MemoryLease;
 use crate::body::stored::StoredBytes;
 use crate::error::{BodyError, StoreError};
 use crate::metadata::etag::EtagAlgorithm;
@@ -71,7 +71,7 @@ pub trait Body {
     /// Reports how long the body waited for memory.
     fn note_memory_wait(&mut self, _waited: Duration) {}
     /// Passes the lease on its memory. Bodies that wait for a client must honor it.
-    fn use_lease(&mut self, _lease: Weak<Lease>) {}
+    fn use_lease(&mut self, _lease: Weak<MemoryLease>) {}
     /// Lets a large body keep bytes that it has returned, as far as the memory budget has room to spare.
     fn use_spare_memory(&mut self, _memory: SpareMemory) {}
     /// Called before the first byte by a reader that computes the CRC-64/NVME of all bytes anyway. It then calls [`Body::set_crc64`] after

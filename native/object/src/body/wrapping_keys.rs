@@ -25,7 +25,7 @@ const MAX_CACHED: usize = 10_000;
 pub struct ServiceKey {
     /// Its name in the service.
     pub name: String,
-    pub sealed: String,
+    pub ciphertext: String,
     pub secret: [u8; 32],
 }
 
@@ -41,7 +41,7 @@ pub enum WantedKey {
     /// One for new objects. An empty name: the one that the cluster is configured with.
     New { name: String },
     /// The one that wrapped the data key of an object.
-    Sealed { name: String, sealed: String },
+    Wrapped { name: String, ciphertext: String },
 }
 
 /// The way to the service.

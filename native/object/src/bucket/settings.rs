@@ -2,7 +2,7 @@
 //!
 //! Record: key `setting/ID/NAME` (the bucket's id as 16 hex digits), the text as payload, metadata pair `state`: `written` or `removed`
 //! until a new revision of the bucket is applied, then `in force`; a removed one ends as a tombstone. Those of hidden buckets are encrypted
-//! (`sealed_text.rs`).
+//! (`encrypted_text.rs`).
 
 use crate::bucket::buckets::{Buckets, MAX_RACES, record_name};
 use crate::bucket::cache_limits::check_setting;
@@ -13,12 +13,12 @@ use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::check_change;
 use crate::bucket::reserved::{StoredRecord, at_home, list_in_set, read_stored};
 use crate::bucket::revision::renew;
-use crate::bucket::{access, sealed_text};
+use crate::bucket::{access, encrypted_text};
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::error::StoreError;
 use crate::metadata::Metadata;
-use crate::metadata::encryption::SEALED;
+use crate::metadata::encryption::ENVELOPE;
 use crate::set::bucket_view::{BucketView, reserved_key};
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
@@ -264,8 +264,8 @@ impl<'a> Setting<'a> {
         let Some((state, _)) = state else {
             return Err(self.unreadable(&format!("its record has the state {:?}", metadata.pairs)));
         };
-        let text = match metadata.get(SEALED) {
-            Some(envelope) => sealed_text::open(&self.buckets.coordinator, self.view.id, self.name, &text, envelope)
+        let text = match metadata.get(ENVELOPE) {
+            Some(envelope) => encrypted_text::open(&self.buckets.coordinator, self.view.id, self.name, &text, envelope)
                 .map_err(|error| self.unreadable(&error.to_string()))?,
             None => text,
         };
@@ -277,7 +277,7 @@ impl<'a> Setting<'a> {
     }
 
     async fn store(&self, record: &Record, condition: &Condition) -> Result<(), StoreError> {
-        let text = sealed_text::seal(&self.buckets.coordinator, self.bucket, self.view.id, self.name, &record.text);
+        let text = encrypted_text::encrypt(&self.buckets.coordinator, self.bucket, self.view.id, self.name, &record.text);
         let mut pairs = vec![("state".to_owned(), record.state.name().to_owned())];
         pairs.extend(text.pair);
         let label = Label {

@@ -79,7 +79,7 @@ async fn admit(
     }
     check_epoch(coordinator, &layout)?;
     let home = match state {
-        Ok(state) => home_in(slot.slot, state),
+        Ok(state) => cache_home_in(slot.slot, state),
         Err(NotAdmitted::Unknown(error)) if intent == Intent::Read && error != StoreError::Moved => {
             CacheHome::new(slot.slot, 0, Admission::Unknown)
         }
@@ -125,13 +125,13 @@ pub(super) async fn admit_set(
         Some(
             destination
                 .clone()
-                .in_cache(coordinator, home_in(slot, state), terms.fence.bucket, limits),
+                .in_cache(coordinator, cache_home_in(slot, state), terms.fence.bucket, limits),
         )
     };
     Ok((0..slots).map(open).collect())
 }
 
-fn home_in(slot: u8, state: SlotState) -> CacheHome {
+fn cache_home_in(slot: u8, state: SlotState) -> CacheHome {
     let admission = if state.is_closed { Admission::Closed } else { Admission::Open };
     CacheHome::new(slot, state.generation, admission)
 }

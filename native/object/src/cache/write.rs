@@ -8,7 +8,7 @@ use crate::commit::conditional::{allows, is_earlier_try};
 use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::protocol::proposal::Proposal;
-use crate::set::cache_slot::ask::{call_home, wait_for_link};
+use crate::set::cache_slot::ask::{call_cache_home, wait_for_link};
 use crate::set::cache_slot::home::{Admission, CacheHome, READ_TIMEOUT};
 use crate::set::operation::Operation;
 use openlake_drive::mutation::{Mutation, is_on};
@@ -88,7 +88,7 @@ async fn attempt(operation: &Operation, draft: &Proposal, rules: &WriteRules, mu
             key: key.clone(),
             want: Want::Base,
         };
-        let state = match call_home(operation.caller(), &read, operation.deadline.remaining()).await {
+        let state = match call_cache_home(operation.caller(), &read, operation.deadline.remaining()).await {
             Ok(Answer::State { state, .. }) => state,
             other => return Ok(unserved(other.ok())),
         };
@@ -114,20 +114,24 @@ async fn attempt(operation: &Operation, draft: &Proposal, rules: &WriteRules, mu
     };
     let is_ack_ambiguous = record.kind == Kind::Data && operation.coordinator.cluster_version() < DECLINES_SINCE;
     let accept = Request::Accept { key, record };
-    Ok(match call_home(operation.caller(), &accept, operation.deadline.remaining()).await {
-        Ok(Answer::Ack) if is_ack_ambiguous && !Box::pin(holds_value(operation)).await => Attempt::Declined(ballot),
-        Ok(Answer::Ack) => Attempt::Done(ballot),
-        Ok(Answer::Declined) => Attempt::Declined(ballot),
-        Ok(Answer::Refuse { .. }) => Attempt::Refused,
-        Ok(answer @ (Answer::Behind | Answer::Redirect(_) | Answer::Sealed | Answer::Blank | Answer::Wrong(_))) => unserved(Some(answer)),
-        Ok(_) | Err(_) => Attempt::InDoubt,
-    })
+    Ok(
+        match call_cache_home(operation.caller(), &accept, operation.deadline.remaining()).await {
+            Ok(Answer::Ack) if is_ack_ambiguous && !Box::pin(holds_value(operation)).await => Attempt::Declined(ballot),
+            Ok(Answer::Ack) => Attempt::Done(ballot),
+            Ok(Answer::Declined) => Attempt::Declined(ballot),
+            Ok(Answer::Refuse { .. }) => Attempt::Refused,
+            Ok(answer @ (Answer::Behind | Answer::Redirect(_) | Answer::Sealed | Answer::Blank | Answer::Wrong(_))) => {
+                unserved(Some(answer))
+            }
+            Ok(_) | Err(_) => Attempt::InDoubt,
+        },
+    )
 }
 
 /// Whether the home has any value of the key. One that declined the write has none, unless a later write has replaced it.
 async fn holds_value(operation: &Operation) -> bool {
     let (key, want) = (operation.key.clone(), Want::Base);
-    let answer = call_home(operation.caller(), &Request::Read { key, want }, READ_TIMEOUT).await;
+    let answer = call_cache_home(operation.caller(), &Request::Read { key, want }, READ_TIMEOUT).await;
     matches!(answer, Ok(Answer::State { state, .. }) if !state.records.is_empty())
 }
 

@@ -8,7 +8,7 @@ use crate::metadata::etag::EtagAlgorithm;
 use openlake_encryption::Envelope;
 
 /// The wrapped data key.
-pub(crate) const SEALED: &str = "openlake-sealed";
+pub(crate) const ENVELOPE: &str = "openlake-sealed";
 /// Reports how an object is encrypted.
 pub const ENCRYPTION: &str = "x-amz-server-side-encryption";
 /// The same for a key of the customer's.
@@ -24,7 +24,7 @@ const OPAQUE_ETAGS_SINCE: u8 = 3;
 impl Metadata {
     /// Whether the object can be read only with a customer's key.
     pub fn needs_customer_key(&self) -> bool {
-        self.get(SEALED).is_some_and(Envelope::needs_customer)
+        self.get(ENVELOPE).is_some_and(Envelope::needs_customer)
     }
     /// Whether the ETag may be something else than the MD5. Objects of earlier releases have the MD5 all the same.
     pub fn has_opaque_etag(&self) -> bool {

@@ -1,13 +1,13 @@
 //! Stores a part. Each copy of a part that is sent again is a key of its own; the last one counts, and the others are removed.
 
+use crate::body::encrypted_body::EncryptedBody;
 use crate::body::encryption::{Opening, key_of_part, place_of};
-use crate::body::sealed_body::SealedBody;
 use crate::body::stream::Body;
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
-use crate::metadata::encryption::{ENCRYPTION_REPLY_HEADERS, SEALED};
+use crate::metadata::encryption::{ENCRYPTION_REPLY_HEADERS, ENVELOPE};
 use crate::metadata::with_pairs;
 use crate::multipart::part::{PartInfo, upload_name};
 use crate::multipart::part_checksum;
@@ -47,12 +47,12 @@ impl UploadId<'_> {
             .map_err(StoreError::Body)?;
         let write_id = self.coordinator.new_write_id();
         let part = id.part(number, write_id)?;
-        let mut sealed;
+        let mut encrypted;
         let opening = self.opening(&upload).await?;
         let body = match key_of_part(opening.clone(), write_id, body.customer_key())? {
             Some(key) => {
-                sealed = SealedBody::new(body, key);
-                &mut sealed
+                encrypted = EncryptedBody::new(body, key);
+                &mut encrypted
             }
             None => body,
         };
@@ -113,7 +113,9 @@ impl UploadId<'_> {
 
     /// The data key of an upload that is encrypted.
     async fn opening(&self, upload: &Upload) -> Result<Option<Rc<Opening>>, StoreError> {
-        let Some(text) = upload.metadata.get(SEALED) else { return Ok(None) };
+        let Some(text) = upload.metadata.get(ENVELOPE) else {
+            return Ok(None);
+        };
         Opening::read(&self.coordinator.keys, place_of(self.bucket, self.object), text)
             .await
             .map(Some)

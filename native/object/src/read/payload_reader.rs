@@ -4,8 +4,8 @@ use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
 use crate::error::StoreError;
+use crate::read::decrypting_reader::DecryptingReader;
 use crate::read::rdma::Piece;
-use crate::read::sealed_reader::SealedReader;
 use crate::read::stripe_reader::StripeReader;
 use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
@@ -17,7 +17,7 @@ use std::rc::Rc;
 /// What [`StripeReader`] does, with the plaintext of encrypted versions.
 pub(crate) enum PayloadReader {
     Plain(Box<StripeReader>),
-    Sealed(Box<SealedReader>),
+    Decrypting(Box<DecryptingReader>),
 }
 
 impl PayloadReader {
@@ -32,8 +32,8 @@ impl PayloadReader {
     ) -> Result<PayloadReader, ReadError> {
         Ok(match opening {
             Some(opening) => {
-                let reader = Box::pin(SealedReader::open(version, opening, (first, length), brought)).await?;
-                PayloadReader::Sealed(Box::new(reader))
+                let reader = Box::pin(DecryptingReader::open(version, opening, (first, length), brought)).await?;
+                PayloadReader::Decrypting(Box::new(reader))
             }
             None if to_region && brought.is_none() && version.is_deliverable(length) => {
                 PayloadReader::Plain(Box::new(StripeReader::new(version, first, length)))
@@ -45,48 +45,48 @@ impl PayloadReader {
     pub async fn next(&mut self) -> Option<Result<Bytes, StoreError>> {
         match self {
             PayloadReader::Plain(reader) => reader.next().await,
-            PayloadReader::Sealed(reader) => reader.next().await,
+            PayloadReader::Decrypting(reader) => reader.next().await,
         }
     }
     /// As [`StripeReader::next_into`]. What is encrypted comes here first.
     pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
         match self {
             PayloadReader::Plain(reader) => reader.next_into(region, at).await,
-            PayloadReader::Sealed(reader) => reader.next().await.map(|next| next.map(Piece::Bytes)),
+            PayloadReader::Decrypting(reader) => reader.next().await.map(|next| next.map(Piece::Bytes)),
         }
     }
     /// Bytes that are there already. `None`: ask [`PayloadReader::next`].
     pub fn next_ready(&mut self) -> Option<Bytes> {
         match self {
             PayloadReader::Plain(reader) => reader.next_ready(),
-            PayloadReader::Sealed(_) => None,
+            PayloadReader::Decrypting(_) => None,
         }
     }
     /// As [`StripeReader::rest`].
     pub fn rest(&mut self, unsent: u64) -> bool {
         match self {
             PayloadReader::Plain(reader) => reader.rest(unsent),
-            PayloadReader::Sealed(reader) => reader.rest(unsent),
+            PayloadReader::Decrypting(reader) => reader.rest(unsent),
         }
     }
     /// The location of the bytes, if the range is the entire version. Encrypted ones can't be copied as they are.
     pub fn stored(&self) -> Option<StoredBytes> {
         match self {
             PayloadReader::Plain(reader) => reader.stored(),
-            PayloadReader::Sealed(_) => None,
+            PayloadReader::Decrypting(_) => None,
         }
     }
     pub fn coordinator(&self) -> &Coordinator {
         match self {
             PayloadReader::Plain(reader) => reader.coordinator(),
-            PayloadReader::Sealed(reader) => reader.coordinator(),
+            PayloadReader::Decrypting(reader) => reader.coordinator(),
         }
     }
     /// Whether all bytes were read from the drives.
     pub fn is_at_end(&self) -> bool {
         match self {
             PayloadReader::Plain(reader) => reader.is_at_end(),
-            PayloadReader::Sealed(reader) => reader.is_at_end(),
+            PayloadReader::Decrypting(reader) => reader.is_at_end(),
         }
     }
 }

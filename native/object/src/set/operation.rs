@@ -3,7 +3,7 @@
 use crate::body::stripe::{BLOCK_SHIFT, REPLICATE_BELOW_BYTES};
 use crate::error::StoreError;
 use crate::set::bucket_view::Terms;
-use crate::set::cache_slot::ask::{answer_of_empty, ask_home};
+use crate::set::cache_slot::ask::{answer_of_empty, ask_cache_home};
 use crate::set::client_terms::ClientTerms;
 use crate::set::coordinator::Coordinator;
 use crate::set::deadline::Deadline;
@@ -236,7 +236,7 @@ impl Operation {
     pub async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
         match self.target() {
             Target::Quorum => self.caller().ask(slot, request).await,
-            Target::CacheSlot(home) => Box::pin(ask_home(self.caller(), home, request)).await,
+            Target::CacheSlot(home) => Box::pin(ask_cache_home(self.caller(), home, request)).await,
         }
     }
     /// [`Operation::ask`] as a future that owns its arguments.

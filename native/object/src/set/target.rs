@@ -112,7 +112,7 @@ impl Target {
     pub(super) fn timeout(&self, request: &Request, deadline: Duration, left: Duration) -> Duration {
         let share = deadline / 4;
         match (self, request) {
-            // `call_home` has the timeout.
+            // `call_cache_home` has the timeout.
             (Target::CacheSlot(_), _) => left,
             // The drive may have to free space first, and a slot that misses one part of a body is lost for all of it. If enough others are
             // faster, the sender continues without it.

@@ -3,11 +3,11 @@
 //! Nodes of 0.1.0 would return the ciphertext as the object. So a cluster without master keys encrypts nothing, not even with SSE-C: nodes
 //! get their master keys only when all of them can read encrypted objects.
 
-use crate::body::encryption::{AskedEncryption, CustomerKey, Sealing, place_of, seal_new};
+use crate::body::encryption::{AskedEncryption, CustomerKey, NewEncryption, new_data_key, place_of};
 use crate::body::wrapping_keys::{KeyService, ServiceKey, WantedKey};
 use crate::error::{BodyError, Pending, StoreError};
 use crate::metadata::Metadata;
-use crate::metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, SEALED, SERVICE_KEY};
+use crate::metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, ENVELOPE, SERVICE_KEY};
 use crate::set::bucket_view::BucketView;
 use crate::store::Store;
 use bytes::Bytes;
@@ -32,7 +32,7 @@ impl Store {
         (name, bucket): (&'a str, BucketView),
         key: &'a Bytes,
         asked: AskedEncryption,
-    ) -> Pending<'a, Option<Sealing>> {
+    ) -> Pending<'a, Option<NewEncryption>> {
         Box::pin(async move {
             let asked = match asked {
                 AskedEncryption::ByBucket => match self.settings_cache.get(&self.buckets, name, SETTING).await?.as_deref() {
@@ -51,14 +51,15 @@ impl Store {
                     (Wrapping::Master(master.id), master.secret, vec![pair(ENCRYPTION, AES256)])
                 }
                 AskedEncryption::Service(name) => {
-                    let ServiceKey { name, sealed, secret } = Box::pin(self.coordinator.keys.of_service(WantedKey::New { name })).await?;
+                    let ServiceKey { name, ciphertext, secret } =
+                        Box::pin(self.coordinator.keys.of_service(WantedKey::New { name })).await?;
                     let pairs = vec![pair(ENCRYPTION, KMS), pair(SERVICE_KEY, &name)];
-                    (Wrapping::Service { name, sealed }, secret, pairs)
+                    (Wrapping::Service { name, ciphertext }, secret, pairs)
                 }
             };
-            let (data_key, envelope) = seal_new(&self.coordinator.runtime, self.cluster_version(), wrapping, &secret, &place);
-            pairs.push((SEALED.to_owned(), envelope));
-            Ok(Some(Sealing { key: data_key, pairs }))
+            let (data_key, envelope) = new_data_key(&self.coordinator.runtime, self.cluster_version(), wrapping, &secret, &place);
+            pairs.push((ENVELOPE.to_owned(), envelope));
+            Ok(Some(NewEncryption { key: data_key, pairs }))
         })
     }
 }
@@ -84,7 +85,7 @@ fn refusal(message: &str) -> StoreError {
 
 /// Whether this customer's key opens an object, by the object's metadata. One that needs none is opened by none.
 pub fn opens(customer: &CustomerKey, (bucket, key): (BucketView, &[u8]), metadata: &Metadata) -> bool {
-    let envelope = metadata.get(SEALED).and_then(Envelope::parse);
+    let envelope = metadata.get(ENVELOPE).and_then(Envelope::parse);
     let is_customers = |envelope: &Envelope| envelope.wrapping == Wrapping::Customer;
     let opened = envelope
         .filter(is_customers)

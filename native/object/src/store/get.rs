@@ -21,7 +21,7 @@ use crate::set::operation::Operation;
 use crate::store::object_body::{ObjectBody, Source};
 use crate::write::put::needed_to_store;
 use openlake_drive::{Head, Key};
-use openlake_encryption::sealed_length;
+use openlake_encryption::encrypted_length;
 use std::rc::Rc;
 
 /// How often a GET starts again because its version was overwritten before the first byte.
@@ -94,7 +94,7 @@ pub(crate) async fn get(
         let needed = needed_bytes(&head, length)
             + match purpose {
                 Purpose::Reply | Purpose::Region => 0,
-                Purpose::Copy => needed_to_store(&operation, sealed_length(length)),
+                Purpose::Copy => needed_to_store(&operation, encrypted_length(length)),
             };
         let mut place = match coordinator.body_budget.try_admit(needed as usize) {
             Some(place) => place,

@@ -1,7 +1,7 @@
 //! The body of a reply: verified bytes of one version.
 
 use crate::body::encryption::{CustomerKey, Opening};
-use crate::body::lease::{Client, Lease};
+use crate::body::lease::{Client, MemoryLease};
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
 use crate::error::StoreError;
@@ -60,7 +60,7 @@ impl ObjectBody {
         self.place.as_ref().map_or(Duration::ZERO, |place| place.waited)
     }
     /// The lease on its memory, which applies to a client that reads slowly.
-    pub fn lease(&mut self) -> Weak<Lease> {
+    pub fn lease(&mut self) -> Weak<MemoryLease> {
         let place = self.place.as_mut().filter(|place| place.bytes > 0);
         place.map(|place| place.lease_to(Client::Reads)).unwrap_or_default()
     }

@@ -1,7 +1,7 @@
 //! Finds duplicates: other records of an object whose payload may be the same. Healing and moves share the shards of a duplicate instead
 //! of storing the payload again (protocol.md, "Shared shards").
 
-use crate::metadata::encryption::SEALED;
+use crate::metadata::encryption::ENVELOPE;
 use crate::metadata::lost::loss_mark;
 use crate::metadata::value_of;
 use crate::metadata::version_id::{VersionId, VersionPlace};
@@ -32,7 +32,7 @@ impl Fingerprint {
         let mut hasher = DefaultHasher::new();
         (key.bucket, name, head.payload_size, head.coding.manifest, head.etag).hash(&mut hasher);
         // Two uploads of one file have the same ETag, and different ciphertexts.
-        value_of(&head.metadata, SEALED).hash(&mut hasher);
+        value_of(&head.metadata, ENVELOPE).hash(&mut hasher);
         // A marked record has zeros where another record of the same PUT may have the bytes.
         loss_mark(&head.metadata).hash(&mut hasher);
         Fingerprint(hasher.finish())

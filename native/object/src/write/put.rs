@@ -1,8 +1,8 @@
 //! Stores a body. A small one travels inside the record, a large one is staged first.
 
+use crate::body::encrypted_body::EncryptedBody;
 use crate::body::lease::Client;
 use crate::body::memory::Hold;
-use crate::body::sealed_body::SealedBody;
 use crate::body::stream::{Body, HeldBody, ResumedBody, read_small};
 use crate::body::stripe::{Geometry, INLINE_BYTES};
 use crate::cache::write::write_cached;
@@ -52,12 +52,12 @@ pub(crate) async fn put_body(
 
 /// Receives the body of an object, and encrypts it if it has a key.
 pub(crate) async fn receive_object(operation: &Rc<Operation>, write_id: WriteId, body: &mut dyn Body) -> Result<ReceivedBody, StoreError> {
-    let mut sealed;
+    let mut encrypted;
     let key = body.data_key();
     let body = match key.clone() {
         Some(key) => {
-            sealed = SealedBody::new(body, key);
-            &mut sealed
+            encrypted = EncryptedBody::new(body, key);
+            &mut encrypted
         }
         None => body,
     };

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_io::Runtime;
-use openlake_object::{Body, BodyError, CustomerKey, DataKey, EtagAlgorithm, Finish, Metadata, ObjectBody, Sealing, StoreError};
+use openlake_object::{Body, BodyError, CustomerKey, DataKey, EtagAlgorithm, Finish, Metadata, NewEncryption, ObjectBody, StoreError};
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -19,7 +19,7 @@ pub struct TestBody {
     pub error: Option<BodyError>,
     pub metadata: Metadata,
     /// How it is encrypted.
-    pub sealing: Option<Sealing>,
+    pub encryption: Option<NewEncryption>,
     pub customer: Option<CustomerKey>,
     read: Rc<Cell<usize>>,
 }
@@ -38,7 +38,7 @@ impl TestBody {
             etag_algorithm: EtagAlgorithm::Md5,
             error: None,
             metadata: Metadata::default(),
-            sealing: None,
+            encryption: None,
             customer: None,
             read: Rc::default(),
         }
@@ -59,7 +59,7 @@ impl Body for TestBody {
         async move { result }.boxed_local()
     }
     fn data_key(&self) -> Option<DataKey> {
-        self.sealing.as_ref().map(|sealing| sealing.key.clone())
+        self.encryption.as_ref().map(|encryption| encryption.key.clone())
     }
     fn customer_key(&self) -> Option<&CustomerKey> {
         self.customer.as_ref()
@@ -68,9 +68,9 @@ impl Body for TestBody {
         self.etag_algorithm
     }
     fn finish(&mut self) -> Finish {
-        let sealing = self.sealing.iter().flat_map(|sealing| sealing.pairs.clone());
+        let encryption = self.encryption.iter().flat_map(|encryption| encryption.pairs.clone());
         let metadata = Metadata {
-            pairs: self.metadata.pairs.iter().cloned().chain(sealing).collect(),
+            pairs: self.metadata.pairs.iter().cloned().chain(encryption).collect(),
         };
         Finish {
             etag: self.etag,

@@ -37,7 +37,7 @@ struct Connected {
 impl Link {
     /// Connects again and again until closed.
     pub(super) async fn run(self: Rc<Link>) {
-        let runtime = self.home.runtime.clone();
+        let runtime = self.shared.runtime.clone();
         let mut backoff = Backoff::default();
         while !self.closed.get() {
             match self.connect().await {
@@ -59,7 +59,7 @@ impl Link {
             }
             if !self.closed.get() {
                 // A peer that connects to us is there again: no reason to wait any longer for it.
-                let (stop, arrived) = (pin!(self.stop.wait()), pin!(self.home.arrived.wait()));
+                let (stop, arrived) = (pin!(self.stop.wait()), pin!(self.shared.arrived.wait()));
                 let _ = runtime.timeout(backoff.next(runtime.random_u64()), select(stop, arrived)).await;
             }
         }
@@ -68,7 +68,7 @@ impl Link {
     /// Connects with the first secret. If the peer rejects it and no connection exists, tries the second, because during a rotation not
     /// every node has the new secret.
     async fn connect(&self) -> Result<Connected, String> {
-        let me = self.home.credentials();
+        let me = self.shared.credentials();
         let mut refusal = format!("node {} has no peer secret configured", me.node);
         for (index, secret) in me.secrets.iter().enumerate() {
             if index > 0 && self.line.borrow().is_some() {
@@ -93,7 +93,7 @@ impl Link {
     }
 
     async fn connect_by(&self, me: &Credentials, secret: &[u8]) -> Result<Connected, Refusal> {
-        let runtime = &self.home.runtime;
+        let runtime = &self.shared.runtime;
         let failure = |reason| Refusal {
             node: Some(self.node),
             reason,
@@ -117,9 +117,9 @@ impl Link {
     /// Opens a connection, over TLS if configured. If TLS is optional and the peer lacks it, falls back to plaintext, but never to replace
     /// an existing connection.
     async fn open_stream(&self, tls: Option<&PeerTls>) -> Result<Stream, String> {
-        let runtime = &self.home.runtime;
+        let runtime = &self.shared.runtime;
         let connect = || async {
-            let connected = runtime.connect_from(self.home.source, self.address).await;
+            let connected = runtime.connect_from(self.shared.source, self.address).await;
             connected.map_err(|error| format!("connecting to {}: {error}", self.address))
         };
         let socket = connect().await?;
@@ -133,7 +133,7 @@ impl Link {
             }
             Err(NoStream::NoTls(reason) | NoStream::Failed(reason)) => Err(format!(
                 "node {} cannot establish TLS with node {} at {}: {reason}",
-                self.home.node, self.node, self.address
+                self.shared.node, self.node, self.address
             )),
         }
     }
@@ -142,7 +142,7 @@ impl Link {
     fn begin(self: &Rc<Link>, connected: Connected) {
         let Connected { stream, incoming, peer } = connected;
         self.leave_replaced_machine();
-        if self.closed.get() || peer.incarnation < self.home.incarnations().current(self.node) {
+        if self.closed.get() || peer.incarnation < self.shared.incarnations().current(self.node) {
             return stream.shutdown();
         }
         self.machine.replace(Some((peer.incarnation, incoming.heard())));
@@ -166,16 +166,16 @@ impl Link {
             pinged: Cell::new(None),
             close_reason: RefCell::default(),
         });
-        self.home.linked_boots.borrow_mut().insert(self.node, peer.boot);
+        self.shared.linked_boots.borrow_mut().insert(self.node, peer.boot);
         self.version.set(peer.version);
         self.silent.set(false);
         self.reason.replace(String::new());
         match self.line.replace(Some(line.clone())) {
-            Some(old) => self.home.runtime.spawn(retire(self.home.runtime.clone(), old)),
-            None => self.home.emit(&PeerEvent::Connected { node: self.node }),
+            Some(old) => self.shared.runtime.spawn(retire(self.shared.runtime.clone(), old)),
+            None => self.shared.emit(&PeerEvent::Connected { node: self.node }),
         }
-        let (runtime, sending, change) = (self.home.runtime.clone(), line.clone(), self.change.clone());
-        self.home.runtime.spawn(async move {
+        let (runtime, sending, change) = (self.shared.runtime.clone(), line.clone(), self.change.clone());
+        self.shared.runtime.spawn(async move {
             // A connection that cannot send is of no use: its other half ends too.
             if sending.outgoing.run(&runtime, &sending.stream).await.is_err() {
                 sending.stream.shutdown();
@@ -183,7 +183,7 @@ impl Link {
             sending.is_sending.set(false);
             change.notify();
         });
-        self.home.runtime.spawn(self.clone().serve(line, incoming));
+        self.shared.runtime.spawn(self.clone().serve(line, incoming));
     }
 
     /// Carries answers until the connection ends.
@@ -196,8 +196,8 @@ impl Link {
             };
             if self.is_current(&line) && self.silent.replace(false) {
                 self.reason.replace(String::new());
-                self.home.linked_boots.borrow_mut().insert(self.node, line.boot);
-                self.home.emit(&PeerEvent::Connected { node: self.node });
+                self.shared.linked_boots.borrow_mut().insert(self.node, line.boot);
+                self.shared.emit(&PeerEvent::Connected { node: self.node });
             }
             if let Err(error) = self.received(&line, &received, incoming.head(&received)) {
                 break error;
@@ -263,10 +263,10 @@ impl Link {
             }
             other => return Err(format!("node {} sent {other:?} instead of a response", self.node)),
         };
-        self.home.merge_clock(self.node, clock);
+        self.shared.merge_clock(self.node, clock);
         if let Some(since) = line.pending.end(id, Some(Ok(answer))) {
             let mut estimate = self.estimate.get();
-            estimate.add(Duration::from_nanos(self.home.runtime.now().0.saturating_sub(since.0)));
+            estimate.add(Duration::from_nanos(self.shared.runtime.now().0.saturating_sub(since.0)));
             self.estimate.set(estimate);
         }
         Ok(())
@@ -274,11 +274,11 @@ impl Link {
 
     pub(super) fn disconnected(&self, reason: String) {
         self.line.take();
-        self.home.linked_boots.borrow_mut().remove(&self.node);
+        self.shared.linked_boots.borrow_mut().remove(&self.node);
         self.silent.set(false);
         if !self.closed.get() {
             self.reason.replace(reason.clone());
-            self.home.emit(&PeerEvent::Disconnected { node: self.node, reason });
+            self.shared.emit(&PeerEvent::Disconnected { node: self.node, reason });
         }
     }
 
@@ -290,7 +290,7 @@ impl Link {
             false => reason,
         };
         if !self.closed.get() && self.reason.replace(reason.clone()) != reason {
-            self.home.emit(&PeerEvent::Unreachable { node: self.node, reason });
+            self.shared.emit(&PeerEvent::Unreachable { node: self.node, reason });
         }
     }
 }

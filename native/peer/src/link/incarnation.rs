@@ -7,7 +7,7 @@ use openlake_io::Instant;
 impl Link {
     /// Whether a new handshake would tell the peer more than the one of `line` did.
     pub(super) fn predates_replacement(&self, line: &Line) -> bool {
-        let incarnations = self.home.incarnations();
+        let incarnations = self.shared.incarnations();
         let revision = incarnations.revision();
         revision > 0
             && self.version() >= ROSTERS_SINCE
@@ -16,10 +16,10 @@ impl Link {
 
     /// Closes the connection if its machine was replaced. Requests that wait end as `Lost`.
     pub fn leave_replaced_machine(&self) {
-        let current = self.home.incarnations().current(self.node);
+        let current = self.shared.incarnations().current(self.node);
         let replaced = self.machine.borrow_mut().take_if(|(incarnation, _)| *incarnation < current);
         let Some((incarnation, heard)) = replaced else { return };
-        self.home.replaced_heard.borrow_mut().insert(self.node, Instant(heard.get()));
+        self.shared.replaced_heard.borrow_mut().insert(self.node, Instant(heard.get()));
         let Some(line) = self.line.borrow().clone() else { return };
         line.outgoing.close();
         line.stream.shutdown();

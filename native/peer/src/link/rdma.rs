@@ -19,7 +19,7 @@ const NO_REGION: Duration = Duration::from_millis(50);
 impl Link {
     /// The RDMA settings, if RDMA is allowed for this connection.
     fn remote_memory(&self, line: &Line) -> Option<RemoteMemory> {
-        let memory = self.home.remote_memory.as_ref();
+        let memory = self.shared.remote_memory.as_ref();
         let memory = memory.filter(|memory| line.outgoing.version() >= VISIBLE_WRITES_SINCE && memory.is_allowed(line.tls_id.is_some()));
         memory.cloned()
     }
@@ -39,7 +39,7 @@ impl Link {
     /// Exposes a memory region for the response to request `id`, which has at most `bytes` of bulk.
     pub(super) fn expose(&self, line: &Line, id: u64, bytes: usize) -> Option<Exposure> {
         let memory = self.remote_memory(line)?;
-        let now = self.home.runtime.now();
+        let now = self.shared.runtime.now();
         if bytes < memory.least_bytes || !self.answers_by_region.allows(now) {
             return None;
         }
@@ -50,8 +50,8 @@ impl Link {
 
     /// Updates the circuit breaker from how the response used the exposed region.
     pub(super) fn learn_from(&self, exposure: &Exposure, answer: &AnyAnswer) {
-        let now = self.home.runtime.now();
-        let least = self.home.remote_memory.as_ref().map_or(usize::MAX, |memory| memory.least_bytes);
+        let now = self.shared.runtime.now();
+        let least = self.shared.remote_memory.as_ref().map_or(usize::MAX, |memory| memory.least_bytes);
         match exposure.ending() {
             Ending::Filled(bytes) => self.answers_by_region.succeeded(bytes),
             Ending::Lost => self.answers_by_region.failed(now),
@@ -64,7 +64,7 @@ impl Link {
     /// The RDMA settings, if a request with this much bulk is to use RDMA.
     pub(super) fn memory_for_request(&self, line: &Line, bulk_bytes: usize) -> Option<RemoteMemory> {
         let memory = self.remote_memory(line)?;
-        (bulk_bytes >= memory.least_bytes && self.requests_by_region.allows(self.home.runtime.now())).then_some(memory)
+        (bulk_bytes >= memory.least_bytes && self.requests_by_region.allows(self.shared.runtime.now())).then_some(memory)
     }
 
     /// Sends a request with its bulk in a memory region of the peer. `None` means that nothing was sent, and the caller uses the
@@ -78,7 +78,7 @@ impl Link {
         asking: Asking,
         end: Instant,
     ) -> Option<Result<AnyAnswer, CallError>> {
-        let runtime = &self.home.runtime;
+        let runtime = &self.shared.runtime;
         let frame = line.outgoing.prepare(kind, message).ok()?;
         let bytes = frame.bytes();
         let held = line.outgoing.hold(bytes);
@@ -98,9 +98,9 @@ impl Link {
 
     /// Requests a memory region from the peer. The request that uses the region must have the returned id.
     async fn request_region(&self, line: &Rc<Line>, bytes: usize, end: Instant) -> Option<(u64, RemoteRegion)> {
-        let runtime = &self.home.runtime;
+        let runtime = &self.shared.runtime;
         let id = line.pending.next_id();
-        let envelope = self.home.node_envelope();
+        let envelope = self.shared.node_envelope();
         let request = NodeRequest::Region {
             bytes: u32::try_from(bytes).ok()?,
         };

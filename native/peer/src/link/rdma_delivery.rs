@@ -39,7 +39,7 @@ impl Link {
         destination: &Destination,
         client: &Rc<ClientRegion>,
     ) -> Option<(Vec<DeliveredBlock>, u32)> {
-        let runtime = &self.home.runtime;
+        let runtime = &self.shared.runtime;
         if !self.deliveries.allows(runtime.now()) {
             return None;
         }

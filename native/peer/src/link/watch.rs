@@ -20,7 +20,7 @@ impl Link {
     /// Checks the peer's liveness; called a few times per second. With `stalled` this core itself was paused, so silence is ignored.
     pub fn watch(&self, stalled: bool) {
         let Some(line) = self.line.borrow().clone() else { return };
-        let now = self.home.runtime.now();
+        let now = self.shared.runtime.now();
         if stalled {
             line.heard.set(now.0);
             line.pinged.set(None);
@@ -41,8 +41,8 @@ impl Link {
                     let reason = format!("no answer to a ping, silent for {} ms", silence.as_millis());
                     self.reason.replace(reason.clone());
                     self.change.notify();
-                    self.home.linked_boots.borrow_mut().remove(&self.node);
-                    self.home.emit(&PeerEvent::Disconnected { node: self.node, reason });
+                    self.shared.linked_boots.borrow_mut().remove(&self.node);
+                    self.shared.emit(&PeerEvent::Disconnected { node: self.node, reason });
                 }
             }
             None => {
@@ -56,7 +56,7 @@ impl Link {
 
     fn ping(&self, line: &Line, now: Instant) {
         let id = line.pending.next_id();
-        let envelope = self.home.node_envelope();
+        let envelope = self.shared.node_envelope();
         if line
             .outgoing
             .push(FrameKind::NodeRequest, id, &(envelope, NodeRequest::Ping))

@@ -34,7 +34,7 @@ impl Mesh {
     ) -> Result<Answer, CallError> {
         let node = self.node_of(slot)?;
         let envelope = self.envelope(slot, fence, route, deadline);
-        if node == self.home.node {
+        if node == self.shared.node {
             return match self.start_here(&envelope, request) {
                 Ok(receiver) => self.await_here(slot, receiver, deadline).await,
                 Err(answer) => Ok(*answer),
@@ -64,11 +64,11 @@ impl Mesh {
 
     /// Calls a slot synchronously if its drive belongs to this core and has the response in memory. On `None`, use `call`.
     pub fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, route: Route, request: &Request) -> Option<Answer> {
-        if self.node_of(slot).ok()? != self.home.node {
+        if self.node_of(slot).ok()? != self.shared.node {
             return None;
         }
         let envelope = self.envelope(slot, fence, route, Duration::ZERO);
-        let (drive, _) = self.home.admit(&envelope, request).ok()?;
+        let (drive, _) = self.shared.admit(&envelope, request).ok()?;
         let reply = local::reply_in_memory(&drive, &envelope, request)?;
         self.of_newest(slot, reply.generation, reply.answer).ok()
     }
@@ -100,8 +100,8 @@ impl Mesh {
     /// An upper bound for the minimum ballot of any drive adopted so far. That ballot is ahead of a clock which may itself be ahead of this
     /// one.
     fn above_all_clocks(&self) -> Ballot {
-        let home = &self.home;
-        let now_ms = home.clock.sound_wall_ms(home.runtime.wall_ms(), home.runtime.now());
+        let shared = &self.shared;
+        let now_ms = shared.clock.sound_wall_ms(shared.runtime.wall_ms(), shared.runtime.now());
         Ballot {
             clock: (now_ms + 2 * MAX_SKEW_MS) << 16,
             ..Ballot::MAX
@@ -121,30 +121,30 @@ impl Mesh {
     fn send_by(&self, slot: SlotId, request: Request, queue: fn(&Link, &(RequestEnvelope, Request)) -> bool) {
         let Ok(node) = self.node_of(slot) else { return };
         let envelope = self.envelope(slot, None, self.current_route(), Duration::MAX);
-        if node != self.home.node {
+        if node != self.shared.node {
             if let Ok(link) = self.link(node) {
                 queue(&link, &(envelope, request));
             }
             return;
         }
-        if let Ok((drive, _)) = self.home.admit(&envelope, &request)
+        if let Ok((drive, _)) = self.shared.admit(&envelope, &request)
             && local::reply_in_memory(&drive, &envelope, &request).is_none()
         {
-            let home = self.home.clone();
-            self.home.runtime.spawn(async move {
-                local::start(&home.runtime, &drive, home.address(slot), &envelope, request, |_| ());
+            let shared = self.shared.clone();
+            self.shared.runtime.spawn(async move {
+                local::start(&shared.runtime, &drive, shared.address(slot), &envelope, request, |_| ());
             });
         }
     }
 
     /// Calls a node, which may be this one.
     pub async fn call_node(&self, node: u32, request: NodeRequest, deadline: Duration) -> Result<NodeAnswer, CallError> {
-        if node == self.home.node {
-            return Ok(self.home.answer(&request));
+        if node == self.shared.node {
+            return Ok(self.shared.answer(&request));
         }
-        let envelope = self.home.node_envelope();
+        let envelope = self.shared.node_envelope();
         let link = self.link(node)?;
-        let end = self.home.runtime.now().after(deadline);
+        let end = self.shared.runtime.now().after(deadline);
         match link
             .ask(FrameKind::NodeRequest, &(envelope, request), Asking::default(), end)
             .await?
@@ -157,8 +157,8 @@ impl Mesh {
     /// Whether a request to the slot would be sent now: the slot is here, or the link to its node is up and its peer not silent.
     pub fn is_reachable(&self, slot: SlotId) -> bool {
         let Ok(node) = self.node_of(slot) else { return false };
-        if node == self.home.node {
-            return self.home.has_drive(slot);
+        if node == self.shared.node {
+            return self.shared.has_drive(slot);
         }
         self.links.borrow().get(&node).is_some_and(|link| link.is_up())
     }
@@ -166,7 +166,7 @@ impl Mesh {
     /// Whether all other nodes support at least this protocol version. A node that has never connected counts as older.
     pub fn all_speak(&self, version: u8) -> bool {
         let (layout, links) = (self.layout(), self.links.borrow());
-        let mut others = layout.nodes.iter().filter(|node| node.id != self.home.node);
+        let mut others = layout.nodes.iter().filter(|node| node.id != self.shared.node);
         others.all(|node| links.get(&node.id).is_some_and(|link| link.version() >= version))
     }
 
@@ -175,22 +175,22 @@ impl Mesh {
         let link = self
             .node_of(slot)
             .ok()
-            .filter(|node| *node != self.home.node)
+            .filter(|node| *node != self.shared.node)
             .and_then(|node| self.link(node).ok());
         link.map_or(LOCAL_HEDGE, |link| link.hedge_after())
     }
 
     /// Passes a request to a drive of this node. The error is the node's rejection.
     fn start_here(&self, envelope: &RequestEnvelope, request: Request) -> Result<oneshot::Receiver<Reply>, Box<Answer>> {
-        let home = &self.home;
-        let (drive, passage) = home.admit(envelope, &request)?;
+        let shared = &self.shared;
+        let (drive, passage) = shared.admit(envelope, &request)?;
         let (sender, receiver) = oneshot::channel();
         let done = move |reply: Reply| {
             drop(passage);
             // The caller may have stopped waiting.
             let _ = sender.send(reply);
         };
-        local::start(&home.runtime, &drive, home.address(envelope.slot), envelope, request, done);
+        local::start(&shared.runtime, &drive, shared.address(envelope.slot), envelope, request, done);
         Ok(receiver)
     }
 
@@ -198,7 +198,7 @@ impl Mesh {
         if let Ok(Some(reply)) = receiver.try_recv() {
             return self.of_newest(slot, reply.generation, reply.answer);
         }
-        match self.home.runtime.timeout(deadline, receiver).await {
+        match self.shared.runtime.timeout(deadline, receiver).await {
             Ok(Ok(reply)) => self.of_newest(slot, reply.generation, reply.answer),
             Ok(Err(_)) => Err(CallError::Lost),
             Err(_) => Err(CallError::Timeout),
@@ -206,13 +206,13 @@ impl Mesh {
     }
 
     pub(super) fn current_route(&self) -> Route {
-        let epoch = self.home.layout.borrow().placements.epoch;
+        let epoch = self.shared.layout.borrow().placements.epoch;
         Route { epoch, ..Route::default() }
     }
 
     pub(super) fn envelope(&self, slot: SlotId, fence: Option<Fence>, route: Route, deadline: Duration) -> RequestEnvelope {
         let deadline_ms = u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX);
-        let epoch = self.home.layout.borrow().epoch;
+        let epoch = self.shared.layout.borrow().epoch;
         RequestEnvelope {
             slot,
             epoch,
@@ -220,14 +220,14 @@ impl Mesh {
             fence,
             route,
             deadline_ms,
-            clock: self.home.clock_for_peers(),
+            clock: self.shared.clock_for_peers(),
         }
     }
 
     pub(super) fn node_of(&self, slot: SlotId) -> Result<u32, CallError> {
         // Every request starts here, so none reaches a machine that another core already knows to be replaced.
         self.follow_incarnations();
-        let layout = self.home.layout.borrow();
+        let layout = self.shared.layout.borrow();
         let unknown = || CallError::Unreachable(format!("the layout of epoch {} has no {slot}", layout.epoch));
         layout.place(slot).map(|place| place.node).ok_or_else(unknown)
     }
@@ -236,7 +236,7 @@ impl Mesh {
         let unknown = || {
             CallError::Unreachable(format!(
                 "the layout of epoch {} has no node {node}",
-                self.home.layout.borrow().epoch
+                self.shared.layout.borrow().epoch
             ))
         };
         self.links.borrow().get(&node).cloned().ok_or_else(unknown)

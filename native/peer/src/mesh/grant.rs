@@ -11,13 +11,13 @@ impl Mesh {
         if bytes <= UNSCHEDULED_BYTES {
             return None;
         }
-        let node = self.node_of(slot).ok().filter(|node| *node != self.home.node)?;
-        let port = self.home.port.clone();
+        let node = self.node_of(slot).ok().filter(|node| *node != self.shared.node)?;
+        let port = self.shared.port.clone();
         Some(async move { port.request_grant(node, urgency, bytes).await })
     }
 
     /// This node's port, for bytes that come by other ways than links.
     pub fn port(&self) -> &Port {
-        &self.home.port
+        &self.shared.port
     }
 }

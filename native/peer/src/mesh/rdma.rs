@@ -19,7 +19,7 @@ impl Mesh {
         client: &Rc<ClientRegion>,
         (first, stride): (u64, u64),
     ) -> Delivered {
-        let node = self.node_of(slot).ok().filter(|node| *node != self.home.node)?;
+        let node = self.node_of(slot).ok().filter(|node| *node != self.shared.node)?;
         let link = self.link(node).ok()?;
         let region = client.remote().clone();
         let is_here = region.wire == Wire::Shm || region.host().is_some_and(|host| host.is_loopback() || host.is_unspecified());

@@ -1,7 +1,7 @@
 //! A client's memory region for the duration of one request, as its coordinator sees it.
 //!
-//! Every transfer, by this node or by a holder of blocks, needs a [`Lease`]. A lease takes credit, and is issued only while the client's
-//! connection is open (wire-protocol.md, "Leases").
+//! Every transfer, by this node or by a holder of blocks, needs a [`RegionLease`]. A lease takes credit, and is issued only while the
+//! client's connection is open (wire-protocol.md, "Leases").
 
 use crate::cluster::layout::SlotId;
 use crate::notify::Notify;
@@ -56,15 +56,16 @@ pub struct ClientRegion {
     declined: RefCell<BTreeMap<SlotId, Instant>>,
 }
 
-/// Permission to start transfers of some bytes until it expires. If it is dropped without [`Lease::release`], they may still be in flight.
-pub(crate) struct Lease {
+/// Permission to start transfers of some bytes until it expires. If it is dropped without [`RegionLease::release`], they may still be in
+/// flight.
+pub(crate) struct RegionLease {
     client: Rc<ClientRegion>,
     pub expires: Instant,
     is_released: bool,
     _credit: Grant,
 }
 
-impl Lease {
+impl RegionLease {
     /// The time by which every transfer under this lease has ended.
     pub fn quiet_at(&self) -> Instant {
         self.expires.after(DRIFT).after(TRANSFER_TIMEOUT)
@@ -76,7 +77,7 @@ impl Lease {
     }
 }
 
-impl Drop for Lease {
+impl Drop for RegionLease {
     fn drop(&mut self) {
         let client = &self.client;
         if !self.is_released {
@@ -177,7 +178,7 @@ impl ClientRegion {
     }
 
     /// Waits for credit, and issues a lease.
-    pub(crate) async fn lease(self: &Rc<Self>, bytes: u64) -> Result<Lease, FabricError> {
+    pub(crate) async fn lease(self: &Rc<Self>, bytes: u64) -> Result<RegionLease, FabricError> {
         let credit = self.port.request_grant(0, Urgency::Read, bytes).await;
         // The clock is read first, so that a pause between the two steps shortens the lease.
         let expires = self.runtime.now().after(LEASE);
@@ -189,7 +190,7 @@ impl ClientRegion {
             return Err(failure);
         }
         self.leases.set(self.leases.get() + 1);
-        Ok(Lease {
+        Ok(RegionLease {
             client: self.clone(),
             expires,
             is_released: false,

@@ -3,7 +3,7 @@
 use super::session::{Asker, Session};
 use crate::codec::AnswerEnvelope;
 use crate::codec::frame::{FrameError, FrameKind};
-use crate::home::Home;
+use crate::core_state::CoreState;
 use crate::local::Reply;
 use crate::rdma::remote_memory::RemoteMemory;
 use crate::serve::page;
@@ -14,18 +14,18 @@ use std::rc::Rc;
 
 impl Session {
     /// Sends the response, unless the request was a notice.
-    pub(super) fn answer(self: &Rc<Self>, home: &Rc<Home>, asker: Option<Asker>, reply: Reply) {
+    pub(super) fn answer(self: &Rc<Self>, shared: &Rc<CoreState>, asker: Option<Asker>, reply: Reply) {
         let Some(Asker { id, region, destination }) = asker else { return };
         if let Some(destination) = destination {
             return self.deliver_blocks(id, reply, destination);
         }
         let envelope = AnswerEnvelope {
             generation: reply.generation,
-            clock: home.clock_for_peers(),
+            clock: shared.clock_for_peers(),
         };
         let mut message = (envelope, reply.answer);
         if let Some(region) = region
-            && self.answer_by_region(home, id, &message, region)
+            && self.answer_by_region(shared, id, &message, region)
         {
             return;
         }
@@ -37,24 +37,30 @@ impl Session {
 
     /// Sends a response with its blocks in the peer's region. Returns false, having sent nothing, if they are too small or RDMA is
     /// unavailable.
-    fn answer_by_region(self: &Rc<Self>, home: &Rc<Home>, id: u64, message: &(AnswerEnvelope, Answer), region: RemoteRegion) -> bool {
+    fn answer_by_region(
+        self: &Rc<Self>,
+        shared: &Rc<CoreState>,
+        id: u64,
+        message: &(AnswerEnvelope, Answer),
+        region: RemoteRegion,
+    ) -> bool {
         if !matches!(message.1, Answer::Blocks(_) | Answer::State { shard: Some(_), .. }) {
             return false;
         }
-        let Some(memory) = self.remote_memory(home) else { return false };
+        let Some(memory) = self.remote_memory(shared) else { return false };
         match self.outgoing.prepare(FrameKind::Answer, message) {
             Ok(frame) if frame.bulk_bytes >= memory.least_bytes => {
-                let delivery = self.clone().deliver(home.clone(), memory, region, id, frame);
-                home.runtime.spawn(delivery);
+                let delivery = self.clone().deliver(shared.clone(), memory, region, id, frame);
+                shared.runtime.spawn(delivery);
                 true
             }
             _ => false,
         }
     }
 
-    async fn deliver(self: Rc<Self>, home: Rc<Home>, memory: RemoteMemory, region: RemoteRegion, id: u64, frame: Prepared) {
+    async fn deliver(self: Rc<Self>, shared: Rc<CoreState>, memory: RemoteMemory, region: RemoteRegion, id: u64, frame: Prepared) {
         let _held = self.outgoing.hold(frame.bytes());
-        let place = memory.deliver(&home.runtime, &region, &frame.bulk).await;
+        let place = memory.deliver(&shared.runtime, &region, &frame.bulk).await;
         self.outgoing.send(frame, id, place);
     }
 }

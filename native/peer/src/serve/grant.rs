@@ -22,7 +22,7 @@ impl Session {
         }
         self.granting.arrive(bulk_bytes as u64);
         if self.granting.left() < LOW_BYTES {
-            let port = &self.home.port;
+            let port = &self.shared.port;
             let ahead = [MAX_BYTES - LOW_BYTES, PIECE_BYTES].into_iter();
             let mut grants = ahead.filter_map(|bytes| Some((port.grant_ahead(self.peer.node, Urgency::Upload, bytes)?, bytes)));
             if let Some((grant, bytes)) = grants.next() {
@@ -40,7 +40,7 @@ impl Session {
                 news.await;
                 continue;
             }
-            let grant = self.home.port.request_grant(self.peer.node, Urgency::Upload, bytes).await;
+            let grant = self.shared.port.request_grant(self.peer.node, Urgency::Upload, bytes).await;
             // Meanwhile the session may have ended, or the peer got some ahead of need.
             if self.granting.missing() > 0 && !self.outgoing.is_closed() {
                 self.grant(grant, bytes);

@@ -3,7 +3,7 @@
 use super::session::{Asker, Offered, Session};
 use crate::codec::DecodeError;
 use crate::codec::frame::{FrameKind, VISIBLE_WRITES_SINCE};
-use crate::home::Home;
+use crate::core_state::CoreState;
 use crate::rdma::remote_memory::{EXPOSE_TIMEOUT, RemoteMemory};
 use crate::{NodeAnswer, Urgency};
 use openlake_fabric::RemoteRegion;
@@ -19,8 +19,8 @@ const ABANDONED: Duration = Duration::from_secs(10);
 
 impl Session {
     /// The RDMA settings, if RDMA is allowed for this session.
-    pub(super) fn remote_memory(&self, home: &Home) -> Option<RemoteMemory> {
-        let memory = home.remote_memory.as_ref();
+    pub(super) fn remote_memory(&self, shared: &CoreState) -> Option<RemoteMemory> {
+        let memory = shared.remote_memory.as_ref();
         memory
             .filter(|memory| self.peer.version >= VISIBLE_WRITES_SINCE && memory.is_allowed(self.stream.channel().is_some()))
             .cloned()
@@ -55,22 +55,22 @@ impl Session {
     }
 
     /// Obtains a grant, then exposes a region for the bulk of request `id`.
-    pub(super) fn expose(self: &Rc<Self>, home: &Rc<Home>, id: u64, bytes: u32) {
-        let (session, home) = (self.clone(), home.clone());
-        home.runtime.clone().spawn(async move {
-            let answer = NodeAnswer::Region(session.find_region(&home, id, bytes).await);
-            let envelope = home.node_envelope();
+    pub(super) fn expose(self: &Rc<Self>, shared: &Rc<CoreState>, id: u64, bytes: u32) {
+        let (session, shared) = (self.clone(), shared.clone());
+        shared.runtime.clone().spawn(async move {
+            let answer = NodeAnswer::Region(session.find_region(&shared, id, bytes).await);
+            let envelope = shared.node_envelope();
             // A region descriptor always fits in a frame.
             let _ = session.outgoing.push(FrameKind::NodeAnswer, id, &(envelope, answer));
         });
     }
 
-    async fn find_region(&self, home: &Home, id: u64, bytes: u32) -> Option<RemoteRegion> {
-        let has_room = || self.exposed.bytes() + u64::from(bytes) <= home.credit_bytes();
-        let memory = self.remote_memory(home).filter(|_| has_room())?;
-        let (region, asked) = (memory.own.take(bytes as usize)?, home.runtime.now());
-        let grant = home.port.request_grant(self.peer.node, Urgency::Upload, bytes.into()).await;
-        let now = home.runtime.now();
+    async fn find_region(&self, shared: &CoreState, id: u64, bytes: u32) -> Option<RemoteRegion> {
+        let has_room = || self.exposed.bytes() + u64::from(bytes) <= shared.credit_bytes();
+        let memory = self.remote_memory(shared).filter(|_| has_room())?;
+        let (region, asked) = (memory.own.take(bytes as usize)?, shared.runtime.now());
+        let grant = shared.port.request_grant(self.peer.node, Urgency::Upload, bytes.into()).await;
+        let now = shared.runtime.now();
         if now.since(asked) >= EXPOSE_TIMEOUT || !has_room() {
             region.give_back();
             return None;

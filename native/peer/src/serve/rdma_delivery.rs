@@ -27,7 +27,7 @@ impl Session {
     /// Delivers a drive's blocks, and reports the result.
     pub(super) fn deliver_blocks(self: &Rc<Self>, id: u64, reply: Reply, destination: Destination) {
         let session = self.clone();
-        self.home.runtime.spawn(async move {
+        self.shared.runtime.spawn(async move {
             let delivered = session.write_blocks(id, reply.answer, &destination).await;
             session.deliveries.borrow_mut().remove(&id);
             session.report(id, reply.generation, delivered);
@@ -60,7 +60,7 @@ impl Session {
             (end <= destination.region.length).then_some((start, block))
         });
         let placed: Vec<(u64, &Block)> = placed.collect::<Option<_>>()?;
-        let region = self.home.regions.as_ref()?.open(&destination.region).await.ok()?;
+        let region = self.shared.regions.as_ref()?.open(&destination.region).await.ok()?;
         let block_bytes = blocks.iter().map(|block| block.bytes.len() as u32).max()?;
         let mut left = &placed[..];
         while !left.is_empty() {
@@ -70,7 +70,7 @@ impl Session {
             };
             let (count, expires) = self.request_lease(id, request).await?;
             let (leased, rest) = left.split_at(count.min(left.len()));
-            let (runtime, region) = (&self.home.runtime, &region);
+            let (runtime, region) = (&self.shared.runtime, &region);
             let writes = leased
                 .iter()
                 .map(|&(start, block)| before_expiry(runtime, expires, move || region.write(start, block.bytes.clone())));
@@ -91,11 +91,11 @@ impl Session {
         let (sender, receiver) = oneshot::channel();
         *self.deliveries.borrow_mut().get_mut(&id)? = Some(sender);
         // The lease counts from before the request, so no delay on the way or in this process can extend it.
-        let mut asked = self.home.runtime.now();
+        let mut asked = self.shared.runtime.now();
         self.outgoing.push(FrameKind::LeaseRequest, id, &request).ok()?;
         let grant: LeaseGrant = receiver.await.ok()?;
         if is_on(Mutation::LeaseFromArrival) {
-            asked = self.home.runtime.now();
+            asked = self.shared.runtime.now();
         }
         Some((grant.blocks as usize, asked.after(Duration::from_micros(grant.duration_us))))
     }
@@ -103,7 +103,7 @@ impl Session {
     fn report(&self, id: u64, generation: u32, delivered: Delivered) {
         let envelope = AnswerEnvelope {
             generation,
-            clock: self.home.clock_for_peers(),
+            clock: self.shared.clock_for_peers(),
         };
         // If the link is down, the coordinator waits for the lease to expire.
         let _ = self.outgoing.push(FrameKind::Delivered, id, &(envelope, delivered));
@@ -121,7 +121,7 @@ impl Delivering {
     fn begin(session: &Rc<Session>, blocks: &[Block]) -> Option<Delivering> {
         let bytes: u64 = blocks.iter().map(|block| block.bytes.len() as u64).sum();
         let all = session.delivering.get() + bytes;
-        (all <= session.home.credit_bytes()).then(|| {
+        (all <= session.shared.credit_bytes()).then(|| {
             session.delivering.set(all);
             Delivering {
                 session: session.clone(),

@@ -2,9 +2,9 @@
 
 use super::granting::Granting;
 use crate::codec::frame::FrameKind;
+use crate::core_state::CoreState;
 use crate::flow::credit::Grants;
 use crate::handshake::Peer;
-use crate::home::Home;
 use crate::notify::Notify;
 use crate::rdma::delivery::{Destination, LeaseGrant};
 use crate::rdma::exposed_regions::ExposedRegions;
@@ -31,7 +31,7 @@ pub struct Session {
     pub delivering: Cell<u64>,
     /// The local regions that are exposed for the bulk of requests.
     pub exposed: Rc<ExposedRegions>,
-    pub home: Rc<Home>,
+    pub shared: Rc<CoreState>,
     /// The number and the bytes of the requests in flight.
     pub running: Cell<(usize, usize)>,
     /// The requests in flight in arrival order, each with the time until which it is counted. `None`: it has ended.
@@ -132,7 +132,7 @@ impl Session {
         if bulk_bytes == 0 {
             return;
         }
-        if let Some(credit) = self.grants.finish(bulk_bytes, self.home.credit_bytes()) {
+        if let Some(credit) = self.grants.finish(bulk_bytes, self.shared.credit_bytes()) {
             // A few bytes always fit in a frame.
             let _ = self.outgoing.push(FrameKind::Credit, 0, &credit);
         }

@@ -193,8 +193,8 @@ impl Writer {
             true => AskedEncryption::Cluster,
             false => AskedEncryption::ByBucket,
         };
-        let sealing = store.encryption_of_new((NAME, target.bucket), &target.key, asked).await?;
-        let mut body = ValueBody::new(value, size, 1 << 16).sealed(sealing);
+        let encryption = store.encryption_of_new((NAME, target.bucket), &target.key, asked).await?;
+        let mut body = ValueBody::new(value, size, 1 << 16).encrypted(encryption);
         let info = store.put(target.clone(), &mut body).await?;
         self.note(&target, info.version_id, (value, size));
         self.history

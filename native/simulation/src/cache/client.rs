@@ -129,13 +129,13 @@ impl CacheClient {
     async fn put(&self, key: usize, when: When, size: u64) -> Option<Value> {
         let (target, store) = (self.target(key, when).await?, &self.client.store);
         let value = self.client.values.create(size);
-        let mut sealing = None;
+        let mut encryption = None;
         if value.is_multiple_of(ENCRYPTED_IN) {
             let asked = store.encryption_of_new((BUCKET, target.bucket), &target.key, AskedEncryption::Cluster);
-            sealing = self.served("choosing a data key", asked.await)?;
+            encryption = self.served("choosing a data key", asked.await)?;
         }
         let ticket = self.begin(key, Action::Put { value, when }, &format!("{size} bytes"));
-        let mut body = ValueBody::new(value, size, PIECE_BYTES).sealed(sealing);
+        let mut body = ValueBody::new(value, size, PIECE_BYTES).encrypted(encryption);
         let result = store.put(target, &mut body).await;
         self.end_write(ticket, when, result.err()).then_some(value)
     }

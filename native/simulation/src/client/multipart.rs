@@ -33,8 +33,10 @@ impl Client {
         self.history
             .event(now(), &format!("{} starts an upload of value {value} to key {key}", self.name));
         let mut metadata = metadata(value);
-        let sealing = self.sealing(bucket, key, value).await;
-        metadata.pairs.extend(sealing.into_iter().flat_map(|sealing| sealing.pairs));
+        let encryption = self.encryption(bucket, key, value).await;
+        metadata
+            .pairs
+            .extend(encryption.into_iter().flat_map(|encryption| encryption.pairs));
         let created = self.store.create_upload(bucket, &name, metadata).await;
         let id = self.expect(created, "creating an upload")?;
         for round in 0..=usize::from(again) {

@@ -164,7 +164,7 @@ pub fn batch(random: &mut Random) -> Vec<u8> {
         previous: random.bits(),
         acknowledged: random.number(),
     };
-    header.seal(&mut bytes, place(), &SEED);
+    header.finish(&mut bytes, place(), &SEED);
     bytes
 }
 

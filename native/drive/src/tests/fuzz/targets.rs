@@ -182,7 +182,7 @@ fn of_format() -> Vec<Target> {
             sealed: Some(|bytes| 0..BatchHeader::peek(bytes).map_or(0, |header| header.used as usize)),
             seal: Some(|bytes| {
                 if let Some(header) = BatchHeader::peek(bytes).filter(|header| header.used as usize <= bytes.len()) {
-                    header.seal(bytes, place(), &SEED);
+                    header.finish(bytes, place(), &SEED);
                 }
             }),
         },

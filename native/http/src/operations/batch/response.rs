@@ -8,7 +8,7 @@ use crate::request::conditions::quoted_etag;
 use crate::transport::output::{Output, SEND_BYTES, SendError};
 use bytes::{Bytes, BytesMut};
 use openlake_checksum::Crc64;
-use openlake_object::{Lease, StoreError};
+use openlake_object::{MemoryLease, StoreError};
 use std::cell::Cell;
 use std::fmt::{self, Write};
 use std::rc::Weak;
@@ -21,11 +21,11 @@ const TEXT_BYTES: usize = 4096;
 pub(super) struct Pause<'b> {
     pub is_paused: &'b Cell<bool>,
     /// The lease on the list of keys, which applies if no reader has one.
-    pub list_lease: Weak<Lease>,
+    pub list_lease: Weak<MemoryLease>,
 }
 
 impl Pause<'_> {
-    fn lease(&self, readers: &mut [impl ObjectReader]) -> Weak<Lease> {
+    fn lease(&self, readers: &mut [impl ObjectReader]) -> Weak<MemoryLease> {
         let mut leases = readers.iter_mut().map(ObjectReader::lease);
         leases
             .find(|lease| lease.strong_count() > 0)
@@ -199,7 +199,7 @@ impl<R: ObjectReader> ObjectReader for ChecksummingReader<'_, R> {
         }
         is_rewound
     }
-    fn lease(&mut self) -> Weak<Lease> {
+    fn lease(&mut self) -> Weak<MemoryLease> {
         self.pause.lease(std::slice::from_mut(&mut self.reader))
     }
 }

@@ -1,7 +1,7 @@
 //! Requests to the home of a cached key.
 //!
 //! A home that is closed or does not answer responds like an empty one, so reads, lists and staging need no cases of their own. Writes
-//! must know the difference, and use [`call_home`].
+//! must know the difference, and use [`call_cache_home`].
 
 use crate::set::cache_slot::home::{Admission, CacheHome, READ_TIMEOUT};
 use crate::set::silence::{Silence, describe};
@@ -28,7 +28,7 @@ pub(crate) async fn wait_for_link(caller: Caller<'_>, home: &CacheHome) {
 }
 
 /// Asks the home, even if it was silent before. Ends early if the link to its node fails.
-pub(crate) async fn call_home(caller: Caller<'_>, request: &Request, timeout: Duration) -> Result<Answer, CallError> {
+pub(crate) async fn call_cache_home(caller: Caller<'_>, request: &Request, timeout: Duration) -> Result<Answer, CallError> {
     let (coordinator, timeout) = (caller.coordinator, timeout.min(caller.deadline.remaining()));
     let until = coordinator.after(timeout);
     let mut call = pin!(caller.ask(0, request));
@@ -46,7 +46,7 @@ pub(crate) async fn call_home(caller: Caller<'_>, request: &Request, timeout: Du
 }
 
 /// Asks the home, which responds like an empty one if it does not answer.
-pub(in crate::set) async fn ask_home(caller: Caller<'_>, home: &CacheHome, request: &Request) -> Result<Answer, CallError> {
+pub(in crate::set) async fn ask_cache_home(caller: Caller<'_>, home: &CacheHome, request: &Request) -> Result<Answer, CallError> {
     if home.is_absent() {
         return answer_of_empty(request);
     }
@@ -57,7 +57,7 @@ pub(in crate::set) async fn ask_home(caller: Caller<'_>, home: &CacheHome, reque
         Request::Blocks { .. } => caller.coordinator.deadline,
         _ => READ_TIMEOUT.min(caller.coordinator.deadline / 4),
     };
-    let result = call_home(caller, request, timeout).await;
+    let result = call_cache_home(caller, request, timeout).await;
     // A list starts over in the new layout.
     let is_out_of_date = || {
         caller.router.is_walk(request)

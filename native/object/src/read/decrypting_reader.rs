@@ -8,15 +8,15 @@ use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use bytes::Bytes;
 use openlake_drive::WriteId;
-use openlake_encryption::{CHUNK_BYTES, DataKey, SealedSpan, TAG_BYTES};
+use openlake_encryption::{CHUNK_BYTES, DataKey, EncryptedSpan, TAG_BYTES};
 use openlake_io::AlignedBuffer;
 use std::rc::Rc;
 
-const SEALED_CHUNK_BYTES: usize = CHUNK_BYTES + TAG_BYTES;
+const ENCRYPTED_CHUNK_BYTES: usize = CHUNK_BYTES + TAG_BYTES;
 
 /// Reads the plaintext from `position` to `end`.
-pub(crate) struct SealedReader {
-    sealed: StripeReader,
+pub(crate) struct DecryptingReader {
+    encrypted: StripeReader,
     opening: Rc<Opening>,
     part: Option<WriteId>,
     key: Option<DataKey>,
@@ -31,19 +31,19 @@ pub(crate) struct SealedReader {
     failed: bool,
 }
 
-impl SealedReader {
+impl DecryptingReader {
     /// For plaintext bytes `first..first + length` of a version. `part`: by whose write id the part's key is derived.
     pub async fn open(
         version: Version,
         (opening, part): (Rc<Opening>, Option<WriteId>),
         (first, length): (u64, u64),
         brought: Option<Hold>,
-    ) -> Result<SealedReader, ReadError> {
+    ) -> Result<DecryptingReader, ReadError> {
         let size = version.head.size;
-        let span = SealedSpan::of(first, length, size);
-        let sealed = StripeReader::open(version, span.first, span.length, brought).await?;
-        Ok(SealedReader {
-            sealed,
+        let span = EncryptedSpan::of(first, length, size);
+        let encrypted = StripeReader::open(version, span.first, span.length, brought).await?;
+        Ok(DecryptingReader {
+            encrypted,
             opening,
             part,
             key: None,
@@ -59,7 +59,7 @@ impl SealedReader {
     /// The next bytes; `None` at the end or after an error.
     pub async fn next(&mut self) -> Option<Result<Bytes, StoreError>> {
         while self.position < self.end && !self.failed {
-            let opened = match self.sealed.next().await {
+            let opened = match self.encrypted.next().await {
                 Some(Ok(bytes)) => self.decrypt(&bytes),
                 Some(Err(error)) => Err(error),
                 None => Err(StoreError::Unavailable("the encrypted payload is truncated".to_owned())),
@@ -85,7 +85,7 @@ impl SealedReader {
     }
     /// Encrypted bytes of the next chunk.
     fn chunk_length(&self) -> usize {
-        SEALED_CHUNK_BYTES.min(usize::try_from(self.left()).unwrap_or(usize::MAX).saturating_add(TAG_BYTES))
+        ENCRYPTED_CHUNK_BYTES.min(usize::try_from(self.left()).unwrap_or(usize::MAX).saturating_add(TAG_BYTES))
     }
     /// The plaintext of all chunks that these bytes complete, clipped to the range.
     fn decrypt(&mut self, bytes: &[u8]) -> Result<Bytes, StoreError> {
@@ -128,8 +128,8 @@ impl SealedReader {
         let position = self.position - unsent;
         let chunk = position / CHUNK_BYTES as u64;
         // What was taken of the encrypted bytes, back to the start of that chunk.
-        let back = (self.chunk - chunk) * SEALED_CHUNK_BYTES as u64 + self.pending.len() as u64;
-        if self.failed || self.position >= self.end || !self.sealed.rest(back) {
+        let back = (self.chunk - chunk) * ENCRYPTED_CHUNK_BYTES as u64 + self.pending.len() as u64;
+        if self.failed || self.position >= self.end || !self.encrypted.rest(back) {
             return false;
         }
         self.pending.clear();
@@ -137,10 +137,10 @@ impl SealedReader {
         true
     }
     pub fn coordinator(&self) -> &Coordinator {
-        self.sealed.coordinator()
+        self.encrypted.coordinator()
     }
     /// Whether all bytes were read from the drives.
     pub fn is_at_end(&self) -> bool {
-        self.sealed.is_at_end()
+        self.encrypted.is_at_end()
     }
 }

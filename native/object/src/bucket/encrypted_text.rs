@@ -1,31 +1,31 @@
 //! Encryption at rest for the settings of hidden buckets, which hold users' secret keys. Settings written while the cluster has no master
 //! key are stored in plaintext.
 
-use crate::body::encryption::{place_of, seal_new};
+use crate::body::encryption::{new_data_key, place_of};
 use crate::bucket::record::HIDDEN;
 use crate::error::StoreError;
-use crate::metadata::encryption::SEALED;
+use crate::metadata::encryption::ENVELOPE;
 use crate::set::coordinator::Coordinator;
 use bytes::Bytes;
 use openlake_encryption::{Envelope, Wrapping};
 
 /// A text as it is stored, and the pair of its record's metadata that opens it.
-pub(crate) struct SealedText {
+pub(crate) struct EncryptedText {
     pub bytes: Bytes,
     pub pair: Option<(String, String)>,
 }
 
 /// For the setting `name` of a bucket, by the bucket's name and id.
-pub(crate) fn seal(coordinator: &Coordinator, bucket: &str, id: u64, name: &str, text: &Bytes) -> SealedText {
+pub(crate) fn encrypt(coordinator: &Coordinator, bucket: &str, id: u64, name: &str, text: &Bytes) -> EncryptedText {
     let master = coordinator.keys.newest().filter(|_| bucket.starts_with(HIDDEN) && !text.is_empty());
     let Some(master) = master else {
-        return SealedText {
+        return EncryptedText {
             bytes: text.clone(),
             pair: None,
         };
     };
     let place = place_of(id, name.as_bytes());
-    let (data_key, envelope) = seal_new(
+    let (data_key, envelope) = new_data_key(
         &coordinator.runtime,
         coordinator.cluster_version(),
         Wrapping::Master(master.id),
@@ -33,10 +33,10 @@ pub(crate) fn seal(coordinator: &Coordinator, bucket: &str, id: u64, name: &str,
         &place,
     );
     let mut bytes = text.to_vec();
-    data_key.seal(0, true, &mut bytes);
-    SealedText {
+    data_key.encrypt(0, true, &mut bytes);
+    EncryptedText {
         bytes: bytes.into(),
-        pair: Some((SEALED.to_owned(), envelope)),
+        pair: Some((ENVELOPE.to_owned(), envelope)),
     }
 }
 

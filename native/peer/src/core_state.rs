@@ -28,7 +28,7 @@ type LatencySource = Box<dyn Fn() -> Vec<u64>>;
 type EventListener = Rc<dyn Fn(&PeerEvent)>;
 
 /// This node on this core.
-pub struct Home {
+pub struct CoreState {
     pub runtime: Runtime,
     pub cluster: [u8; 16],
     pub node: u32,
@@ -73,7 +73,7 @@ pub struct Home {
     pub arrived: Notify,
 }
 
-impl Home {
+impl CoreState {
     /// The current inputs of a handshake.
     pub fn credentials(&self) -> Credentials {
         let layout = self.layout.borrow();

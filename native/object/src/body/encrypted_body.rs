@@ -1,6 +1,6 @@
 //! Encrypts a body as it streams to the drives.
 
-use crate::body::lease::Lease;
+use crate::body::lease::MemoryLease;
 use crate::body::stream::{Body, Finish, SpareMemory};
 use crate::error::BodyError;
 use crate::metadata::etag::EtagAlgorithm;
@@ -8,12 +8,12 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_checksum::Algorithm;
-use openlake_encryption::{CHUNK_BYTES, DataKey, TAG_BYTES, sealed_length};
+use openlake_encryption::{CHUNK_BYTES, DataKey, TAG_BYTES, encrypted_length};
 use std::rc::Weak;
 use std::time::Duration;
 
 /// Encrypts another body.
-pub(crate) struct SealedBody<'body> {
+pub(crate) struct EncryptedBody<'body> {
     plain: &'body mut dyn Body,
     key: DataKey,
     /// Plaintext that is not in a chunk yet.
@@ -24,9 +24,9 @@ pub(crate) struct SealedBody<'body> {
     ended: bool,
 }
 
-impl SealedBody<'_> {
-    pub fn new(plain: &mut dyn Body, key: DataKey) -> SealedBody<'_> {
-        SealedBody {
+impl EncryptedBody<'_> {
+    pub fn new(plain: &mut dyn Body, key: DataKey) -> EncryptedBody<'_> {
+        EncryptedBody {
             plain,
             key,
             rest: Bytes::new(),
@@ -47,7 +47,7 @@ impl SealedBody<'_> {
                 continue;
             }
             if self.chunk.len() == CHUNK_BYTES {
-                return Ok(Some(self.seal(false)));
+                return Ok(Some(self.encrypt(false)));
             }
             if self.chunk.capacity() == 0 {
                 self.chunk.reserve_exact(CHUNK_BYTES + TAG_BYTES);
@@ -55,20 +55,20 @@ impl SealedBody<'_> {
             let taken = self.rest.split_to(self.rest.len().min(CHUNK_BYTES - self.chunk.len()));
             self.chunk.extend_from_slice(&taken);
         }
-        Ok((!self.chunk.is_empty()).then(|| self.seal(true)))
+        Ok((!self.chunk.is_empty()).then(|| self.encrypt(true)))
     }
 
-    fn seal(&mut self, is_last: bool) -> Bytes {
+    fn encrypt(&mut self, is_last: bool) -> Bytes {
         let mut chunk = std::mem::take(&mut self.chunk);
-        self.key.seal(self.number, is_last, &mut chunk);
+        self.key.encrypt(self.number, is_last, &mut chunk);
         self.number += 1;
         chunk.into()
     }
 }
 
-impl Body for SealedBody<'_> {
+impl Body for EncryptedBody<'_> {
     fn length(&self) -> u64 {
-        sealed_length(self.plain.length())
+        encrypted_length(self.plain.length())
     }
     fn plain_length(&self) -> Option<u64> {
         Some(self.plain.length())
@@ -94,7 +94,7 @@ impl Body for SealedBody<'_> {
     fn note_memory_wait(&mut self, waited: Duration) {
         self.plain.note_memory_wait(waited);
     }
-    fn use_lease(&mut self, lease: Weak<Lease>) {
+    fn use_lease(&mut self, lease: Weak<MemoryLease>) {
         self.plain.use_lease(lease);
     }
     fn use_spare_memory(&mut self, memory: SpareMemory) {
