@@ -33,10 +33,7 @@ async fn page(
     limit: usize,
 ) -> Result<ListPage, StoreError> {
     store
-        .list(
-            bucket,
-            Listing::new(&Bytes::copy_from_slice(prefix.as_bytes()), delimiter.as_bytes(), after, limit),
-        )
+        .list(bucket, Listing::new(prefix.as_bytes(), delimiter.as_bytes(), after, limit))
         .await
 }
 

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want, WriteId};
 use openlake_io::SimOptions;
-use openlake_object::{BucketView, Condition, PutTarget, StoreError};
+use openlake_object::{BucketView, Condition, PutTarget, StoreError, Versioning};
 use openlake_peer::SlotId;
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
@@ -198,6 +198,42 @@ fn what_most_drives_forgot_is_not_taken_for_the_version_before() {
     for node in 0..3 {
         assert!(scene.unrecoverable(node).is_empty());
         assert!(scene.unreadable(node).is_empty());
+    }
+}
+
+#[test]
+fn a_version_that_survives_as_a_noncurrent_one_is_not_marked_as_lost() {
+    for survives in [false, true] {
+        let mut scene = Scene::new();
+        let serving = scene.cluster.serving(0).expect("node 0 serves");
+        let store = serving.store.clone();
+        if survives {
+            // Removing the delete marker makes the version current again, and leaves its noncurrent copy.
+            let undeleted = scene.cluster.run_on(&serving.runtime, LIMIT, async move {
+                store.catalog.set_versioning("b", Versioning::Enabled).await?;
+                let target = target(store.bucket("b").await?, LOST);
+                let marker = store.delete(target.clone()).await?.expect("a delete marker");
+                store.delete_version(target.bucket, &target.key, marker, false).await.map(drop)
+            });
+            assert_eq!(undeleted, Some(Ok(())));
+            scene.cluster.run_for(Duration::from_secs(2));
+        }
+        // A write quorum of drives may have lost a newer version.
+        let (clock, node, boot) = (serving.runtime.wall_ms() << 16, 9, 1);
+        for holder in [1, 2].map(|number| scene.cluster.serving(number).expect("the node serves")) {
+            let (drive, lost) = (holder.drives[0].clone(), vec![(scene.lost(), Ballot { clock, node, boot })]);
+            drive.note_lost();
+            let noted = async move { drive.note_unrecoverable(lost, 1).await };
+            assert_eq!(scene.cluster.run_on(&holder.runtime, LIMIT, noted), Some(Ok(true)));
+        }
+        scene.cluster.run_for(LIMIT * 3);
+        assert_eq!(scene.unreadable(0), [LOST]);
+        // Only the marked record lets the key be evaluated again.
+        let is_marked = scene.cluster.run_on(&serving.runtime.clone(), LIMIT, async move {
+            let bucket = serving.store.bucket("b").await.expect("the bucket");
+            serving.store.head(bucket, &target(bucket, LOST).key, None).await.is_ok()
+        });
+        assert_eq!(is_marked, Some(!survives));
     }
 }
 

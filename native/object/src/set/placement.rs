@@ -42,7 +42,7 @@ mod tests {
         let text = include_str!("../../../../test/fixtures/placement.json");
         let mut vectors = 0;
         for line in text.lines().map(str::trim).filter(|line| line.starts_with('{')) {
-            let key = openlake_checksum::vec_from_hex(&field(line, "keyHex")).expect("hex");
+            let key = openlake_checksum::vec_from_hex(field(line, "keyHex")).expect("hex");
             let list = &line[line.find('[').expect("sets")..line.find(']').expect("sets") + 1];
             let sets: Vec<SetLayout> = list
                 .split('{')

@@ -88,6 +88,7 @@ fn everything_that_smuggles_is_refused() {
         ("GET / HTTP/1.1\r\n\r\n", "BadRequest"),
         ("GET / HTTP/1.1\r\nhost: a\r\nhost: b\r\n\r\n", "BadRequest"),
         ("GET /  HTTP/1.1\r\nhost: a\r\n\r\n", "BadRequest"),
+        ("GET /\r\nhost: a\r\n\r\n", "BadRequest"),
         ("GET / HTTP/2.0\r\nhost: a\r\n\r\n", "BadRequest"),
         ("PRI * HTTP/2.0\r\n\r\n", "BadRequest"),
         ("G@T / HTTP/1.1\r\nhost: a\r\n\r\n", "BadRequest"),
