@@ -56,7 +56,7 @@ pub(crate) async fn destinations_of_listing(
     }
 }
 
-/// Whether each key has an object, as far as the bucket can look up many keys at once. `None`: the key has to be read by itself.
+/// Whether each key has an object, as far as the bucket can look up many keys at once. `None`: the key needs a separate read.
 pub(crate) async fn look_up_at_once(
     coordinator: &Rc<Coordinator>,
     terms: Terms,
