@@ -1,4 +1,4 @@
-/** Draws the main table of `npm run bench` as SVG: a bar for each ratio to MinIO, with its goal. Pure. */
+/** Draws the main table of `npm run bench` as SVG: a bar for each ratio to MinIO. Pure. */
 import { formatRatio, type Row, ratioOf } from './table.ts';
 
 const WIDTH = 760;
@@ -24,13 +24,12 @@ function bar(x: number, y: number, width: number, height: number, color: string)
 
 function drawRow(row: Row, top: number, largest: number): readonly string[] {
   const width = (ratio: number): number => Math.round((ratio / largest) * BARS_WIDTH);
-  const [ratio, { work, goal }] = [ratioOf(row) ?? 0, row.workload];
+  const ratio = ratioOf(row) ?? 0;
   return [
-    text(BARS_LEFT - 10, top + 15, work, 'text-anchor="end"'),
+    text(BARS_LEFT - 10, top + 15, row.workload.work, 'text-anchor="end"'),
     bar(BARS_LEFT, top, width(ratio), 14, COLORS.ours),
     bar(BARS_LEFT, top + 15, width(1), 6, COLORS.peer),
-    ...(goal === undefined ? [] : [bar(BARS_LEFT + width(goal) - 1, top - 2, 2, 24, COLORS.text)]),
-    text(BARS_LEFT + BARS_WIDTH + 12, top + 15, `${formatRatio(ratio)}${goal === undefined ? '' : ` (goal ${goal})`}`),
+    text(BARS_LEFT + BARS_WIDTH + 12, top + 15, formatRatio(ratio)),
   ];
 }
 
@@ -42,14 +41,13 @@ export function formatChart(rows: readonly Row[], subtitle: string): string {
   for (const panel of PANELS) {
     const own = rows.filter((row) => row.workload.table === 'main' && row.workload.unit === panel.unit && ratioOf(row) !== undefined);
     if (own.length === 0) continue;
-    const largest = Math.max(1, ...own.flatMap((row) => [ratioOf(row) ?? 0, row.workload.goal ?? 0]));
+    const largest = Math.max(1, ...own.map((row) => ratioOf(row) ?? 0));
     parts.push(text(MARGIN, top + 22, panel.title, 'font-weight="bold"'));
     parts.push(...own.flatMap((row, index) => drawRow(row, top + 34 + index * ROW_HEIGHT, largest)));
     top += 34 + own.length * ROW_HEIGHT;
   }
   parts.push(bar(BARS_LEFT, top + 10, 14, 12, COLORS.ours), text(BARS_LEFT + 20, top + 21, 'OpenLake'));
   parts.push(bar(BARS_LEFT + 110, top + 13, 14, 6, COLORS.peer), text(BARS_LEFT + 130, top + 21, 'MinIO (1 x)'));
-  parts.push(bar(BARS_LEFT + 230, top + 7, 2, 18, COLORS.text), text(BARS_LEFT + 238, top + 21, 'Goal'));
   const size = `width="${WIDTH}" height="${top + 40}" viewBox="0 0 ${WIDTH} ${top + 40}"`;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" role="img" ${size} font-family="sans-serif" font-size="13" fill="${COLORS.text}">`,

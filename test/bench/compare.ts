@@ -29,7 +29,7 @@ async function attempt<T>(failures: string[], name: string, step: () => Promise<
   }
 }
 
-/** `base`: the row that a goal refers to. Its rounds are repeated between this row's, so that drift affects both alike. */
+/** `base`: the row that this one is compared with. Its rounds are repeated between this row's, so that drift affects both alike. */
 async function measureRow(
   { options, folder }: Run,
   [workload, base]: readonly [Workload, Workload | undefined],
@@ -91,7 +91,7 @@ export async function* compare(run: Run, selected: readonly Workload[]): AsyncGe
       await attempt(startFailures, 'MinIO', async () => add('peer', await startMinio(folder, setup)));
     }
     for (const workload of group) {
-      const base = workload.relativeGoal && group.find(({ work }) => work === workload.relativeTo);
+      const base = workload.relativeFigure && group.find(({ work }) => work === workload.relativeTo);
       const row = await measureRow(run, [workload, base], sides, costs);
       yield { ...row, failures: [...startFailures, ...row.failures] };
     }

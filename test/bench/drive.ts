@@ -78,28 +78,24 @@ function measureRound(): Round {
 
 try {
   const seen = Array.from({ length: rounds }, measureRound);
-  const row = (what: string, own: keyof Round, floor: keyof Round, bar: number) => ({
+  const row = (what: string, own: keyof Round, floor: keyof Round) => ({
     what,
     perSecond: median(seen.map((round) => round[own])),
     floor: median(seen.map((round) => round[floor])),
     // Both sides of a ratio come from the same round.
     ratio: median(seen.map((round) => round[own] / round[floor])),
-    bar,
   });
   const rows = [
-    row('durable 4 KiB puts vs. a file per object', 'puts', 'files', 25),
-    row('uncached 4 KiB reads vs. fio', 'reads', 'fio', 0.85),
-    row('1 MiB appends vs. raw direct writes', 'appends', 'raw', 0.9),
+    row('durable 4 KiB puts vs. a file per object', 'puts', 'files'),
+    row('uncached 4 KiB reads vs. fio', 'reads', 'fio'),
+    row('1 MiB appends vs. raw direct writes', 'appends', 'raw'),
   ];
   const many = driveBench(['--n', String(keys), '--size', String(KEY_BYTES), '--bulk', '0', '--index', INDEX]);
   if (values.json) console.log(JSON.stringify({ rounds: seen, rows, many }));
   else {
-    for (const { what, perSecond, floor, ratio, bar } of rows) {
+    for (const { what, perSecond, floor, ratio } of rows) {
       const [own, bare] = [perSecond.toFixed(0), floor.toFixed(0)];
-      const result = ratio >= bar ? 'met' : 'missed';
-      console.log(
-        `${what.padEnd(44)} ${own.padStart(9)}/s ${bare.padStart(9)}/s ${ratio.toFixed(2).padStart(7)} x  (target ${bar}: ${result})`,
-      );
+      console.log(`${what.padEnd(44)} ${own.padStart(9)}/s ${bare.padStart(9)}/s ${ratio.toFixed(2).padStart(7)} x`);
     }
     const [clean, crashed] = [many.openCleanMs, many.openCrashedMs].map((ms) => (ms / 1000).toFixed(2));
     console.log(`startup with ${many.keys} keys: ${clean} s after a clean stop, ${crashed} s after a crash`);

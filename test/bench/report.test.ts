@@ -35,9 +35,9 @@ test('--only prefers a whole name to a part of other names, and refuses what mat
   assert.throws(() => select('--keys', '10'), /--keys is '10'/);
 });
 
-test('one node has all the drives, and no goal', () => {
+test('one node has all the drives', () => {
   const [one] = select('--only', 'GET 4 KiB', '--no-four');
-  assert.deepEqual([one?.setup.nodes, one?.setup.drivesPerNode, one?.goal], [1, 4, undefined]);
+  assert.deepEqual([one?.setup.nodes, one?.setup.drivesPerNode], [1, 4]);
 });
 
 test('the load generator accepts every row, and each has its own name', () => {
@@ -70,23 +70,12 @@ test('a floor counts the bytes that the shape must move', async () => {
   assert.deepEqual(await floor('GET 4 KiB'), [7, (0.5 * 400) / 256, 0, 0]);
 });
 
-test('a row lines up with the header, and never rounds up to its goal', () => {
+test('a row lines up with the header, and never rounds a ratio up', () => {
   const line = formatRow(row('GET 16 MiB', 1000, 2990), []);
   assert.equal(line.length, HEADER.length);
   const speed = ['12,345 MiB/s', '310 us', '36.0 ms'];
-  assert.deepEqual(line.split(/ {2,}/), [
-    'GET 16 MiB',
-    '8',
-    'MiB',
-    '1.00 ms',
-    '2.99 ms',
-    '2.9 x',
-    '3 missed',
-    '20.0 us',
-    ...speed,
-    ...speed,
-  ]);
-  assert.match(formatRow(row('GET 4 KiB', 100, 3000), []), / 30\.0 x +30 met /);
+  assert.deepEqual(line.split(/ {2,}/), ['GET 16 MiB', '8', 'MiB', '1.00 ms', '2.99 ms', '2.9 x', '20.0 us', ...speed, ...speed]);
+  assert.match(formatRow(row('GET 4 KiB', 100, 3000), []), / 30\.0 x /);
 });
 
 test('Markdown has a table for each part of the run, with comparisons and failures below it', () => {
@@ -122,12 +111,10 @@ const note = (work: string, changed: Partial<Figures>): string => {
   return formatRow({ ...row(work, 300), ours: { ...figures(300), ...changed } }, [base]).split('\n')[1] ?? '';
 };
 
-test('a relative goal is a maximum for CPU time and latency, and a minimum for throughput', () => {
-  assert.match(note('PUT 2 MiB, unsigned, cache', { processorUs: 100 }), /0.33 x the CPU time of .*durable \(goal: at most 0.333, met\)/);
-  assert.match(note('PUT 2 MiB, unsigned, cache', { processorUs: 101 }), /missed/);
-  assert.match(note('exists of 8,192 keys, user', { perSecond: 20 * 12_345 }), /20.00 x the throughput of HEAD.*at least 20, met/);
-  assert.match(note('exists of 8,192 keys, user', { perSecond: 19 * 12_345 }), /missed/);
-  assert.match(note('PUT 4 KiB, beside cache writes', { p99Us: 108_000 }), /3.00 x the p99 of PUT 4 KiB, durable .*missed/);
+test('a row is compared with its base by the figure that it names', () => {
+  assert.match(note('PUT 2 MiB, unsigned, cache', { processorUs: 100 }), /0.33 x the CPU time of .*durable/);
+  assert.match(note('exists of 8,192 keys, user', { perSecond: 20 * 12_345 }), /20.00 x the throughput of HEAD/);
+  assert.match(note('PUT 4 KiB, beside cache writes', { p99Us: 108_000 }), /3.00 x the p99 of PUT 4 KiB, durable/);
 });
 
 test('the chart is well-formed, and its bars are in proportion to the ratios of the main table', () => {
@@ -136,8 +123,8 @@ test('the chart is well-formed, and its bars are in proportion to the ratios of 
   const labels = parseXml(Buffer.from(svg)).texts('text');
   assert.ok(labels.includes('R&D <machine>'));
   assert.deepEqual(
-    labels.filter((label) => /KiB|goal/.test(label)),
-    ['GET 4 KiB', '30.0 x (goal 30)', 'PUT 4 KiB', '15.0 x (goal 25)'],
+    labels.filter((label) => /KiB|\d x$/.test(label)),
+    ['GET 4 KiB', '30.0 x', 'PUT 4 KiB', '15.0 x'],
   );
   const [first, second] = Array.from(svg.matchAll(/width="(\d+)" height="14"/g), ([, width]) => Number(width));
   assert.equal(first, 2 * (second ?? 0));

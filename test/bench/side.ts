@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { createUser, measureBeside, measureExists, measureStored } from './cache-rounds.ts';
 import { fillsOf } from './loads.ts';
-import { type Figures, fill, generate, measure, runClient, type Store } from './measure.ts';
+import { type Figures, fill, generate, measure, measureSdk, runClient, type Store } from './measure.ts';
 import { waitForStart } from './processes.ts';
 import { measureS5cmd } from './s5cmd.ts';
 import type { RunningStore } from './stores.ts';
@@ -55,10 +55,12 @@ export class Side {
     if (this.role !== 'peer' && isCache(workload.feature) && workload.operation === 'put') {
       return await measureStored(store, workload, workload.feature, seconds);
     }
-    if (workload.uncached !== true || store.evictPageCache === undefined) return await measure(store, workload, seconds);
     // The page cache is unbounded, so a store that uses it starts cold and stops early. OpenLake's own cache is bounded by io.memory.
-    await store.evictPageCache();
-    return await measure(store, { ...workload, count: Math.ceil(workload.objects * UNCACHED_SHARE) }, seconds);
+    const startsCold = workload.uncached === true && store.evictPageCache !== undefined;
+    if (startsCold) await store.evictPageCache();
+    const load = startsCold ? { ...workload, count: Math.ceil(workload.objects * UNCACHED_SHARE) } : workload;
+    if (workload.client === 'sdk') return await measureSdk(store, load, { seconds, maxAttempts: this.role === 'peer' ? 4 : 1 });
+    return await measure(store, load, seconds);
   }
 
   /** MinIO occasionally answers a write with 503 SlowDownWrite, which its clients retry. Any error of OpenLake fails the row. */

@@ -1,7 +1,7 @@
 /** Formats the rows of `npm run bench`: as lines of fixed width, which can be printed one at a time, and as Markdown. Pure. */
 import { type Floor, totalUs } from './floor-model.ts';
 import type { Figures } from './measure.ts';
-import { type RelativeGoal, TABLES, type Workload } from './workloads.ts';
+import { TABLES, type Workload } from './workloads.ts';
 
 /** Figures are undefined if they were not requested or have failed. */
 export type Row = {
@@ -10,7 +10,7 @@ export type Row = {
   readonly peer: Figures | undefined;
   /** The build of `--addon`. */
   readonly other: Figures | undefined;
-  /** The row that its goal refers to, measured again between its own rounds. */
+  /** The row that it is compared with, measured again between its own rounds. */
   readonly base?: Figures;
   readonly floor: Floor | undefined;
   readonly failures: readonly string[];
@@ -31,15 +31,9 @@ export function ratioOf({ ours, peer }: Row): number | undefined {
   return ours && peer && peer.processorUs / ours.processorUs;
 }
 
-/** Rounds down, so that a missed goal never reads as met. */
+/** Rounds down, so that it never overstates. */
 export function formatRatio(ratio: number | undefined): string {
   return ratio === undefined ? '-' : `${(Math.floor(ratio * 10 + 1e-9) / 10).toFixed(1)} x`;
-}
-
-function goal(row: Row): string {
-  const [ratio, wanted] = [ratioOf(row), row.workload.goal];
-  if (wanted === undefined) return '-';
-  return ratio === undefined ? String(wanted) : `${wanted} ${ratio >= wanted ? 'met' : 'missed'}`;
 }
 
 type Column = readonly [heading: string, width: number, cell: (row: Row) => string];
@@ -53,7 +47,6 @@ const CPU: readonly Column[] = [
   ['OpenLake', 8, ({ ours }) => time(ours?.processorUs)],
   ['MinIO', 7, ({ peer }) => time(peer?.processorUs)],
   ['Ratio', 6, (row) => formatRatio(ratioOf(row))],
-  ['Goal', 10, goal],
   FLOOR,
 ];
 
@@ -82,17 +75,8 @@ const FLOOR_COLUMNS: readonly Column[] = [
 
 const FIGURE_NAMES = { processorUs: 'CPU time', p99Us: 'p99', perSecond: 'throughput' } as const;
 
-function times(figures: Figures, base: Figures, figure: RelativeGoal['figure'] = 'processorUs'): string {
+function times(figures: Figures, base: Figures, figure: keyof typeof FIGURE_NAMES = 'processorUs'): string {
   return `${(figures[figure] / base[figure]).toFixed(2)} x the ${FIGURE_NAMES[figure]} of`;
-}
-
-function relative({ relativeTo, relativeGoal }: Workload, figures: Figures, base: Figures): string {
-  const comparison = `${times(figures, base, relativeGoal?.figure)} ${relativeTo}`;
-  if (relativeGoal === undefined) return comparison;
-  const { figure, ratio: limit } = relativeGoal;
-  const ratio = figures[figure] / base[figure];
-  const [bound, isMet] = figure === 'perSecond' ? ['at least', ratio >= limit] : ['at most', ratio <= limit];
-  return `${comparison} (goal: ${bound} ${Number(limit.toFixed(3))}, ${isMet ? 'met' : 'missed'})`;
 }
 
 /** The comparisons that have no column, and failures. */
@@ -100,7 +84,7 @@ function notes(row: Row, all: readonly Row[]): readonly string[] {
   const { workload, ours, other } = row;
   const plain = row.base ?? all.find((candidate) => candidate.workload.work === workload.relativeTo)?.ours;
   return [
-    ...(ours && plain ? [relative(workload, ours, plain)] : []),
+    ...(ours && plain ? [`${times(ours, plain, workload.relativeFigure)} ${workload.relativeTo}`] : []),
     ...(ours && other && workload.beside === undefined
       ? [`${times(ours, other)} the other build (${time(other.processorUs)}, p99 ${time(other.p99Us)})`]
       : []),
@@ -135,9 +119,8 @@ export function formatMarkdown(rows: readonly Row[], conditions: string): string
   const sections = TABLES.flatMap((table) => {
     const own = rows.filter(({ workload }) => workload.table === table);
     if (own.length === 0) return [];
-    const columns = COLUMNS.filter(([heading]) => heading !== 'Goal' || own.some(({ workload }) => workload.goal !== undefined));
     const list = own.flatMap((row) => notes(row, rows).map((note) => `- ${row.workload.work}: ${note}`));
-    return [`### ${TITLES[table]}`, markdownTable(columns, own), ...(list.length > 0 ? [list.join('\n')] : [])];
+    return [`### ${TITLES[table]}`, markdownTable(COLUMNS, own), ...(list.length > 0 ? [list.join('\n')] : [])];
   });
   const floors = rows.filter(({ floor }) => floor !== undefined);
   return `${[conditions, ...sections, ...(floors.length > 0 ? ['### Floors', markdownTable(FLOOR_COLUMNS, floors)] : [])].join('\n\n')}\n`;

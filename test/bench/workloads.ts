@@ -1,4 +1,4 @@
-/** The rows of `npm run bench`: their loads, the clusters that serve them, and their goals. Pure. */
+/** The rows of `npm run bench`: their loads, and the clusters that serve them. Pure. */
 import { KIB, type Load, load, MIB, type Objects, wordsOf } from './loads.ts';
 
 /** The shape of a cluster, the same for both stores. */
@@ -21,15 +21,10 @@ export const TABLES = ['main', 'further', 'cache', 'extra'] as const;
 export const CACHE_BYTES = { cache: 1024 * MIB, 'small-cache': 128 * MIB } as const;
 export type CacheFeature = keyof typeof CACHE_BYTES;
 
-/** A limit on the ratio of a row's figure to that of another row: a minimum for the throughput, otherwise a maximum. */
-export type RelativeGoal = { readonly figure: 'processorUs' | 'p99Us' | 'perSecond'; readonly ratio: number };
-
 export type Workload = Load &
   Objects & {
     readonly table: (typeof TABLES)[number];
     readonly setup: Setup;
-    /** Work per CPU second, relative to MinIO. */
-    readonly goal?: number | undefined;
     /** What a server must compute over each byte of an upload. */
     readonly digests?: readonly ('md5' | 'sha256')[];
     /** MinIO lacks the feature, or would take minutes to fill. */
@@ -38,15 +33,16 @@ export type Workload = Load &
     readonly feature?: 'versioning' | 'crc64' | CacheFeature;
     /** Reads come from the drives: the data set is at least ten times the caches. */
     readonly uncached?: true;
-    /** `exists` looks up all objects with each request. */
-    readonly client?: 's5cmd' | 'exists';
+    /** Default: `openlake bench`. `exists` looks up all objects with each request. */
+    readonly client?: 'sdk' | 's5cmd' | 'exists';
     /** The client of `exists` is an IAM user, whose policy is evaluated for each key. */
     readonly asUser?: true;
     /** A run of `openlake bench` that writes to the small cache during each round. */
     readonly beside?: readonly string[];
-    /** The row that this one is compared with: by CPU time, unless `relativeGoal` names another figure. */
+    /** The row that this one is compared with: by CPU time, unless `relativeFigure` names another figure. */
     readonly relativeTo?: string;
-    readonly relativeGoal?: RelativeGoal | undefined;
+    /** With this, the two rows alternate. */
+    readonly relativeFigure?: 'processorUs' | 'p99Us' | 'perSecond';
   };
 
 export type Scale = {
@@ -87,24 +83,24 @@ function inBucket(feature: NonNullable<Workload['feature']>, row: Unplaced): Unp
   return { ...row, feature, words: [...row.words, '--bucket', bucketOf(feature)] };
 }
 
-/** Signed uploads use signed chunks, as the Go and Java SDKs do over HTTP. */
+/** Signed uploads of large objects use signed chunks, as the Go and Java SDKs do over HTTP. */
 function mainRows(): readonly Unplaced[] {
   return [
-    { ...load('GET 4 KiB', 'get', SMALL), goal: 30 },
-    { ...load('GET 128 KiB', 'get', MEDIUM), goal: 16 },
-    { ...load('GET 16 MiB', 'get', LARGE), goal: 3 },
-    { ...load('PUT 4 KiB', 'put', { ...SMALL, ...NEW_KEYS }, CHUNKED), goal: 25, digests: BOTH_DIGESTS },
-    { ...load('PUT 128 KiB', 'put', { ...MEDIUM, ...NEW_KEYS, prefix: '128k-put/' }, CHUNKED), goal: 12, digests: BOTH_DIGESTS },
-    { ...load('PUT 16 MiB, signed', 'put', LARGE_PUT, CHUNKED), goal: 2.5, digests: BOTH_DIGESTS },
-    { ...load('PUT 16 MiB, unsigned', 'put', LARGE_PUT, UNSIGNED), goal: 3, digests: ['md5'] },
-    inBucket('crc64', { ...load('PUT 16 MiB, without MD5', 'put', LARGE_PUT, UNSIGNED), goal: 4.5 }),
+    { ...load('GET 4 KiB', 'get', SMALL), client: 'sdk' },
+    { ...load('GET 128 KiB', 'get', MEDIUM), client: 'sdk' },
+    load('GET 16 MiB', 'get', LARGE),
+    { ...load('PUT 4 KiB', 'put', { ...SMALL, ...NEW_KEYS }), client: 'sdk', digests: BOTH_DIGESTS },
+    { ...load('PUT 128 KiB', 'put', { ...MEDIUM, ...NEW_KEYS, prefix: '128k-put/' }), client: 'sdk', digests: BOTH_DIGESTS },
+    { ...load('PUT 16 MiB, signed', 'put', LARGE_PUT, CHUNKED), digests: BOTH_DIGESTS },
+    { ...load('PUT 16 MiB, unsigned', 'put', LARGE_PUT, UNSIGNED), digests: ['md5'] },
+    inBucket('crc64', load('PUT 16 MiB, without MD5', 'put', LARGE_PUT, UNSIGNED)),
   ];
 }
 
 /** Three of the main rows on another cluster. */
 function variants(suffix: string): readonly Unplaced[] {
   return [
-    load(`GET 4 KiB, ${suffix}`, 'get', SMALL),
+    { ...load(`GET 4 KiB, ${suffix}`, 'get', SMALL), client: 'sdk' },
     load(`GET 16 MiB, ${suffix}`, 'get', LARGE),
     { ...load(`PUT 16 MiB, unsigned, ${suffix}`, 'put', LARGE_PUT, UNSIGNED), digests: ['md5'] },
   ];
@@ -171,9 +167,8 @@ function extraRows(): readonly Unplaced[] {
   ];
 }
 
-/** `row` with a goal relative to `base`. */
-function against(base: Unplaced, figure: RelativeGoal['figure'], ratio: number, row: Unplaced): Unplaced {
-  return { ...row, relativeTo: base.work, relativeGoal: { figure, ratio } };
+function against(base: Unplaced, relativeFigure: NonNullable<Workload['relativeFigure']>, row: Unplaced): Unplaced {
+  return { ...row, relativeTo: base.work, relativeFigure };
 }
 
 /** Every upload is unsigned, for all stores and buckets: SHA-256 of the body would dominate the CPU time of a cache. */
@@ -196,19 +191,18 @@ function cacheRows(): readonly Unplaced[] {
   // Keys as long as a SHA-256 in hexadecimal.
   const keys = keysOf(`${'blocks'.padEnd(53, '-')}/`, 8192, 64);
   const heads = alone(inBucket('cache', load('HEAD of 8,192 keys, cache', 'head', keys)));
-  const exists = (work: string): Unplaced =>
-    against(heads, 'perSecond', 20, { ...heads, work, client: 'exists', unit: 'key', concurrency: 1 });
+  const exists = (work: string): Unplaced => against(heads, 'perSecond', { ...heads, work, client: 'exists', unit: 'key', concurrency: 1 });
 
   const writes = inBucket('small-cache', put('', { ...newBlocks, concurrency: 4 })).words;
   const quietAndBeside = (name: string, operation: 'get' | 'put', objects: Objects): readonly Unplaced[] => {
     const quiet = alone(load(`${name}, durable`, operation, { ...objects, concurrency: 8 }, UNSIGNED));
-    return [quiet, against(quiet, 'p99Us', 2, { ...quiet, work: `${name}, beside cache writes`, beside: ['put', '--keep', ...writes] })];
+    return [quiet, against(quiet, 'p99Us', { ...quiet, work: `${name}, beside cache writes`, beside: ['put', '--keep', ...writes] })];
   };
   return [
     durablePut,
-    against(durablePut, 'processorUs', 1 / 3, { ...evicting('cache', 'PUT 2 MiB, unsigned, cache'), goal: 10 }),
+    against(durablePut, 'processorUs', evicting('cache', 'PUT 2 MiB, unsigned, cache')),
     durableGet,
-    against(durableGet, 'processorUs', 1, inBucket('cache', get('GET 2 MiB, cache'))),
+    against(durableGet, 'processorUs', inBucket('cache', get('GET 2 MiB, cache'))),
     heads,
     exists('exists of 8,192 keys, root'),
     { ...exists('exists of 8,192 keys, user'), asUser: true },
@@ -224,6 +218,8 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
   return [
     ...place('main', {}, mainRows()),
     ...place('further', {}, [
+      load('GET 4 KiB, in bursts', 'get', SMALL),
+      { ...load('PUT 4 KiB, in bursts', 'put', { ...SMALL, ...NEW_KEYS }, CHUNKED), digests: BOTH_DIGESTS },
       load('GET 4 KiB, c=512', 'get', { ...SMALL, prefix: 'many/', concurrency: 512, objects: 512 }),
       ...listings(keys),
       ...checkpoint((quick ? 256 : 1024) * MIB),
@@ -234,7 +230,7 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
     ]),
     // The least memory that nodes accept, so that MinIO can be filled in time: 51 MiB of cache for 512 MiB of objects.
     ...place('further', { memoryBytes: 256 * MIB }, [
-      { ...load('GET 128 KiB, uncached', 'get', { ...MEDIUM, objects: 4096 }), uncached: true },
+      { ...load('GET 128 KiB, uncached', 'get', { ...MEDIUM, objects: 4096 }), client: 'sdk', uncached: true },
     ]),
     ...place('further', { tls: true }, variants('TLS')),
     ...place('further', { drivesPerNode: 3, data: 8, parity: 4 }, variants('8 + 4')),
@@ -261,17 +257,12 @@ export function selectWorkloads(scale: Scale, { only, oneNode, withoutSha }: Sel
   const all = workloads(scale);
   const wanted = new Set((only.length > 0 ? only : ['main', 'further', 'cache']).flatMap((text) => matching(all, text)));
   const rows = all.filter((row) => wanted.has(row));
-  // Goals apply only to four nodes with all instructions.
   const repeated = rows
     .filter(({ unit, table }) => withoutSha && unit === 'MiB' && table !== 'cache')
-    .map(
-      (row): Workload => ({ ...row, work: `${row.work}, no SHA`, goal: undefined, table: 'extra', setup: { ...row.setup, sha: false } }),
-    );
+    .map((row): Workload => ({ ...row, work: `${row.work}, no SHA`, table: 'extra', setup: { ...row.setup, sha: false } }));
   if (!oneNode) return [...rows, ...repeated];
   return [...rows, ...repeated].map((row) => ({
     ...row,
-    goal: undefined,
-    relativeGoal: undefined,
     setup: { ...row.setup, nodes: 1, drivesPerNode: row.setup.nodes * row.setup.drivesPerNode },
   }));
 }

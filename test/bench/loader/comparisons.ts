@@ -7,7 +7,7 @@ import { generate, runClient, type Store, settle } from '../measure.ts';
 import { median } from '../median.ts';
 import { startMinio, startOpenLake } from '../stores.ts';
 import { FOUR_NODES } from '../workloads.ts';
-import type { Comparison, Contender, Goal, Times } from './report.ts';
+import type { Comparison, Contender, Times } from './report.ts';
 
 export type Settings = {
   /** Holds all drives and files. */
@@ -24,10 +24,6 @@ type Entrant = { readonly name: string; readonly library: string; readonly trans
 const DRIVER = join(import.meta.dirname, 'driver.py');
 const STEP_LIMIT_SECONDS = 900;
 const PEERS = ['s3torchconnector', 'boto3'];
-const GOALS: readonly Goal[] = [
-  { figure: 'wallSeconds', factor: 1 },
-  { figure: 'clientSeconds', factor: 2 },
-];
 
 /** Half the model, in whole layers of 64 MiB: the drives hold one checkpoint of each library, and those that were replaced. */
 function checkpointMib({ modelMib }: Settings): number {
@@ -85,7 +81,7 @@ async function model(settings: Settings): Promise<readonly Comparison[]> {
   await using store = await startOpenLake(settings.folder, FOUR_NODES);
   await prepare(settings, store, 'fill_model');
   const [contenders = []] = await measure(settings, libraries(settings, store, ['Run:ai Model Streamer', ...PEERS]), ['load_model']);
-  return [{ title: `Load a safetensors model of ${settings.modelMib} MiB`, contenders, goals: GOALS }];
+  return [{ title: `Load a safetensors model of ${settings.modelMib} MiB`, contenders }];
 }
 
 async function checkpoint(settings: Settings): Promise<readonly Comparison[]> {
@@ -94,8 +90,8 @@ async function checkpoint(settings: Settings): Promise<readonly Comparison[]> {
   const [saves = [], loads = []] = await measure(settings, libraries(settings, store, PEERS), ['save_checkpoint', 'load_checkpoint']);
   const what = `a distributed checkpoint of ${checkpointMib(settings)} MiB, with one rank`;
   return [
-    { title: `Save ${what}`, contenders: saves, goals: GOALS },
-    { title: `Load ${what}`, contenders: loads, goals: GOALS },
+    { title: `Save ${what}`, contenders: saves },
+    { title: `Load ${what}`, contenders: loads },
   ];
 }
 
@@ -103,8 +99,7 @@ async function dataset(settings: Settings): Promise<readonly Comparison[]> {
   await using store = await startOpenLake(settings.folder, FOUR_NODES);
   await prepare(settings, store, 'fill_samples');
   const [contenders = []] = await measure(settings, libraries(settings, store, PEERS), ['read_samples']);
-  const goals: readonly Goal[] = [...GOALS, { figure: 'wallSeconds', factor: 5, peer: 'boto3' }];
-  return [{ title: `List and read ${settings.samples} samples of 100 KiB`, contenders, goals }];
+  return [{ title: `List and read ${settings.samples} samples of 100 KiB`, contenders }];
 }
 
 async function largeGet(settings: Settings): Promise<readonly Comparison[]> {
@@ -120,7 +115,7 @@ async function largeGet(settings: Settings): Promise<readonly Comparison[]> {
   }
   const [contenders = []] = await measure(settings, entrants, ['large_get']);
   const title = `GET of ${settings.modelMib} MiB from four servers, all with openlake.Client`;
-  return [{ title, contenders, goals: [{ figure: 'serverSeconds', factor: 5, peer: 'MinIO' }] }];
+  return [{ title, contenders }];
 }
 
 export const WORKLOADS: ReadonlyMap<string, (settings: Settings) => Promise<readonly Comparison[]>> = new Map([
