@@ -8,11 +8,13 @@ use std::os::unix::fs::{PermissionsExt, chown};
 const ACCESS: &CStr = c"system.posix_acl_access";
 const DEFAULT: &CStr = c"system.posix_acl_default";
 
-/// In the kernel's format: owner rw, user `reader` r, group r, mask r, others nothing.
-fn acl(reader: u32) -> Vec<u8> {
+/// In the kernel's format: owner rwx, a named user `rights`, group r, mask r, others nothing.
+fn acl(world: &World, rights: u16) -> Vec<u8> {
+    // In a user namespace, no other ID is valid.
+    let user = folder(world, "").status().expect("its status").owner;
     let entries: [(u16, u16, u32); 5] = [
-        (1, 6, u32::MAX),
-        (2, 4, reader),
+        (1, 7, u32::MAX),
+        (2, rights, user),
         (4, 4, u32::MAX),
         (16, 4, u32::MAX),
         (32, 0, u32::MAX),
@@ -46,10 +48,10 @@ fn a_replaced_file_keeps_owner_group_mode_acl_and_attributes() {
         let _ = chown(world.path(name), Some(1234), Some(4321));
     }
     let file = root.file(b"with-acl").expect("a file");
-    set(&file, ACCESS, &acl(77));
+    set(&file, ACCESS, &acl(&world, 4));
     set(&file, c"user.origin", b"lab");
     // The staging folder inherits this, and the replaced files must not.
-    set(&root, DEFAULT, &acl(88));
+    set(&root, DEFAULT, &acl(&world, 6));
     for name in ["plain", "with-acl"] {
         let before = permissions(&root, name);
         world.put(name, b"new").expect("stored");
@@ -67,8 +69,8 @@ fn a_new_file_gets_what_its_folder_gives_to_any_other() {
     }
     let _ = chown(world.path("team"), None, Some(4321));
     std::fs::set_permissions(world.path("team"), std::fs::Permissions::from_mode(0o2770)).expect("chmod");
-    set(&folder(&world, "with-acl"), DEFAULT, &acl(77));
-    set(&folder(&world, ""), DEFAULT, &acl(88));
+    set(&folder(&world, "with-acl"), DEFAULT, &acl(&world, 4));
+    set(&folder(&world, ""), DEFAULT, &acl(&world, 6));
     for path in ["plain", "team", "team/made", "with-acl", "with-acl/made"] {
         world.put(&format!("{path}/put"), b"x").expect("stored");
         std::fs::write(world.path(&format!("{path}/by-hand")), "x").expect("written");
