@@ -1,29 +1,32 @@
 /** The test runner behind `npm test`. test/stages.ts lists the jobs; test/runner/phases.ts runs them. */
 import { randomInt } from 'node:crypto';
-import { availableParallelism, constants, homedir } from 'node:os';
+import { availableParallelism, constants } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from './architecture/sources.ts';
+import { cache } from './provision/cache.mjs';
 import { shareCargoTarget } from './provision/cargo-target.mjs';
-import { NEEDS, whyUnavailable } from './provision/needs.mjs';
+import { NEEDS, type NeedName, whyUnavailable } from './provision/needs.mjs';
 import { execute } from './runner/execute.ts';
-import { createRunFolder, saveRun, unfinishedJobs } from './runner/history.ts';
+import { createRunFolder, lastDurationsSeconds, saveRun, unfinishedJobs } from './runner/history.ts';
 import { findIsolation, testEnvironment } from './runner/isolation.ts';
-import { type Job, type Result, withoutRun } from './runner/job.ts';
+import { type Job, type Result, SHARES, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
-import { failureLogs, isSuccess, resultLine, summary } from './runner/report.ts';
+import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
+import { nextTurn, recordTurn, turnOfCommit } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
 import { allJobs } from './stages.ts';
 import { DEFAULT_SEED } from './support/random.ts';
 
 const USAGE = `Usage: npm test -- [OPTION ...] [NAME ...]
 
-NAME is a suite (quick, standard, all, check, core), a stage of test/stages.ts, or one test. The default is standard.
+NAME is a suite (check, quick, standard, system, all), a stage of test/stages.ts, or one test. The default is standard.
 
   --failed         repeat the jobs that failed or did not run, with the same seed
   --fail-on-skip   exit with 1 if a test was skipped, as CI does
   --keep-going     run the tests even if a check failed
   --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for the suite 'all')
+  --share N        share of the suite 'system', from 1 to ${SHARES} (default: by the commit); 'next' continues this machine's rotation
   --cores N        number of cores to use (default: ${availableParallelism()})
   --list           print the selected jobs, and run nothing
 
@@ -40,7 +43,7 @@ function refuse(problem: string): never {
 
 function readArguments() {
   const [flag, text] = [{ type: 'boolean', default: false }, { type: 'string' }] as const;
-  const options = { failed: flag, 'fail-on-skip': flag, 'keep-going': flag, list: flag, help: flag, seed: text, cores: text };
+  const options = { failed: flag, 'fail-on-skip': flag, 'keep-going': flag, list: flag, help: flag, seed: text, share: text, cores: text };
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch (error) {
@@ -63,11 +66,14 @@ const history = join(root, '.test-results');
 const previous = values.failed
   ? (unfinishedJobs(history) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
   : undefined;
+const rotation = values.share === 'next' ? join(cache, 'rotation.json') : undefined;
+const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, turnOfCommit(root));
+const share = (rotation === undefined ? integer('share', values.share, [1, SHARES]) : undefined) ?? turn.share;
 const known = allJobs();
 // A failed installation is repeated for the jobs that need it. A test that was deleted since is left out.
 const repeated = previous?.names.filter((name) => !('problem' in selectJobs(known, [name])));
 const words = repeated ?? (positionals.length > 0 ? positionals : ['standard']);
-const selected = selectJobs(known, words);
+const selected = selectJobs(known, words, share);
 const jobs = 'problem' in selected ? refuse(selected.problem) : selected;
 if (values.list || jobs.length === 0) {
   console.log(jobs.map(({ name }) => name).join('\n') || 'Nothing failed in the last run.');
@@ -78,11 +84,13 @@ const isSuite = words.some(isSuiteName);
 const seed = integer('seed', values.seed, [0, 2 ** 31]) ?? previous?.seed ?? (words.includes('all') ? randomInt(2 ** 31) : DEFAULT_SEED);
 const cores = integer('cores', values.cores, [1, availableParallelism()]) ?? availableParallelism();
 const startedMs = performance.now();
+const durationsSeconds = lastDurationsSeconds(history);
 const folder = createRunFolder(history, new Date());
-console.log(`${jobs.length} jobs on ${cores} cores, seed ${seed}. Logs: ${folder}`);
+const command = repeatCommand(words, words.includes('system') ? { seed, share } : { seed });
+console.log(`${command}\n${jobs.length} jobs on ${cores} cores. Logs: ${folder}`);
 
 // Jobs start hundreds of Node processes, which would compile the same modules each time.
-process.env['NODE_COMPILE_CACHE'] ??= join(process.env['OPENLAKE_TEST_CACHE'] ?? join(homedir(), '.cache', 'openlake-test'), 'compiled-js');
+process.env['NODE_COMPILE_CACHE'] ??= join(cache, 'compiled-js');
 const compiles = jobs.some(({ needs }) => needs !== undefined);
 const recordCompiled = compiles ? await shareCargoTarget() : (): void => undefined;
 const limits = { CARGO_BUILD_JOBS: String(cores), RUST_TEST_THREADS: String(cores) };
@@ -119,14 +127,18 @@ async function run(job: Job): Promise<Result> {
 }
 
 const keepGoing = values['keep-going'];
-await runPhases(jobs, { cores, keepGoing, whyUnavailable: (need) => whyUnavailable(NEEDS[need]), execute: run, record });
+const reasonOf = (need: NeedName): string | undefined => whyUnavailable(NEEDS[need]);
+await runPhases(jobs, { cores, keepGoing, durationsSeconds, whyUnavailable: reasonOf, execute: run, record });
 recordCompiled();
 
 const all = [...results.values()];
 const lines = [...(jobs.length > 1 ? failureLogs(all) : []), '', ...summary(all, (performance.now() - startedMs) / 1000)];
-if (!isSuccess(all, { failOnSkip: false })) lines.push(`Repeat them with: npm test -- --failed    (seed ${seed})`);
-const failOnSkip = values['fail-on-skip'];
+const hasPassed = isSuccess(all, { failOnSkip: values['fail-on-skip'] });
+const failed = jobs.map(({ name }) => name).filter((name) => results.get(name)?.status === 'failed');
+if (!hasPassed) lines.push(`Repeat the run: ${command}`);
+if (failed.length > 0 && failed.length < jobs.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
+if (rotation !== undefined && words.includes('system')) recordTurn(rotation, turn, hasPassed);
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
-const exitCode = signal === undefined ? Number(!isSuccess(all, { failOnSkip })) : 128 + constants.signals[signal];
+const exitCode = signal === undefined ? Number(!hasPassed) : 128 + constants.signals[signal];
 // A pipe accepts long output in pieces, and the summary comes last.
 process.stdout.write(`${lines.join('\n')}\n`, () => process.exit(exitCode));

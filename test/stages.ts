@@ -1,4 +1,4 @@
-/** Every job of a test run, by stage: its command, its needs, and the smallest suite that includes it. */
+/** Every job of a test run, by stage: its command and its needs. suites.ts decides when it runs. */
 import { basename, join } from 'node:path';
 import { readSource, root, sourceFiles } from './architecture/sources.ts';
 import { cpuEngineFolder } from './provision/cpu-engine.mjs';
@@ -6,65 +6,13 @@ import { enginesFolder } from './provision/inference-engines.mjs';
 import { isInstalled } from './provision/machine.mjs';
 import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
 import { packageFolder, packagePython } from './provision/python-package.mjs';
-import { rustTestExecutable, rustTestModules, rustTestTargets } from './provision/rust-tests.mjs';
+import { rustProgram, rustTestExecutable, rustTestModules, rustTestTargets } from './provision/rust-tests.mjs';
 import { frameworksFolder } from './provision/training-frameworks.mjs';
-import type { Job, Suite } from './runner/job.ts';
+import type { Job } from './runner/job.ts';
+import { suiteOf } from './suites.ts';
 
-type Stage = Omit<Job, 'name' | 'command'>;
-
-const onlyInAll = (folder: string, names: readonly string[]): Readonly<Record<string, Suite>> =>
-  Object.fromEntries(names.map((name) => [`test/${folder}/${name}.test.ts`, 'all']));
-
-/** Jobs whose suite differs from that of their stage. A job that makes a suite exceed its time budget moves to the next one. */
-export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
-  'test/cluster/s3/javascript-sdk.test.ts': 'quick',
-  'native/simulation/tests/features.rs': 'all',
-  'native/simulation/tests/mutations.rs': 'all',
-  'native/simulation/tests/unavailable_set.rs': 'all',
-  'native/python/tests/torch/test_processes.py': 'all',
-  'ARM kernels': 'all',
-  ...onlyInAll('cluster', [
-    'broken-files',
-    'cache/cache-growth',
-    'cache/cache-hit-ratio',
-    'cache/cache-space',
-    'encryption/encryption-keys',
-    'encryption/encryption-policy',
-    'load',
-    'identities/many-identities',
-    'storage/old-drives-move',
-    'availability/outages',
-    'encryption/peer-tls',
-    'availability/pools',
-    'storage/reclaimed-space',
-    'identities/secret-rotation',
-    'storage/shared-shards',
-    'identities/user-command',
-  ]),
-  ...onlyInAll('kube', [
-    'begin-and-end',
-    'beside-jobs',
-    'chaos',
-    'membership/eligibility',
-    'chart/helm-path',
-    'membership/missing-pods',
-    'odd-orders',
-    'pod-roles',
-    'membership/pools',
-    'membership/replace-node',
-    'rollout',
-    'tls/s3-tls',
-    'tenants',
-    'membership/write-off',
-  ]),
-  ...onlyInAll('faults', ['availability', 'cache-partition', 'crowds', 'stopped-node', 'storm', 'wrong-drives']),
-  ...onlyInAll('node/main', ['hosts/host-pools.process', 'hosts/replaced-hosts.process']),
-  ...onlyInAll('bench', ['memory.process']),
-  ...onlyInAll('clients', ['served-folder']),
-  ...onlyInAll('rdma', ['windows']),
-  ...onlyInAll('console', ['large-bucket']),
-  ...onlyInAll('drive', ['lacking-drives']),
-};
+type Defined = Omit<Job, 'suite'>;
+type Stage = Omit<Defined, 'name' | 'command'>;
 
 const testFiles = sourceFiles(/^test\/.*\.test\.ts$/);
 const bin = (name: string): string => join(root, 'node_modules', '.bin', name);
@@ -85,7 +33,7 @@ const model = (verb: string, ...words: readonly string[]): readonly string[] => 
 const CLIPPY = ['--all-targets', '--quiet', '--', '-D', 'warnings'];
 
 /** Jobs of a stage with the given commands, by name. */
-function commands(stage: Stage, named: Readonly<Record<string, readonly string[]>>): readonly Job[] {
+function commands(stage: Stage, named: Readonly<Record<string, readonly string[]>>): readonly Defined[] {
   return Object.entries(named).map(([name, command]) => ({ ...stage, name, command }));
 }
 
@@ -100,14 +48,14 @@ export function nodeTest(path: string, options: readonly string[] = []): readonl
 }
 
 /** One job for each test file that matches. */
-function files(stage: Stage, pattern: RegExp, command: (path: string) => readonly string[] = nodeTest): readonly Job[] {
+function files(stage: Stage, pattern: RegExp, command: (path: string) => readonly string[] = nodeTest): readonly Defined[] {
   const paths = testFiles.filter((path) => pattern.test(path));
   return commands(stage, Object.fromEntries(paths.map((path) => [path, command(path)])));
 }
 
-const check = (stage: string): Stage => ({ stage, suite: 'quick', isCheck: true, usesAllCores: true });
+const check = (stage: string): Stage => ({ stage, isCheck: true, usesAllCores: true });
 
-function checks(): readonly Job[] {
+function checks(): readonly Defined[] {
   return [
     ...commands(check('types'), {
       tsc: [bin('tsc'), '--noEmit', '-p', '.'],
@@ -148,17 +96,15 @@ function checkForMacos(): readonly string[] {
   );
 }
 
-const withCargo = (name: string, suite: Suite, ...needs: NonNullable<Job['needs']>): Stage => ({
+const withCargo = (name: string, ...needs: NonNullable<Job['needs']>): Stage => ({
   stage: name,
-  suite,
-  usesAllCores: true,
   needs: ['crates', ...needs],
 });
 
 /** Jobs that call a compiler themselves. */
-function compiling(): readonly Job[] {
+function compiling(): readonly Defined[] {
   return [
-    ...commands(withCargo('clippy', 'quick'), {
+    ...commands(withCargo('clippy'), {
       // Compiling the addon also yields its declarations, which must match the generated types.
       'clippy and addon types': [
         process.execPath,
@@ -167,47 +113,52 @@ function compiling(): readonly Job[] {
         ...cargo('clippy', '--workspace', ...CLIPPY),
       ],
     }),
-    ...commands(withCargo('clippy', 'standard', 'python'), {
+    ...commands(withCargo('clippy', 'python'), {
       'clippy for the Python extension': cargo('clippy', '--package', 'openlake-python', '--features', 'extension', ...CLIPPY),
     }),
-    ...commands(withCargo('rust', 'standard'), {
+    ...commands(withCargo('rust'), {
       'shuffle kernels': cargo('test', '--package', 'openlake-erasure', '--features', 'shuffle', '--no-fail-fast'),
     }),
-    ...commands(withCargo('macos', 'standard', 'macos target'), { 'cargo check for macOS': checkForMacos() }),
-    ...commands(withCargo('arm', 'standard', 'arm target'), { 'ARM kernels': armKernels() }),
-    ...commands(withCargo('model', 'standard'), {
+    ...commands(withCargo('macos', 'macos target'), { 'cargo check for macOS': checkForMacos() }),
+    ...commands(withCargo('arm', 'arm target'), { 'ARM kernels': armKernels() }),
+    ...commands(withCargo('model'), {
       'clippy for the model': model('clippy', ...CLIPPY),
       'test/model': model('test', '--no-fail-fast'),
     }),
   ];
 }
 
-const rustJob = (name: string, command: readonly string[]): Job => ({
+const rustJob = (name: string, command: readonly string[]): Defined => ({
   stage: 'rust',
-  suite: name.startsWith('native/simulation/tests/') ? 'standard' : 'quick',
   needs: ['rust tests'],
-  uses: ['libfabric'],
+  uses: name.startsWith('native/fabric/tests/') ? ['libfabric'] : [],
   name,
   folder: name.split('/').slice(0, 2).join('/'),
   command,
 });
 
+/** These mostly wait for sockets, timers and flushes, so that several of their tests fit on one core. */
+const RUST_THREADS: Readonly<Record<string, number>> = {
+  'native/drive/src/lib.rs': 2,
+  'native/http/tests/server/main.rs': 4,
+  'native/peer/tests/mesh/main.rs': 3,
+};
+
 /** One job for each test executable of the workspace, or for each of its files. */
-function rustTests(): readonly Job[] {
+function rustTests(): readonly Defined[] {
   // Without cargo, one job stands in for all, so that they are reported as skipped.
   return (isInstalled('cargo') ? rustTestTargets() : ['native']).flatMap((source) => {
     const [executable, modules] = [rustTestExecutable(source), rustTestModules(source)];
-    if (modules.length === 0) return [rustJob(source, [executable, '--test-threads=1'])];
+    if (modules.length === 0) return [rustJob(source, [executable, `--test-threads=${RUST_THREADS[source] ?? 1}`])];
     return modules.map((path) =>
       rustJob(path, [process.execPath, join(root, 'test/runner/rust-module.ts'), executable, basename(path, '.rs')]),
     );
   });
 }
 
-const withNodes = (name: string, suite: Suite, ...needs: NonNullable<Job['needs']>): Stage => ({
+const withNodes = (name: string, ...needs: NonNullable<Job['needs']>): Stage => ({
   stage: name,
-  suite,
-  needs: [...needs, 'data plane', 'openssl'],
+  needs: [...needs, 'data plane', 'console', 'openssl'],
 });
 
 const allClients = (path: string): readonly string[] => ['env', 'OPENLAKE_CLIENTS=all', ...nodeTest(path)];
@@ -220,9 +171,9 @@ const onRealNodes = (path: string, ...more: readonly string[]): readonly string[
 ];
 
 /** Tests that start storage nodes. */
-function systemTests(): readonly Job[] {
+function systemTests(): readonly Defined[] {
   const nodes = {
-    ...withNodes('nodes', 'all', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'images', 'kubelet'),
+    ...withNodes('nodes', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'images', 'kubelet'),
     usesAllCores: true,
   };
   // Some files install the operator themselves. The others share one cluster.
@@ -233,32 +184,34 @@ function systemTests(): readonly Job[] {
   const virtualMachines = /^test\/drive\/(debian-11|power-cut)\./;
   return [
     ...files(
-      { ...withNodes('process', 'standard'), uses: ['vault', 'libfabric', 'command-line tools'] },
+      { ...withNodes('process'), uses: ['vault', 'libfabric', 'command-line tools'] },
       /^test\/(bench|native|node|operator)\/.*\.process\.test/,
     ),
     ...files(
-      { ...withNodes('cluster', 'standard', 'python', 'command-line tools'), uses: ['vault'] },
-      /^test\/cluster\/(?!identities\/openid-provider\.)/,
+      { ...withNodes('cluster', 'python', 'command-line tools'), uses: ['vault'] },
+      /^test\/cluster\/(?!identities\/openid-provider\.|request-cost\.)/,
     ),
-    ...files(withNodes('cluster', 'all', 'python', 'dex'), /^test\/cluster\/identities\/openid-provider\./),
-    ...files(withNodes('console', 'standard', 'chromium'), /^test\/console\/(?!oidc\.)/),
-    ...files(withNodes('console', 'standard', 'chromium', 'dex'), /^test\/console\/oidc\./),
-    ...files(withNodes('kube', 'standard', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
-    ...files(withNodes('kube', 'all', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
-    ...files(withNodes('faults', 'standard', 'root', 'firewall'), /^test\/faults\//),
-    ...files(withNodes('drive', 'standard', 'root', 'torture', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
-    ...files(withNodes('drive', 'all', 'root', 'torture', 'block devices', 'virtual machine'), virtualMachines),
-    ...files(withNodes('conformance', 'standard', 'conformance suite'), /^test\/conformance\//),
-    ...files(withNodes('clients', 'standard', 's3 clients'), /^test\/clients\//),
-    ...files(withNodes('rdma', 'standard', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
-    ...files(withNodes('package', 'standard', 'npm cache'), /^test\/package\//),
-    ...files(withNodes('upgrade', 'all', 'python', 'previous release'), /^test\/upgrade\//),
-    ...files(withNodes('images', 'all', 'root', 'kubernetes', 'images', 'libfabric'), images),
+    // The number of system calls depends on scheduling.
+    ...files({ ...withNodes('cluster', 'python'), usesAllCores: true }, /^test\/cluster\/request-cost\./),
+    ...files(withNodes('cluster', 'python', 'dex'), /^test\/cluster\/identities\/openid-provider\./),
+    ...files(withNodes('console', 'chromium'), /^test\/console\/(?!oidc\.)/),
+    ...files(withNodes('console', 'chromium', 'dex'), /^test\/console\/oidc\./),
+    ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
+    ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
+    ...files(withNodes('faults', 'root', 'firewall'), /^test\/faults\//),
+    ...files(withNodes('drive', 'root', 'rust tests', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
+    ...files(withNodes('drive', 'root', 'rust tests', 'block devices', 'virtual machine'), virtualMachines),
+    ...files(withNodes('conformance', 'conformance suite'), /^test\/conformance\//),
+    ...files(withNodes('clients', 's3 clients'), /^test\/clients\//),
+    ...files(withNodes('rdma', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
+    ...files(withNodes('package', 'npm cache'), /^test\/package\//),
+    ...files(withNodes('upgrade', 'python', 'previous release'), /^test\/upgrade\//),
+    ...files(withNodes('images', 'root', 'kubernetes', 'images', 'libfabric'), images),
     ...files(
-      withNodes('verbs', 'all', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
+      withNodes('verbs', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
       /^test\/rdma\/machine\//,
     ),
-    ...files(withNodes('all clients', 'all', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\//, allClients).map((job) => ({
+    ...files(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\//, allClients).map((job) => ({
       ...job,
       name: `${job.name} with all clients`,
     })),
@@ -268,38 +221,52 @@ function systemTests(): readonly Job[] {
 }
 
 /** The Python package: its types, and a job for each test file. None may write into native/, whose content decides what is compiled. */
-function pythonPackage(): readonly Job[] {
+function pythonPackage(): readonly Defined[] {
   const python = ['env', 'PYTHONDONTWRITEBYTECODE=1', `OPENLAKE_TEST_NODE=${process.execPath}`];
   const mypy = [packagePython, '-m', 'mypy', '--cache-dir=/dev/null', '--config-file=native/python/pyproject.toml'];
   const pytest = [packagePython, '-m', 'pytest', '-p', 'no:cacheprovider', '--tb=short'];
-  const tests = (stage: Stage, pattern: RegExp, folders: readonly string[], ...variables: readonly string[]): readonly Job[] => {
+  const tests = (stage: Stage, pattern: RegExp, folders: readonly string[], ...variables: readonly string[]): readonly Defined[] => {
     const command = [...python, ...variables, `PYTHONPATH=${folders.join(':')}`, ...pytest];
     return commands(stage, Object.fromEntries(sourceFiles(pattern).map((path) => [path, [...command, path]])));
   };
   return [
-    ...commands({ stage: 'python', suite: 'standard', needs: ['python package'] }, { mypy: [...mypy, 'native/python/python/openlake'] }),
+    ...commands({ stage: 'python', needs: ['python', 'pytorch'] }, { mypy: [...mypy, 'native/python/python/openlake'] }),
     ...tests(
-      withNodes('python', 'standard', 'python package', 'language model', 'libfabric'),
+      withNodes('python', 'python package', 'language model', 'libfabric'),
       /^native\/python\/tests\/(?!engines\/|torch\/test_frameworks)(\w+\/)?test_\w+\.py$/,
       [packageFolder],
     ),
     ...tests(
-      withNodes('python', 'standard', 'python package', 'training frameworks', 'libfabric'),
+      withNodes('python', 'python package', 'training frameworks', 'libfabric'),
       /^native\/python\/tests\/torch\/test_frameworks\.py$/,
       [packageFolder, frameworksFolder],
     ),
     ...tests(
-      withNodes('engines', 'all', 'python package', 'inference engines', 'libfabric'),
+      withNodes('engines', 'python package', 'inference engines', 'libfabric'),
       /^native\/python\/tests\/engines\/test_(?!serving\.)\w+\.py$/,
       [packageFolder, enginesFolder],
     ),
     ...tests(
-      withNodes('engines', 'all', 'root', 'python package', 'inference engines', 'cpu engine', 'language model', 'libfabric'),
+      withNodes('engines', 'root', 'python package', 'inference engines', 'cpu engine', 'language model', 'libfabric'),
       /^native\/python\/tests\/engines\/test_serving\.py$/,
       [packageFolder, enginesFolder],
       `OPENLAKE_TEST_CPU_ENGINE=${cpuEngineFolder}`,
     ),
   ];
+}
+
+/** Simulates seeds that depend on the seed of the run. The simulation tests have fixed ones. */
+function newSeeds(): readonly Defined[] {
+  const command = ['sh', '-c', 'exec "$0" --seed "$OPENLAKE_TEST_SEED" --seeds 24', rustProgram('openlake-simulation')];
+  return commands({ stage: 'simulation', needs: ['rust tests'] }, { 'simulation with new seeds': command });
+}
+
+/** In `npm test`, nodes load the data plane that was compiled with the Rust tests, with its assertions, which saves a release build. */
+function inSuite(defined: Defined): Job {
+  const job = { ...defined, ...suiteOf(defined), uses: ['isolation' as const, ...(defined.uses ?? [])] };
+  if (job.needs?.includes('data plane') !== true || job.suite === 'system' || job.suite === 'all') return job;
+  const command = ['env', `OPENLAKE_DATA_PLANE=${rustProgram('openlake.node')}`, ...job.command];
+  return { ...job, command, needs: ['rust tests', 'console'], uses: ['isolation'] };
 }
 
 const withoutProcesses = (path: string): readonly string[] => nodeTest(path, ['--import', './test/support/no-processes.ts']);
@@ -309,12 +276,17 @@ export function allJobs(): readonly Job[] {
   const ruff = [join(pythonEnvironment([RUFF]), 'bin/ruff'), 'check', '--no-cache', '.'];
   return [
     ...checks(),
-    ...commands({ stage: 'python lint', suite: 'quick', needs: ['python'] }, { ruff }),
+    ...commands({ stage: 'python lint', needs: ['python'] }, { ruff }),
+    ...commands(
+      { stage: 'shell lint', needs: ['shellcheck'] },
+      { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^test\/provision\/.*\.sh$/)] },
+    ),
     ...compiling(),
-    ...files({ stage: 'unit', suite: 'quick' }, /^test\/(bench|native|node|operator)\/.*(?<!\.process)\.test\.ts$/, withoutProcesses),
-    ...files({ stage: 'runner', suite: 'quick' }, /^test\/runner\//),
+    ...files({ stage: 'unit' }, /^test\/(bench|native|node|operator)\/.*(?<!\.process)\.test\.ts$/, withoutProcesses),
+    ...files({ stage: 'runner' }, /^test\/runner\//),
     ...rustTests(),
+    ...newSeeds(),
     ...pythonPackage(),
     ...systemTests(),
-  ].map((job): Job => ({ ...job, suite: SUITE_OVERRIDES[job.name] ?? job.suite, uses: ['isolation', ...(job.uses ?? [])] }));
+  ].map(inSuite);
 }

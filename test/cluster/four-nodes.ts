@@ -27,7 +27,7 @@ export async function fourNodes(more: Partial<NodeConfig> = {}, options: Partial
   const configs = (await clusterConfigs(folder, { nodes: 4, drivesPerNode: 1, ...options })).map((config) => ({ ...config, ...more }));
   const nodes = configs.map((config) => stack.use(new NodeProcess(folder, config, options)));
   await Promise.all(nodes.map((node) => node.ready()));
-  for (const node of nodes) await waitForLinks(node);
+  for (const node of nodes) await waitForDrives(node);
   const [config] = configs;
   const [root] = config?.credentials ?? [];
   assert.ok(config !== undefined && root !== undefined);
@@ -46,10 +46,10 @@ export async function fourNodes(more: Partial<NodeConfig> = {}, options: Partial
 }
 
 /** A ready node serves its own drives, but may still lack the connection to another node. */
-export async function waitForLinks(node: NodeProcess): Promise<void> {
-  await waitUntil(`${node.config.node.name} to reach the others`, async () => {
+export async function waitForDrives(node: NodeProcess): Promise<void> {
+  await waitUntil(`${node.config.node.name} to use every drive`, async () => {
     const { sets } = (await node.admin('/v1/sets')) as SetsView;
-    return sets.every(({ slots }) => slots.every(({ state }) => state !== 'Unreachable'));
+    return sets.every(({ slots, voting }) => voting === slots.length);
   });
 }
 

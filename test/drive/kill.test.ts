@@ -8,17 +8,12 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { before, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { random, seed } from '../support/random.ts';
-import { buildTorture, check, fill, loadAndKill, loopDevice, run, scratchFolder } from './torture.ts';
+import { check, fill, loadAndKill, loopDevice, run, scratchFolder, torture } from './torture.ts';
 
 const kills = Number(process.env['OPENLAKE_KILLS'] ?? 8);
 const FULL_BELOW_KIB = 64 * 1024;
-let program = '';
-
-before(() => {
-  program = buildTorture();
-});
 
 async function killOver(
   context: TestContext,
@@ -29,8 +24,8 @@ async function killOver(
   for (let round = 1; round <= kills; round++) {
     // Also during the start: a recovery that is cut short must repeat with the same result.
     const killAfterMs = chance() < 0.25 ? chance() * 150 : 150 + chance() * 1_500;
-    await loadAndKill(program, { ...options, run: (options.firstRun ?? 1) + round, killAfterMs });
-    context.diagnostic(`${round}: killed after ${killAfterMs.toFixed(0)} ms, ${check(program, options)}`);
+    await loadAndKill(torture, { ...options, run: (options.firstRun ?? 1) + round, killAfterMs });
+    context.diagnostic(`${round}: killed after ${killAfterMs.toFixed(0)} ms, ${check(torture, options)}`);
   }
 }
 
@@ -77,8 +72,8 @@ test('a drive on a filesystem of 256 MiB fills up, keeps serving, and survives k
   });
   const lines = path.join(scratch.folder, 'lines');
   const freeKib = (): number => Number(run('df', '--output=avail', '-k', mount).split('\n')[1]);
-  fill(program, { place, lines, run: 1 });
+  fill(torture, { place, lines, run: 1 });
   assert.ok(freeKib() <= FULL_BELOW_KIB, `the filesystem was to fill up, ${freeKib()} KiB are free`);
-  context.diagnostic(`full: ${freeKib()} KiB are free, ${check(program, { place, lines })}`);
+  context.diagnostic(`full: ${freeKib()} KiB are free, ${check(torture, { place, lines })}`);
   await killOver(context, { place, lines, firstRun: 2 });
 });

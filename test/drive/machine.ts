@@ -4,12 +4,11 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import path from 'node:path';
+import { cache } from '../provision/cache.mjs';
 import { waitUntil } from '../support/wait.ts';
 import { run } from './torture.ts';
 
-export const cache = process.env['OPENLAKE_TEST_CACHE'] ?? path.join(homedir(), '.cache', 'openlake-test');
 /** Where the provisioning puts the kernel. */
 const kernelFolder = path.join(cache, 'kernel');
 

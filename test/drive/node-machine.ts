@@ -8,7 +8,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { renderNodeConfig } from '../../node/config/render.ts';
 import type { NodeConfig } from '../../node/config/schema.ts';
-import { cache, copyLibraries } from './machine.ts';
+import { cache } from '../provision/cache.mjs';
+import { copyLibraries } from './machine.ts';
 import { run } from './torture.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');

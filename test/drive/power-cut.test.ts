@@ -11,7 +11,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { random, seed } from '../support/random.ts';
 import { boot, initialFileSystem } from './machine.ts';
-import { buildTorture, check, run, scratchFolder } from './torture.ts';
+import { check, run, scratchFolder, torture } from './torture.ts';
 
 const cuts = Number(process.env['OPENLAKE_POWER_CUTS'] ?? 3);
 const DRIVE_BYTES = 192 * 2 ** 20;
@@ -20,8 +20,7 @@ test('a drive survives power cuts under load', async (context) => {
   const scratch = scratchFolder();
   context.after(scratch.remove);
   context.diagnostic(`OPENLAKE_SEED=${seed} OPENLAKE_POWER_CUTS=${cuts}`);
-  const program = buildTorture();
-  const initial = initialFileSystem(program, scratch.folder);
+  const initial = initialFileSystem(torture, scratch.folder);
   const [image, lines] = [path.join(scratch.folder, 'nvme'), path.join(scratch.folder, 'lines')];
   writeFileSync(image, '');
   truncateSync(image, DRIVE_BYTES);
@@ -36,7 +35,7 @@ test('a drive survives power cuts under load', async (context) => {
     }
     const device = run('losetup', '--find', '--show', '--direct-io=on', image).trim();
     try {
-      const report = check(program, { place: device, lines, linesMayLag: true });
+      const report = check(torture, { place: device, lines, linesMayLag: true });
       assert.match(report, /drive Healthy/);
       context.diagnostic(`cut ${round}: ${report}`);
     } finally {

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { buildTorture, fillToTheBrim, loopDevice, run, scratchFolder } from './torture.ts';
+import { fillToTheBrim, loopDevice, run, scratchFolder, torture } from './torture.ts';
 
 const FILESYSTEM_BYTES = 256 * 2 ** 20;
 const CAPACITY_BYTES = 2 ** 30;
@@ -14,7 +14,6 @@ const CAPACITY_BYTES = 2 ** 30;
 const LEFT_KIB = 32 * 1024;
 
 test('a filesystem smaller than the capacity fills up, and its drive keeps serving', (context) => {
-  const program = buildTorture();
   const scratch = scratchFolder();
   const { device, detach } = loopDevice(scratch.folder, FILESYSTEM_BYTES);
   run('mkfs.ext4', '-q', device);
@@ -30,7 +29,7 @@ test('a filesystem smaller than the capacity fills up, and its drive keeps servi
   });
   const place = path.join(mount, 'drive');
   mkdirSync(place);
-  context.diagnostic(fillToTheBrim(program, place));
+  context.diagnostic(fillToTheBrim(torture, place));
   const freeKib = Number(run('df', '--output=avail', '-k', mount).split('\n')[1]);
   assert.ok(freeKib <= LEFT_KIB, `${freeKib} KiB of the filesystem were never used`);
 });

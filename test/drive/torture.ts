@@ -6,21 +6,9 @@ import { spawn, spawnSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { rustProgram } from '../provision/rust-tests.mjs';
 
-const manifest = path.resolve(import.meta.dirname, '../../native/Cargo.toml');
-
-/** Builds the program, with the features of all crates, so that it is a moment after the Rust tests; returns its path. */
-export function buildTorture(): string {
-  const words = ['build', '--manifest-path', manifest, '--workspace', '--example', 'torture', '--message-format=json', '--quiet'];
-  const built = spawnSync('cargo', words, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'], maxBuffer: 1 << 28 });
-  const made = built.stdout
-    .split('\n')
-    .filter((line) => line.startsWith('{'))
-    .map((line) => JSON.parse(line) as { readonly executable?: string | null; readonly target?: { readonly name: string } })
-    .find((message) => message.target?.name === 'torture' && typeof message.executable === 'string');
-  if (built.status !== 0 || typeof made?.executable !== 'string') throw new Error('the torture program could not be built');
-  return made.executable;
-}
+export const torture = rustProgram('torture');
 
 /** A scratch folder that `remove` deletes. */
 export function scratchFolder(): { readonly folder: string; readonly remove: () => void } {

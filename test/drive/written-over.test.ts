@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
-import { buildTorture, check, run, scratchFolder } from './torture.ts';
+import { check, run, scratchFolder, torture } from './torture.ts';
 
 const DRIVE_BYTES = 96 * 2 ** 20;
 const MIB = 2 ** 20;
@@ -15,7 +15,6 @@ const openlakeDrive = path.resolve(import.meta.dirname, '../../node/cli/drive.ts
 const scratch = scratchFolder();
 const lines = path.join(scratch.folder, 'lines');
 const image = path.join(scratch.folder, 'image');
-let program = '';
 
 /** A loop device over a file, until the test ends. */
 function deviceOver(context: TestContext, file: string): string {
@@ -48,12 +47,11 @@ function paste(command: string): { readonly code: number | null; readonly said: 
 const identityOf = (device: string): string => /is drive (\w{32})/.exec(paste(`openlake drive identify ${device}`).said)?.[1] ?? '';
 
 before(() => {
-  program = buildTorture();
   writeFileSync(image, '');
   run('truncate', '--size', String(DRIVE_BYTES), image);
   const device = run('losetup', '--find', '--show', '--direct-io=on', image).trim();
   try {
-    const loaded = spawnSync(program, ['write', device, '1', '1'], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+    const loaded = spawnSync(torture, ['write', device, '1', '1'], { encoding: 'utf8', maxBuffer: 2 ** 28 });
     assert.equal(loaded.status, 0, loaded.stderr);
     writeFileSync(lines, loaded.stdout);
   } finally {
@@ -80,10 +78,10 @@ for (const [name, command] of labels) {
     // The kernel may not take the new table for itself, which some tools call a failure.
     spawnSync('sh', ['-c', command.replace('DEVICE', device)], { encoding: 'utf8' });
     assert.equal(identityOf(device), id, 'the drive can be identified before any repair');
-    context.diagnostic(check(program, { place: device, lines }));
+    context.diagnostic(check(torture, { place: device, lines }));
     assert.match(paste(`openlake drive identify ${device}`).said, /both ends are intact/);
     assert.equal(run('wipefs', device), '', 'nothing of the table is left');
-    check(program, { place: device, lines });
+    check(torture, { place: device, lines });
   });
 }
 
@@ -97,7 +95,7 @@ for (const [name, command] of uses) {
     spawnSync('sh', ['-c', command.replace('DEVICE', device)], { encoding: 'utf8' });
     let refusal = '';
     assert.throws(
-      () => check(program, { place: device, lines }),
+      () => check(torture, { place: device, lines }),
       (error: Error) => {
         refusal = error.message;
         return /may be a drive whose first sectors were overwritten/.test(refusal);
@@ -106,16 +104,16 @@ for (const [name, command] of uses) {
     assert.doesNotMatch(refusal, /wipe/);
     const repaired = paste(/'(openlake drive repair [^']+)'/.exec(refusal)?.[1] ?? 'false');
     assert.equal(repaired.code, 0, repaired.said);
-    context.diagnostic(check(program, { place: device, lines }));
+    context.diagnostic(check(torture, { place: device, lines }));
   });
 }
 
 test('a drive whose last MiB was overwritten opens, and its spare superblock is restored', (context) => {
   const device = loadedDevice(context);
   writeAt(device, DRIVE_BYTES - MIB, new Uint8Array(MIB).fill(0x5a));
-  check(program, { place: device, lines });
+  check(torture, { place: device, lines });
   writeAt(device, 0, new Uint8Array(MIB));
-  check(program, { place: device, lines });
+  check(torture, { place: device, lines });
 });
 
 test('a drive on a device that grew or lost its end is found, also without its start', (context) => {
@@ -124,9 +122,9 @@ test('a drive on a device that grew or lost its end is found, also without its s
   for (const size of [DRIVE_BYTES + 5 * MIB, DRIVE_BYTES - MIB]) {
     run('truncate', '--size', String(size), file);
     run('losetup', '--set-capacity', device);
-    check(program, { place: device, lines });
+    check(torture, { place: device, lines });
     run('parted', '--script', device, 'mklabel', 'gpt');
-    check(program, { place: device, lines });
+    check(torture, { place: device, lines });
   }
 });
 
@@ -138,7 +136,7 @@ test('only a drive is wiped that is named, and a wiped one is blank', (context) 
     assert.equal(refused.code, 1);
     assert.match(refused.said, new RegExp(`--confirm ${id}`));
   }
-  check(program, { place: device, lines });
+  check(torture, { place: device, lines });
   writeAt(device, 0, new Uint8Array(MIB));
   assert.equal(paste(`openlake drive wipe ${device}`).code, 1, 'without its start it is still a drive');
   const wiped = paste(`openlake drive wipe ${device} --confirm ${id}`);
@@ -149,7 +147,7 @@ test('only a drive is wiped that is named, and a wiped one is blank', (context) 
 test('a drive of which only the log is left is never taken for blank', (context) => {
   const device = loadedDevice(context);
   for (const offset of [0, DRIVE_BYTES - MIB]) writeAt(device, offset, new Uint8Array(MIB));
-  assert.throws(() => check(program, { place: device, lines }), /may be a drive whose first sectors were overwritten/);
+  assert.throws(() => check(torture, { place: device, lines }), /may be a drive whose first sectors were overwritten/);
   assert.equal(paste(`openlake drive repair ${device}`).code, 1);
   assert.match(paste(`openlake drive wipe ${device}`).said, /--confirm unknown/);
   assert.equal(paste(`openlake drive wipe ${device} --confirm unknown`).code, 0);
@@ -176,7 +174,7 @@ test('what former uses left at the end of a disk is gone when it is formatted, o
   writeAt(device, member.offset, member.bytes);
   assert.match(run('wipefs', device), /linux_raid_member/);
   const format = (): ReturnType<typeof spawnSync> =>
-    spawnSync(program, ['write', device, '1', '1'], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+    spawnSync(torture, ['write', device, '1', '1'], { encoding: 'utf8', maxBuffer: 2 ** 28 });
   const formatted = format();
   assert.equal(formatted.status, 0, String(formatted.stderr));
   assert.equal(run('wipefs', device), '');
@@ -195,7 +193,7 @@ test('nothing but the device itself keeps others from a drive in use: udev may l
   const device = loadedDevice(context);
   const holder = spawnSync(
     'sh',
-    ['-c', `'${program}' write ${device} 2 2 >/dev/null & sleep 1; flock --shared --nonblock ${device} true; echo $?; wait`],
+    ['-c', `'${torture}' write ${device} 2 2 >/dev/null & sleep 1; flock --shared --nonblock ${device} true; echo $?; wait`],
     {
       encoding: 'utf8',
     },

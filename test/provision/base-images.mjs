@@ -11,12 +11,11 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cache } from './cache.mjs';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
 const store = join(cache, 'images');
 
 /** Overlay mounts where the kernel gives them, as they cost nothing; copies of whole filesystems elsewhere. */

@@ -5,7 +5,8 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cachedFolder, runIn } from './go-program.mjs';
+import { cachedFolder } from './cache.mjs';
+import { runIn } from './go-program.mjs';
 import { isInstalled } from './machine.mjs';
 
 export const MINIO_VERSION = '2025.01.20.14.49.07';

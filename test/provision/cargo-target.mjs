@@ -7,13 +7,12 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { lockTarget } from '../../native/build-lock.mjs';
 import { trustContent } from '../../native/content-freshness.mjs';
+import { cache } from './cache.mjs';
 
-const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
 const workspace = fileURLToPath(new URL('../../native/', import.meta.url));
 const KEPT_MS = 7 * 24 * 3600 * 1000;
 /** Lets the steps of one `npm test` follow each other. */

@@ -6,7 +6,8 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
-import { cachedFolder, runIn } from './go-program.mjs';
+import { cachedFolder } from './cache.mjs';
+import { runIn } from './go-program.mjs';
 import { pythonFolder } from './python-clients.mjs';
 
 /** PyPI and conda-forge have vLLM's own builds only for CUDA. This one is a third party's, so it is pinned by its digest. */

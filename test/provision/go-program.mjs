@@ -5,21 +5,9 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join, relative } from 'node:path';
-
-const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
-
-/**
- * A folder of the cache that is made anew when its content should be another.
- * @param {string} kind
- * @param {string} content
- */
-export function cachedFolder(kind, content) {
-  return join(cache, `${kind}-${createHash('sha256').update(content).digest('hex').slice(0, 12)}`);
-}
+import { cachedFolder } from './cache.mjs';
 
 /**
  * Runs a program in a folder; it shows its output only when it fails.

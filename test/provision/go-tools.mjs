@@ -7,12 +7,11 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cache } from './cache.mjs';
 import { whyNoGo } from './machine.mjs';
 
-const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
 const tests = fileURLToPath(new URL('../', import.meta.url));
 
 /** Flags that stamp the release, because kubectl and Helm compare versions. */

@@ -6,7 +6,8 @@ import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
-import { cachedFolder, runIn } from './go-program.mjs';
+import { cachedFolder } from './cache.mjs';
+import { runIn } from './go-program.mjs';
 import { pythonFolder } from './python-clients.mjs';
 import { packagePython } from './python-package.mjs';
 

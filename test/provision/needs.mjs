@@ -12,11 +12,18 @@ import { dex } from './openid-provider.mjs';
  * @property {() => string | undefined} [whyNot] Why this machine cannot provide it.
  * @property {Readonly<Record<string, string>>} [packages] Debian packages, by a command or a file that each contains.
  * @property {readonly string[]} [commands] Idempotent commands, run in the root of the repository.
+ * @property {'cargo' | 'go'} [compiler] What they spend their time in. Without one, they mostly download.
+ * @property {readonly string[]} [after] Needs that are installed with it, and before it. They are listed above it.
  */
 
 const CARGO = '--manifest-path native/Cargo.toml --locked';
 const whyNoRust = () => whyNoCommand('cargo') ?? whyNoCommand('cc');
 const script = (name) => `node test/provision/${name}`;
+const withCargo = (command) => /** @type {const} */ ({ whyNot: whyNoRust, compiler: 'cargo', commands: [command] });
+const withGo = (name) => /** @type {const} */ ({ compiler: 'go', commands: [script(name)] });
+
+/** The option of provision.mjs that installs only Debian's packages, so that a run calls apt-get once. */
+export const PACKAGES_ONLY = '--packages-only';
 
 /**
  * In the order of installation.
@@ -27,12 +34,11 @@ export const NEEDS = {
   isolation: { packages: { ip: 'iproute2' } },
   openssl: { packages: { openssl: 'openssl' } },
   libfabric: { packages: { fi_info: 'libfabric-bin', '/usr/include/rdma/fabric.h': 'libfabric-dev' } },
-  crates: { whyNot: whyNoRust, commands: [`cargo fetch ${CARGO}`] },
-  'data plane': { whyNot: whyNoRust, commands: ['node native/build.mjs', 'node node/console/build.mjs'] },
+  crates: withCargo(`cargo fetch ${CARGO}`),
+  'rust tests': withCargo(script('rust-tests.mjs')),
+  'data plane': withCargo('node native/build.mjs'),
+  console: { commands: ['node node/console/build.mjs'] },
   chromium: { packages: { chromium: 'chromium' } },
-  'rust tests': { whyNot: whyNoRust, commands: [script('rust-tests.mjs')] },
-  // With the features of all crates, so that it reuses what the Rust tests compiled.
-  torture: { whyNot: whyNoRust, commands: [`cargo build ${CARGO} --workspace --example torture --quiet`] },
   'arm target': {
     whyNot: () => whyNoCommand('rustup'),
     packages: { 'qemu-aarch64-static': 'qemu-user-static' },
@@ -41,24 +47,23 @@ export const NEEDS = {
   'macos target': { whyNot: () => whyNoCommand('rustup'), commands: ['rustup target add aarch64-apple-darwin'] },
   'command-line tools': { packages: { curl: 'curl', zstd: 'zstd', pgrep: 'procps' } },
   python: { whyNot: whyNoPython, packages: { python3: 'python3' }, commands: [script('python-clients.mjs')] },
-  'python package': {
-    whyNot: () => whyNoPython() ?? whyNoRust() ?? whyNoCommand('micromamba'),
-    packages: { python3: 'python3' },
-    commands: ['python-clients.mjs', 'python-package.mjs'].map(script),
-  },
-  'training frameworks': { commands: [script('training-frameworks.mjs')] },
-  'inference engines': { commands: [script('inference-engines.mjs')] },
-  'cpu engine': { commands: [script('cpu-engine.mjs')] },
-  's3 clients': { whyNot: whyNoPython, packages: { python3: 'python3', restic: 'restic' }, commands: [script('s3-clients.mjs')] },
+  pytorch: { whyNot: () => whyNoCommand('micromamba'), after: ['python'], commands: [script('python-package.mjs environment')] },
+  'python package': { ...withCargo(script('python-package.mjs')), after: ['pytorch'] },
+  'training frameworks': { after: ['pytorch'], commands: [script('training-frameworks.mjs')] },
+  'inference engines': { after: ['pytorch'], commands: [script('inference-engines.mjs')] },
+  'cpu engine': { after: ['pytorch'], commands: [script('cpu-engine.mjs')] },
+  's3 clients': { after: ['python'], packages: { restic: 'restic' }, commands: [script('s3-clients.mjs')] },
   'large s3 clients': {
     whyNot: () => whyNoGo() ?? whyNoCommand('micromamba'),
+    after: ['s3 clients'],
     packages: { s3fs: 's3fs', javac: 'default-jdk-headless', mvn: 'maven' },
     commands: [script('s3-clients.mjs all')],
   },
   'npm cache': { commands: [script('npm-cache.mjs')] },
   vault: { whyNot: () => whyNoCommand('micromamba'), commands: [script('vault.mjs')] },
-  dex: { whyNot: () => (dex === undefined ? whyNoGo() : undefined), commands: [script('openid-provider.mjs')] },
-  'conformance suite': { whyNot: () => (isSuiteBuilt ? undefined : whyNoGo()), commands: [script('conformance-suite.mjs')] },
+  dex: { ...withGo('openid-provider.mjs'), whyNot: () => (dex === undefined ? whyNoGo() : undefined) },
+  'conformance suite': { ...withGo('conformance-suite.mjs'), whyNot: () => (isSuiteBuilt ? undefined : whyNoGo()) },
+  shellcheck: { packages: { shellcheck: 'shellcheck' } },
   firewall: { packages: { iptables: 'iptables', 'mkfs.ext4': 'e2fsprogs' } },
   'block devices': { packages: { losetup: 'mount', 'mkfs.ext4': 'e2fsprogs', parted: 'parted', sgdisk: 'gdisk', fdisk: 'fdisk' } },
   'virtual machine': {
@@ -70,29 +75,45 @@ export const NEEDS = {
     packages: { rdma: 'iproute2', '/usr/include/infiniband/verbs.h': 'libibverbs-dev' },
     commands: [script('virtual-machine.mjs kernel-rdma')],
   },
-  kubernetes: { whyNot: () => whyNoTools(KUBE_GROUPS), commands: [script('go-tools.mjs')] },
+  kubernetes: { ...withGo('go-tools.mjs'), whyNot: () => whyNoTools(KUBE_GROUPS) },
   // The tests ask Go for the folders of the modules that contain these definitions.
   'kubernetes add-ons': {
     whyNot: () => whyNoGo() ?? whyNoCommand('apt-get'),
     packages: { 'lua5.3': 'lua5.3' },
     commands: ['kube-definitions.mjs', 'promtool.mjs'].map(script),
   },
-  'cert-manager': { whyNot: whyNoGo, commands: [script('cert-manager.mjs')] },
-  images: { whyNot: whyNoRoot, packages: { buildah: 'buildah', debootstrap: 'debootstrap' }, commands: ['node test/kube/images.ts'] },
-  kubelet: {
-    whyNot: () => whyNoNodes() ?? whyNoTools(NODE_GROUPS),
-    packages: { nft: 'nftables', buildah: 'buildah' },
-    commands: [script('node-tools.mjs')],
+  'cert-manager': { ...withGo('cert-manager.mjs'), whyNot: whyNoGo },
+  images: {
+    ...withCargo('node test/kube/images.ts'),
+    whyNot: whyNoRoot,
+    packages: { buildah: 'buildah', debootstrap: 'debootstrap' },
   },
-  'previous release': { whyNot: whyNoRust, commands: [script('previous-release.mjs')] },
-  'language model': { whyNot: whyNoPython, commands: ['python-clients.mjs', 'language-model.mjs'].map(script) },
-  loaders: { whyNot: whyNoPython, commands: [script('loader-bench.mjs')] },
+  kubelet: {
+    ...withGo('node-tools.mjs'),
+    whyNot: () => whyNoNodes() ?? whyNoTools(NODE_GROUPS),
+    after: ['images'],
+    packages: { nft: 'nftables' },
+  },
+  'previous release': withCargo(script('previous-release.mjs')),
+  'language model': { after: ['python'], commands: [script('language-model.mjs')] },
+  loaders: { after: ['python'], commands: [script('loader-bench.mjs')] },
   fio: { packages: { fio: 'fio' } },
   // Python evicts MinIO's files from the page cache.
   minio: { packages: { python3: 'python3' }, commands: [script('bench-peer.mjs')] },
 };
 
 /** @typedef {keyof typeof NEEDS} NeedName */
+
+/**
+ * The needs, with those that they are installed after, in the order of installation.
+ * @param {readonly NeedName[]} names
+ * @returns {NeedName[]}
+ */
+export function withPrerequisites(names) {
+  const wanted = new Set(names);
+  for (const name of wanted) for (const other of NEEDS[name].after ?? []) wanted.add(other);
+  return Object.keys(NEEDS).filter((name) => wanted.has(name));
+}
 
 /**
  * The Debian packages of a need that are not installed.
@@ -109,5 +130,6 @@ export function missingPackages({ packages = {} }) {
  */
 export function whyUnavailable(need) {
   const missing = isRoot() && isInstalled('apt-get') ? [] : missingPackages(need);
-  return need.whyNot?.() ?? (missing.length === 0 ? undefined : `needs Debian's ${missing.join(', ')}, and cannot run apt-get as root`);
+  const noPackages = missing.length === 0 ? undefined : `needs Debian's ${missing.join(', ')}, and cannot run apt-get as root`;
+  return need.whyNot?.() ?? noPackages ?? need.after?.map((other) => whyUnavailable(NEEDS[other])).find(Boolean);
 }

@@ -4,14 +4,14 @@
  * container holds a pod's namespaces. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
 import { buildah } from './base-images.mjs';
+import { cache } from './cache.mjs';
 import { buildGoTools, KUBE_GROUPS, NODE_GROUPS } from './go-tools.mjs';
 
-const folder = join(process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test'), 'node');
+const folder = join(cache, 'node');
 
 /** The root of the unpacked packages: `usr/sbin/runc`, `usr/lib/cni`. */
 export const packagesFolder = join(folder, 'packages');

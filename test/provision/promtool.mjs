@@ -3,12 +3,12 @@
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
+import { cache } from './cache.mjs';
 
-const folder = join(process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test'), 'promtool');
+const folder = join(cache, 'promtool');
 
 /** Where `promtool` lies once this program ran. */
 export const promtoolPath = join(folder, 'promtool');

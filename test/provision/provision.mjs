@@ -1,16 +1,16 @@
 /**
  * Installs the npm packages, and then the named needs (needs.mjs). The test runner calls it for the needs of the jobs that it runs.
  *
- *     node test/provision/provision.mjs [NEED ...]
+ *     node test/provision/provision.mjs [--packages-only] [NEED ...]
  *
  * Idempotent. What it builds or downloads is cached outside the repository, in OPENLAKE_TEST_CACHE (default ~/.cache/openlake-test).
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { installPackages, run } from '../../operator/local/prepare.mjs';
 import { shareCargoTarget } from './cargo-target.mjs';
-import { missingPackages, NEEDS, whyUnavailable } from './needs.mjs';
+import { missingPackages, NEEDS, PACKAGES_ONLY, whyUnavailable, withPrerequisites } from './needs.mjs';
 
-const names = process.argv.slice(2);
+const names = process.argv.slice(2).filter((word) => word !== PACKAGES_ONLY);
 for (const name of names) {
   const problem = name in NEEDS ? whyUnavailable(NEEDS[name]) : `is unknown: expected one of ${Object.keys(NEEDS).join(', ')}`;
   if (problem === undefined) continue;
@@ -18,17 +18,15 @@ for (const name of names) {
   process.exit(2);
 }
 installPackages();
-const recordCompiled = names.length > 0 ? await shareCargoTarget() : () => undefined;
-for (const name of names) {
-  const packages = missingPackages(NEEDS[name]);
-  if (packages.length > 0) {
-    console.log(`provision: installing Debian's ${packages.join(', ')} for '${name}'`);
-    run('apt-get', ['update', '-qq']);
-    run('env', ['DEBIAN_FRONTEND=noninteractive', 'apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...packages]);
-  }
-  for (const command of NEEDS[name].commands ?? []) {
-    const [program, ...words] = command.split(' ');
-    run(program === 'node' ? process.execPath : program, words);
-  }
+const needs = withPrerequisites(names).map((name) => NEEDS[name]);
+const packages = [...new Set(needs.flatMap(missingPackages))];
+if (packages.length > 0) {
+  console.log(`provision: installing Debian's ${packages.join(', ')}`);
+  run('apt-get', ['update', '-qq']);
+  run('env', ['DEBIAN_FRONTEND=noninteractive', 'apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...packages]);
 }
+const commands = process.argv.includes(PACKAGES_ONLY) ? [] : needs.flatMap((need) => need.commands ?? []);
+const recordCompiled = commands.length > 0 ? await shareCargoTarget() : () => undefined;
+for (const [program, ...words] of commands.map((command) => command.split(' ')))
+  run(program === 'node' ? process.execPath : program, words);
 recordCompiled();

@@ -3,12 +3,11 @@
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
+import { cachedFolder } from './cache.mjs';
 
 /** At versions that have today's defaults (checksums in trailers). */
 export const AWS_CLI = 'awscli==1.46.2';
@@ -17,14 +16,12 @@ export const BOTO3 = 'boto3==1.44.5';
 /** The linter of Python. */
 export const RUFF = 'ruff==0.17.8';
 
-const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
-
 /**
  * Folder of the environment that holds just these packages, in whatever order they are named; its bin/ has `python`.
  * @param {readonly string[]} packages
  */
 export function pythonEnvironment(packages) {
-  return join(cache, `python-${createHash('sha256').update(packages.toSorted().join(' ')).digest('hex').slice(0, 12)}`);
+  return cachedFolder('python', packages.toSorted().join(' '));
 }
 
 /** The environment that most tests use; its bin/ has `aws` too. */

@@ -6,7 +6,8 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
-import { cachedFolder, runIn } from './go-program.mjs';
+import { cachedFolder } from './cache.mjs';
+import { runIn } from './go-program.mjs';
 import { BOTO3, pythonFolder } from './python-clients.mjs';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -34,8 +35,9 @@ function makeEnvironment() {
   writeFileSync(join(environment, 'ready'), '');
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  if (!existsSync(join(environment, 'ready'))) makeEnvironment();
+const isMain = process.argv[1] === fileURLToPath(import.meta.url);
+if (isMain && !existsSync(join(environment, 'ready'))) makeEnvironment();
+if (isMain && process.argv[2] !== 'environment') {
   rmSync(packageFolder, { recursive: true, force: true });
   const wheels = join(packageFolder, 'wheels');
   const build = ['build', '--release', '--locked', '--manifest-path', join(root, 'native', 'python', 'Cargo.toml'), '--out', wheels];

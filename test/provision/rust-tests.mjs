@@ -1,9 +1,9 @@
 /**
- * Compiles all Rust tests in one cargo call, so that crates share their features, and links each executable under a fixed name. The test
- * runner starts the executables as separate jobs. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * Compiles all Rust tests, the programs that tests start and the addon in one cargo call, so that crates share their features and are
+ * compiled once. Each gets a fixed name. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -12,7 +12,8 @@ const folder = join(root, '.test-results', 'rust');
 
 /** @param {readonly string[]} words */
 function cargo(...words) {
-  const options = { cwd: join(root, 'native'), maxBuffer: 1 << 28 };
+  const wrappers = { RUSTC_WRAPPER: join(root, 'test/provision/unoptimized-tests.sh'), OPENLAKE_RUSTC_WRAPPER: process.env.RUSTC_WRAPPER };
+  const options = { cwd: join(root, 'native'), env: { ...process.env, ...wrappers }, maxBuffer: 1 << 28 };
   return execFileSync('cargo', words, { ...options, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
@@ -45,14 +46,24 @@ export function rustTestExecutable(source) {
   return join(folder, source.replaceAll('/', '-'));
 }
 
+/** @param {'torture' | 'openlake-simulation' | 'openlake.node'} name */
+export function rustProgram(name) {
+  return join(folder, name);
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   // Tests name their files in CARGO_TARGET_TMPDIR after their process ID, which is the same in every run.
   for (const emptied of [folder, join(metadata().target_directory, 'tmp')]) {
     rmSync(emptied, { recursive: true, force: true });
     mkdirSync(emptied, { recursive: true });
   }
-  const messages = cargo('test', '--workspace', '--locked', '--no-run', '--message-format=json-render-diagnostics').trim().split('\n');
-  for (const { executable, profile, target } of messages.map((line) => JSON.parse(line))) {
-    if (executable && profile.test) symlinkSync(executable, rustTestExecutable(relative(root, target.src_path)));
+  const targets = ['--lib', '--bins', '--tests', '--example', 'torture'];
+  const messages = cargo('build', '--workspace', '--locked', ...targets, '--message-format=json-render-diagnostics')
+    .trim()
+    .split('\n');
+  for (const { executable, filenames, profile, target } of messages.map((line) => JSON.parse(line))) {
+    if (executable) symlinkSync(executable, profile.test ? rustTestExecutable(relative(root, target.src_path)) : rustProgram(target.name));
+    // Node decides how to load a file by the extension of its real path.
+    else if (filenames && target.name === 'openlake_addon') copyFileSync(filenames[0], rustProgram('openlake.node'));
   }
 }

@@ -7,7 +7,8 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { clients } from '../clients/clients.mjs';
-import { buildGoProgram, cachedFolder, goProgramFolder, runIn } from './go-program.mjs';
+import { cachedFolder } from './cache.mjs';
+import { buildGoProgram, goProgramFolder, runIn } from './go-program.mjs';
 import { makePythonEnvironment, pythonEnvironment } from './python-clients.mjs';
 
 const jobs = fileURLToPath(new URL('../clients/jobs/', import.meta.url));

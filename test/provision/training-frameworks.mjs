@@ -6,7 +6,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
-import { cachedFolder } from './go-program.mjs';
+import { cachedFolder } from './cache.mjs';
 import { pythonFolder } from './python-clients.mjs';
 import { packagePython } from './python-package.mjs';
 

@@ -6,7 +6,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cachedFolder, runIn } from './go-program.mjs';
+import { cachedFolder } from './cache.mjs';
+import { runIn } from './go-program.mjs';
 
 const VAULT = 'vault=1.21.4';
 const folder = cachedFolder('vault', VAULT);

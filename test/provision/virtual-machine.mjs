@@ -4,8 +4,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { cache } from './cache.mjs';
 
 /** By folder of the cache. Modules are files and folders below lib/modules/VERSION/kernel. */
 const KERNELS = {
@@ -95,6 +96,5 @@ function fetchKernel(folder, { why, release, metapackage, modules }) {
   }
 }
 
-const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
 if (!existsSync(join(cache, 'kernel', 'vmlinuz'))) text('apt-get', 'update', '-qq');
 for (const folder of wanted.length > 0 ? wanted : ['kernel', 'kernel-debian-11']) fetchKernel(join(cache, folder), KERNELS[folder]);

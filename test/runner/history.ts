@@ -37,6 +37,18 @@ export function saveRun(runFolder: string, run: Run): void {
   renameSync(join(runFolder, 'results.partial'), join(runFolder, 'results.json'));
 }
 
+/** Newest first. */
+function savedRuns(folder: string): readonly Run[] {
+  const files = runNames(folder).map((name) => join(folder, name, 'results.json'));
+  return files.filter((file) => existsSync(file)).map((file) => JSON.parse(readFileSync(file, 'utf8')) as Run);
+}
+
+/** How long each job took when it last passed. */
+export function lastDurationsSeconds(folder: string): ReadonlyMap<string, number> {
+  const passed = savedRuns(folder).flatMap(({ results }) => results.filter(({ status }) => status === 'passed'));
+  return new Map(passed.toReversed().map(({ name, durationSeconds }) => [name, durationSeconds]));
+}
+
 /**
  * The jobs that failed or did not run, since the last run of a suite and including it, and have not passed since; and the seed of that
  * run. Undefined if there was no run.
@@ -44,9 +56,7 @@ export function saveRun(runFolder: string, run: Run): void {
 export function unfinishedJobs(folder: string): { readonly names: readonly string[]; readonly seed: number } | undefined {
   const newest = new Map<string, Result['status']>();
   let seed: number | undefined;
-  for (const file of runNames(folder).map((name) => join(folder, name, 'results.json'))) {
-    if (!existsSync(file)) continue;
-    const run = JSON.parse(readFileSync(file, 'utf8')) as Run;
+  for (const run of savedRuns(folder)) {
     for (const { name, status } of run.results) if (!newest.has(name)) newest.set(name, status);
     seed = run.seed;
     if (run.isSuite) break;

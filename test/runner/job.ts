@@ -1,9 +1,11 @@
 /** A job is the unit of a test run: one command, usually one test file, with its own log and result. */
 import type { NeedName } from '../provision/needs.mjs';
 
-/** `npm run test:quick`, `npm test` and `npm run test:all`. Each suite includes those before it. */
-export const SUITES = ['quick', 'standard', 'all'] as const;
-export type Suite = (typeof SUITES)[number];
+/** `standard` is `npm test`, and includes `quick`. `all` includes every other suite. See test/suites.ts. */
+export type Suite = 'quick' | 'standard' | 'system' | 'all';
+
+/** The system tests are divided into this many shares. */
+export const SHARES = 4;
 
 export type Job = {
   /** Unique; the path of the file where there is one. */
@@ -12,10 +14,12 @@ export type Job = {
   readonly stage: string;
   /** The smallest suite that includes it. */
   readonly suite: Suite;
+  /** Of a system test that rotates: its share, from 1. */
+  readonly share?: number;
   readonly command: readonly string[];
   /** The working directory, relative to the repository. */
   readonly folder?: string;
-  /** Compilers and linters use every core. Any other job counts as one. */
+  /** Runs alone. Any other job counts as one core. */
   readonly usesAllCores?: boolean;
   /** Runs before anything is installed or compiled. */
   readonly isCheck?: boolean;

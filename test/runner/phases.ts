@@ -1,8 +1,8 @@
 /**
- * The three phases of a test run: checks, which find cheap mistakes first; installing and compiling what the tests need; the tests. No
- * compiler runs at the same time as a cluster.
+ * The three phases of a test run: checks, which find cheap mistakes first; installing and compiling, beside the tests that need neither; the
+ * other tests, longest first. No compiler runs at the same time as a cluster.
  */
-import { NEEDS, type NeedName } from '../provision/needs.mjs';
+import { NEEDS, type Need, type NeedName, PACKAGES_ONLY, withPrerequisites } from '../provision/needs.mjs';
 import { type Job, type Result, withoutRun } from './job.ts';
 import { runWithinCores } from './schedule.ts';
 
@@ -12,23 +12,45 @@ export type Phases = {
   readonly cores: number;
   /** Runs the tests even if a check failed. */
   readonly keepGoing: boolean;
+  /** Of earlier runs, by job name. */
+  readonly durationsSeconds: ReadonlyMap<string, number>;
   readonly whyUnavailable: (need: NeedName) => string | undefined;
   readonly execute: (job: Job) => Promise<Result>;
   readonly record: (result: Result) => void;
 };
 
+const needOf = (name: NeedName): Need => NEEDS[name];
 const needsOf = (job: Job): readonly NeedName[] => [...(job.needs ?? []), ...(job.uses ?? [])];
+const installName = (name: string): string => `install ${name}`;
+const PACKAGES = 'Debian packages';
 
-function installJob(need: NeedName): Job {
-  const command = [process.execPath, 'test/provision/provision.mjs', need];
-  return { name: `install ${need}`, stage: INSTALL_STAGE, suite: 'quick', command, usesAllCores: true };
+function installJob(name: string, words: readonly string[]): Job {
+  const command = [process.execPath, 'test/provision/provision.mjs', ...words];
+  return { name: installName(name), stage: INSTALL_STAGE, suite: 'quick', command };
 }
 
-/** Records exactly one result for each job, and one for each need that it installs. */
-export async function runPhases(jobs: readonly Job[], { cores, keepGoing, whyUnavailable, execute, record }: Phases): Promise<void> {
+/** Rust, Go and downloads each have a queue, and the queues run concurrently. Rust needs no Debian package, so it starts at once. */
+async function install(needs: readonly NeedName[], packages: Promise<void>, run: (job: Job) => Promise<void>): Promise<void> {
+  const queues = new Map<string | undefined, Promise<void>>([['cargo', Promise.resolve()]]);
+  const installed = new Map<string, Promise<void>>();
+  for (const name of needs) {
+    const { commands, compiler, after = [] } = needOf(name);
+    if (commands === undefined) continue;
+    const before = [queues.get(compiler) ?? packages, ...after.flatMap((other) => installed.get(other) ?? [])];
+    const done = Promise.all(before).then(() => run(installJob(name, [name])));
+    queues.set(compiler, done);
+    installed.set(name, done);
+  }
+  await Promise.all([packages, ...queues.values()]);
+}
+
+/** Records exactly one result for each job, and one for each installation. */
+export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<void> {
+  const { cores, keepGoing, durationsSeconds, whyUnavailable, execute, record } = phases;
   const failed = new Set<string>();
   const run = async (job: Job): Promise<void> => {
-    const result = await execute(job);
+    const missing = job.needs?.find((need) => failed.has(installName(needOf(need).commands === undefined ? PACKAGES : need)));
+    const result = missing === undefined ? await execute(job) : withoutRun(job, 'not run', `installing '${missing}' failed`);
     if (result.status === 'failed') failed.add(job.name);
     record(result);
   };
@@ -45,14 +67,22 @@ export async function runPhases(jobs: readonly Job[], { cores, keepGoing, whyUna
     for (const job of tests) record(withoutRun(job, 'not run', 'a check failed (--keep-going runs the tests regardless)'));
     return;
   }
+  if (tests.length === 0) return;
 
-  const wanted = new Set(tests.flatMap(needsOf));
-  const needs = (Object.keys(NEEDS) as NeedName[]).filter((need) => wanted.has(need) && unavailable.get(need) === undefined);
-  await runWithinCores(needs.map(installJob), cores, run);
+  const needs = withPrerequisites(tests.flatMap(needsOf).filter((need) => unavailable.get(need) === undefined));
+  const seconds = ({ name }: Job): number => durationsSeconds.get(name) ?? 0;
+  const waiting = new Set(tests.filter((job) => !job.needs?.includes('crates')).toSorted((a, b) => seconds(b) - seconds(a)));
+  const compilers = tests.filter((job) => !waiting.has(job));
 
-  await runWithinCores(tests, cores, async (job) => {
-    const missing = job.needs?.find((need) => failed.has(installJob(need).name));
-    if (missing === undefined) await run(job);
-    else record(withoutRun(job, 'not run', `installing '${missing}' failed`));
-  });
+  const packages = run(installJob(PACKAGES, [PACKAGES_ONLY, ...needs]));
+  let isCompiling = true;
+  const compiled = install(needs, packages, run)
+    .then(() => runWithinCores(compilers, 1, run))
+    .finally(() => (isCompiling = false));
+  // The crates of the workspace depend on each other, so the compiler often leaves a core idle.
+  function* withoutNeeds(): Generator<Job> {
+    for (const job of waiting) if (isCompiling && job.needs === undefined && waiting.delete(job)) yield job;
+  }
+  await Promise.all([compiled, packages.then(() => runWithinCores(withoutNeeds(), Math.ceil(cores / 2), run))]);
+  await runWithinCores(waiting, cores, run);
 }

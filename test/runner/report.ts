@@ -50,3 +50,9 @@ export function summary(results: readonly Result[], durationSeconds: number): re
 export function isSuccess(results: readonly Result[], { failOnSkip }: { readonly failOnSkip: boolean }): boolean {
   return results.every(({ status }) => status === 'passed' || (status === 'skipped' && !failOnSkip));
 }
+
+/** The command that runs suites or jobs again, also on another machine. */
+export function repeatCommand(names: readonly string[], { seed, share }: { readonly seed: number; readonly share?: number }): string {
+  const quoted = names.map((name) => (/^[\w./-]+$/.test(name) ? name : `'${name}'`));
+  return ['npm test --', '--seed', seed, ...(share === undefined ? [] : ['--share', share]), ...quoted].join(' ');
+}

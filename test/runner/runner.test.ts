@@ -14,7 +14,8 @@ import { createRunFolder, saveRun, unfinishedJobs } from './history.ts';
 import { findIsolation, testEnvironment } from './isolation.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
 import { type Phases, runPhases } from './phases.ts';
-import { failureLogs, isSuccess, summary } from './report.ts';
+import { failureLogs, isSuccess, repeatCommand, summary } from './report.ts';
+import { nextTurn, recordTurn } from './rotation.ts';
 import { runWithinCores } from './schedule.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'openlake-runner-'));
@@ -35,9 +36,10 @@ async function outcomes(jobs: readonly Job[], failing: readonly string[], more: 
   await runPhases(jobs, {
     cores: 1,
     keepGoing: false,
+    durationsSeconds: new Map(),
     whyUnavailable: () => undefined,
     execute: (started) => Promise.resolve(withoutRun(started, failing.includes(started.name) ? 'failed' : 'passed', '')),
-    record: ({ name, status }) => lines.push(`${name}: ${status}`),
+    record: ({ name, status }) => name === 'install Debian packages' || lines.push(`${name}: ${status}`),
     ...more,
   });
   return lines;
@@ -92,13 +94,41 @@ test('jobs fill the cores and never exceed them, and one that uses all of them r
   }
 });
 
-test('checks run first, then installations, then tests; a failure prevents what depends on it', async () => {
-  const jobs = [job('cluster', { needs: ['python', 'data plane'] }), job('unit'), job('lint', { isCheck: true })];
+test('checks run first, then installations, then tests, longest first; a failure prevents what depends on it', async () => {
+  const jobs = [job('short', { needs: ['data plane'] }), job('long', { needs: ['python', 'chromium'] }), job('lint', { isCheck: true })];
+  const durationsSeconds = new Map([['long', 60]]);
   const installed = ['install data plane: passed', 'install python: passed'];
-  assert.deepEqual(await outcomes(jobs, []), ['lint: passed', ...installed, 'cluster: passed', 'unit: passed']);
-  assert.deepEqual(await outcomes(jobs, ['lint']), ['lint: failed', 'cluster: not run', 'unit: not run']);
-  assert.deepEqual((await outcomes(jobs, ['lint'], { keepGoing: true })).slice(-2), ['cluster: passed', 'unit: passed']);
-  assert.deepEqual((await outcomes(jobs, ['install python'])).slice(-2), ['cluster: not run', 'unit: passed']);
+  assert.deepEqual(await outcomes(jobs, [], { durationsSeconds }), ['lint: passed', ...installed, 'long: passed', 'short: passed']);
+  assert.deepEqual(await outcomes(jobs, ['lint']), ['lint: failed', 'short: not run', 'long: not run']);
+  assert.deepEqual((await outcomes(jobs, ['lint'], { keepGoing: true })).slice(-2), ['short: passed', 'long: passed']);
+  for (const failing of ['install python', 'install Debian packages'])
+    assert.deepEqual((await outcomes(jobs, [failing])).slice(-2), ['short: passed', 'long: not run']);
+});
+
+test('downloads and unit tests run while Rust compiles; what needs the result, and clusters, wait', async () => {
+  const jobs = [job('cluster', { needs: ['python'] }), job('wheel', { needs: ['data plane', 'python package'] }), job('unit')];
+  const others = Promise.withResolvers<void>();
+  const missing = new Set(['unit', 'install pytorch']);
+  const order = await outcomes(jobs, [], {
+    execute: async (started) => {
+      if (started.name === 'install data plane') await others.promise.then(() => nextTick());
+      if (missing.delete(started.name) && missing.size === 0) others.resolve();
+      return withoutRun(started, 'passed', '');
+    },
+  });
+  assert.deepEqual(order.slice(-4), ['install data plane: passed', 'install python package: passed', 'cluster: passed', 'wheel: passed']);
+});
+
+test('CI takes the shares in turn whatever its commits are, and stays with one that failed', () => {
+  const file = join(folder, 'cache', 'rotation.json');
+  const runs = Object.entries({ a: true, b: true, c: false, d: true, e: true, f: true });
+  const shares = [...runs, ['f', true] as const].map(([commit, hasPassed]) => {
+    const turn = nextTurn(file, { commit, share: 3 });
+    recordTurn(file, turn, hasPassed);
+    return turn.share;
+  });
+  assert.deepEqual(shares, [3, 4, 1, 1, 2, 3, 3]);
+  assert.equal(repeatCommand(['system', 'ARM kernels'], { seed: 7, share: 3 }), "npm test -- --seed 7 --share 3 system 'ARM kernels'");
 });
 
 test('a job is skipped if a need is unavailable, and nothing is installed for it; an optional need skips nothing', async () => {

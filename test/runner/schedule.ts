@@ -1,7 +1,7 @@
 /** Runs jobs in order, as many at a time as there are cores. Tests of servers fail spuriously on a machine that is oversubscribed. */
 import type { Job } from './job.ts';
 
-export async function runWithinCores(jobs: readonly Job[], cores: number, run: (job: Job) => Promise<void>): Promise<void> {
+export async function runWithinCores(jobs: Iterable<Job>, cores: number, run: (job: Job) => Promise<void>): Promise<void> {
   const running = new Set<Promise<void>>();
   for (const job of jobs) {
     if (job.usesAllCores === true) {

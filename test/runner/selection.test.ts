@@ -1,10 +1,12 @@
-/** Which jobs a command line selects, and that `all` leaves no test out. */
+/** Which jobs a command line selects, and that no test is left out. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readSource, root, sourceFiles } from '../architecture/sources.ts';
-import { allJobs, SUITE_OVERRIDES } from '../stages.ts';
-import type { Job } from './job.ts';
+import { NEEDS, withPrerequisites } from '../provision/needs.mjs';
+import { allJobs } from '../stages.ts';
+import { NAMED_JOBS } from '../suites.ts';
+import { type Job, SHARES } from './job.ts';
 import { selectJobs } from './selection.ts';
 
 const jobs = allJobs();
@@ -33,12 +35,33 @@ test('all runs every test file of TypeScript, and every crate and integration te
   );
 });
 
-test('each suite includes the one before it, names are unique, and every override names a job', () => {
-  const [quick, standard, all] = [new Set(namesOf('quick')), new Set(namesOf('standard')), new Set(namesOf('all'))];
-  assert.ok(quick.isSubsetOf(standard) && quick.size < standard.size && standard.size < all.size);
+test('names are unique, and every name in suites.ts is a job', () => {
+  const all = new Set(namesOf('all'));
   assert.equal(all.size, jobs.length);
-  assert.deepEqual(new Set(Object.keys(SUITE_OVERRIDES)).difference(all), new Set());
-  for (const { name, needs = [] } of select('quick', 'core')) assert.ok(!needs.includes('root'), name);
+  assert.deepEqual(new Set(NAMED_JOBS).difference(all), new Set());
+});
+
+test('npm test needs nothing but Node and Rust, and compiles no release build', () => {
+  assert.deepEqual(withPrerequisites(select('standard').flatMap(({ needs = [] }) => needs)), ['crates', 'rust tests', 'console']);
+  assert.ok(new Set(namesOf('quick')).isSubsetOf(new Set(namesOf('standard'))));
+});
+
+const isExempt = ({ needs = [] }: Job) => needs.includes('images') || needs.includes('virtual machine');
+
+test('four runs of CI leave out only what needs an image or a virtual machine, and each has the pool change and the upgrade', () => {
+  const runs = Array.from({ length: SHARES }, (_, index) => selectJobs(jobs, ['standard', 'system'], index + 1) as readonly Job[]);
+  assert.deepEqual(new Set(jobs).difference(new Set(runs.flat())), new Set(jobs.filter(isExempt)));
+  for (const run of runs) {
+    const names = run.map(({ name }) => name).join();
+    for (const part of ['availability/pools', 'rolling-upgrade', 'tests/mutations.rs', 'kube/rollout'])
+      assert.ok(names.includes(part), part);
+    assert.ok(run.filter(({ share }) => share !== undefined).length < jobs.filter(({ share }) => share !== undefined).length / 3);
+  }
+});
+
+test('a need is listed after those that it is installed after', () => {
+  const names = Object.keys(NEEDS) as (keyof typeof NEEDS)[];
+  for (const name of names) assert.equal(withPrerequisites([name]).at(-1), name);
 });
 
 test('a stage selects all its jobs, whatever their suite', () => {
@@ -57,19 +80,7 @@ test('a TypeScript test is found by its path, its name or a part of it, and runs
 test('Rust tests run by their file, a module or their own name', () => {
   const cargo = ['test', '--manifest-path', 'native/Cargo.toml', '--package'];
   const found = 'success_before_the_write_quorum_is_found';
-  assert.deepEqual(wordsOf('object/tests/lists.rs'), [
-    ...cargo,
-    'openlake-object',
-    '--test',
-    'main',
-    'lists::',
-    '--',
-    '--skip',
-    '_lists::',
-    '--skip',
-    '::lists::',
-  ]);
-  assert.deepEqual(select('native/object/tests/lists.rs')[0]?.needs, ['rust tests']);
+  assert.deepEqual(select('object/tests/lists.rs'), select('native/object/tests/lists.rs'));
   assert.deepEqual(wordsOf('native/http/tests/server/heads.rs'), [...cargo, 'openlake-http', '--test', 'server', 'heads::']);
   assert.deepEqual(wordsOf('native/drive/src/tests/crash.rs'), [...cargo, 'openlake-drive', '--lib', 'tests::crash::']);
   for (const name of [found, `tests::${found}`]) assert.deepEqual(wordsOf(name).slice(-1), [found]);

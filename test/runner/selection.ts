@@ -1,15 +1,17 @@
 /** The jobs that the words of a command line select. */
-import { type Job, SUITES } from './job.ts';
+import type { Job } from './job.ts';
 import { singleTest } from './single-test.ts';
 
-/** Needs that take root or Go. */
-const BEYOND_CORE: ReadonlySet<string> = new Set(['root', 'conformance suite', 'dex', 'arm target']);
+const isStandard = ({ suite }: Job): boolean => suite === 'quick' || suite === 'standard';
 
 /** Sets of jobs that have a name, other than stages. */
-const SETS: Readonly<Record<string, (job: Job) => boolean>> = {
-  ...Object.fromEntries(SUITES.map((suite, rank) => [suite, (job: Job) => SUITES.indexOf(job.suite) <= rank])),
+const SETS: Readonly<Record<string, (job: Job, share: number) => boolean>> = {
+  quick: (job) => job.suite === 'quick',
+  standard: isStandard,
+  system: (job, share) => job.suite === 'system' && (job.share ?? share) === share,
+  all: () => true,
   check: (job) => job.isCheck === true || job.stage === 'unit',
-  core: (job) => job.suite !== 'all' && !job.needs?.some((need) => BEYOND_CORE.has(need)),
+  core: isStandard,
 };
 
 export function isSuiteName(word: string): boolean {
@@ -17,10 +19,11 @@ export function isSuiteName(word: string): boolean {
 }
 
 /** A word is a suite, a stage, a job, or a single test (single-test.ts). The jobs keep the order of `jobs`. */
-export function selectJobs(jobs: readonly Job[], words: readonly string[]): readonly Job[] | { readonly problem: string } {
+export function selectJobs(jobs: readonly Job[], words: readonly string[], share = 1): readonly Job[] | { readonly problem: string } {
   const selected = new Map<string, Job>();
   for (const word of words) {
-    const isSelected = (isSuiteName(word) ? SETS[word] : undefined) ?? ((job: Job): boolean => job.stage === word || job.name === word);
+    const set = isSuiteName(word) ? SETS[word] : undefined;
+    const isSelected = (job: Job): boolean => set?.(job, share) ?? (job.stage === word || job.name === word);
     const found = jobs.some(isSelected) ? jobs.filter(isSelected) : singleTest(word, jobs);
     if ('problem' in found) return found;
     if (found.length === 0) {

@@ -65,17 +65,7 @@ function cargoTest({ path, only }: Found): readonly string[] {
   const within = modules.filter((module) => !['main', 'lib'].includes(module)).map((module) => `${module}::`);
   const crateWords = crate === undefined ? [] : ['--package', `openlake-${crate}`];
   const filter = only ?? within.join('');
-  // A filter matches any part of a name, so `mutations::` would also select `drive_mutations::`.
-  const others = hasOneExecutable && kind === 'tests' && only === undefined ? ['--', '--skip', `_${filter}`, '--skip', `::${filter}`] : [];
-  return [
-    'cargo',
-    'test',
-    '--manifest-path',
-    `${workspace}/Cargo.toml`,
-    ...crateWords,
-    ...target,
-    ...(filter === '' ? [] : [filter, ...others]),
-  ];
+  return ['cargo', 'test', '--manifest-path', `${workspace}/Cargo.toml`, ...crateWords, ...target, ...(filter === '' ? [] : [filter])];
 }
 
 /** The job of the one test that a name means; none if nothing matches. A Rust test compiles only its own target. */
@@ -94,6 +84,8 @@ export function singleTest(name: string, jobs: readonly Job[]): readonly Job[] |
     const job = jobs.find(({ command }) => command.includes(first.path));
     return job === undefined ? [] : [{ ...job, name: first.path, command: job.command.filter(isKept) }];
   }
+  const own = first.only === undefined ? jobs.find((job) => job.name === first.path) : undefined;
+  if (own !== undefined) return [own];
   const how = { command: cargoTest(first), usesAllCores: true, needs: ['crates'], uses: ['libfabric'] } as const;
   return [{ name: first.only ?? first.path, stage: 'rust', suite: 'all', ...how }];
 }

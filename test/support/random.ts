@@ -1,6 +1,6 @@
 /** Random choices of a test that can be replayed: the test runner sets OPENLAKE_TEST_SEED, and OPENLAKE_SEED overrides it. */
 
-/** Fixed, so that the same commit gives the same result. Only `npm run test:all` explores other seeds. */
+/** Fixed, so that a run can be repeated. CI derives another seed from each commit, and `npm run test:all` draws one. */
 export const DEFAULT_SEED = 1;
 
 export const seed: number = Number(process.env['OPENLAKE_SEED'] ?? process.env['OPENLAKE_TEST_SEED'] ?? DEFAULT_SEED);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeProcess } from '../../node/engine/node-process.ts';
-import { waitForLinks } from '../four-nodes.ts';
+import { waitForDrives } from '../four-nodes.ts';
 import { CheckedBucket, cacheCluster, cacheTags, expectNoHits, expectStatus, KIB, keysOf } from './cache-bucket.ts';
 
 const KEYS = keysOf('block-', 64);
@@ -16,7 +16,7 @@ test('a cache bucket loses only the objects of a lost node', async (context) => 
   const bucket = new CheckedBucket('blocks');
   await expectStatus(200, cluster.send('PUT', '/blocks', cacheTags('256MiB')));
   let last = cluster.nodes[3] ?? assert.fail('no fourth node');
-  const reconnect = (): Promise<unknown> => Promise.all([...cluster.nodes.slice(0, 3), last].map(waitForLinks));
+  const reconnect = (): Promise<unknown> => Promise.all([...cluster.nodes.slice(0, 3), last].map(waitForDrives));
   const restart = async (): Promise<void> => {
     last = restarted.use(new NodeProcess(cluster.folder, last.config));
     await last.ready();

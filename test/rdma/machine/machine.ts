@@ -9,8 +9,8 @@ import { createServer, type Socket } from 'node:net';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeConfig } from '../../../node/config/schema.ts';
-import { cache } from '../../drive/machine.ts';
 import { bootServingNode, type Equipment } from '../../drive/node-machine.ts';
+import { cache } from '../../provision/cache.mjs';
 
 const KERNEL = 'kernel-rdma';
 /** An emulated machine on a busy host takes its time. */
