@@ -1,6 +1,7 @@
 /** Every job of a test run, by stage: its command and its needs. suites.ts decides when it runs. */
 import { basename, join } from 'node:path';
 import { readSource, root, sourceFiles } from './architecture/sources.ts';
+import { sdkClientFolder } from './provision/bench-client.mjs';
 import { cpuEngineFolder } from './provision/cpu-engine.mjs';
 import { enginesFolder } from './provision/inference-engines.mjs';
 import { isInstalled } from './provision/machine.mjs';
@@ -30,6 +31,8 @@ const model = (verb: string, ...words: readonly string[]): readonly string[] => 
   'test/model/Cargo.toml',
   ...words,
 ];
+/** With the flags of the build, whose packages it reuses. */
+const GO_LINT = 'cd "$0" && gofmt -d main.go && go vet -trimpath -gcflags=all=-dwarf=false main.go';
 const CLIPPY = ['--all-targets', '--quiet', '--', '-D', 'warnings'];
 
 /** Jobs of a stage with the given commands, by name. */
@@ -185,8 +188,9 @@ function systemTests(): readonly Defined[] {
   return [
     ...files(
       { ...withNodes('process'), uses: ['vault', 'libfabric', 'command-line tools'] },
-      /^test\/(bench|native|node|operator)\/.*\.process\.test/,
+      /^test\/(native|node|operator)\/.*\.process\.test/,
     ),
+    ...files(withNodes('process', 'bench client'), /^test\/bench\/.*\.process\.test/),
     ...files(
       { ...withNodes('cluster', 'python', 'command-line tools'), uses: ['vault'] },
       /^test\/cluster\/(?!identities\/openid-provider\.|request-cost\.)/,
@@ -281,6 +285,7 @@ export function allJobs(): readonly Job[] {
       { stage: 'shell lint', needs: ['shellcheck'] },
       { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^test\/provision\/.*\.sh$/)] },
     ),
+    ...commands({ stage: 'go lint', needs: ['bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),
     ...compiling(),
     ...files({ stage: 'unit' }, /^test\/(bench|native|node|operator)\/.*(?<!\.process)\.test\.ts$/, withoutProcesses),
     ...files({ stage: 'runner' }, /^test\/runner\//),

@@ -69,6 +69,7 @@ const SHARE_BY_NEED: Readonly<Record<string, number>> = {
   'conformance suite': 2,
   'large s3 clients': 3,
   'cert-manager': 4,
+  'bench client': 4,
 };
 
 /** By its name, so that a job keeps its share when others are added. */

@@ -1,11 +1,10 @@
 /** Runs a client against a store on a dedicated CPU, and measures the CPU time of the store's processes. */
 import { join } from 'node:path';
 import { testEnvironment } from '../runner/isolation.ts';
-import { fillsOf, type Load, MIB, type Objects } from './loads.ts';
+import { DEFAULT_BUCKET, fillsOf, type Load, MIB, type Objects } from './loads.ts';
 import { median } from './median.ts';
 import { pause, runPinned } from './processes.ts';
 import { busyTimeUs, CLIENT_PROCESSOR, processorTimeUs, SERVER_PROCESSOR } from './processor-time.ts';
-import type { ClientReport, SdkRound } from './sdk-client.ts';
 
 export const GENERATOR: string = join(import.meta.dirname, '../../node/cli/bench.ts');
 /** How long a round may overrun: the generator's timeout for a request. */
@@ -33,6 +32,9 @@ export type Figures = {
   readonly p50Us: number;
   readonly p99Us: number;
 };
+
+/** What a client reports about a round. */
+export type ClientReport = Pick<Figures, 'perSecond' | 'p50Us' | 'p99Us'> & { readonly units: number };
 
 type Operation = { readonly name: string; readonly count: number; readonly bytes: number; readonly perSecond?: number } & Pick<
   Figures,
@@ -130,11 +132,12 @@ export function measure(store: Store, load: Load, seconds: number): Promise<Figu
   });
 }
 
-/** One round of sdk-client.ts. */
-export function measureSdk(store: Store, load: Load & Objects, limits: Pick<SdkRound, 'seconds' | 'maxAttempts'>): Promise<Figures> {
-  const round: SdkRound = { ...load, ...limits, endpoints: store.endpoints };
-  const trust = `NODE_EXTRA_CA_CERTS=${store.env['AWS_CA_BUNDLE'] ?? ''}`;
-  const command = ['env', trust, process.execPath, join(import.meta.dirname, 'sdk-client.ts'), JSON.stringify(round)];
+type SdkRound = { readonly program: string; readonly seconds: number; readonly maxAttempts: number };
+
+/** One round of sdk-client.go. */
+export function measureSdk(store: Store, load: Load & Objects, round: SdkRound): Promise<Figures> {
+  const argument = JSON.stringify({ ...load, ...round, bucket: DEFAULT_BUCKET, endpoints: store.endpoints });
+  const command = ['env', `SSL_CERT_FILE=${store.env['AWS_CA_BUNDLE'] ?? ''}`, round.program, argument];
   return measureClient(
     store,
     load,

@@ -3,6 +3,7 @@ import { accessSync, constants, mkdtempDisposableSync, writeFileSync } from 'nod
 import { cpus, release, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../node/text/message-of.ts';
+import { sdkClient } from '../provision/bench-client.mjs';
 import { isPeerInstalled, MINIO_VERSION } from '../provision/bench-peer.mjs';
 import { formatChart } from './chart.ts';
 import { enterNetworkNamespace } from './network.ts';
@@ -93,6 +94,8 @@ async function main(): Promise<number> {
   const notInstalled = isPeerInstalled() ? undefined : "it is not installed: run 'node test/provision/provision.mjs minio'";
   const noPeer = notInstalled ?? (noNamespace && `it needs a network namespace: ${noNamespace}`);
   if (options.peer && noPeer !== undefined) say(`skipping MinIO, because ${noPeer}`);
+  if (sdkClient === undefined)
+    say('small requests come in bursts from `openlake bench`, which flatters the ratios: the other client needs Go');
   const runnable = selected.filter(({ client }) => client !== 's5cmd' || notInstalled === undefined);
   if (runnable.length < selected.length) say(`skipping s5cmd, because ${notInstalled}`);
   return await run({ ...options, peer: options.peer && noPeer === undefined, addon: options.addon && resolve(options.addon) }, runnable);

@@ -1,6 +1,7 @@
 /** One store in a comparison: sets up the buckets and data sets that its rows need, each once, and runs their rounds. */
 import { join } from 'node:path';
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
+import { sdkClient } from '../provision/bench-client.mjs';
 import { createUser, measureBeside, measureExists, measureStored } from './cache-rounds.ts';
 import { fillsOf } from './loads.ts';
 import { type Figures, fill, generate, measure, measureSdk, runClient, type Store } from './measure.ts';
@@ -59,8 +60,8 @@ export class Side {
     const startsCold = workload.uncached === true && store.evictPageCache !== undefined;
     if (startsCold) await store.evictPageCache();
     const load = startsCold ? { ...workload, count: Math.ceil(workload.objects * UNCACHED_SHARE) } : workload;
-    if (workload.client === 'sdk') return await measureSdk(store, load, { seconds, maxAttempts: this.role === 'peer' ? 4 : 1 });
-    return await measure(store, load, seconds);
+    if (workload.client !== 'sdk' || sdkClient === undefined) return await measure(store, load, seconds);
+    return await measureSdk(store, load, { program: sdkClient, seconds, maxAttempts: this.role === 'peer' ? 4 : 1 });
   }
 
   /** MinIO occasionally answers a write with 503 SlowDownWrite, which its clients retry. Any error of OpenLake fails the row. */

@@ -83,7 +83,7 @@ function inBucket(feature: NonNullable<Workload['feature']>, row: Unplaced): Unp
   return { ...row, feature, words: [...row.words, '--bucket', bucketOf(feature)] };
 }
 
-/** Signed uploads of large objects use signed chunks, as the Go and Java SDKs do over HTTP. */
+/** Signed uploads use signed chunks, as the Go and Java SDKs do over HTTP. */
 function mainRows(): readonly Unplaced[] {
   return [
     { ...load('GET 4 KiB', 'get', SMALL), client: 'sdk' },

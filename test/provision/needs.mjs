@@ -97,6 +97,7 @@ export const NEEDS = {
   'previous release': withCargo(script('previous-release.mjs')),
   'language model': { after: ['python'], commands: [script('language-model.mjs')] },
   loaders: { after: ['python'], commands: [script('loader-bench.mjs')] },
+  'bench client': withGo('bench-client.mjs'),
   fio: { packages: { fio: 'fio' } },
   // Python evicts MinIO's files from the page cache.
   minio: { packages: { python3: 'python3' }, commands: [script('bench-peer.mjs')] },
