@@ -67,6 +67,7 @@ const SHARE_BY_NEED: Readonly<Record<string, number>> = {
   'inference engines': 1,
   dex: 2,
   'conformance suite': 2,
+  's3 clients': 2,
   'large s3 clients': 3,
   'cert-manager': 4,
   'bench client': 4,
@@ -74,7 +75,7 @@ const SHARE_BY_NEED: Readonly<Record<string, number>> = {
 
 /** By its name, so that a job keeps its share when others are added. */
 function shareOf({ name, needs = [] }: Pick<Job, 'name' | 'needs'>): number {
-  return needs.map((need) => SHARE_BY_NEED[need]).find(Boolean) ?? 1 + (hash('sha256', name, 'buffer').readUInt8() % SHARES);
+  return needs.map((need) => SHARE_BY_NEED[need]).findLast(Boolean) ?? 1 + (hash('sha256', name, 'buffer').readUInt8() % SHARES);
 }
 
 export function suiteOf(job: Omit<Job, 'suite'>): Pick<Job, 'suite' | 'share'> {
