@@ -86,7 +86,8 @@ const cores = integer('cores', values.cores, [1, availableParallelism()]) ?? ava
 const startedMs = performance.now();
 const durationsSeconds = lastDurationsSeconds(history);
 const folder = createRunFolder(history, new Date());
-const command = repeatCommand(words, words.includes('system') ? { seed, share } : { seed });
+const failOnSkip = values['fail-on-skip'];
+const command = repeatCommand(words, { seed, failOnSkip, share: words.includes('system') ? share : undefined });
 console.log(`${command}\n${jobs.length} jobs on ${cores} cores. Logs: ${folder}`);
 
 // Jobs start hundreds of Node processes, which would compile the same modules each time.
@@ -133,7 +134,7 @@ recordCompiled();
 
 const all = [...results.values()];
 const lines = [...(jobs.length > 1 ? failureLogs(all) : []), '', ...summary(all, (performance.now() - startedMs) / 1000)];
-const hasPassed = isSuccess(all, { failOnSkip: values['fail-on-skip'] });
+const hasPassed = isSuccess(all, { failOnSkip });
 const failed = jobs.map(({ name }) => name).filter((name) => results.get(name)?.status === 'failed');
 if (!hasPassed) lines.push(`Repeat the run: ${command}`);
 if (failed.length > 0 && failed.length < jobs.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);

@@ -127,6 +127,7 @@ function compiling(): readonly Defined[] {
     ...commands(withCargo('model'), {
       'clippy for the model': model('clippy', ...CLIPPY),
       'test/model': model('test', '--no-fail-fast'),
+      'long histories of the model': model('test', '--no-fail-fast', '--', '--ignored'),
     }),
   ];
 }
@@ -285,7 +286,7 @@ export function allJobs(): readonly Job[] {
       { stage: 'shell lint', needs: ['shellcheck'] },
       { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^test\/provision\/.*\.sh$/)] },
     ),
-    ...commands({ stage: 'go lint', needs: ['bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),
+    ...commands({ stage: 'go lint', needs: ['go', 'bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),
     ...compiling(),
     ...files({ stage: 'unit' }, /^test\/(bench|native|node|operator)\/.*(?<!\.process)\.test\.ts$/, withoutProcesses),
     ...files({ stage: 'runner' }, /^test\/runner\//),

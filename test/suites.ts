@@ -32,7 +32,7 @@ const STANDARD = [
   ...testFiles('cluster', 'encryption/encryption', 'storage/lost-index', 'availability/late-node', 'cluster-api'),
 ];
 
-/** The pool change, the upgrade, the planted bugs, the operator, the other linters, and one test of each other stage. */
+/** The pool change, the upgrade, the planted bugs, the operator, more linters, and one test each of Python, console, faults and drives. */
 const EVERY_SYSTEM_RUN = [
   ...testFiles('cluster', 'availability/pools'),
   ...testFiles('upgrade', 'rolling-upgrade'),

@@ -31,6 +31,7 @@ export const PACKAGES_ONLY = '--packages-only';
  */
 export const NEEDS = {
   root: { whyNot: whyNoRoot },
+  go: { whyNot: whyNoGo },
   isolation: { packages: { ip: 'iproute2' } },
   openssl: { packages: { openssl: 'openssl' } },
   libfabric: { packages: { fi_info: 'libfabric-bin', '/usr/include/rdma/fabric.h': 'libfabric-dev' } },

@@ -29,15 +29,15 @@ function installJob(name: string, words: readonly string[]): Job {
   return { name: installName(name), stage: INSTALL_STAGE, suite: 'quick', command };
 }
 
-/** Rust, Go and downloads each have a queue, and the queues run concurrently. Rust needs no Debian package, so it starts at once. */
+/** Rust, Go and downloads each have a queue, and the queues run concurrently. Only Rust starts before Debian's packages are there. */
 async function install(needs: readonly NeedName[], packages: Promise<void>, run: (job: Job) => Promise<void>): Promise<void> {
   const queues = new Map<string | undefined, Promise<void>>([['cargo', Promise.resolve()]]);
   const installed = new Map<string, Promise<void>>();
   for (const name of needs) {
-    const { commands, compiler, after = [] } = needOf(name);
+    const { commands, compiler, packages: own, after = [] } = needOf(name);
     if (commands === undefined) continue;
-    const before = [queues.get(compiler) ?? packages, ...after.flatMap((other) => installed.get(other) ?? [])];
-    const done = Promise.all(before).then(() => run(installJob(name, [name])));
+    const before = [queues.get(compiler) ?? packages, own && packages, ...after.flatMap((other) => installed.get(other) ?? [])];
+    const done = Promise.all(before).then(() => run({ ...installJob(name, [name]), needs: after as readonly NeedName[] }));
     queues.set(compiler, done);
     installed.set(name, done);
   }
@@ -51,7 +51,7 @@ export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<v
   const run = async (job: Job): Promise<void> => {
     const missing = job.needs?.find((need) => failed.has(installName(needOf(need).commands === undefined ? PACKAGES : need)));
     const result = missing === undefined ? await execute(job) : withoutRun(job, 'not run', `installing '${missing}' failed`);
-    if (result.status === 'failed') failed.add(job.name);
+    if (result.status === 'failed' || result.status === 'not run') failed.add(job.name);
     record(result);
   };
   const unavailable = new Map([...new Set(jobs.flatMap(needsOf))].map((need) => [need, whyUnavailable(need)]));

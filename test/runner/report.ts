@@ -51,8 +51,10 @@ export function isSuccess(results: readonly Result[], { failOnSkip }: { readonly
   return results.every(({ status }) => status === 'passed' || (status === 'skipped' && !failOnSkip));
 }
 
+type Choices = { readonly seed: number; readonly share?: number | undefined; readonly failOnSkip?: boolean };
+
 /** The command that runs suites or jobs again, also on another machine. */
-export function repeatCommand(names: readonly string[], { seed, share }: { readonly seed: number; readonly share?: number }): string {
-  const quoted = names.map((name) => (/^[\w./-]+$/.test(name) ? name : `'${name}'`));
-  return ['npm test --', '--seed', seed, ...(share === undefined ? [] : ['--share', share]), ...quoted].join(' ');
+export function repeatCommand(names: readonly string[], { seed, share, failOnSkip }: Choices): string {
+  const options = [failOnSkip === true && '--fail-on-skip', `--seed ${seed}`, share !== undefined && `--share ${share}`].filter(Boolean);
+  return ['npm test --', ...options, ...names.map((name) => (/^[\w./-]+$/.test(name) ? name : `'${name}'`))].join(' ');
 }

@@ -101,6 +101,8 @@ test('checks run first, then installations, then tests, longest first; a failure
   assert.deepEqual(await outcomes(jobs, [], { durationsSeconds }), ['lint: passed', ...installed, 'long: passed', 'short: passed']);
   assert.deepEqual(await outcomes(jobs, ['lint']), ['lint: failed', 'short: not run', 'long: not run']);
   assert.deepEqual((await outcomes(jobs, ['lint'], { keepGoing: true })).slice(-2), ['short: passed', 'long: passed']);
+  const wheel = ['install pytorch: not run', 'install python package: not run', 'wheel: not run'];
+  assert.deepEqual((await outcomes([job('wheel', { needs: ['python package'] })], ['install python'])).slice(1), wheel);
   for (const failing of ['install python', 'install Debian packages'])
     assert.deepEqual((await outcomes(jobs, [failing])).slice(-2), ['short: passed', 'long: not run']);
 });
@@ -128,7 +130,10 @@ test('CI takes the shares in turn whatever its commits are, and stays with one t
     return turn.share;
   });
   assert.deepEqual(shares, [3, 4, 1, 1, 2, 3, 3]);
-  assert.equal(repeatCommand(['system', 'ARM kernels'], { seed: 7, share: 3 }), "npm test -- --seed 7 --share 3 system 'ARM kernels'");
+  assert.equal(
+    repeatCommand(['system', 'ARM kernels'], { seed: 7, share: 3, failOnSkip: true }),
+    "npm test -- --fail-on-skip --seed 7 --share 3 system 'ARM kernels'",
+  );
 });
 
 test('a job is skipped if a need is unavailable, and nothing is installed for it; an optional need skips nothing', async () => {

@@ -16,7 +16,7 @@ import type { Layout } from '../../layout/succession.ts';
 import { parseJson } from '../../text/json.ts';
 
 const TIMEOUT_MS = 3_000;
-const REJECTION_CAUSES = 'it has other credentials, a wrong self_id, or a clock that is over 15 minutes off';
+const REJECTION_CAUSES = 'it has other credentials, a wrong self_id, a clock that is over 15 minutes off, or an older release';
 
 export type HostAnswer = {
   readonly id: number;
@@ -65,6 +65,7 @@ export async function askHost(config: NodeConfig, host: Host, wishes: HostWishes
   if (reply.status !== 200) return { ...who, problem: `${name} does not answer: ${reply.text}` };
   const view = readView(HostView, reply.text);
   if (view === undefined) return { ...who, problem: `${name} returned an invalid response` };
+  if (view.node !== host.id) return { ...who, problem: `${name} identifies as node ${view.node}: its self_id is wrong` };
   const differences = compareSettings(hostSettings(config, wishes), view.settings).map(describeDifference);
   if (differences.length > 0) return { ...who, view, problem: `${name} disagrees with this host: ${differences.join(', ')}` };
   return { ...who, view, problem: view.problem === '' ? '' : `${name}: ${view.problem}` };

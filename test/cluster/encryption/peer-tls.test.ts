@@ -154,11 +154,11 @@ test('certificates and their CA are rotated under load without a failed request'
       certify(node, step);
       await until(async () => taken() > earlier, `node ${node} to take its new certificate`);
     }
-    await sleep(1500);
+    const before = requests;
+    await Promise.all([sleep(1500), until(async () => requests > before + 20, 'requests under the new certificates')]);
   }
   stopping.abort();
   await Promise.all(load);
-  assert.ok(requests > 100, `${requests} requests`);
   // A busy machine may make a node miss a ping; nothing else ends a link.
   const ended = /(?<!cannot )link to node \d+: (?!no answer to a ping)/;
   for (const [node, { log }] of running) assert.doesNotMatch(log, ended, `a link of node ${node} was down`);

@@ -127,8 +127,9 @@ test('a pod that was stopped while it waited for its restart stays stopped', asy
   await eventually(() => pod.state.phase === 'BackOff');
   assert.equal(pod.state.lastExit?.code, 7);
   await pod.stop();
+  const { restarts } = pod.state;
   await sleep(1200);
-  assert.deepEqual([pod.state.phase, pod.state.restarts], ['Stopped', 0]);
+  assert.deepEqual([pod.state.phase, pod.state.restarts], ['Stopped', restarts]);
 });
 
 test('a command that does not exist counts as an end', async (context) => {
