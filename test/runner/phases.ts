@@ -36,7 +36,11 @@ async function install(needs: readonly NeedName[], packages: Promise<void>, run:
   for (const name of needs) {
     const { commands, compiler, packages: own, after = [] } = needOf(name);
     if (commands === undefined) continue;
-    const before = [queues.get(compiler) ?? packages, own && packages, ...after.flatMap((other) => installed.get(other) ?? [])];
+    const before = [
+      queues.get(compiler) ?? packages,
+      ...(own === undefined ? [] : [packages]),
+      ...after.flatMap((other) => installed.get(other) ?? []),
+    ];
     const done = Promise.all(before).then(() => run({ ...installJob(name, [name]), needs: after as readonly NeedName[] }));
     queues.set(compiler, done);
     installed.set(name, done);

@@ -154,8 +154,8 @@ test('certificates and their CA are rotated under load without a failed request'
       certify(node, step);
       await until(async () => taken() > earlier, `node ${node} to take its new certificate`);
     }
-    const before = requests;
-    await Promise.all([sleep(1500), until(async () => requests > before + 20, 'requests under the new certificates')]);
+    const earlierRequests = requests;
+    await Promise.all([sleep(1500), until(async () => requests > earlierRequests + 20, 'requests under the new certificates')]);
   }
   stopping.abort();
   await Promise.all(load);
