@@ -61,7 +61,8 @@ describe('begin and end', () => {
   test('a node that never starts: the cluster bootstraps without it, and reports that', async () => {
     await cluster.apply(spec());
     const missing = cluster.nodes[1]?.name ?? '';
-    await cluster.waitUntil('its pod', () => cluster.runner.pods().some((pod) => pod.nodeName === missing && pod.pid !== undefined));
+    const storagePods = () => cluster.runner.pods().filter(({ labels }) => labels['app.kubernetes.io/name'] === 'openlake');
+    await cluster.waitUntil('its storage pod', () => storagePods().some((pod) => pod.nodeName === missing && pod.pid !== undefined));
     await cluster.runner.podOn(missing).hold();
     const status = await cluster.waitFor('the cluster to begin', (seen) => condition(seen, 'Ready').status === 'True');
     clusterId = status.clusterId ?? '';
