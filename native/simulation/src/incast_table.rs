@@ -1,4 +1,4 @@
-//! Prints what pacing does about incast, as a table for docs/performance.md.
+//! Prints the effect of pacing on incast as a table.
 
 use openlake_simulation::incast::{Incast, Load, Outcome, Pacing, percentile};
 use std::time::Duration;

@@ -74,11 +74,7 @@ impl Operation {
             let text = format!("erasure set {id} of {data}+{parity} has {} slots", set.slots.len());
             return Err(StoreError::Unavailable(text));
         }
-        let is_for_cache = terms.is_some_and(|terms| terms.cache.is_some() && terms.fence.bucket == key.bucket);
-        if is_for_cache && matches!(destination.target, Target::Quorum) {
-            // It would be stored durably, where no reader looks for it.
-            return Err(StoreError::Unavailable("this operation does not support cache buckets".to_owned()));
-        }
+        destination.target.check_kind(terms, key.bucket)?;
         Ok(Rc::new(Operation {
             coordinator: coordinator.clone(),
             key,

@@ -5,7 +5,7 @@
 
 use crate::error::StoreError;
 use crate::metadata::info::CacheWrite;
-use crate::set::bucket_view::BucketView;
+use crate::set::bucket_view::{BucketView, Terms};
 use crate::set::cache_slot::home::CacheHome;
 use crate::set::coordinator::{Coordinator, RunningMean};
 use crate::set::quorum::Quorum;
@@ -96,6 +96,15 @@ impl Target {
         match self {
             Target::Quorum => None,
             Target::CacheSlot(home) => Some(home),
+        }
+    }
+    /// Refuses a client's operation whose bucket has another kind. Its write would be stored where no reader looks for it.
+    pub(super) fn check_kind(&self, terms: Option<Terms>, bucket: u64) -> Result<(), StoreError> {
+        match (self, terms) {
+            (Target::Quorum, Some(terms)) if terms.cache.is_some() && terms.fence.bucket == bucket => {
+                Err(StoreError::Unavailable("this operation does not support cache buckets".to_owned()))
+            }
+            _ => Ok(()),
         }
     }
     pub(super) fn quorum(&self, set: &SetLayout) -> Quorum {
