@@ -49,6 +49,10 @@ export function engineSamples(status: EngineStatus): Sample[] {
     sample('spareDrives', { state: 'unusable' }, status.spares.filter(({ problem }) => problem !== '').length),
     ...status.rebalance.flatMap(rebalanceSamples),
     ...rdmaSamples(status.rdma),
+    ...status.direct.requests.map(({ name: outcome, value }) => sample('directRequests', { outcome }, value)),
+    sample('directTransfer', { direction: 'sent' }, status.direct.sentBytes),
+    sample('directTransfer', { direction: 'received' }, status.direct.receivedBytes),
+    sample('directHandovers', {}, status.direct.handovers),
     sample('hintsHeld', {}, hintsHeld(status)),
   ];
 }

@@ -175,6 +175,15 @@ export type DegradedReadCounters = {
   readonly reconstructedBlocks: number;
 };
 
+/** Requests of clients for the shards that this node holds. */
+export type DirectStatus = {
+  /** By outcome. */
+  readonly requests: readonly Counter[];
+  readonly sentBytes: number;
+  readonly receivedBytes: number;
+  readonly handovers: number;
+};
+
 /** A benchmark of a drive. */
 export type DriveBenchConfig = {
   readonly path: string;
@@ -388,6 +397,7 @@ export type EngineStatus = {
   readonly engineKind: string;
   readonly engineReason: string;
   readonly rdma: RdmaStatus;
+  readonly direct: DirectStatus;
   readonly cores: number;
   readonly liveCores: number;
   readonly boot: number;

@@ -48,6 +48,17 @@ export const metricDefinitions = {
   registeredBytes: counter('openlake_io_registered_bytes_total', [], 'Bytes read from and written to drives through registered buffers.'),
   zeroCopyBytes: counter('openlake_io_zero_copy_bytes_total', [], 'Bytes sent to clients and peers without a copy.'),
   zeroCopyFallbacks: counter('openlake_io_zero_copy_fallbacks_total', [], 'Zero-copy sends that the kernel copied or refused.'),
+  directRequests: counter(
+    'openlake_direct_requests_total',
+    ['outcome'],
+    'Shard requests of direct transfers, by outcome: read, written, denied, failed.',
+  ),
+  directTransfer: counter(
+    'openlake_direct_transfer_bytes_total',
+    ['direction'],
+    'Shard bytes of direct transfers, by direction: sent, received.',
+  ),
+  directHandovers: counter('openlake_direct_handovers_total', [], 'Connections that moved to the core that owns the requested drive.'),
   connections: gauge('openlake_s3_connections', [], 'Open connections on the S3 port.'),
   connectionsTotal: counter('openlake_s3_connections_total', [], 'Connections accepted on the S3 port.'),
   requests: counter('openlake_s3_requests_total', ['operation'], 'S3 requests.'),

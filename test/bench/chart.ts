@@ -1,4 +1,4 @@
-/** Draws the main table of `npm run bench` as SVG: a bar for each ratio to MinIO. Pure. */
+/** Draws the tables `client` and `main` of `npm run bench` as SVG: a bar for each ratio to MinIO. Pure. */
 import { formatRatio, type Row, ratioOf } from './table.ts';
 
 const WIDTH = 760;
@@ -9,9 +9,18 @@ const ROW_HEIGHT = 28;
 const COLORS = { ours: '#1f6feb', peer: '#9aa4af', text: '#1f2328' } as const;
 /** Ratios of small and large objects differ tenfold, so each has its own scale. */
 const PANELS = [
-  { unit: 'request', title: 'Small objects: requests per CPU second' },
-  { unit: 'MiB', title: 'Large objects: bytes per CPU second' },
+  { table: 'client', unit: 'MiB', title: "OpenLake's Python client, objects of 1 GiB: bytes per CPU second" },
+  { table: 'main', unit: 'request', title: 'Other clients, small objects: requests per CPU second' },
+  { table: 'main', unit: 'MiB', title: 'Other clients, large objects: bytes per CPU second' },
 ] as const;
+
+function isIn(panel: (typeof PANELS)[number], row: Row): boolean {
+  return row.workload.table === panel.table && row.workload.unit === panel.unit && ratioOf(row) !== undefined;
+}
+
+export function isCharted(row: Row): boolean {
+  return PANELS.some((panel) => isIn(panel, row));
+}
 
 function text(x: number, y: number, content: string, attributes = ''): string {
   const escaped = content.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
@@ -35,11 +44,11 @@ function drawRow(row: Row, top: number, largest: number): readonly string[] {
 
 /** Omits rows without a ratio. `subtitle` names the cluster and the machine. */
 export function formatChart(rows: readonly Row[], subtitle: string): string {
-  const title = 'Work per CPU second, relative to MinIO';
+  const title = 'Work per server CPU second, relative to MinIO';
   const parts = [text(MARGIN, 30, title, 'font-size="17" font-weight="bold"'), text(MARGIN, 50, subtitle, 'font-size="12"')];
   let top = 60;
   for (const panel of PANELS) {
-    const own = rows.filter((row) => row.workload.table === 'main' && row.workload.unit === panel.unit && ratioOf(row) !== undefined);
+    const own = rows.filter((row) => isIn(panel, row));
     if (own.length === 0) continue;
     const largest = Math.max(1, ...own.map((row) => ratioOf(row) ?? 0));
     parts.push(text(MARGIN, top + 22, panel.title, 'font-weight="bold"'));

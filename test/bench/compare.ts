@@ -49,7 +49,11 @@ async function measureRow(
   const isCacheTable = workload.table === 'cache';
   const seconds = isCacheTable ? options.seconds / 2 : options.seconds;
   const baseRounds: Figures[] = [];
-  for (let round = 0; round < options.rounds[workload.table === 'main' || base !== undefined ? 'main' : 'others']; round += 1) {
+  for (
+    let round = 0;
+    round < options.rounds[workload.table === 'main' || workload.table === 'client' || base !== undefined ? 'main' : 'others'];
+    round += 1
+  ) {
     for (const [side, seen] of rounds) {
       const figures = await attempt(failures, side.store.name, () => side.round(own(side), seconds, folder));
       if (figures === undefined) rounds.delete(side);

@@ -48,10 +48,12 @@ export async function floorOf(workload: Workload, costs: Costs): Promise<Floor> 
   for (const algorithm of workload.digests ?? []) {
     digestsUs = Math.max(digestsUs, (unitMib * (await costs.digestUs(algorithm))) / lanes[algorithm]);
   }
+  const drivesUs = isCached ? 0 : shardsMib * (await costs.driveUs(method === 'put' ? 'write' : 'read'));
+  if (workload.sent === 'direct') return { clientUs: shardsMib * (await bulkUs(method)), peersUs: 0, drivesUs, digestsUs };
   return {
     clientUs: unit === 'MiB' ? await bulkUs(method) : await costs.exchangeUs(method, sizeBytes),
     peersUs: remoteMib * ((await bulkUs('get')) + (await bulkUs('put'))),
-    drivesUs: isCached ? 0 : shardsMib * (await costs.driveUs(method === 'put' ? 'write' : 'read')),
+    drivesUs,
     digestsUs,
   };
 }

@@ -19,7 +19,7 @@ Workloads (default: all)
   model        load one safetensors file into CPU tensors
   checkpoint   save and load a distributed checkpoint of half the model's size
   samples      list a prefix and read its objects of 100 KiB
-  get          server CPU for a large GET over tcp, compared with four MinIO servers, which read from the page cache
+  get          server CPU for a large GET over each transport, compared with four MinIO servers, which read from the page cache
 
 Libraries, at their defaults except for the endpoint, path-style addressing and the following
   openlake                IterableDataset without workers
@@ -29,7 +29,7 @@ Libraries, at their defaults except for the endpoint, path-style addressing and 
 
 Options
   --rounds N         rounds of which the median is printed (default 3)
-  --transport NAME   of openlake: auto, http, tcp or shm (default auto)
+  --transport NAME   of openlake: auto, direct, http, tcp or shm (default auto)
   --model-mib N      size of the model, a multiple of 64 (default 1024)
   --samples N        number of samples (default 20000)
   --help             print this text`;
@@ -63,7 +63,7 @@ function parseOptions(): Options {
     help: values.help,
     names: positionals.length === 0 ? all : positionals.map((name) => oneOf('the workload', name, all)),
     rounds: multipleOf(1, 'rounds', values.rounds, 99),
-    transport: oneOf('--transport', values.transport, ['auto', 'http', 'tcp', 'shm']),
+    transport: oneOf('--transport', values.transport, ['auto', 'direct', 'http', 'tcp', 'shm']),
     modelMib: multipleOf(64, 'model-mib', values['model-mib'], 4096),
     samples: multipleOf(1, 'samples', values.samples, 100_000),
   };

@@ -31,10 +31,12 @@ export type Figures = {
   /** NaN if the client reports no latencies. */
   readonly p50Us: number;
   readonly p99Us: number;
+  /** CPU time of the client per unit, if it reports that. */
+  readonly clientUs?: number;
 };
 
 /** What a client reports about a round. */
-export type ClientReport = Pick<Figures, 'perSecond' | 'p50Us' | 'p99Us'> & { readonly units: number };
+export type ClientReport = Pick<Figures, 'perSecond' | 'p50Us' | 'p99Us' | 'clientUs'> & { readonly units: number };
 
 type Operation = { readonly name: string; readonly count: number; readonly bytes: number; readonly perSecond?: number } & Pick<
   Figures,
@@ -147,6 +149,14 @@ export function measureSdk(store: Store, load: Load & Objects, round: SdkRound):
 
 /** The median of each figure. */
 export function medians(rounds: readonly Figures[]): Figures {
-  const of = (name: keyof Figures): number => median(rounds.map((round) => round[name]));
-  return { perSecond: of('perSecond'), processorUs: of('processorUs'), busyUs: of('busyUs'), p50Us: of('p50Us'), p99Us: of('p99Us') };
+  const of = (name: keyof Figures): number => median(rounds.map((round) => round[name] ?? Number.NaN));
+  const client = rounds[0]?.clientUs === undefined ? {} : { clientUs: of('clientUs') };
+  return {
+    ...client,
+    perSecond: of('perSecond'),
+    processorUs: of('processorUs'),
+    busyUs: of('busyUs'),
+    p50Us: of('p50Us'),
+    p99Us: of('p99Us'),
+  };
 }

@@ -3,20 +3,20 @@ import { parseArgs } from 'node:util';
 import { numberOption } from '../../node/cli/option-values.ts';
 import { MINIMUM_KEYS, type Scale, type Selection } from './workloads.ts';
 
-export const NEEDED_DISK_GIB = 20;
+export const NEEDED_DISK_GIB = 30;
 
 export const HELP = `Usage: npm run bench -- [OPTIONS]
 
 Measures the server CPU time per request or MiB of four OpenLake nodes and four MinIO servers, with one drive each and 2 + 2.
 All servers share one CPU and the client has another. The stores alternate in each round, and figures are medians of the rounds.
 
-  --only TEXT        a table (main, further, cache, extra), a row, or else all rows that contain TEXT; repeatable
-                     (default: main, further, cache)
+  --only TEXT        a table (client, main, further, cache, extra), a row, or else all rows that contain TEXT; repeatable
+                     (default: client, main, further, cache)
   --list             print the selected rows and exit
   --seconds N        length of a round; half of it in the table cache (default: 3)
-  --rounds N         rounds per row (default: 3 in the main table, otherwise 2)
+  --rounds N         rounds per row (default: 3 in the tables client and main, otherwise 2)
   --quick            one round of 1 s, and smaller data sets
-  --minutes N        time limit of the run; rows that it cuts off are reported (default: 20)
+  --minutes N        time limit of the run; rows that it cuts off are reported (default: 30)
   --fill-seconds N   time limit for writing one data set (default: 90)
   --keys N           keys in the listed bucket (default: ${MINIMUM_KEYS})
   --peer-keys N      the same for MinIO, whose pages are as full with fewer keys (default: ${MINIMUM_KEYS})
@@ -25,7 +25,7 @@ All servers share one CPU and the client has another. The stores alternate in ea
   --no-four          one server per store, with all the drives
   --no-sha           repeat the rows of large objects without the CPU's SHA instructions
   --addon FILE       also measure a cluster that runs another build of native/openlake.node
-  --chart FILE       write the main table as an SVG chart
+  --chart FILE       write the tables client and main as an SVG chart
   --markdown FILE    write all tables as Markdown
   --json             print JSON at the end; rows then go to standard error
 
@@ -92,7 +92,7 @@ export function parseOptions(words: readonly string[]): Options {
     quick,
     seconds: positive('--seconds', values.seconds ?? (quick ? '1' : '3')),
     rounds: { main: rounds ?? 3, others: rounds ?? 2 },
-    minutes: positive('--minutes', values.minutes ?? '20'),
+    minutes: positive('--minutes', values.minutes ?? '30'),
     fillSeconds: positive('--fill-seconds', values['fill-seconds'] ?? '90'),
     keys: numberOption('--keys', values.keys ?? String(MINIMUM_KEYS), MINIMUM_KEYS),
     peerKeys: numberOption('--peer-keys', values['peer-keys'] ?? String(MINIMUM_KEYS), MINIMUM_KEYS),

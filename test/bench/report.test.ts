@@ -8,7 +8,7 @@ import { type Costs, floorOf } from './floor-model.ts';
 import { fillsOf } from './loads.ts';
 import type { Figures } from './measure.ts';
 import { parseOptions } from './options.ts';
-import { formatMarkdown, formatRow, HEADER, type Row } from './table.ts';
+import { formatHeader, formatMarkdown, formatRow, type Row } from './table.ts';
 import { selectWorkloads, type Workload } from './workloads.ts';
 
 function select(...words: readonly string[]): readonly Workload[] {
@@ -72,7 +72,7 @@ test('a floor counts the bytes that the shape must move', async () => {
 
 test('a row lines up with the header, and never rounds a ratio up', () => {
   const line = formatRow(row('GET 16 MiB', 1000, 2990), []);
-  assert.equal(line.length, HEADER.length);
+  assert.equal(line.length, formatHeader('main').length);
   const speed = ['12,345 MiB/s', '310 us', '36.0 ms'];
   assert.deepEqual(line.split(/ {2,}/), ['GET 16 MiB', '8', 'MiB', '1.00 ms', '2.99 ms', '2.9 x', '20.0 us', ...speed, ...speed]);
   assert.match(formatRow(row('GET 4 KiB', 100, 3000), []), / 30\.0 x /);
@@ -82,7 +82,7 @@ test('Markdown has a table for each part of the run, with comparisons and failur
   const failed = { ...row('LIST of 1,000 keys', 2000), failures: ['MinIO: too\nslow'] };
   const text = formatMarkdown([row('GET 4 KiB', 100, 3000), failed, row('LIST behind 20,000 deleted keys', 5000)], 'A machine.');
   assert.deepEqual(text.match(/^(###|-) .*/gm), [
-    '### Reads and writes',
+    '### Other clients',
     '### Further workloads',
     '- LIST of 1,000 keys: failed: MinIO: too slow',
     '- LIST behind 20,000 deleted keys: 2.50 x the CPU time of LIST of 1,000 keys',

@@ -5,11 +5,11 @@ import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../node/text/message-of.ts';
 import { sdkClient } from '../provision/bench-client.mjs';
 import { isPeerInstalled, MINIO_VERSION } from '../provision/bench-peer.mjs';
-import { formatChart } from './chart.ts';
+import { formatChart, isCharted } from './chart.ts';
 import { enterNetworkNamespace } from './network.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
 import { cancellation, exitCodeOf, SIGNAL_EXIT_BASE } from './processes.ts';
-import { formatMarkdown, formatRow, HEADER, type Row, ratioOf } from './table.ts';
+import { formatHeader, formatMarkdown, formatRow, type Row } from './table.ts';
 import { selectWorkloads, type Workload } from './workloads.ts';
 
 /** The part of the time limit that is reserved for stopping the servers and removing their drives. */
@@ -36,15 +36,15 @@ function checkFiles({ addon, chart, markdown }: Options): void {
 function report(options: Options, rows: readonly Row[], cutOff: readonly string[]): void {
   const { seconds, rounds, keys, peerKeys } = options;
   const shape = options.oneNode ? 'One server with four drives' : 'Four servers with one drive each';
-  const subtitle = `${shape}, 2 + 2, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
+  const subtitle = `${shape}, 2 + 2, over loopback, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
   const versions = `Linux ${release()}${options.peer ? `, MinIO ${MINIO_VERSION}` : ''}`;
   const shortRounds = rows.some(({ workload }) => workload.table === 'cache') ? ' Those of cache buckets are half as long.' : '';
-  const conditions = `${subtitle}. ${versions}.\nMedians of rounds of ${seconds} s: ${rounds.main} in the main table, otherwise ${rounds.others}.${shortRounds}`;
+  const conditions = `${subtitle}. ${versions}.\nMedians of rounds of ${seconds} s: ${rounds.main} in the tables client and main, otherwise ${rounds.others}.${shortRounds}`;
   if (options.json) console.log(JSON.stringify({ conditions, seconds, rounds, keys, peerKeys, rows, cutOff }, null, 2));
   if (options.markdown !== undefined) writeFileSync(options.markdown, formatMarkdown(rows, conditions));
   if (options.chart === undefined) return;
-  if (!rows.some((row) => row.workload.table === 'main' && ratioOf(row) !== undefined)) {
-    throw new Error(`${options.chart} was not written: no row of the main table has a ratio to MinIO`);
+  if (!rows.some(isCharted)) {
+    throw new Error(`${options.chart} was not written: no row of the tables client and main has a ratio to MinIO`);
   }
   writeFileSync(options.chart, formatChart(rows, subtitle));
 }
@@ -60,7 +60,7 @@ async function run(options: Options, selected: readonly Workload[]): Promise<num
     const { compare } = await import('./compare.ts');
     using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-bench-'));
     for await (const row of compare({ options, folder: folder.path, say }, selected)) {
-      if (rows.at(-1)?.workload.table !== row.workload.table) print(`\n${HEADER}`);
+      if (rows.at(-1)?.workload.table !== row.workload.table) print(`\n${formatHeader(row.workload.table)}`);
       rows.push(row);
       print(formatRow(row, rows));
     }

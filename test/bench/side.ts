@@ -4,8 +4,9 @@ import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { sdkClient } from '../provision/bench-client.mjs';
 import { createUser, measureBeside, measureExists, measureStored } from './cache-rounds.ts';
 import { fillsOf } from './loads.ts';
-import { type Figures, fill, generate, measure, measureSdk, runClient, type Store } from './measure.ts';
-import { waitForStart } from './processes.ts';
+import { type Figures, fill, generate, measure, measureSdk, runClient, type Store, settle } from './measure.ts';
+import { pause, waitForStart } from './processes.ts';
+import { fillWithPython, measurePython } from './python-client.ts';
 import { measureS5cmd } from './s5cmd.ts';
 import type { RunningStore } from './stores.ts';
 import { bucketOf, CACHE_BYTES, isCache, type Workload } from './workloads.ts';
@@ -16,11 +17,14 @@ const VERSIONING =
 /** Random reads of a fifth of the objects repeat one in ten, which is the hit rate of a cache a tenth their size. */
 const UNCACHED_SHARE = 0.2;
 
+/** By then both stores have noticed that a server is down. */
+const DETECTION_MS = 5000;
+
 export type Role = 'ours' | 'peer' | 'other';
 
 export class Side {
   readonly role: Role;
-  readonly store: RunningStore;
+  store: RunningStore;
   /** Keeps failures too, so that a fill that timed out is not repeated for the next row. */
   readonly #steps = new Map<string, Promise<unknown>>();
   #userEnv: Promise<Store['env']> | undefined;
@@ -40,7 +44,12 @@ export class Side {
     if (feature !== undefined) await this.#once(feature, () => this.#createBucket(feature));
     // A full cache has no equivalent in MinIO.
     if (this.role === 'peer' && isCache(feature) && workload.operation === 'put') return;
-    for (const words of fillsOf(workload)) await this.#once(words.join(' '), () => fill(store, this.#withRetries(words), fillSeconds));
+    if (workload.client === 'python' && workload.unit === 'MiB' && workload.prepared) {
+      await this.#once(workload.prefix, () => fillWithPython(store, workload, fillSeconds).then(() => settle(store, 5000)));
+    } else {
+      for (const words of fillsOf(workload)) await this.#once(words.join(' '), () => fill(store, this.#withRetries(words), fillSeconds));
+    }
+    if (workload.nodeDown) await this.#once('node down', () => this.#killLastServer());
   }
 
   async round(row: Workload, seconds: number, folder: string): Promise<Figures> {
@@ -59,9 +68,19 @@ export class Side {
     // The page cache is unbounded, so a store that uses it starts cold and stops early. OpenLake's own cache is bounded by io.memory.
     const startsCold = workload.uncached === true && store.evictPageCache !== undefined;
     if (startsCold) await store.evictPageCache();
+    if (workload.client === 'python') {
+      return await measurePython(store, startsCold ? { ...workload, count: workload.objects } : workload, seconds, this.role === 'peer');
+    }
     const load = startsCold ? { ...workload, count: Math.ceil(workload.objects * UNCACHED_SHARE) } : workload;
     if (workload.client !== 'sdk' || sdkClient === undefined) return await measure(store, load, seconds);
     return await measureSdk(store, load, { program: sdkClient, seconds, maxAttempts: this.role === 'peer' ? 4 : 1 });
+  }
+
+  async #killLastServer(): Promise<void> {
+    const { pids, endpoints } = this.store;
+    for (const pid of pids.slice(-1)) process.kill(pid, 'SIGKILL');
+    this.store = { ...this.store, pids: pids.slice(0, -1), endpoints: endpoints.slice(0, -1) };
+    await pause(DETECTION_MS);
   }
 
   /** MinIO occasionally answers a write with 503 SlowDownWrite, which its clients retry. Any error of OpenLake fails the row. */

@@ -31,6 +31,12 @@ export function ratioOf({ ours, peer }: Row): number | undefined {
   return ours && peer && peer.processorUs / ours.processorUs;
 }
 
+/** The same with the client's CPU time added on both sides. */
+export function totalRatioOf({ ours, peer }: Row): number | undefined {
+  if (ours?.clientUs === undefined || peer?.clientUs === undefined) return undefined;
+  return (peer.processorUs + peer.clientUs) / (ours.processorUs + ours.clientUs);
+}
+
 /** Rounds down, so that it never overstates. */
 export function formatRatio(ratio: number | undefined): string {
   return ratio === undefined ? '-' : `${(Math.floor(ratio * 10 + 1e-9) / 10).toFixed(1)} x`;
@@ -50,7 +56,7 @@ const CPU: readonly Column[] = [
   FLOOR,
 ];
 
-function speed(side: 'ours' | 'peer', heading: string): readonly Column[] {
+function speed(side: 'ours' | 'peer', heading: string): readonly [Column, Column, Column] {
   const rate = ({ workload, [side]: figures }: Row): string =>
     figures === undefined ? '-' : `${digits(figures.perSecond)}${workload.unit === 'MiB' ? ' MiB' : ''}/s`;
   return [
@@ -61,6 +67,23 @@ function speed(side: 'ours' | 'peer', heading: string): readonly Column[] {
 }
 
 const COLUMNS = [NAME, CONCURRENCY, ...CPU, ...speed('ours', 'Throughput'), ...speed('peer', 'MinIO')];
+const CLIENT_COLUMNS: readonly Column[] = [
+  NAME,
+  ['Sent', 7, ({ workload }) => workload.sent ?? '-'],
+  UNIT,
+  ['Servers', 8, ({ ours }) => time(ours?.processorUs)],
+  ['MinIO', 7, ({ peer }) => time(peer?.processorUs)],
+  ['Ratio', 6, (row) => formatRatio(ratioOf(row))],
+  FLOOR,
+  ['Client', 7, ({ ours }) => time(ours?.clientUs)],
+  ['With MinIO', 10, ({ peer }) => time(peer?.clientUs)],
+  ['Both', 6, (row) => formatRatio(totalRatioOf(row))],
+  speed('ours', 'Throughput')[0],
+  speed('peer', 'MinIO')[0],
+  ['Elapsed', 8, ({ ours }) => time(ours?.p50Us)],
+  ['MinIO', 8, ({ peer }) => time(peer?.p50Us)],
+];
+const columnsOf = (table: Workload['table']): readonly Column[] => (table === 'client' ? CLIENT_COLUMNS : COLUMNS);
 const FLOOR_COLUMNS: readonly Column[] = [
   NAME,
   UNIT,
@@ -92,15 +115,19 @@ function notes(row: Row, all: readonly Row[]): readonly string[] {
   ];
 }
 
-function line(cell: (column: Column) => string): string {
-  return COLUMNS.map((column) => (column === NAME ? cell(column).padEnd(column[1]) : cell(column).padStart(column[1]))).join('  ');
+function line(table: Workload['table'], cell: (column: Column) => string): string {
+  return columnsOf(table)
+    .map((column) => (column === NAME ? cell(column).padEnd(column[1]) : cell(column).padStart(column[1])))
+    .join('  ');
 }
 
-export const HEADER: string = line(([heading]) => heading);
+export function formatHeader(table: Workload['table']): string {
+  return line(table, ([heading]) => heading);
+}
 
-/** A row below `HEADER`, and its notes. `all`: the rows so far. */
+/** A row below its table's header, and its notes. `all`: the rows so far. */
 export function formatRow(row: Row, all: readonly Row[]): string {
-  return [line((column) => column[2](row)), ...notes(row, all).map((note) => `  ${note}`)].join('\n');
+  return [line(row.workload.table, (column) => column[2](row)), ...notes(row, all).map((note) => `  ${note}`)].join('\n');
 }
 
 function markdownTable(columns: readonly Column[], rows: readonly Row[]): string {
@@ -112,7 +139,13 @@ function markdownTable(columns: readonly Column[], rows: readonly Row[]): string
   return cells.map((own) => `| ${own.join(' | ')} |`).join('\n');
 }
 
-const TITLES = { main: 'Reads and writes', further: 'Further workloads', cache: 'Cache buckets', extra: 'Additional workloads' } as const;
+const TITLES = {
+  client: 'The Python client',
+  main: 'Other clients',
+  further: 'Further workloads',
+  cache: 'Cache buckets',
+  extra: 'Additional workloads',
+} as const;
 
 /** `conditions`: a paragraph about the machine and the run. */
 export function formatMarkdown(rows: readonly Row[], conditions: string): string {
@@ -120,7 +153,7 @@ export function formatMarkdown(rows: readonly Row[], conditions: string): string
     const own = rows.filter(({ workload }) => workload.table === table);
     if (own.length === 0) return [];
     const list = own.flatMap((row) => notes(row, rows).map((note) => `- ${row.workload.work}: ${note}`));
-    return [`### ${TITLES[table]}`, markdownTable(COLUMNS, own), ...(list.length > 0 ? [list.join('\n')] : [])];
+    return [`### ${TITLES[table]}`, markdownTable(columnsOf(table), own), ...(list.length > 0 ? [list.join('\n')] : [])];
   });
   const floors = rows.filter(({ floor }) => floor !== undefined);
   return `${[conditions, ...sections, ...(floors.length > 0 ? ['### Floors', markdownTable(FLOOR_COLUMNS, floors)] : [])].join('\n\n')}\n`;

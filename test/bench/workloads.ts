@@ -15,7 +15,7 @@ export type Setup = {
   readonly sha: boolean;
 };
 
-export const TABLES = ['main', 'further', 'cache', 'extra'] as const;
+export const TABLES = ['client', 'main', 'further', 'cache', 'extra'] as const;
 
 /** The sizes of the cache buckets. */
 export const CACHE_BYTES = { cache: 1024 * MIB, 'small-cache': 128 * MIB } as const;
@@ -34,7 +34,13 @@ export type Workload = Load &
     /** Reads come from the drives: the data set is at least ten times the caches. */
     readonly uncached?: true;
     /** Default: `openlake bench`. `exists` looks up all objects with each request. */
-    readonly client?: 'sdk' | 's5cmd' | 'exists';
+    readonly client?: 'sdk' | 's5cmd' | 'exists' | 'python';
+    /** How OpenLake's bytes reach the Python client, or leave it. */
+    readonly sent?: 'direct' | 'relayed';
+    /** Of the Python client. Default: `auto`. */
+    readonly transport?: 'http';
+    /** One server is killed before the row, and stays down. */
+    readonly nodeDown?: true;
     /** The client of `exists` is an IAM user, whose policy is evaluated for each key. */
     readonly asUser?: true;
     /** A run of `openlake bench` that writes to the small cache during each round. */
@@ -55,6 +61,7 @@ export type Scale = {
 export const MINIMUM_KEYS = 3000;
 
 export const FOUR_NODES: Setup = { nodes: 4, drivesPerNode: 1, data: 2, parity: 2, memoryBytes: 2048 * MIB, tls: false, sha: true };
+const WIDE = { drivesPerNode: 3, data: 8, parity: 4 };
 const SMALL = { prefix: '4k/', sizeBytes: 4 * KIB, concurrency: 64, objects: 256 };
 const MEDIUM = { prefix: '128k/', sizeBytes: 128 * KIB, concurrency: 32, objects: 256 };
 const LARGE = { prefix: '16m/', sizeBytes: 16 * MIB, concurrency: 8, objects: 16 };
@@ -94,6 +101,37 @@ function mainRows(): readonly Unplaced[] {
     { ...load('PUT 16 MiB, signed', 'put', LARGE_PUT, CHUNKED), digests: BOTH_DIGESTS },
     { ...load('PUT 16 MiB, unsigned', 'put', LARGE_PUT, UNSIGNED), digests: ['md5'] },
     inBucket('crc64', load('PUT 16 MiB, without MD5', 'put', LARGE_PUT, UNSIGNED)),
+  ];
+}
+
+/** The Python package. A round of writes is one object, because overwritten parts stay on the drives for a minute. */
+function clientRows(sizeBytes: number): readonly Workload[] {
+  const objects = { prefix: 'weights/', sizeBytes, concurrency: 8, objects: 2 };
+  const read = (work: string, sent: NonNullable<Workload['sent']>): Unplaced => ({
+    ...load(work, 'get', objects),
+    client: 'python',
+    sent,
+    uncached: true,
+  });
+  const write = (work: string, sent: NonNullable<Workload['sent']>): Unplaced => ({
+    ...load(work, 'put', { ...objects, prefix: 'checkpoint/', objects: 1 }),
+    client: 'python',
+    sent,
+    count: 1,
+  });
+  const samples = { ...SMALL, prefix: 'samples/', concurrency: 8, objects: 4000 };
+  return [
+    ...place('client', {}, [
+      read('Read', 'direct'),
+      { ...read('Read, relayed', 'relayed'), transport: 'http' },
+      write('Write', 'direct'),
+      { ...write('Write, relayed', 'relayed'), transport: 'http' },
+      { ...load('Read 4 KiB in batches', 'get', samples), client: 'python', sent: 'relayed' },
+      { ...read('Read, node down', 'direct'), nodeDown: true },
+      { ...write('Write, node down', 'relayed'), nodeDown: true },
+    ]),
+    ...place('client', { tls: true }, [read('Read, TLS', 'direct'), write('Write, TLS', 'direct')]),
+    ...place('client', WIDE, [read('Read, 8 + 4', 'direct'), write('Write, 8 + 4', 'direct')]),
   ];
 }
 
@@ -216,6 +254,7 @@ function cacheRows(): readonly Unplaced[] {
 export function workloads({ keys, quick }: Scale): readonly Workload[] {
   const files = { ...LARGE, prefix: 's5cmd/', objects: quick ? 8 : 32 };
   return [
+    ...clientRows((quick ? 256 : 1024) * MIB),
     ...place('main', {}, mainRows()),
     ...place('further', {}, [
       load('GET 4 KiB, in bursts', 'get', SMALL),
@@ -233,7 +272,7 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
       { ...load('GET 128 KiB, uncached', 'get', { ...MEDIUM, objects: 4096 }), client: 'sdk', uncached: true },
     ]),
     ...place('further', { tls: true }, variants('TLS')),
-    ...place('further', { drivesPerNode: 3, data: 8, parity: 4 }, variants('8 + 4')),
+    ...place('further', WIDE, variants('8 + 4')),
     ...place('cache', {}, cacheRows()),
     ...place('extra', {}, extraRows()),
   ];
@@ -255,13 +294,13 @@ function matching(all: readonly Workload[], text: string): readonly Workload[] {
 
 export function selectWorkloads(scale: Scale, { only, oneNode, withoutSha }: Selection): readonly Workload[] {
   const all = workloads(scale);
-  const wanted = new Set((only.length > 0 ? only : ['main', 'further', 'cache']).flatMap((text) => matching(all, text)));
+  const wanted = new Set((only.length > 0 ? only : TABLES.filter((table) => table !== 'extra')).flatMap((text) => matching(all, text)));
   const rows = all.filter((row) => wanted.has(row));
   const repeated = rows
-    .filter(({ unit, table }) => withoutSha && unit === 'MiB' && table !== 'cache')
+    .filter(({ unit, table }) => withoutSha && unit === 'MiB' && table !== 'cache' && table !== 'client')
     .map((row): Workload => ({ ...row, work: `${row.work}, no SHA`, table: 'extra', setup: { ...row.setup, sha: false } }));
   if (!oneNode) return [...rows, ...repeated];
-  return [...rows, ...repeated].map((row) => ({
+  return [...rows.filter(({ nodeDown }) => nodeDown !== true), ...repeated].map((row) => ({
     ...row,
     setup: { ...row.setup, nodes: 1, drivesPerNode: row.setup.nodes * row.setup.drivesPerNode },
   }));

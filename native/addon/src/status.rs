@@ -1,10 +1,12 @@
 //! The status of the node, for JavaScript.
 
 mod counters;
+mod direct;
 mod rebalance;
 
 use crate::cache::{NodeCache, node_cache_object};
 use crate::status::counters::{Counter, counter_object, drive_counters, heal_counters, lifecycle_counters};
+use crate::status::direct::{DirectStatus, direct_object};
 use crate::status::rebalance::{SetRebalance, rebalance_object};
 use napi_derive::napi;
 use openlake_http::LATENCY_BOUNDS_US;
@@ -19,6 +21,7 @@ pub struct EngineStatus {
     pub engine_kind: String,
     pub engine_reason: String,
     pub rdma: RdmaStatus,
+    pub direct: DirectStatus,
     pub cores: u32,
     pub live_cores: u32,
     pub boot: u32,
@@ -244,6 +247,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
         engine_kind: status.engine_kind,
         engine_reason: status.engine_reason,
         rdma,
+        direct: direct_object(status.direct),
         cores: status.cores as u32,
         live_cores: status.live_cores as u32,
         boot: status.boot,

@@ -67,5 +67,14 @@ macro_rules! crc32_methods {
     };
 }
 
+impl Crc32 {
+    /// Continues after bytes whose checksum is known.
+    pub fn after(checksum: u32) -> Self {
+        let mut crc = Self::new();
+        crc.0.remainder ^= u64::from(checksum);
+        crc
+    }
+}
+
 crc32_methods!(Crc32, CRC32);
 crc32_methods!(Crc32c, CRC32C);

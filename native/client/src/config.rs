@@ -78,12 +78,14 @@ pub struct Credentials {
     pub session_token: Option<String>,
 }
 
-/// How object data travels. Only `Auto` falls back to HTTP.
+/// How object data travels. `Auto` and `Direct` fall back to HTTP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
-    /// `Verbs` for large transfers, if it works.
+    /// `Verbs` for large transfers, if it works, and otherwise `Direct`.
     Auto,
     Http,
+    /// Large transfers go to the nodes that hold the shards.
+    Direct,
     Verbs,
     Tcp,
     Shm,
@@ -91,7 +93,14 @@ pub enum Transport {
 
 impl Transport {
     pub fn parse(name: &str) -> Result<Transport> {
-        let all = [Transport::Auto, Transport::Http, Transport::Verbs, Transport::Tcp, Transport::Shm];
+        let all = [
+            Transport::Auto,
+            Transport::Http,
+            Transport::Direct,
+            Transport::Verbs,
+            Transport::Tcp,
+            Transport::Shm,
+        ];
         let found = all.into_iter().find(|transport| transport.name() == name);
         found.ok_or_else(|| {
             Error::invalid(format!(
@@ -101,10 +110,16 @@ impl Transport {
         })
     }
 
+    /// Whether it fails without RDMA.
+    pub fn needs_rdma(self) -> bool {
+        matches!(self, Transport::Verbs | Transport::Tcp | Transport::Shm)
+    }
+
     pub fn name(self) -> &'static str {
         match self {
             Transport::Auto => "auto",
             Transport::Http => "http",
+            Transport::Direct => "direct",
             Transport::Verbs => "verbs",
             Transport::Tcp => "tcp",
             Transport::Shm => "shm",

@@ -17,6 +17,8 @@ const CIPHERTEXT_BYTES: usize = 128 << 10;
 /// Allows for two lost SYN packets.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(3500);
 const MAX_HEAD_BYTES: usize = 64 << 10;
+/// Load balancers and NAT gateways silently drop connections that are idle for long.
+pub(crate) const MAX_IDLE: Duration = Duration::from_secs(30);
 
 /// When to stop waiting for the server.
 #[derive(Clone, Copy)]
@@ -110,8 +112,8 @@ impl Connection {
     }
 
     pub(crate) fn send(&mut self, wait: Wait<'_>, head: &[u8], body: &[&[u8]]) -> Result<()> {
-        let mut slices = vec![IoSlice::new(head)];
-        slices.extend(body.iter().filter(|part| !part.is_empty()).map(|part| IoSlice::new(part)));
+        let parts = std::iter::once(&head).chain(body).filter(|part| !part.is_empty());
+        let mut slices: Vec<IoSlice<'_>> = parts.map(|part| IoSlice::new(part)).collect();
         let mut left = slices.as_mut_slice();
         while !left.is_empty() {
             let count = match &mut self.wire {

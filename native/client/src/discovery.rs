@@ -2,7 +2,6 @@
 
 use crate::call::{Call, lock};
 use crate::cluster::{Cluster, NOT_OPENLAKE, description_request, read_description};
-use crate::config::Transport;
 use crate::connection::Wait;
 use crate::error::{Error, Kind, Result};
 use crate::session::{Features, Session};
@@ -80,7 +79,7 @@ fn describe(session: &Session, call: &Call<'_>) -> Result<Value> {
 
 fn discover(session: &Session, call: &Call<'_>) -> Result<Features> {
     let was_openlake = lock(&session.features).is_some_and(|(features, _)| features.is_openlake);
-    let needs_cluster = !matches!(session.config.transport, Transport::Auto | Transport::Http);
+    let needs_cluster = session.config.transport.needs_rdma();
     let (description, is_guess) = match describe(session, call) {
         Ok(description) => (description, false),
         Err(error) if was_openlake || error.is_node_failure() || error.kind == Kind::Cancelled => return Err(error),
@@ -98,6 +97,8 @@ fn discover(session: &Session, call: &Call<'_>) -> Result<Features> {
         is_guess,
         batch: has("batch"),
         exists: has("exists"),
+        direct: has("direct"),
+        etag: has("etag"),
     };
     let mut cluster = Cluster::of(&description);
     // Behind a proxy that terminates TLS, going to the nodes would drop the encryption.

@@ -25,7 +25,7 @@ pub enum Kind {
     Tls,
     /// The server is overloaded or failing, or the data was corrupted in transit.
     Transient,
-    /// RDMA failed or was refused, but HTTP may work.
+    /// RDMA or a direct transfer failed or was refused, but HTTP may work.
     Declined,
     Other,
 }

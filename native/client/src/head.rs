@@ -47,7 +47,7 @@ impl Head {
             let value = std::str::from_utf8(header.value).unwrap_or_default();
             head.headers.extend([header.name, ":", value, "\n"]);
         }
-        if method != "HEAD" && head.status != 204 && head.status != 304 {
+        if method != "HEAD" && !matches!(head.status, 100..200 | 204 | 304) {
             head.framing = match head.get("content-length") {
                 _ if head.has("transfer-encoding", "chunked") => Framing::Chunked,
                 Some(text) => Framing::Length(

@@ -6,11 +6,13 @@
 //! ```text
 //! client                         the public operations
 //!   read, write, many, list      split an operation into requests
-//!     transfer                   moves the bytes of one range or part: the place where a transport is chosen
-//!       discovery, batch, rdma   OpenLake's extensions to S3
+//!     download, upload           move the bytes of one range or part: the place where a transport is chosen
+//!       direct                   reads and writes shards at their holders
+//!       discovery, batch, rdma   OpenLake's other extensions to S3
 //!       cause                    finds the error that a failed HEAD stands for
 //!         session                signs a request, selects a node, and retries
-//!           nodes, response      node health and idle connections; HTTP framing
+//!           nodes, holders       health and idle connections of nodes, and of drives
+//!           response             HTTP framing
 //!           cluster              whether a server belongs to the endpoint's cluster
 //!           transports           the rails of `native/arena`, opened on first use
 //!             connection         TCP and TLS
@@ -26,9 +28,12 @@ mod client;
 mod cluster;
 mod config;
 mod connection;
+mod direct;
 mod discovery;
+mod download;
 mod error;
 mod head;
+mod holders;
 mod list;
 mod many;
 mod nodes;
@@ -41,8 +46,8 @@ mod response;
 mod session;
 pub mod sign;
 mod stats;
-mod transfer;
 mod transports;
+mod upload;
 mod write;
 mod xml;
 

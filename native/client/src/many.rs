@@ -3,6 +3,7 @@
 use crate::batch::{self, Entry};
 use crate::call::Call;
 use crate::cause::explain;
+use crate::direct::{self, download::DirectBody};
 use crate::error::{Error, Kind, Result};
 use crate::object::{Allocator, Location, encode_key};
 use crate::read;
@@ -10,7 +11,7 @@ use crate::request::Request;
 use crate::response::Response;
 use crate::session::{Features, Session};
 use openlake_checksum::Crc64;
-use openlake_io::blocking::prefer_huge_pages;
+use openlake_io::blocking::{self, prefer_huge_pages};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -70,9 +71,12 @@ pub(crate) fn get_many<A: Allocator>(
         let mut entries = Vec::new();
         if group.len() > 1 {
             let lines = key_lines(group);
-            let request = batch::request(group[0].bucket, &lines);
+            let mut request = batch::request(group[0].bucket, &lines);
+            if direct::is_offered(session, None) {
+                request = request.offering_direct();
+            }
             match session.send(call, &request, &mut |response| {
-                read_batch(session, response, group.len(), allocator)
+                read_batch(session, call, response, group.len(), allocator)
             }) {
                 Ok(received) => entries = received,
                 Err(error) if ends_operation(&error) => return Err(error),
@@ -97,13 +101,30 @@ pub(crate) fn get_many<A: Allocator>(
 /// `None`: the entry failed in a way that a retry may overcome.
 type Entries<Buffer> = Vec<Option<Result<Buffer>>>;
 
-fn read_batch<A: Allocator>(session: &Session, response: &mut Response<'_>, count: usize, allocator: &A) -> Result<Entries<A::Buffer>> {
+fn read_batch<A: Allocator>(
+    session: &Session,
+    call: &Call<'_>,
+    response: &mut Response<'_>,
+    count: usize,
+    allocator: &A,
+) -> Result<Entries<A::Buffer>> {
     let mut entries: Entries<A::Buffer> = (0..count).map(|_| None).collect();
     let mut staging = Staging::default();
-    let mut received_bytes = 0;
+    let (mut received_bytes, began) = (0, blocking::now());
     for index in 0..count {
         let length = match batch::read_entry(response)? {
-            Entry::Found { length, .. } => length,
+            Entry::Found { length, maps: None, .. } => length,
+            // The node signs all grants at the start.
+            Entry::Found { .. } if direct::is_expiring(began) => continue,
+            Entry::Found {
+                length, maps: Some(maps), ..
+            } => {
+                entries[index] = match read_shards(session, call, &maps, length, allocator) {
+                    Err(error) if error.kind == Kind::Declined => None,
+                    buffer => Some(Ok(buffer?)),
+                };
+                continue;
+            }
             Entry::Failed(error) => {
                 entries[index] = matches!(error.kind, Kind::NotFound | Kind::Denied).then_some(Err(error));
                 continue;
@@ -127,6 +148,14 @@ fn read_batch<A: Allocator>(session: &Session, response: &mut Response<'_>, coun
     staging.flush(allocator, &mut entries)?;
     session.counters.received_over_http(received_bytes, true);
     Ok(entries)
+}
+
+fn read_shards<A: Allocator>(session: &Session, call: &Call<'_>, maps: &[u8], length: u64, allocator: &A) -> Result<A::Buffer> {
+    let mut body = DirectBody::new(session, call, maps, length)?;
+    let mut buffer = allocator.allocate_one(length)?;
+    prefer_huge_pages(buffer.as_mut());
+    body.fill(buffer.as_mut())?;
+    body.finish(None).map(|_| buffer)
 }
 
 /// Small objects that have no memory of their own yet.

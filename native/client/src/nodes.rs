@@ -6,9 +6,11 @@
 use crate::call::lock;
 use crate::cluster::{Cluster, ClusterIdentity};
 use crate::config::Endpoint;
-use crate::connection::Connection;
+use crate::connection::{Connection, MAX_IDLE};
 use crate::error::Error;
+use crate::holders::Holders;
 use crate::stats::{Counter, NodeStats};
+use openlake_direct::Holder;
 use openlake_io::{Instant, blocking};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -17,8 +19,6 @@ use std::time::Duration;
 /// Bounds the connections and probes of a large job on a large cluster. Each client selects its own random subset.
 const MAX_NODES: usize = 64;
 const MAX_IDLE_CONNECTIONS: usize = 64;
-/// Load balancers and NAT gateways silently drop connections that are idle for long.
-const MAX_IDLE: Duration = Duration::from_secs(30);
 
 struct Idle {
     server_name: String,
@@ -111,6 +111,7 @@ impl Target {
 #[derive(Default)]
 pub(crate) struct Nodes {
     pub(crate) endpoint: Arc<Target>,
+    pub(crate) holders: Holders,
     nodes: Mutex<Vec<Arc<Target>>>,
     /// All members, including those outside the subset. Requests never lock it, so a forked child hardly ever inherits it locked.
     listed: Mutex<Cluster>,
@@ -136,6 +137,7 @@ impl Nodes {
     /// Replaces the list of nodes. Those that stay, in the same cluster, keep their health and connections.
     pub(crate) fn update(&self, cluster: Cluster) {
         lock(&self.listed).clone_from(&cluster);
+        self.holders.update(&cluster);
         let (identity, mut listed) = (cluster.identity, cluster.nodes);
         let mut nodes = lock(&self.nodes);
         nodes.retain(|node| node.cluster == identity && listed.iter().any(|(_, address)| node.address.as_ref() == Some(address)));
@@ -167,12 +169,26 @@ impl Nodes {
         lock(&self.nodes).iter().find(|node| node.is_up())?.address.clone()
     }
 
+    /// Whether a holder's address is known, and its node has neither failed recently nor is waiting for a probe.
+    pub(crate) fn is_usable(&self, holder: Holder) -> bool {
+        let Some(address) = self.holders.usable_address(holder) else {
+            return false;
+        };
+        let has_failed = |node: &Arc<Target>| !node.is_up() && node.address.as_ref() == Some(&address) && lock(&node.health).failures > 0;
+        !lock(&self.nodes).iter().any(has_failed)
+    }
+
+    pub(crate) fn is_any_up(&self) -> bool {
+        lock(&self.nodes).iter().any(|node| node.is_up())
+    }
+
     pub(crate) fn is_probing(&self) -> bool {
         lock(&self.nodes).iter().any(|node| lock(&node.health).is_probing)
     }
 
     pub(crate) fn close_connections(&self) {
         self.endpoint.close_connections();
+        self.holders.close_connections();
         for node in lock(&self.nodes).iter() {
             node.close_connections();
         }

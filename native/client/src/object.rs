@@ -107,7 +107,8 @@ impl ObjectInfo {
 
     /// From the response to a GET or HEAD without a range.
     pub(crate) fn of_whole(head: &Head) -> Result<ObjectInfo> {
-        let size = head.get("content-length").and_then(|text| text.parse().ok());
+        let size = head.get(openlake_direct::LENGTH_HEADER).or_else(|| head.get("content-length"));
+        let size = size.and_then(|text| text.parse().ok());
         let size = size.ok_or_else(|| Error::malformed("the response has no Content-Length"))?;
         Ok(ObjectInfo::new(head, size))
     }

@@ -2,14 +2,14 @@
 
 use crate::call::Call;
 use crate::cause::explain;
-use crate::config::Transport;
+use crate::direct::{self, download::DirectBody};
+use crate::download::{Source, download};
 use crate::error::{Error, Kind, Result};
 use crate::object::{Allocator, Location, ObjectInfo, Verifier};
 use crate::pieces::{PIECE_BYTES, plan_reads};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
-use crate::transfer::{Source, download};
 use openlake_arena::BufferMut;
 use openlake_checksum::combine;
 use openlake_io::blocking::prefer_huge_pages;
@@ -40,7 +40,6 @@ fn with_restarts<T>(session: &Session, mut read: impl FnMut() -> Result<T>) -> R
 
 pub(crate) fn get<A: Allocator>(session: &Arc<Session>, call: &Call<'_>, location: Location<'_>, allocator: &A) -> Result<A::Buffer> {
     let request = Request::for_object("GET", location).with_checksum_mode();
-    let allows_http = matches!(session.config.transport, Transport::Auto | Transport::Http);
     with_restarts(session, || {
         let mut read_small = |response: &mut Response<'_>| -> Result<(ObjectInfo, Option<A::Buffer>)> {
             let info = ObjectInfo::of_whole(&response.head)?;
@@ -49,15 +48,23 @@ pub(crate) fn get<A: Allocator>(session: &Arc<Session>, call: &Call<'_>, locatio
                 return Ok((info, None));
             }
             let mut buffer = allocator.allocate_one(info.size)?;
+            if let Some(maps) = response.shard_maps()? {
+                let mut body = DirectBody::new(session, call, &maps, info.size)?;
+                body.fill(buffer.as_mut())?;
+                body.finish(info.crc64)?;
+                return Ok((info, Some(buffer)));
+            }
             let mut verifier = Verifier::new(&response.head, true);
             response.fill(buffer.as_mut(), &mut |bytes| verifier.update(bytes))?;
             session.counters.received_over_http(info.size, verifier.finish()?);
             Ok((info, Some(buffer)))
         };
-        let (info, small) = if allows_http {
-            session.send(call, &request, &mut read_small)?
-        } else {
-            (current_version(session, call, location)?, None)
+        let offers_direct = direct::is_offered(session, None);
+        let offered = offers_direct.then(|| session.send(call, &request.clone().offering_direct(), &mut read_small));
+        let (info, small) = match offered.filter(|result| !result.as_ref().is_err_and(|error| error.kind == Kind::Declined)) {
+            Some(result) => result?,
+            None if session.config.transport.needs_rdma() => (current_version(session, call, location)?, None),
+            None => session.send(call, &request, &mut read_small)?,
         };
         if let Some(buffer) = small {
             return Ok(buffer);
@@ -162,8 +169,10 @@ fn read_version(
             prefer_huge_pages(memory);
         }
     }
+    let total_bytes = ranges.iter().map(|(_, memory)| memory.len() as u64).sum();
+    let piece_bytes = direct::piece_bytes(session, total_bytes, ranges.iter().all(|(_, memory)| memory.gpu().is_none()));
     for _ in 0..MAX_STARTS {
-        let pieces = plan_reads(ranges, PIECE_BYTES);
+        let pieces = plan_reads(ranges, piece_bytes);
         let covered = pieces.iter().try_fold(0, |end, piece| (piece.start == end).then_some(piece.end()));
         let expected = info.crc64.filter(|_| covered == Some(info.size));
         let source = Source {

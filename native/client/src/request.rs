@@ -1,12 +1,17 @@
 //! An S3 request, and its encoding as a signed HTTP head.
 
 use crate::config::Credentials;
+use crate::error::Result;
+use crate::head::Head;
 use crate::object::{Location, encode_key, encode_value};
 use crate::sign::{Signable, Signer};
 use openlake_io::blocking;
 
 const USER_AGENT: &str = concat!("openlake-client/", env!("CARGO_PKG_VERSION"));
 const UNSIGNED_PAYLOAD: &str = "UNSIGNED-PAYLOAD";
+
+/// Gets the head of 100 Continue, and returns whether the body is still to be sent.
+pub(crate) type OnContinue<'a> = &'a dyn Fn(&Head) -> Result<bool>;
 
 #[derive(Clone)]
 pub(crate) struct Request<'a> {
@@ -27,6 +32,8 @@ pub(crate) struct Request<'a> {
     pub(crate) has_token: bool,
     /// Replaces the configured number.
     pub(crate) max_attempts: Option<u32>,
+    /// If set, the body is chunked, and waits for 100 Continue.
+    pub(crate) on_continue: Option<OnContinue<'a>>,
 }
 
 impl<'a> Request<'a> {
@@ -42,6 +49,7 @@ impl<'a> Request<'a> {
             commits: false,
             has_token: false,
             max_attempts: None,
+            on_continue: None,
         }
     }
 
@@ -73,6 +81,21 @@ impl<'a> Request<'a> {
         self.has_token = true;
         self.header("x-amz-rdma-token", token)
             .header("x-openlake-rdma-credit", credit_bytes.to_string())
+    }
+
+    pub(crate) fn offering_direct(self) -> Request<'a> {
+        self.header(openlake_direct::DIRECT_HEADER, "1")
+    }
+
+    /// The body must be set already.
+    pub(crate) fn continued_by(mut self, on_continue: OnContinue<'a>) -> Request<'a> {
+        self.on_continue = Some(on_continue);
+        let length = self.body_length();
+        self.header("x-amz-decoded-content-length", length.to_string())
+    }
+
+    pub(crate) fn body_length(&self) -> usize {
+        self.body.iter().map(|slice| slice.len()).sum()
     }
 
     /// A small body, which the signature covers.
@@ -119,9 +142,10 @@ impl<'a> Request<'a> {
             headers.push(("x-amz-content-sha256", content_sha256.to_owned()));
             headers.extend([("x-amz-date", signed.date), ("authorization", signed.authorization)]);
         }
-        if matches!(method, "PUT" | "POST") {
-            let length: usize = self.body.iter().map(|slice| slice.len()).sum();
-            headers.push(("content-length", length.to_string()));
+        if self.on_continue.is_some() {
+            headers.extend([("transfer-encoding", "chunked".to_owned()), ("expect", "100-continue".to_owned())]);
+        } else if matches!(method, "PUT" | "POST") {
+            headers.push(("content-length", self.body_length().to_string()));
         }
         for (name, value) in &headers {
             head.extend([*name, ": ", value.as_str(), "\r\n"]);

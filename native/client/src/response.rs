@@ -118,6 +118,12 @@ impl<'a> Response<'a> {
         Err(Error::malformed(format!("the response exceeds {MAX_DOCUMENT_BYTES} bytes")))
     }
 
+    /// The body, if it has shard maps in place of the object's bytes.
+    pub(crate) fn shard_maps(&mut self) -> Result<Option<Vec<u8>>> {
+        let has_maps = self.head.get(openlake_direct::LENGTH_HEADER).is_some();
+        has_maps.then(|| self.document()).transpose()
+    }
+
     /// The error that a response with a status of 300 or more to a request with `method` describes.
     pub(crate) fn error(&mut self, method: &str) -> Error {
         let status = self.head.status;

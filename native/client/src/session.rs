@@ -1,7 +1,7 @@
 //! Sends a request until it succeeds: selects a node, signs, reuses connections, follows a bucket's region, and backs off.
 
 use crate::call::{Call, lock};
-use crate::cluster::{Cluster, description_request, read_description};
+use crate::cluster::{Cluster, ClusterIdentity, description_request, read_description};
 use crate::config::{Config, Credentials, Endpoint};
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Kind, Result};
@@ -29,6 +29,9 @@ pub(crate) struct Features {
     pub(crate) is_guess: bool,
     pub(crate) batch: bool,
     pub(crate) exists: bool,
+    pub(crate) direct: bool,
+    /// An upload can choose a CRC64 ETag.
+    pub(crate) etag: bool,
 }
 
 struct Identity {
@@ -192,15 +195,26 @@ impl Session {
                 result => return result,
             }
         }
+        let connection = self.connect(wait, target.address.as_ref().unwrap_or(server), server)?;
+        let connection = match &target.address {
+            Some(address) => self.identify(wait, (address, &target.cluster), connection)?,
+            None => connection,
+        };
+        exchange(wait, connection, request, head)
+    }
+
+    /// A new connection to a node of `cluster`.
+    pub(crate) fn connect_to_node(&self, wait: Wait<'_>, address: &Endpoint, cluster: &ClusterIdentity) -> Result<Connection> {
+        self.identify(wait, (address, cluster), self.connect(wait, address, &self.config.endpoint)?)
+    }
+
+    fn connect(&self, wait: Wait<'_>, address: &Endpoint, server: &Endpoint) -> Result<Connection> {
         let ca_bundle = self.config.ca_bundle.as_ref().filter(|_| server.is_secure);
-        let connection = Connection::open(wait, target.address.as_ref().unwrap_or(server), &server.name, ca_bundle)?;
-        self.counters.connections.add(1);
-        exchange(wait, self.identify(wait, target, connection)?, request, head)
+        Connection::open(wait, address, &server.name, ca_bundle).inspect(|_| self.counters.connections.add(1))
     }
 
     /// Checks that a new connection to a node leads to the endpoint's cluster. An address can pass to another server at any time.
-    fn identify(&self, wait: Wait<'_>, target: &Target, connection: Connection) -> Result<Connection> {
-        let Some(address) = &target.address else { return Ok(connection) };
+    fn identify(&self, wait: Wait<'_>, (address, cluster): (&Endpoint, &ClusterIdentity), connection: Connection) -> Result<Connection> {
         let request = description_request();
         let head = self.encode(&request, &self.config.endpoint.host(), false, self.region_of(request.bucket));
         let (mut connection, head, _) = exchange(wait, connection, &request, &head)?;
@@ -211,7 +225,7 @@ impl Session {
             Err(response.error(request.method))
         };
         match described {
-            Ok(description) => Cluster::of(&description).check(&target.cluster, address)?,
+            Ok(description) => Cluster::of(&description).check(cluster, address)?,
             Err(error) if error.is_node_failure() || matches!(error.kind, Kind::Transient | Kind::Cancelled) => return Err(error),
             // If the credentials are at fault, the endpoint will say so.
             Err(error) => return Err(Error::wrong_cluster(&error.to_string())),
@@ -225,18 +239,36 @@ impl Session {
 }
 
 fn exchange(wait: Wait<'_>, mut connection: Connection, request: &Request<'_>, head: &str) -> Result<(Connection, Head, bool)> {
-    let sent = connection.send(wait, head.as_bytes(), &request.body);
-    let is_sent = sent.is_ok();
-    let received = match sent {
-        Err(error) if error.kind != Kind::Disconnected => Err(error),
-        // A server that rejects an upload responds and closes the connection without reading the body.
-        _ => Response::read_head(&mut connection, wait, request.method),
-    };
-    match received {
-        Ok(head) => Ok((connection, head, is_sent)),
+    match converse(wait, &mut connection, request, head) {
+        Ok((head, is_sent)) => Ok((connection, head, is_sent)),
         Err(error) => {
             connection.abort();
             Err(error)
         }
+    }
+}
+
+/// Returns the head of the final response, and whether the whole request was sent.
+fn converse(wait: Wait<'_>, connection: &mut Connection, request: &Request<'_>, head: &str) -> Result<(Head, bool)> {
+    let sent = match request.on_continue {
+        None => connection.send(wait, head.as_bytes(), &request.body),
+        Some(on_continue) => {
+            connection.send(wait, head.as_bytes(), &[])?;
+            let interim = Response::read_head(connection, wait, request.method)?;
+            if interim.status != 100 {
+                return Ok((interim, false));
+            }
+            if on_continue(&interim)? {
+                let chunk = [&request.body[..], &[b"\r\n0\r\n\r\n"]].concat();
+                connection.send(wait, format!("{:x}\r\n", request.body_length()).as_bytes(), &chunk)
+            } else {
+                connection.send(wait, b"0\r\n\r\n", &[])
+            }
+        }
+    };
+    match sent {
+        Err(error) if error.kind != Kind::Disconnected => Err(error),
+        // A server that rejects an upload responds and closes the connection without reading the body.
+        _ => Ok((Response::read_head(connection, wait, request.method)?, sent.is_ok())),
     }
 }

@@ -20,6 +20,8 @@ impl Counter {
 pub(crate) struct Counters {
     pub(crate) http_received_bytes: Counter,
     pub(crate) http_sent_bytes: Counter,
+    pub(crate) direct_received_bytes: Counter,
+    pub(crate) direct_sent_bytes: Counter,
     pub(crate) rdma_received_bytes: Counter,
     pub(crate) rdma_sent_bytes: Counter,
     pub(crate) gpu_direct_bytes: Counter,
@@ -52,6 +54,10 @@ pub struct Stats {
     pub is_openlake: Option<bool>,
     pub http_received_bytes: u64,
     pub http_sent_bytes: u64,
+    pub direct_received_bytes: u64,
+    pub direct_sent_bytes: u64,
+    /// Why the last transfer that should have been direct was not.
+    pub direct_unavailable: Option<String>,
     pub rdma_received_bytes: u64,
     pub rdma_sent_bytes: u64,
     /// Received bytes that a NIC wrote to a GPU.

@@ -71,7 +71,7 @@ impl Transports {
 
 fn load(config: &Config, node: &Endpoint) -> Availability<Vec<Rail>> {
     let provider = match config.transport {
-        Transport::Http => return Err("the transport is http".to_owned()),
+        Transport::Http | Transport::Direct => return Err(format!("the transport is {}", config.transport.name())),
         Transport::Auto | Transport::Verbs => Provider::Verbs(&config.rdma_devices),
         Transport::Shm => Provider::SharedMemory,
         Transport::Tcp => {
@@ -84,7 +84,7 @@ fn load(config: &Config, node: &Endpoint) -> Availability<Vec<Rail>> {
 
 pub(crate) fn wants_rdma(transport: Transport, bytes: usize) -> bool {
     match transport {
-        Transport::Http => false,
+        Transport::Http | Transport::Direct => false,
         Transport::Auto => bytes >= MIN_AUTO_BYTES,
         _ => bytes > 0,
     }
@@ -93,6 +93,21 @@ pub(crate) fn wants_rdma(transport: Transport, bytes: usize) -> bool {
 pub(crate) fn unavailable(transport: Transport, reason: &str) -> Error {
     let message = format!("transport '{}' is unavailable: {reason}", transport.name());
     Error::new(Kind::Other, "TransportUnavailable", message)
+}
+
+/// Pinned host memory for an HTTP transfer to or from a GPU.
+pub(crate) fn stage<'a>(
+    transports: &'a Transports,
+    call: &Call<'_>,
+    gpu: Option<&'static Gpu>,
+    bytes: usize,
+) -> Result<Option<SlotLease<'a>>> {
+    let need = Need {
+        bytes,
+        gpu,
+        allows_direct: false,
+    };
+    gpu.map(|_| lease(call, &transports.http, need)).transpose()
 }
 
 /// Waits for a slot.

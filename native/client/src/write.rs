@@ -1,12 +1,13 @@
 //! Uploads: one PutObject, or a parallel multipart upload that is aborted if it fails.
 
 use crate::call::Call;
+use crate::direct;
 use crate::error::{Error, Result};
 use crate::object::{CRC64_HEADER, Location, ObjectInfo, encode_crc64};
 use crate::pieces::{PIECE_BYTES, plan_parts};
 use crate::request::Request;
 use crate::session::Session;
-use crate::transfer::upload;
+use crate::upload::upload;
 use crate::xml;
 use openlake_arena::Buffer;
 use openlake_checksum::combine;
@@ -26,6 +27,7 @@ pub(crate) fn put(session: &Arc<Session>, call: &Call<'_>, location: Location<'_
     }
     let upload_id = create(session, call, location)?;
     let part_bytes = size.div_ceil(MAX_PARTS).next_multiple_of(PIECE_BYTES);
+    let part_bytes = part_bytes.max(direct::piece_bytes(session, size, slices.iter().all(|slice| slice.gpu().is_none())));
     let parts: Vec<(u32, Vec<Buffer<'_>>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
     let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
         let request = Request::for_object("PUT", location).query("partNumber", &number.to_string());

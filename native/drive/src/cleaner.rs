@@ -20,6 +20,7 @@ use crate::index::OpenIndex;
 use crate::log::writer::LogWriter;
 use crate::marks::Marks;
 use crate::mutation::{Mutation, is_on};
+use crate::shards::intake::Intakes;
 use crate::shards::read::ShardReader;
 use crate::volume::{DeviceParts, Volume};
 use futures_util::future::select;
@@ -44,6 +45,7 @@ pub(crate) struct Cleaner {
     capacity: Rc<Capacity>,
     reader: Rc<ShardReader>,
     marks: Rc<Marks>,
+    intakes: Rc<Intakes>,
     pub moved_records: Counter,
     pub moved_bytes: Counter,
     pub cleaned_segments: Counter,
@@ -57,7 +59,7 @@ pub(crate) struct Cleaner {
 
 impl Cleaner {
     /// Nothing was cleaned yet.
-    pub fn new(device: DeviceParts, records: RecordParts, reader: &Rc<ShardReader>, marks: &Rc<Marks>) -> Cleaner {
+    pub fn new(device: DeviceParts, records: RecordParts, reader: &Rc<ShardReader>, marks: &Rc<Marks>, intakes: &Rc<Intakes>) -> Cleaner {
         Cleaner {
             runtime: device.runtime.clone(),
             io: device.io.clone(),
@@ -68,6 +70,7 @@ impl Cleaner {
             capacity: records.capacity.clone(),
             reader: reader.clone(),
             marks: marks.clone(),
+            intakes: intakes.clone(),
             moved_records: Counter::default(),
             moved_bytes: Counter::default(),
             cleaned_segments: Counter::default(),
@@ -88,6 +91,7 @@ impl Cleaner {
         pace.stop();
         while self.health.is_at_work() {
             self.volume.expire_retired();
+            self.intakes.expire();
             if self.marks.take_traces_due() {
                 self.marks.review_traces().await;
             }

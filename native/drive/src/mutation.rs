@@ -112,6 +112,10 @@ mutations! {
     PreservedUnchecked,
     /// A new machine's drives are adopted while nodes may still count those of the machine that it replaces.
     AdoptUnfenced,
+    /// A client may supply a block again after the drive has digested it.
+    IntakeRewritten,
+    /// The parity that a client has supplied is not verified.
+    ParityTrusted,
     /// A drive serves reads of sealed families.
     SealAdmitsReads,
     /// A drive collects the tombstones of families that will leave.

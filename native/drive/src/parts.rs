@@ -27,6 +27,7 @@ use crate::marks::Marks;
 use crate::ownership::Ownership;
 use crate::queries::Queries;
 use crate::repair::queue::RepairQueue;
+use crate::shards::intake::Intakes;
 use crate::shards::read::ShardReader;
 use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
@@ -47,6 +48,7 @@ pub(crate) struct Parts {
     pub capacity: Rc<Capacity>,
     pub repairs: Rc<RepairQueue>,
     pub reader: Rc<ShardReader>,
+    pub intakes: Rc<Intakes>,
     pub marks: Rc<Marks>,
     pub acceptor: Rc<Acceptor>,
     pub queries: Queries,
@@ -90,6 +92,7 @@ impl Parts {
         let capacity = Rc::new(Capacity::new(device, &log, &index, is_eager));
         let repairs = Rc::new(RepairQueue::default());
         let reader = Rc::new(ShardReader::new(device, salt, options.cache_bytes, &repairs));
+        let intakes = Rc::new(Intakes::new(runtime, &volume, options.cache_bytes / 4));
         let records = RecordParts {
             log: &log,
             index: &index,
@@ -106,7 +109,7 @@ impl Parts {
             storage,
             rebuilding: Rebuilding::default(),
             queries: Queries::new(device, &index, &reader, &acceptor),
-            cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks)),
+            cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks, &intakes)),
             checkpoints: Rc::new(Checkpoints::new(device, records, &marks, &acceptor, roots)),
             cache: Rc::new(CacheBuckets::new(device, &loans, &reader, &ownership, &handoff)),
             ownership,
@@ -120,6 +123,7 @@ impl Parts {
             capacity,
             repairs,
             reader,
+            intakes,
             marks,
             acceptor,
         });

@@ -3,9 +3,11 @@
 pub mod ballot;
 pub mod cache;
 pub(crate) mod chunk;
+pub mod client_request;
 pub mod common_prefix;
 pub mod handoff;
 mod handoff_codec;
+pub mod intake;
 pub mod key;
 pub mod key_state;
 pub mod message;
@@ -19,12 +21,16 @@ pub mod usage;
 pub use ballot::{Ballot, WriteId};
 pub use cache::{CacheRoute, CacheUsage, MAX_LOOKUPS};
 pub use chunk::{Block, Chunk};
+pub use client_request::ClientRequest;
 pub(crate) use common_prefix::put_behind_prefix;
 pub use common_prefix::{behind_prefix, common_prefix_bytes};
 pub use handoff::{HandoffState, HandoffStatus, Residence, Route};
+pub use intake::{ExpectedShard, ShardDigests};
 pub use key::{Key, LOCAL_BUCKET, RESERVED_BUCKET, Space};
 pub use key_state::{Head, KeyState, ScanRow};
-pub use message::{Answer, Covers, MAX_INLINE_SHARDS, Request, ShardBytes, ShardName, StagePart, Want};
+pub use message::{
+    Answer, Covers, MAX_INLINE_SHARDS, MAX_READ_NAMES, Request, SMALL_PAYLOAD_BYTES, ShardBytes, ShardName, StagePart, Want,
+};
 pub use record::{ADDITION_MARK, Coding, Kind, Record, Shard, may_be_delete_marker};
 pub(crate) use scan_rows::RowPacker;
 pub use scan_rows::{RowView, ScanRows};

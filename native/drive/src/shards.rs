@@ -1,4 +1,5 @@
 //! Reading and staging the shards of versions.
 
+pub mod intake;
 pub mod read;
 pub mod stage;

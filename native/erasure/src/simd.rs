@@ -22,3 +22,5 @@ mod doubling;
 #[allow(unsafe_code)]
 mod neon_shuffle;
 mod scalar;
+#[allow(unsafe_code)]
+pub(crate) mod shifted_sum;

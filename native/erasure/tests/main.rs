@@ -2,6 +2,7 @@
 
 mod errors;
 mod every_code;
+mod fingerprints;
 mod format;
 mod kernels;
 mod rebuild;

@@ -4,6 +4,7 @@
 //! ```text
 //! server/       accepts connections, and reads, dispatches and counts requests
 //! rdma/         GET and PUT with the body in the client's memory, on top of the operations
+//! direct/       shards that clients with a grant read and write at their holder
 //!   operations/   one file each; forward.rs calls the control plane
 //!     access/       authorization
 //!     request/      what the request asks for: route, conditions, range, headers to store
@@ -24,6 +25,7 @@ mod auth;
 mod body;
 mod control;
 mod date;
+mod direct;
 mod errors;
 mod logs;
 mod message;
@@ -44,6 +46,7 @@ pub use control::{Control, ControlReply, ControlRequest, KeyUse, NoReply};
 pub use errors::{describe, error_codes, unknown_outcome};
 pub use logs::collector::LogCollector;
 pub use metrics::counters::ServerCounters;
+pub use metrics::direct::DirectCounters;
 pub use metrics::latency::{LATENCY_BOUNDS_US, Latency};
 pub use metrics::rdma::RdmaCounters;
 pub use metrics::slow::{SlowRequest, Times};

@@ -1,6 +1,7 @@
 //! Request metrics, and the slow request log.
 
 pub(crate) mod counters;
+pub(crate) mod direct;
 pub(crate) mod kind;
 pub(crate) mod latency;
 pub(crate) mod rdma;

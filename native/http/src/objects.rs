@@ -1,10 +1,11 @@
 //! The interface to the object layer. It is a trait so that tests can run the server without drives.
 
 use bytes::Bytes;
+use openlake_direct::ShardMap;
 use openlake_object::{
-    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, MemoryLease,
-    NewEncryption, ObjectBody, ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, Store, StoreError, StoredBytes, UploadInfo,
-    VersionId,
+    AskedEncryption, AskedLock, Bearer, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, MemoryLease,
+    NewEncryption, ObjectBody, ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, SmallObject, Store, StoreError, StoredBytes,
+    UploadInfo, VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
@@ -39,6 +40,10 @@ pub trait ObjectReader {
     fn stored(&self) -> Option<StoredBytes> {
         None
     }
+    /// If it was opened for a direct read and has no bytes of its own: where they are, with grants for `bearer`.
+    fn shard_maps(&self, _bearer: Bearer) -> Option<Vec<ShardMap>> {
+        None
+    }
     /// How long it waited for memory before the first read.
     fn memory_wait(&self) -> Duration {
         Duration::ZERO
@@ -67,6 +72,10 @@ pub trait Objects: Clone + 'static {
     fn signer_text(&self, name: &str, current: bool) -> impl Future<Output = Result<Option<Rc<str>>, StoreError>> {
         self.bucket_setting(name, SIGNER_SETTING, current)
     }
+    /// The store that serves shards to the bearers of grants, if there is one.
+    fn holder(&self) -> Option<&Store> {
+        None
+    }
     /// Rises whenever a setting of any bucket may have changed.
     fn bucket_changes(&self) -> u64 {
         0
@@ -80,6 +89,10 @@ pub trait Objects: Clone + 'static {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>>;
+    /// The newest versions of those keys that can be read together. The others need [`Objects::get`].
+    fn get_small(&self, _bucket: BucketView, _keys: &[Bytes]) -> impl Future<Output = Vec<Option<SmallObject<Self::Reader>>>> {
+        async { Vec::new() }
+    }
     /// Reserves memory for a body that is buffered completely. `None` if there is no accounting.
     fn hold_memory(&self, _bytes: u64) -> impl Future<Output = Result<Option<HeldMemory>, StoreError>> {
         async { Ok(None) }
@@ -137,7 +150,7 @@ pub trait Objects: Clone + 'static {
         async move { asked.where_there_is_none() }
     }
     /// The ETag algorithm of a new object or part. A store without bucket settings has only MD5.
-    fn etag_of_new(&self, _bucket: &str, _has_customer_key: bool) -> impl Future<Output = Result<EtagAlgorithm, StoreError>> {
+    fn etag_of_new(&self, _bucket: &str, _wants_crc64: bool) -> impl Future<Output = Result<EtagAlgorithm, StoreError>> {
         async { Ok(EtagAlgorithm::Md5) }
     }
     /// Stores a body. `call`: the client may retry the request automatically.
@@ -194,6 +207,9 @@ impl ObjectReader for ObjectBody {
     fn stored(&self) -> Option<StoredBytes> {
         ObjectBody::stored(self)
     }
+    fn shard_maps(&self, bearer: Bearer) -> Option<Vec<ShardMap>> {
+        ObjectBody::shard_maps(self, bearer)
+    }
     fn memory_wait(&self) -> Duration {
         ObjectBody::memory_wait(self)
     }
@@ -226,6 +242,9 @@ impl Objects for Store {
     async fn signer_text(&self, name: &str, current: bool) -> Result<Option<Rc<str>>, StoreError> {
         Store::cached_bucket_settings(self, name, SIGNER_SETTING, current).await
     }
+    fn holder(&self) -> Option<&Store> {
+        Some(self)
+    }
     fn bucket_changes(&self) -> u64 {
         Store::bucket_changes(self)
     }
@@ -247,8 +266,8 @@ impl Objects for Store {
     ) -> Result<Option<NewEncryption>, StoreError> {
         Store::encryption_of_new(self, bucket, key, asked).await
     }
-    async fn etag_of_new(&self, bucket: &str, has_customer_key: bool) -> Result<EtagAlgorithm, StoreError> {
-        Store::etag_of_new(self, bucket, has_customer_key).await
+    async fn etag_of_new(&self, bucket: &str, wants_crc64: bool) -> Result<EtagAlgorithm, StoreError> {
+        Store::etag_of_new(self, bucket, wants_crc64).await
     }
     async fn hold_memory(&self, bytes: u64) -> Result<Option<HeldMemory>, StoreError> {
         Store::hold_memory(self, bytes).await.map(Some)
@@ -261,6 +280,9 @@ impl Objects for Store {
     }
     async fn peek(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
         Store::peek(self, bucket, key, version).await
+    }
+    async fn get_small(&self, bucket: BucketView, keys: &[Bytes]) -> Vec<Option<SmallObject>> {
+        Store::get_small(self, bucket, keys).await
     }
     async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<bool>, StoreError> {
         Store::exists_cached(self, bucket, keys).await

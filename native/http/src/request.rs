@@ -8,6 +8,7 @@ pub(crate) mod conditions;
 pub(crate) mod copy_source;
 pub(crate) mod cross_origin;
 pub(crate) mod described_object;
+pub(crate) mod direct;
 pub(crate) mod encryption;
 pub(crate) mod key_list;
 pub(crate) mod object_lock;

@@ -4,10 +4,13 @@ pub(crate) mod accept;
 pub(crate) mod access_log;
 pub(crate) mod connection;
 pub(crate) mod dispatch;
+mod exchange;
+mod handover;
 pub(crate) mod log_delivery;
 pub(crate) mod plain;
 pub(crate) mod probe;
 pub(crate) mod request_log;
+mod shard_exchange;
 
 use crate::body::offload::DigestCores;
 use crate::logs::collector::LogCollector;
@@ -126,6 +129,7 @@ impl Server {
         let period = u64::from(limits.head_timeout_ms.min(limits.idle_timeout_ms) / 8).clamp(5, 250);
         let state = Rc::new(ServerState::new(runtime, objects, control, options.tables, options.logs));
         accept::open(&state, listener);
+        accept::adopt_handovers(&state);
         let watched = state.clone();
         runtime.spawn(async move {
             let period = Duration::from_millis(period);

@@ -13,6 +13,7 @@
 //! ```
 //!
 //! [`utc_date`] is the calendar, and [`line_format`] decodes stored settings. [`blocking`] serves the client library, which has no runtime.
+//! [`ReceiveWindow`] sizes the traffic to a network port, for nodes and clients.
 
 pub mod blocking;
 mod engine;
@@ -20,6 +21,7 @@ pub mod line_format;
 mod memory;
 mod poll;
 mod process;
+mod receive_window;
 mod runtime;
 #[cfg_attr(not(feature = "simulation"), expect(dead_code, reason = "only simulations make a simulated world"))]
 mod sim;
@@ -44,6 +46,7 @@ pub use process::residency;
 pub use process::skip::skip_test;
 pub use process::topology;
 pub use process::workers::Workers;
+pub use receive_window::ReceiveWindow;
 pub use runtime::RemoteHandle;
 pub use runtime::executor::Runtime;
 pub use runtime::file::File;

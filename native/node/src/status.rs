@@ -7,7 +7,7 @@ use crate::node::Node;
 use crate::node::drive_record::DriveRecord;
 use openlake_drive::{CacheUsage, DriveState, DriveStatus, Neighbor, shared_storage};
 use openlake_fabric::{Device, PinnedMemory};
-use openlake_http::{Latency, RdmaCounters, ServerCounters};
+use openlake_http::{DirectCounters, Latency, RdmaCounters, ServerCounters};
 use openlake_io::{BufferMemory, WorkCounts};
 use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, RebalanceStatus, Store};
 use openlake_peer::{Mesh, PeerStatus, PortStatus, SlotId};
@@ -29,6 +29,7 @@ pub struct NodeStatus {
     pub rdma_memory: PinnedMemory,
     /// Requests with a client memory region.
     pub rdma: RdmaCounters,
+    pub direct: DirectCounters,
     pub cores: usize,
     pub live_cores: usize,
     pub boot: u32,
@@ -166,6 +167,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         rdma_devices: node.plan.rdma.devices(),
         rdma_memory: node.plan.rdma.pinned_memory(),
         rdma: RdmaCounters::default(),
+        direct: DirectCounters::default(),
         cores: node.plan.cores,
         live_cores: node.live_cores(),
         boot,
@@ -206,6 +208,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
             *sum = sum.plus(usage);
         }
         status.rdma.merge(part.counters.rdma);
+        status.direct.merge(part.counters.direct);
         part.peers.into_iter().for_each(|link| links::add(&mut peers, link));
         drives.extend(part.drives);
         healing.extend(part.healing);

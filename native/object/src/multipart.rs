@@ -10,6 +10,7 @@ pub(crate) mod open_parts;
 pub(crate) mod open_uploads;
 pub(crate) mod part;
 pub(crate) mod part_checksum;
+pub(crate) mod part_ranges;
 pub(crate) mod part_reader;
 pub(crate) mod put_part;
 pub(crate) mod record;

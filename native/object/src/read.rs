@@ -6,6 +6,7 @@ pub(crate) mod find;
 pub(crate) mod gather;
 pub(crate) mod locate;
 pub(crate) mod loss;
+pub(crate) mod many;
 pub(crate) mod moved_version;
 pub(crate) mod payload_reader;
 pub(crate) mod rdma;

@@ -12,6 +12,7 @@ pub(crate) mod coordinator;
 pub(crate) mod deadline;
 pub(crate) mod degraded_reads;
 pub(crate) mod destination;
+pub(crate) mod grants;
 pub(crate) mod hints;
 pub(crate) mod key_queue;
 pub(crate) mod noncurrent_key;

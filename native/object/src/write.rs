@@ -7,6 +7,7 @@ pub(crate) mod preserve;
 pub(crate) mod put;
 pub(crate) mod stage;
 mod stage_copy;
+pub(crate) mod stage_direct;
 pub(crate) mod stage_share;
 pub(crate) mod stripe_assembler;
 pub(crate) mod traces;

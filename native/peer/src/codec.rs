@@ -20,6 +20,7 @@ mod cursor;
 mod envelope;
 pub mod frame;
 mod handoff;
+mod intake;
 mod list;
 mod node;
 mod record;
@@ -36,6 +37,7 @@ pub use cache::{CACHES_SINCE, DECLINES_SINCE};
 pub use cursor::{Cursor, DecodeError};
 pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
 pub use handoff::HANDOFFS_SINCE;
+pub use intake::DIRECT_SINCE;
 pub use writer::Writer;
 
 use openlake_drive::{Ballot, WriteId};

@@ -140,6 +140,11 @@ impl CoreState {
 
     /// Admits a local or remote request: returns the drive, or the rejection to send. The caller holds a write's passage until it responds.
     pub fn admit(&self, envelope: &RequestEnvelope, request: &Request) -> Result<(Rc<LocalDrive>, Option<Passage>), Box<Answer>> {
+        self.admit_as(envelope, matches!(request, Request::Accept { .. }))
+    }
+
+    /// The same for any request. Only an accept gets a passage.
+    pub fn admit_as(&self, envelope: &RequestEnvelope, is_accept: bool) -> Result<(Rc<LocalDrive>, Option<Passage>), Box<Answer>> {
         // This node's own clock is corrected too if it is far ahead of the majority. A small skew is tolerated.
         let now_ms = self.clock.sound_wall_ms(self.runtime.wall_ms(), self.runtime.now());
         if envelope.clock >> 16 > now_ms + MAX_SKEW_MS {
@@ -150,12 +155,12 @@ impl CoreState {
             let reason = format!("node {} serves epoch {epoch}, not {}", self.node, envelope.epoch);
             return Err(Box::new(Answer::Wrong(reason)));
         }
-        let passage = match (envelope.fence, request) {
-            (Some(fence), Request::Accept { .. }) => match self.fences.pass(fence) {
+        let passage = match envelope.fence {
+            Some(fence) if is_accept => match self.fences.pass(fence) {
                 Some(passage) => Some(passage),
                 None => return Err(Box::new(Answer::Behind)),
             },
-            (Some(fence), _) if !self.fences.admits(fence) => return Err(Box::new(Answer::Behind)),
+            Some(fence) if !self.fences.admits(fence) => return Err(Box::new(Answer::Behind)),
             _ => None,
         };
         let drive = self.drives.borrow().get(&envelope.slot).cloned();

@@ -16,7 +16,7 @@
 mod credentials;
 mod message;
 pub mod opening;
-mod proof;
+pub(crate) mod proof;
 mod roster;
 #[cfg(test)]
 mod tests;

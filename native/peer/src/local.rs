@@ -6,7 +6,7 @@ use crate::SlotId;
 use crate::codec::RequestEnvelope;
 use foldhash::HashMap;
 use futures_channel::oneshot;
-use openlake_drive::{Answer, Drive, Request, Route};
+use openlake_drive::{Answer, ClientRequest, Drive, Request, Route};
 use openlake_io::{RemoteHandle, Runtime};
 use std::cell::RefCell;
 use std::future::Future;
@@ -25,6 +25,10 @@ pub trait SlotServer {
     fn answer_in_memory(&self, _route: Route, _request: &Request) -> Option<Answer> {
         None
     }
+    /// Handles a request of a client that has a grant.
+    fn serve_client(&self, _route: Route, _request: ClientRequest) -> Answering {
+        Box::pin(std::future::ready(Answer::Gone))
+    }
     /// The drive's generation: counts the drives that the slot has had.
     fn generation(&self) -> u32;
 }
@@ -35,6 +39,9 @@ impl SlotServer for Drive {
     }
     fn answer_in_memory(&self, route: Route, request: &Request) -> Option<Answer> {
         self.answer_routed_in_memory(route, request)
+    }
+    fn serve_client(&self, route: Route, request: ClientRequest) -> Answering {
+        Drive::serve_client(self, route, request)
     }
     fn generation(&self) -> u32 {
         self.identity().generation

@@ -1,6 +1,7 @@
 //! One core's access to the cluster: it calls slots and nodes (`ask`), obtains grants (`grant`), and serves other nodes.
 
 mod ask;
+pub(crate) mod direct;
 mod grant;
 mod rdma;
 mod replacement;

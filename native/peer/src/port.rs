@@ -9,15 +9,13 @@
 //! waits here or on the drives instead. Small transfers need no grant.
 
 mod fair_queue;
-mod receive_window;
 
 pub use fair_queue::Urgency;
 
 use fair_queue::{FairQueue, Waiting};
 use futures_channel::oneshot;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_io::{Instant, Runtime};
-use receive_window::ReceiveWindow;
+use openlake_io::{Instant, ReceiveWindow, Runtime};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;

@@ -210,7 +210,16 @@ impl Client {
         let transports = PyDict::new(py);
         transports.set_item("http", http)?;
         let (unavailable, devices) = (PyDict::new(py), PyDict::new(py));
-        if self.transport != Transport::Http {
+        if matches!(self.transport, Transport::Auto | Transport::Direct) {
+            let direct = PyDict::new(py);
+            direct.set_item("received_bytes", stats.direct_received_bytes)?;
+            direct.set_item("sent_bytes", stats.direct_sent_bytes)?;
+            transports.set_item("direct", direct)?;
+            if let Some(reason) = stats.direct_unavailable {
+                unavailable.set_item("direct", reason)?;
+            }
+        }
+        if self.transport == Transport::Auto || self.transport.needs_rdma() {
             let name = if self.transport == Transport::Auto {
                 Transport::Verbs
             } else {

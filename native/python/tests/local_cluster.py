@@ -11,7 +11,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 OPENLAKE = [os.environ.get("OPENLAKE_TEST_NODE", ROOT / "node_modules/.bin/node"), ROOT / "operator/cli/main.ts"]
 RESOURCE = ROOT / "crds/examples/minimal.yaml"
-TRANSPORTS = os.environ.get("OPENLAKE_TEST_TRANSPORTS", "http,tcp,shm").split(",")
+TRANSPORTS = os.environ.get("OPENLAKE_TEST_TRANSPORTS", "http,direct,tcp,shm").split(",")
 
 
 def wait_until(what, condition, seconds=300):

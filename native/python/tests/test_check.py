@@ -26,7 +26,7 @@ def check(*words, **variables):
 
 def test_it_reports_each_path_and_leaves_nothing(preload, bucket_url):
     status, output = check(bucket_url, LD_PRELOAD=preload)
-    assert (status, output.count("ok: read")) == (0, 4 * 6), output
+    assert (status, output.count("ok: read")) == (0, 5 * 6), output
     assert re.search(r"verbs cuda:0 .* nic1 and peer memory\n.*open kernel modules\nverbs cuda:1 .* nic0 and dma-buf\n", output)
     assert "IOMMU" in output and "RDMA works between this host and the cluster" in output
     assert list(Client("http").list(bucket_url)) == []

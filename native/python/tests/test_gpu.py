@@ -35,7 +35,7 @@ def test_without_a_nic_a_tensor_round_trips_through_pinned_memory(cuda, client, 
     assert client.get(client.put_from(url, [b"head", tensor]).url) == b"head" + DATA + bytes(3)
     stats = client.stats()
     assert (stats["gpu_direct_bytes"], stats["unverified_bytes"]) == (0, 0)
-    if transport != "http":
+    if transport not in ("http", "direct"):
         [gpu] = [each["gpus"][ORDERS_WRITES] for each in stats["devices"].values()]
         assert gpu["path"] == "pinned host memory" and "needs an RDMA NIC" in gpu["unavailable"][-1]
 

@@ -38,7 +38,9 @@ def test_objects_round_trip_with_verified_checksums(client, transport, s3, bucke
     assert client.get_into(url, buffer) == size
     assert buffer == data + b"xxxxx"
     stats = client.stats()
-    assert stats["transports"][transport] == {"received_bytes": 2 * size, "sent_bytes": size}
+    # A direct client sends short pieces over HTTP.
+    used = [stats["transports"][name] for name in {transport, "http" if transport == "direct" else transport}]
+    assert [sum(each[name] for each in used) for name in ("received_bytes", "sent_bytes")] == [2 * size, size]
     assert (stats["server"], stats["unverified_bytes"]) == ("openlake", 0)
 
 

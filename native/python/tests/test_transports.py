@@ -17,7 +17,7 @@ TOKEN = "x-amz-rdma-token"
 openlake_proxy = pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
 
 
-@pytest.fixture(params=[name for name in TRANSPORTS if name != "http"])
+@pytest.fixture(params=[name for name in TRANSPORTS if name not in ("http", "direct")])
 def rdma(request, proxy):
     with Client(request.param, endpoint_url=proxy.url, max_attempts=3, timeout_seconds=3600) as client:
         yield client
@@ -32,7 +32,7 @@ def test_auto_falls_back_and_says_why(url):
     with Client(rdma_devices=["none"]) as client:
         assert client.get_into(url, bytearray(len(DATA))) == len(DATA)
         stats = client.stats()
-    assert stats["transports"]["http"]["received_bytes"] == len(DATA)
+    assert stats["transports"]["direct"]["received_bytes"] == len(DATA)
     assert sorted(stats["unavailable"]) == ["shm", "tcp", "verbs"] and all(stats["unavailable"].values())
 
 

@@ -4,6 +4,7 @@
 //! so that the network is the only bottleneck.
 
 pub mod client;
+pub mod direct;
 mod stub;
 
 use bytes::Bytes;

@@ -126,6 +126,9 @@ impl Slots for InterceptedSlots {
             }
         })
     }
+    fn mesh(&self) -> Option<&Mesh> {
+        Some(&self.mesh)
+    }
     fn send(&self, slot: SlotId, request: Request) {
         self.mesh.send(slot, request);
     }

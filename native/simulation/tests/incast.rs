@@ -2,6 +2,7 @@
 
 use openlake_drive::mutation::{Mutation, switch_on};
 use openlake_simulation::incast::client::{ClientIncast, ClientOutcome};
+use openlake_simulation::incast::direct::read_shards;
 use openlake_simulation::incast::{Incast, Load, Outcome, Pacing, percentile};
 
 fn run(load: Load, pacing: Pacing) -> Outcome {
@@ -92,4 +93,11 @@ fn with_credit_128_senders_fill_the_port_of_a_client_without_loss() {
 #[test]
 fn without_credit_they_overflow_it() {
     assert!(read_into_client(None).port.losses > 0);
+}
+
+#[test]
+fn a_client_that_paces_its_shard_requests_loses_less_at_its_port() {
+    let [(unpaced, lossy), (paced, port)] = [false, true].map(|is_paced| read_shards(1, 8 << 30, is_paced));
+    println!("unpaced {unpaced:.2} {lossy:?}, paced {paced:.2} {port:?}");
+    assert!(port.losses * 4 < lossy.losses && paced >= unpaced);
 }

@@ -7,6 +7,8 @@ import type { ClusterNetwork } from '../service.ts';
 
 /** Below it, a request may reach a node of the previous release, which has neither batches nor cache buckets. */
 const EXTENSIONS_CLUSTER_VERSION = 3;
+/** Below it, a node may hold shards without serving them to clients. */
+const DIRECT_CLUSTER_VERSION = 4;
 const WILDCARD_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
 
 type NodeEndpoint = { readonly name: string; readonly endpoint: string };
@@ -24,6 +26,9 @@ export const describeEndpoints = {
     // A served folder has no drives to cache on.
     const features = ['batch', 'exists', ...(config === undefined ? [] : ['cache'])];
     const clusterVersion = await service.primitives.clusterVersion();
+    if (config !== undefined && clusterVersion >= DIRECT_CLUSTER_VERSION) {
+      features.push('etag', ...(servesOnMemberAddress(config) ? ['direct'] : []));
+    }
     const description = {
       product: 'openlake',
       // The root user's canonical ID is that of the cluster.

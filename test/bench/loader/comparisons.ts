@@ -107,7 +107,7 @@ async function largeGet(settings: Settings): Promise<readonly Comparison[]> {
   const store = stack.use(await startOpenLake(settings.folder, FOUR_NODES));
   await prepare(settings, store, 'fill_model');
   const over = (transport: string): Entrant => ({ name: `OpenLake (${transport})`, library: 'openlake', transport, store });
-  const entrants = [over('tcp'), over('http')];
+  const entrants = ['direct', 'http', 'tcp'].map(over);
   if (settings.withMinio) {
     const minio = stack.use(await startMinio(settings.folder, FOUR_NODES));
     await prepare(settings, minio, 'fill_model');

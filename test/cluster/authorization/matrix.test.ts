@@ -158,7 +158,7 @@ async function checkSpellings(scenario: Scenario, caller: Caller, dice: Dice): P
   return mismatches;
 }
 
-/** Requests that do the work of others: batch deletes, forms, multipart uploads and log delivery. */
+/** Requests that do the work of others: batch deletes, direct reads, forms, multipart uploads and log delivery. */
 async function checkIndirectForms(
   { bucket: { name: bucket }, policies }: Scenario,
   caller: Caller,
@@ -177,6 +177,11 @@ async function checkIndirectForms(
     const [, result = `${status} ${body}`] = new RegExp(`<(Deleted|Error)><Key>${RegExp.escape(single.key)}<`).exec(body.toString()) ?? [];
     const decision = result === 'Error' || status === 403 ? 'denied' : result.replace('Deleted', 'allowed');
     pairs.push([`DeleteObjects of ${JSON.stringify(single)}`, decision, await send(single)]);
+  }
+
+  for (const key of [OBJECT, SOURCE]) {
+    const direct = await send({ method: 'GET', bucket, key, headers: { 'x-openlake-direct': '1' } });
+    pairs.push([`a direct read of ${key}`, direct, await send({ method: 'GET', bucket, key })]);
   }
 
   for (const key of [UPLOADED, 'secret/new']) {

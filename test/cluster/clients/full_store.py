@@ -78,7 +78,6 @@ def fill():
     iam.add_user_to_group(GroupName="jobs", UserName="job")
     key = iam.create_access_key(UserName="job")["AccessKey"]
     s3.put_object(Bucket="filler", Key="credentials", Body=f"{key['AccessKeyId']} {key['SecretAccessKey']}")
-    top_up()
 
 
 def revoke():

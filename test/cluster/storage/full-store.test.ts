@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import type { HealView } from '../../../node/admin/schemas.ts';
 import { makeMasterKey } from '../../../node/config/master-keys.ts';
 import { pythonFolder } from '../../provision/python-clients.mjs';
+import { waitUntil } from '../../support/wait.ts';
 import { runProgram } from '../cluster.ts';
 import { type FourNodes, fourNodes } from '../four-nodes.ts';
 
@@ -18,6 +20,12 @@ async function step(name: string): Promise<void> {
 before(async () => {
   cluster = await fourNodes({ encryption: { keys: [makeMasterKey('first')] } }, { capacityBytes: 128 * 2 ** 20 });
   await step('fill');
+  // A slow drive may have missed a large shard. Once it is full it cannot heal that, and with a node down the key would lack a quorum.
+  await waitUntil('every drive to have every shard', async () => {
+    const views = (await Promise.all(cluster.nodes.map((node) => node.admin('/v1/heal')))) as readonly HealView[];
+    return views.every(({ fullyRedundant, hintsHeld }) => fullyRedundant && hintsHeld === 0);
+  });
+  await step('top_up');
 });
 after(() => cluster?.[Symbol.asyncDispose]());
 

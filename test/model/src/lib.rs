@@ -10,6 +10,7 @@ pub mod cache;
 pub mod config;
 pub mod coordinator;
 pub mod decodable;
+pub mod direct_write;
 pub mod drive;
 pub mod evaluate;
 pub mod explore;

@@ -63,3 +63,9 @@ test('a node that serves S3 on a separate network returns only the endpoint of t
 test('batches are not announced during an upgrade from the previous release', async () => {
   assert.deepEqual((await describe({}, { version: 2 })).features, []);
 });
+
+test('direct transfers are announced once all nodes serve them, at addresses that clients know', async () => {
+  assert.deepEqual((await describe({}, { version: 4 })).features.slice(3), ['etag', 'direct']);
+  const separate = { listen: { ...NETWORK.listen, s3: '192.0.2.1:9000' } };
+  assert.deepEqual((await describe(separate, { version: 4 })).features.slice(3), ['etag']);
+});

@@ -113,7 +113,14 @@ impl Contents {
         }
         let range = version.blocks_for(first, count);
         match self.blocks_in_memory(version, &range) {
-            Some(blocks) => Progress::Answered(self.hit(key, version, Some(shard(version, range.start, blocks)), true)),
+            Some(blocks) => {
+                // The blocks are asked for later, by write id.
+                let is_from_memory = !range.is_empty() || self.blocks_in_memory(version, &(0..1)).is_some();
+                if !is_from_memory {
+                    self.hot.note_miss(version);
+                }
+                Progress::Answered(self.hit(key, version, Some(shard(version, range.start, blocks)), is_from_memory))
+            }
             None => Progress::OnDevice(row, range),
         }
     }

@@ -3,9 +3,10 @@
 use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::handoff::gate::{PageRequest, omitting};
-use crate::protocol::{Answer, Request, Route, Want};
+use crate::protocol::{Answer, ClientRequest, Key, MAX_READ_NAMES, Request, Route, Space, Want};
 use crate::queries::copy::HeldBlocks;
-use futures_util::future::LocalBoxFuture;
+use bytes::Bytes;
+use futures_util::future::{LocalBoxFuture, join_all, ready};
 
 impl Drive {
     /// Answers a read or a commit mark at once, if memory holds all that it needs.
@@ -72,6 +73,24 @@ impl Drive {
         }
         self.answer(route, request)
     }
+    /// Serves a client that has a grant.
+    pub fn serve_client(&self, route: Route, request: ClientRequest) -> LocalBoxFuture<'static, Answer> {
+        match request {
+            ClientRequest::Read(request) => self.handle_routed(route, *request),
+            ClientRequest::Supply { write_id, offset, bytes } => {
+                let intakes = self.parts().intakes.clone();
+                let Some(part) = intakes.admit(write_id, offset, &bytes) else {
+                    return Box::pin(ready(Answer::NotStaged));
+                };
+                let (staging, length) = (self.answer(route, Request::Stage(part)), bytes.len() as u64);
+                Box::pin(async move {
+                    let answer = staging.await;
+                    intakes.note_staged(write_id, length, &answer);
+                    answer
+                })
+            }
+        }
+    }
     /// The same under the drive's own placement epoch, and without a seal.
     pub fn handle(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
         self.handle_routed(OWN_ROUTE, request)
@@ -79,6 +98,25 @@ impl Drive {
     /// The same for a request of the drive's healer, whose reads of parts do not count as clients'.
     pub fn handle_own(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
         self.answer(OWN_ROUTE, request)
+    }
+    /// Each key passes the gate before and after its read, as that of a `Read` does.
+    async fn read_many(&self, route: Route, bucket: u64, names: Vec<Bytes>) -> Answer {
+        if names.len() > MAX_READ_NAMES {
+            return Answer::Failed(format!("the request names {} keys: expected at most {MAX_READ_NAMES}", names.len()));
+        }
+        let parts = self.parts();
+        parts.health.counters.requests.add(names.len() as u64);
+        let reads = names.into_iter().map(|name| async move {
+            let key = Key::new(bucket, Space::Object, name);
+            let is_readable = || parts.handoff.why_unreadable(route, &key).is_none();
+            let found = if is_readable() {
+                parts.queries.read_small(&key).await
+            } else {
+                None
+            };
+            found.filter(|_| is_readable())
+        });
+        Answer::States(join_all(reads).await)
     }
     fn answer(&self, route: Route, request: Request) -> LocalBoxFuture<'static, Answer> {
         let drive = self.clone();
@@ -141,7 +179,13 @@ impl Drive {
                     source,
                     source_write_id,
                 } => Box::pin(queries.stage_share(key, write_id, (source, source_write_id))).await,
+                Request::OpenIntake(shard) => match parts.health.failure() {
+                    Some(text) => Answer::Failed(text),
+                    None => parts.intakes.open(*shard),
+                },
+                Request::CloseIntake { write_id } => parts.intakes.close(write_id),
                 Request::Unstage { write_id } => {
+                    parts.intakes.forget(write_id);
                     parts.volume.unstage(write_id);
                     parts.cache.unstage(write_id);
                     Answer::Nothing
@@ -171,6 +215,7 @@ impl Drive {
                     let moved = handoff.moved_names((bucket, space));
                     Box::pin(queries.heal_scan((bucket, space), from, limit, barrier, omitting(&moved))).await
                 }
+                Request::ReadMany { bucket, names } => Box::pin(drive.read_many(route, bucket, names)).await,
                 Request::InlineShards { names } => Box::pin(queries.inline_shards(names)).await,
                 Request::Digest { bucket, space, from, to } => {
                     let moved = handoff.moved_names((bucket, space));

@@ -77,6 +77,7 @@ impl Handoff {
             Request::Stage(StagePart { key, .. }) | Request::StageCopy { key, .. } | Request::StageShare { key, .. } => {
                 self.why_unavailable(route, key, true)
             }
+            Request::OpenIntake(shard) => self.why_unavailable(route, &shard.key, true),
             Request::NextSpace { .. } => self.why_unsealed(route),
             Request::HealScan { .. } | Request::Digest { .. } => self.is_unknown().then(unknown),
             _ => None,

@@ -53,7 +53,7 @@ impl Parts {
             blocks: parts.blocks as u64,
             cache: cache as u64,
             log: self.log.borrow().memory_bytes() as u64,
-            staging: self.volume.staged_bytes() as u64,
+            staging: (self.volume.staged_bytes() + self.intakes.memory_bytes()) as u64,
             backlog: (waiting * ITEM_BYTES) as u64,
         }
     }

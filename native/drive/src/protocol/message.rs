@@ -4,6 +4,7 @@ use crate::protocol::ballot::{Ballot, WriteId};
 use crate::protocol::cache::CacheUsage;
 use crate::protocol::chunk::{Block, Chunk};
 use crate::protocol::handoff::{Cursors, HandoffState, HandoffStatus};
+use crate::protocol::intake::{ExpectedShard, ShardDigests};
 use crate::protocol::key::{Key, Space};
 use crate::protocol::key_state::KeyState;
 use crate::protocol::record::Record;
@@ -46,6 +47,10 @@ pub struct StagePart {
 
 /// The most shards in one `InlineShards` request.
 pub const MAX_INLINE_SHARDS: usize = 64;
+/// The most names in one `ReadMany` request.
+pub const MAX_READ_NAMES: usize = 64;
+/// The largest payload that `ReadMany` returns a shard of.
+pub const SMALL_PAYLOAD_BYTES: u64 = 16 << 10;
 
 /// A request to one drive.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +83,12 @@ pub enum Request {
         write_id: WriteId,
         source: Key,
         source_write_id: WriteId,
+    },
+    /// Lets a client supply a shard, once and in order.
+    OpenIntake(Box<ExpectedShard>),
+    /// Ends that, and asks for the digests. The shard stays staged if it is complete.
+    CloseIntake {
+        write_id: WriteId,
     },
     /// Frees staged bytes that no accept will follow.
     Unstage {
@@ -142,6 +153,11 @@ pub enum Request {
     InlineShards {
         names: Vec<ShardName>,
     },
+    /// A `Read` with blocks of each of up to [`MAX_READ_NAMES`] objects.
+    ReadMany {
+        bucket: u64,
+        names: Vec<Bytes>,
+    },
     /// A digest over (key, newest committed ballot) of the names `from..=to` of one space; no `to`: to its end.
     Digest {
         bucket: u64,
@@ -203,12 +219,15 @@ pub enum Answer {
         state: KeyState,
         shard: Option<ShardBytes>,
     },
+    /// What `State` has, in the order of the names. `None`: the key needs a `Read` of its own.
+    States(Vec<Option<(KeyState, Option<ShardBytes>)>>),
     Blocks(ShardBytes),
     /// In the order of the request. `None`: the shard is not held, not inline, or damaged.
     InlineShards(Vec<Option<Block>>),
     Staged {
         min_ballot: Ballot,
     },
+    Supplied(Box<ShardDigests>),
     Promise(KeyState),
     Ack,
     Refuse {
@@ -309,9 +328,11 @@ impl Answer {
             | Answer::Redirect(_)
             | Answer::Sealed => true,
             Answer::State { .. }
+            | Answer::States(_)
             | Answer::Blocks(_)
             | Answer::InlineShards(_)
             | Answer::Staged { .. }
+            | Answer::Supplied(_)
             | Answer::Promise(_)
             | Answer::Ack
             | Answer::Refuse { .. }

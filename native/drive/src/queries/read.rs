@@ -1,11 +1,13 @@
 //! Reading one key: what the drive knows of it, and blocks of a version.
 
 use crate::format::{PAGE_BYTES, Place};
-use crate::protocol::{Answer, Key, KeyState, Kind, MAX_INLINE_SHARDS, ShardBytes, ShardName, Want, WriteId};
+use crate::protocol::{Answer, Key, KeyState, Kind, MAX_INLINE_SHARDS, SMALL_PAYLOAD_BYTES, ShardBytes, ShardName, Want, WriteId};
 use crate::queries::Queries;
 use crate::versions::Entry;
 use futures_util::future::join_all;
 use std::rc::Rc;
+
+const SMALL_STATE_BYTES: usize = 8 << 10;
 
 /// Whether a read that wants blocks gets those of this version.
 fn comes_with_head(entry: &Entry) -> bool {
@@ -56,6 +58,31 @@ impl Queries {
             _ => None,
         };
         Answer::State { state, shard }
+    }
+    /// [`Queries::read`] with blocks, if the key has a small object and its state is short: the states of many keys share a frame.
+    pub async fn read_small(&self, key: &Key) -> Option<(KeyState, Option<ShardBytes>)> {
+        let (state, newest) = match self.look_up(key) {
+            Some(found) => found,
+            None => {
+                Box::pin(self.index.load(key)).await.ok()?;
+                self.look_up(key)?
+            }
+        };
+        let entry = newest.filter(|entry| comes_with_head(entry) && entry.extents.is_none())?;
+        let state_bytes: usize = state.records.iter().map(|head| size_of_val(head) + head.metadata.len()).sum();
+        if entry.head.payload_size > SMALL_PAYLOAD_BYTES || state_bytes > SMALL_STATE_BYTES {
+            return None;
+        }
+        let write_id = entry.head.write_id;
+        let shard = match self.reader.cached_blocks(&entry) {
+            Some(blocks) => ShardBytes {
+                write_id,
+                first: 0,
+                blocks,
+            },
+            None => Box::pin(self.reader.read_blocks(&entry, 0, 1)).await,
+        };
+        Some((state, Some(shard)))
     }
     /// A key's state according to memory.
     fn look_up(&self, key: &Key) -> Option<(KeyState, Option<Rc<Entry>>)> {

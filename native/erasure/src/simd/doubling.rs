@@ -11,57 +11,46 @@
 //! doubling of many bytes at once is by Anvin, "The mathematics of RAID-6", 2004.
 
 use crate::galois::POLYNOMIAL;
-use crate::matrix::{MAX_SHARDS, Row};
+use crate::matrix::Row;
 
-/// Bytes whose sum is in registers: four of AVX2, eight of SSE2 or NEON.
-const STEP_BYTES: usize = 128;
 /// Bits of a coefficient.
 const BITS: usize = 8;
 
-/// The bytes of one step of one shard.
-type Step = [u8; STEP_BYTES];
-
 /// Which inputs are added between the doublings of one output.
-struct Plan {
+struct Plan<'a> {
     /// Inputs with bit 7, then those with bit 6, down to bit 0.
-    inputs: [u8; BITS * MAX_SHARDS],
+    inputs: Vec<&'a [u8]>,
     /// Where the inputs of the n-th highest bit end in `inputs`.
-    ends: [u16; BITS],
+    ends: [usize; BITS],
 }
 
-impl Plan {
-    fn new(row: &Row, inputs: usize) -> Plan {
-        let mut plan = Plan {
-            inputs: [0; BITS * MAX_SHARDS],
-            ends: [0; BITS],
-        };
-        let mut end = 0;
-        for (bit, plan_end) in (0..BITS).rev().zip(&mut plan.ends) {
-            for (input, coefficient) in (0..).zip(row.iter().take(inputs)) {
-                if coefficient >> bit & 1 == 1 {
-                    plan.inputs[usize::from(end)] = input;
-                    end += 1;
-                }
-            }
-            *plan_end = end;
-        }
-        plan
+impl<'a> Plan<'a> {
+    fn new(row: &Row, all: &[&'a [u8]]) -> Plan<'a> {
+        let mut inputs = Vec::with_capacity(BITS * all.len());
+        let ends = std::array::from_fn(|rank| {
+            let with_bit = all
+                .iter()
+                .zip(row)
+                .filter(|(_, coefficient)| *coefficient >> (BITS - 1 - rank) & 1 == 1);
+            inputs.extend(with_bit.map(|(input, _)| *input));
+            inputs.len()
+        });
+        Plan { inputs, ends }
     }
 
-    /// The bytes of one output.
+    /// One step of the output. `step_of` returns that of an input.
     #[inline(always)]
-    fn sum(&self, steps: &[&Step; MAX_SHARDS]) -> Step {
+    fn sum<const STEP_BYTES: usize>(&self, step_of: impl Fn(&[u8]) -> [u8; STEP_BYTES]) -> [u8; STEP_BYTES] {
         let mut sum = [0; STEP_BYTES];
         let mut begin = 0;
         for end in self.ends {
             if begin > 0 {
                 double(&mut sum);
             }
-            for input in self.inputs.get(begin..usize::from(end)).unwrap_or_default() {
-                let step = steps[usize::from(*input) % MAX_SHARDS];
-                sum.iter_mut().zip(step).for_each(|(sum, byte)| *sum ^= byte);
+            for input in &self.inputs[begin..end] {
+                sum.iter_mut().zip(&step_of(input)).for_each(|(sum, byte)| *sum ^= byte);
             }
-            begin = usize::from(end);
+            begin = end;
         }
         sum
     }
@@ -69,7 +58,7 @@ impl Plan {
 
 /// Multiplies each byte by x: shifts it left, and adds the polynomial if a bit falls out. A mask selects that without a branch.
 #[inline(always)]
-fn double(step: &mut Step) {
+fn double<const STEP_BYTES: usize>(step: &mut [u8; STEP_BYTES]) {
     for byte in step {
         let mask = if byte.cast_signed() < 0 { 0xff } else { 0 };
         *byte = (*byte << 1) ^ (mask & POLYNOMIAL);
@@ -78,39 +67,41 @@ fn double(step: &mut Step) {
 
 /// See `simd`. With instructions that every CPU of this architecture has (SSE2, NEON).
 pub(super) fn multiply(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
-    multiply_steps(rows, inputs, outputs);
+    multiply_steps::<128>(rows, inputs, outputs);
 }
 
 /// The same, with registers of 32 bytes.
 #[cfg(target_arch = "x86_64")]
 #[target_feature(enable = "avx2")]
 pub(super) fn multiply_avx2(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
-    multiply_steps(rows, inputs, outputs);
+    multiply_steps::<256>(rows, inputs, outputs);
 }
 
+/// The sum of a step is in eight registers.
 #[inline(always)]
-fn multiply_steps(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
-    let plans: Vec<Plan> = rows.iter().map(|row| Plan::new(row, inputs.len())).collect();
+fn multiply_steps<const STEP_BYTES: usize>(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
+    let plans: Vec<Plan<'_>> = rows.iter().map(|row| Plan::new(row, inputs)).collect();
     let length = outputs.first().map_or(0, |output| output.len());
-    // Copies of the inputs that end inside of a step, with zeros at their end.
-    let mut extended = [[0; STEP_BYTES]; MAX_SHARDS];
-    for start in (0..length).step_by(STEP_BYTES) {
-        let mut steps = [&[0; STEP_BYTES]; MAX_SHARDS];
-        for ((step, input), extended) in steps.iter_mut().zip(inputs).zip(&mut extended) {
-            let rest = input.get(start..).unwrap_or_default();
-            *step = rest.first_chunk().unwrap_or_else(|| {
-                extended.fill(0);
-                extended.iter_mut().zip(rest).for_each(|(target, byte)| *target = *byte);
-                extended
-            });
-        }
+    let whole = inputs.iter().fold(length, |least, input| least.min(input.len())) / STEP_BYTES * STEP_BYTES;
+    for start in (0..whole).step_by(STEP_BYTES) {
         for (plan, output) in plans.iter().zip(outputs.iter_mut()) {
-            let sum = plan.sum(&steps);
-            let rest = output.get_mut(start..).unwrap_or_default();
-            match rest.first_chunk_mut::<STEP_BYTES>() {
-                Some(whole) => *whole = sum,
-                None => rest.iter_mut().zip(sum).for_each(|(target, byte)| *target = byte),
-            }
+            let sum = plan.sum::<STEP_BYTES>(|input| *input[start..].first_chunk().expect("a whole step"));
+            output[start..][..STEP_BYTES].copy_from_slice(&sum);
         }
     }
+    for start in (whole..length).step_by(STEP_BYTES) {
+        for (plan, output) in plans.iter().zip(outputs.iter_mut()) {
+            let sum = plan.sum(|input| extended::<STEP_BYTES>(input.get(start..).unwrap_or_default()));
+            let rest = output.get_mut(start..).unwrap_or_default();
+            rest.iter_mut().zip(&sum).for_each(|(target, byte)| *target = *byte);
+        }
+    }
+}
+
+/// The first step of `bytes`, with zeros behind their end.
+#[inline(always)]
+fn extended<const STEP_BYTES: usize>(bytes: &[u8]) -> [u8; STEP_BYTES] {
+    let (mut step, length) = ([0; STEP_BYTES], bytes.len().min(STEP_BYTES));
+    step[..length].copy_from_slice(&bytes[..length]);
+    step
 }

@@ -100,7 +100,10 @@ impl<'q, 'r> RequestContext<'q, 'r> {
         let (request, account) = (self.request, &settings.tables.account);
         let principal = request.caller.principal();
         match key {
-            "aws:sourceip" => client.address.map(|address| address.to_canonical().to_string()),
+            "aws:sourceip" => {
+                self.authorization.has_read_address.set(true);
+                client.address.map(|address| address.to_canonical().to_string())
+            }
             "aws:securetransport" => Some(client.is_secured.to_string()),
             "s3:tlsversion" => client.is_secured.then(|| if client.is_tls_1_2 { "1.2" } else { "1.3" }.to_owned()),
             "aws:useragent" => request.fields.get("user-agent").map(str::to_owned),

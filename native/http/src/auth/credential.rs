@@ -240,6 +240,12 @@ pub(crate) fn scope_in_header<'r>(head: &Head<'r>) -> Option<(&'r str, &'r str)>
     credential_in_header(head).map(|(_, (_, region, service))| (region, service))
 }
 
+/// Whether an `Authorization` header of version 4 lists a header among the signed ones.
+pub(crate) fn signs_in_header(authorization: &str, name: &str) -> bool {
+    let list = authorization.split([',', ' ']).find_map(|part| part.strip_prefix("SignedHeaders="));
+    list.is_some_and(|list| list.split(';').any(|signed| signed == name))
+}
+
 fn credential_in_header<'r>(head: &Head<'r>) -> Option<(&'r str, Scope<'r>)> {
     let authorization = head.header("authorization")?;
     // Fast path: nearly all clients send it first.

@@ -26,6 +26,11 @@ impl CrcEtag {
             size: 0,
         }
     }
+    /// Continues after `size` bytes with this CRC-32.
+    pub(crate) fn after(crc32: u32, size: u64) -> CrcEtag {
+        let crc32 = Crc32::after(crc32);
+        CrcEtag { crc32, size }
+    }
     pub(crate) fn of(bytes: &[u8]) -> [u8; 16] {
         let mut etag = CrcEtag::new();
         etag.update(bytes);

@@ -158,6 +158,15 @@ impl Integrity {
     pub(crate) fn set_crc64(&mut self, crc: u64) {
         self.crc64 = BodyCrc64::Delegated(Some(crc));
     }
+    /// Whether the CRC-64/NVME and the CRC-32 of the body suffice to verify it, and to compute its ETag.
+    pub(crate) fn needs_only_crcs(&self) -> bool {
+        self.crc_etag.is_some() && self.hasher.is_none() && !self.expected.needs_md5() && !self.expected.needs_sha256()
+    }
+    /// Takes these in place of the body's `size` bytes.
+    pub(crate) fn set_crcs(&mut self, crc64: u64, crc32: u32, size: u64) {
+        self.set_crc64(crc64);
+        self.crc_etag = Some(CrcEtag::after(crc32, size));
+    }
     /// Allows offloading the digests, whose backlog takes this memory.
     pub(crate) fn use_spare_memory(&mut self, memory: SpareMemory) {
         if let Some(offloader) = &mut self.offloader {

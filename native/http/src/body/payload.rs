@@ -3,6 +3,8 @@
 //! The bytes are streamed to the drives before signatures and checksums are verified. The end of the body is reported only if all are
 //! valid, and the object is not published before that.
 
+mod direct;
+
 use crate::auth::chunk_signature::ChunkSigner;
 use crate::auth::payload_hash::PayloadHash;
 use crate::body::aws_chunks::AwsChunks;
@@ -18,7 +20,9 @@ use futures_util::future::LocalBoxFuture;
 use futures_util::stream::LocalBoxStream;
 use futures_util::{FutureExt, StreamExt};
 use openlake_checksum::Algorithm;
-use openlake_object::{Body, BodyError, CustomerKey, DataKey, EtagAlgorithm, Finish, MemoryLease, Metadata, NewEncryption, SpareMemory};
+use openlake_object::{
+    Bearer, Body, BodyError, CustomerKey, DataKey, DirectBody, EtagAlgorithm, Finish, MemoryLease, Metadata, NewEncryption, SpareMemory,
+};
 use std::rc::Weak;
 use std::time::Duration;
 
@@ -49,6 +53,8 @@ pub(crate) struct Payload<'c> {
     data_key: Option<DataKey>,
     customer_key: Option<CustomerKey>,
     digests: Option<Digests>,
+    /// Set if the client can send the shards itself.
+    bearer: Option<Bearer>,
 }
 
 impl<'c> Payload<'c> {
@@ -76,6 +82,7 @@ impl<'c> Payload<'c> {
             data_key: None,
             customer_key: None,
             digests: None,
+            bearer: None,
         }
     }
 
@@ -225,11 +232,16 @@ impl<'c> Payload<'c> {
             Coding::Chunks(chunks) => chunks.trailer_value.as_deref(),
         };
         let digests = self.integrity.finish(trailer)?;
+        self.keep(digests);
+        Ok(None)
+    }
+
+    /// The body has ended, and is correct.
+    fn keep(&mut self, digests: Digests) {
         if let Some((name, value)) = &digests.checksum {
             self.metadata.pairs.push(((*name).to_owned(), value.clone()));
         }
         self.digests = Some(digests);
-        Ok(None)
     }
 }
 
@@ -251,6 +263,9 @@ impl Body for Payload<'_> {
     }
     fn next(&mut self) -> LocalBoxFuture<'_, Result<Option<Bytes>, BodyError>> {
         self.next_piece().boxed_local()
+    }
+    fn direct(&mut self) -> Option<&mut dyn DirectBody> {
+        self.can_be_direct().then_some(self)
     }
     fn note_memory_wait(&mut self, waited: Duration) {
         self.input.memory += waited;

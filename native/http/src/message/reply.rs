@@ -32,7 +32,7 @@ pub(crate) struct Reply<R> {
     pub objects: String,
     /// Whom and what a request of IAM or STS was about, for logs: a line with name and value for each.
     pub about: String,
-    /// Bytes that went into the client's memory instead of the body.
+    /// The bytes that the client gets in another way, which count in place of the body: by RDMA, or from their holders.
     pub moved_bytes: u64,
     /// For logs: the size of the object or part that was read or written, and that of the source of a copy.
     pub object_bytes: Option<u64>,
@@ -80,12 +80,12 @@ impl<R> Reply<R> {
     }
     /// How many bytes the client gets besides the head.
     pub(crate) fn body_bytes(&self) -> u64 {
-        self.moved_bytes
-            + match &self.content {
-                Content::None | Content::HeadOnly(_) => 0,
-                Content::Bytes(bytes) => bytes.len() as u64,
-                Content::Stream { length, .. } => *length,
-            }
+        match &self.content {
+            _ if self.moved_bytes > 0 => self.moved_bytes,
+            Content::None | Content::HeadOnly(_) => 0,
+            Content::Bytes(bytes) => bytes.len() as u64,
+            Content::Stream { length, .. } => *length,
+        }
     }
     /// The whole head, in the memory of `lines`, which it takes. `common`: the lines that all replies of the connection have.
     pub(crate) fn head(&mut self, common: &[u8]) -> Bytes {

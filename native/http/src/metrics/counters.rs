@@ -1,5 +1,6 @@
 //! Counters of one core's port, by kind of request.
 
+use crate::metrics::direct::DirectCounters;
 use crate::metrics::kind::RequestKind;
 use crate::metrics::latency::{Latencies, Latency};
 use crate::metrics::rdma::{RdmaCounters, RdmaMetrics};
@@ -16,6 +17,7 @@ pub struct ServerCounters {
     /// By operation. Batch and control plane operations appear after their first request.
     pub latencies: Vec<(String, Latency)>,
     pub rdma: RdmaCounters,
+    pub direct: DirectCounters,
 }
 
 /// One finished request.
@@ -49,6 +51,7 @@ pub(crate) struct Counters {
     rows: RefCell<[[u64; 5]; RequestKind::ALL.len()]>,
     latencies: Latencies,
     pub rdma: RdmaMetrics,
+    pub direct: RefCell<DirectCounters>,
 }
 
 impl Counters {
@@ -87,6 +90,7 @@ impl Counters {
             operations,
             latencies: self.latencies.snapshot(),
             rdma: self.rdma.snapshot(),
+            direct: *self.direct.borrow(),
         }
     }
 }

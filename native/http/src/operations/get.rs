@@ -3,15 +3,16 @@
 use crate::access::object::{authorize_read, needs_screening, screen_read};
 use crate::errors::Failure;
 use crate::message::reply::{Content, Reply};
-use crate::objects::Objects;
+use crate::objects::{ObjectReader, Objects};
 use crate::operations::get_part::{get_part, head_part};
 use crate::operations::lifecycle_headers::with_expiration;
-use crate::operations::object_reply::{evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body};
+use crate::operations::object_reply::{evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body, with_maps};
 use crate::request::Request;
 use crate::request::conditions::{self, Outcome};
 use crate::request::encryption;
 use crate::request::range;
 use crate::state::ServerState;
+use crate::transport::stream::Client;
 use bytes::Bytes;
 use openlake_object::{BucketView, ObjectInfo, Purpose, Range, StoreError};
 
@@ -20,8 +21,10 @@ pub(crate) fn get_object<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
     part: Option<u16>,
+    client: Client,
 ) -> impl Future<Output = Result<Reply<O::Reader>, Failure>> {
-    get_object_by(state, request, part, Purpose::Reply)
+    let purpose = if part.is_none() { request.read_purpose() } else { Purpose::Reply };
+    get_object_by(state, request, part, (purpose, client))
 }
 
 /// GetObject, with the body opened for this purpose.
@@ -29,7 +32,7 @@ pub(crate) async fn get_object_by<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
     part: Option<u16>,
-    purpose: Purpose,
+    (purpose, client): (Purpose, Client),
 ) -> Result<Reply<O::Reader>, Failure> {
     let customer = encryption::key_to_read(&request.fields)?;
     let (bucket, key) = request.object(&state.objects).await?;
@@ -56,7 +59,10 @@ pub(crate) async fn get_object_by<O: Objects>(
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
     let reply = object_head(request, bucket, &info, range.map(|_| (first, length)))?;
     let reply = with_expiration(state, request, &info, reply).await;
-    with_body(bucket, purpose, reply, reader, length).await
+    match reader.shard_maps(request.bearer(client)) {
+        Some(maps) => Ok(with_maps(reply, &maps, length)),
+        None => with_body(bucket, purpose, reply, reader, length).await,
+    }
 }
 
 /// HeadObject: what GetObject would answer, without the body.

@@ -12,6 +12,7 @@ use crate::request::RDMA_TOKEN;
 use crate::request::conditions::{self, Outcome};
 use crate::request::{Request, attributes, encryption, version_id};
 use bytes::Bytes;
+use openlake_direct::ShardMap;
 use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, Purpose, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
 
 /// Names the version that a reply is about.
@@ -49,6 +50,20 @@ pub(crate) async fn with_body<R: ObjectReader>(
     };
     reply.content = Content::Stream { first, reader, length };
     Ok(reply)
+}
+
+/// The lines that stand for the bytes of a direct read.
+pub(crate) fn map_lines(maps: &[ShardMap]) -> Bytes {
+    maps.iter().map(|map| format!("{map}\n")).collect::<String>().into()
+}
+
+/// The reply with shard maps in place of `length` bytes.
+pub(crate) fn with_maps<R>(mut reply: Reply<R>, maps: &[ShardMap], length: u64) -> Reply<R> {
+    reply.number_header(openlake_direct::LENGTH_HEADER, length);
+    // The object's own Cache-Control must not apply to grants.
+    reply.header("cache-control", "no-store");
+    reply.moved_bytes = length;
+    reply.with(Content::Bytes(map_lines(maps)))
 }
 
 /// Evaluates conditional headers: returns a 304 reply, a 412 failure, or `None` if the object is to be sent.

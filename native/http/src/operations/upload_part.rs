@@ -22,7 +22,11 @@ pub(crate) async fn upload_part<'c, O: Objects>(
     let mut payload = body.await?;
     let (bucket, key) = request.object(&state.objects).await?;
     let name = request.address.bucket.as_deref().unwrap_or_default();
-    payload.use_part_etag(state.objects.etag_of_new(name, customer.is_some()).await?);
+    let wants_crc64 = request.wants_crc64_etag()? || customer.is_some();
+    payload.use_part_etag(state.objects.etag_of_new(name, wants_crc64).await?);
+    if request.offers_direct() {
+        payload.allow_direct(request.bearer(payload.client()));
+    }
     payload.bring_key(customer);
     let info = state
         .objects

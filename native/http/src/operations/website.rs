@@ -9,7 +9,7 @@ use crate::message::uri::{Address, check_key, split_target};
 use crate::metrics::kind::RequestKind;
 use crate::objects::Objects;
 use crate::operations::error_page::error_page;
-use crate::operations::get::{get_object, head_object};
+use crate::operations::get::{get_object_by, head_object};
 use crate::request::Request;
 use crate::request::attributes::REDIRECT;
 use crate::request::website::{Redirect, Visit, Website};
@@ -17,7 +17,7 @@ use crate::state::ServerState;
 use crate::state::settings::Settings;
 use crate::transport::stream::Client;
 use bytes::Bytes;
-use openlake_object::StoreError;
+use openlake_object::{Purpose, StoreError};
 
 /// The configuration of a bucket that is a website.
 const SETTING: &str = "website";
@@ -96,7 +96,7 @@ impl Visitor<'_> {
             })?;
         let reply = match self.head.method {
             "HEAD" => head_object(state, &request, None).await,
-            _ => get_object(state, &request, None).await,
+            _ => get_object_by(state, &request, None, (Purpose::Reply, self.client)).await,
         };
         let reply = reply.map_err(|failure| match failure.code {
             code::NoSuchKey => failure.with_element("Key", key.to_owned()),

@@ -4,7 +4,7 @@ use crate::errors::{Failure, code};
 use crate::message::encoding::base64;
 use crate::message::reply::Reply;
 use crate::objects::{ObjectReader, Objects};
-use crate::operations::get::{get_object, get_object_by};
+use crate::operations::get::get_object_by;
 use crate::rdma::negotiate::{Accepted, MOVED, Proposal, REPLY, negotiate, refusal, token_of};
 use crate::rdma::pieces::Pieces;
 use crate::request::Request;
@@ -40,12 +40,12 @@ pub(crate) async fn download<O: Objects>(
     let token = token_of(request)?;
     let reason = match negotiate(state, request, input, token).await? {
         Proposal::Declined(reason) => reason,
-        Proposal::Accepted(accepted) => match get_into(state, request, &accepted, part).await? {
+        Proposal::Accepted(accepted) => match get_into(state, request, (&accepted, input), part).await? {
             Ok(reply) => return Ok(reply),
             Err(reason) => reason,
         },
     };
-    let mut reply = get_object(state, request, part).await?;
+    let mut reply = get_object_by(state, request, part, (Purpose::Reply, input.client())).await?;
     if matches!(reply.status, 200 | 206) {
         for (name, value) in refusal(token) {
             reply.header(name, value);
@@ -59,13 +59,13 @@ pub(crate) async fn download<O: Objects>(
 async fn get_into<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    accepted: &Accepted,
+    (accepted, input): (&Accepted, &Input),
     part: Option<u16>,
 ) -> Result<Result<Reply<O::Reader>, String>, Failure> {
     let (began, mut attempts) = (state.runtime.now(), 0);
     loop {
         attempts += 1;
-        let mut reply = get_object_by(state, request, part, Purpose::Region).await?;
+        let mut reply = get_object_by(state, request, part, (Purpose::Region, input.client())).await?;
         if !matches!(reply.status, 200 | 206) {
             return Ok(Ok(reply));
         }

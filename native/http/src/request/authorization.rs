@@ -5,6 +5,7 @@ use crate::state::bucket_policies::BucketPolicies;
 use crate::state::settings::Settings;
 use crate::transport::stream::Client;
 use openlake_io::Runtime;
+use std::cell::Cell;
 use std::rc::Rc;
 
 pub(crate) struct Authorization {
@@ -16,6 +17,8 @@ pub(crate) struct Authorization {
     pub policies: Option<Rc<BucketPolicies>>,
     /// A condition depends on the object's tags or on the request's body, so the operation evaluates the policies again with what it reads.
     pub is_provisional: bool,
+    /// A condition has read the client's address.
+    pub has_read_address: Cell<bool>,
 }
 
 impl Authorization {
@@ -26,6 +29,7 @@ impl Authorization {
             settings: state.settings(),
             policies,
             is_provisional: false,
+            has_read_address: Cell::new(false),
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Accepts connections. At the core's limit, a new connection evicts the one that has been idle longest. If all are busy, it gets a 503.
 
 use crate::objects::Objects;
-use crate::server::connection::serve;
+use crate::server::connection::{resume, serve};
+use crate::server::handover::adopt_with;
 use crate::state::ServerState;
 use openlake_io::{Instant, Listener, Socket};
 use std::rc::Rc;
@@ -43,11 +44,25 @@ async fn accept<O: Objects>(state: Rc<ServerState<O>>, listener: Listener) {
 
 /// Serves a new connection.
 fn admit<O: Objects>(state: &Rc<ServerState<O>>, socket: Socket) {
-    state.counters.connections.update(|count| count + 1);
     state.counters.connections_total.update(|count| count + 1);
-    let served = state.clone();
+    spawn_counted(state, serve(state.clone(), socket));
+}
+
+/// Serves the connections that other cores hand to this one.
+pub(crate) fn adopt_handovers<O: Objects>(state: &Rc<ServerState<O>>) {
+    let state = Rc::downgrade(state);
+    adopt_with(Box::new(move |stream, held| {
+        if let Some(state) = state.upgrade().filter(|state| state.is_in_use()) {
+            spawn_counted(&state, resume(state.clone(), stream, held));
+        }
+    }));
+}
+
+fn spawn_counted<O: Objects>(state: &Rc<ServerState<O>>, connection: impl Future<Output = ()> + 'static) {
+    state.counters.connections.update(|count| count + 1);
+    let (served, connection) = (state.clone(), Box::pin(connection));
     state.runtime.spawn(async move {
-        serve(served.clone(), socket).await;
+        connection.await;
         served.counters.connections.update(|count| count.saturating_sub(1));
     });
 }

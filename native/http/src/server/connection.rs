@@ -1,62 +1,31 @@
-//! One connection: its requests are read, answered and counted, one after the other.
+//! One connection: its requests are read and answered one after the other, until it ends or moves to another core.
 
-use crate::auth::credential::is_query;
-use crate::errors::{Failure, code, no_effect};
-use crate::message::head::{Head, decode_latin1};
-use crate::message::reply::Reply;
-use crate::metrics::counters::Sample;
-use crate::metrics::kind::RequestKind;
-use crate::metrics::slow::Times;
 use crate::objects::Objects;
-use crate::operations::batch::get_objects::Batch;
-use crate::operations::console_origin::{console_origin, console_preflight, expose_to_console};
-use crate::operations::error_page::error_page;
-use crate::operations::query_refusal::query_refusal;
-use crate::rdma::queue_pairs::Step;
-use crate::request::RDMA_TOKEN;
-use crate::server::dispatch::operate;
-use crate::server::plain::ask_for_tls;
-use crate::server::probe;
-use crate::server::request_log::RequestLog;
+use crate::server::exchange::{LINGER_HEAD, Next, refuse_head, serve_request};
+use crate::server::handover::hand_over;
+use crate::server::shard_exchange::serve_shard;
 use crate::state::ServerState;
-use crate::state::settings::{Settings, failure_reply};
-use crate::tls::ClientTls;
 use crate::transport::input::{HeadEnd, Input};
 use crate::transport::opening::{HeadTimeouts, open};
-use crate::transport::output::{Output, SendError};
+use crate::transport::output::Output;
 use crate::transport::read_buffer::ReadBuffer;
 use crate::transport::stream::Stream;
+use crate::transport::timer::Timer;
 use bytes::Bytes;
-use openlake_io::{Socket, WRITE_BEHIND_BYTES};
-use smallvec::SmallVec;
+use openlake_io::Socket;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// If this much or less is left of a body that is not needed, it is read to keep the connection. For more, a new connection is cheaper.
-const DRAIN_BYTES: u64 = 1024 * 1024;
-/// How long a client has to read the last reply and close the connection. Meanwhile it may still be sending a body, or a malformed head.
-const LINGER: Duration = Duration::from_secs(2);
-const LINGER_HEAD: Duration = Duration::from_millis(200);
 /// The number of connections beyond the limit that still get a 503 or the answer to a probe. One more closes the oldest. Probes send their
 /// request immediately, so they are answered before that.
 const EXCESS_CONNECTIONS: usize = 64;
 /// How long such a connection may take to send a request.
 const EXCESS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What happens to a connection after a reply.
-enum Next {
-    /// The next request is read.
-    Request,
-    /// It is closed at once.
-    Close,
-    /// It is closed when the client has taken the reply, after this time at the latest.
-    Linger(Duration),
-}
-
 /// Serves a connection to its end.
 pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket) {
     let timer = state.timers.add();
-    let mut excess = !state.give_place(&timer);
+    let excess = !state.give_place(&timer);
     if excess {
         state.excess.join(&timer, EXCESS_CONNECTIONS);
     }
@@ -68,6 +37,16 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
     let Some((stream, held)) = opened else {
         return socket.shutdown();
     };
+    drop(socket);
+    serve_stream(&state, (stream, held), timer, excess).await;
+}
+
+/// Serves a connection that another core has handed over. `held` begins with the request that it could not serve.
+pub(crate) async fn resume<O: Objects>(state: Rc<ServerState<O>>, stream: Stream, held: ReadBuffer) {
+    serve_stream(&state, (stream, held), state.timers.add(), false).await;
+}
+
+async fn serve_stream<O: Objects>(state: &ServerState<O>, (stream, held): (Stream, ReadBuffer), timer: Rc<Timer>, mut excess: bool) {
     let mut input = Input::new(state.runtime.clone(), stream.clone(), timer.clone(), held);
     let output = Output::new(state.runtime.clone(), stream, timer.clone());
     let mut head = Vec::with_capacity(1024);
@@ -75,12 +54,12 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
         timer
             .body_timeout
             .set(Duration::from_millis(state.settings().tables.limits.body_timeout_ms.into()));
-        let HeadTimeouts { idle, arrival } = head_timeouts(&state, excess);
+        let HeadTimeouts { idle, arrival } = head_timeouts(state, excess);
         let arrived = input.read_head(&mut head, idle, arrival).await;
         // Another connection may have become idle, or this one may have just been evicted.
         excess = arrived.is_ok() && !state.give_place(&timer);
-        let next = match arrived {
-            Ok(()) => serve_request(&state, &mut input, &output, &mut head, excess).await,
+        let mut next = match arrived {
+            Ok(()) => serve_request(state, &mut input, &output, &mut head, excess).await,
             Err(HeadEnd::Quiet) => {
                 output.flush().await;
                 input.end_session().await;
@@ -94,18 +73,31 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
                     .await;
                 Next::Linger(LINGER_HEAD)
             }
-            Err(HeadEnd::Bad(error)) => refuse_head(&state, &output, error.into()).await,
+            Err(HeadEnd::Bad(error)) => refuse_head(state, &output, error.into()).await,
         };
+        if matches!(next, Next::Shard) {
+            next = match Box::pin(serve_shard(state, (&mut input, &output), &mut head, excess)).await {
+                Ok(next) => next,
+                Err(core) => {
+                    output.flush().await;
+                    drop(output);
+                    let (stream, mut held) = input.into_stream();
+                    held.give_back(&head);
+                    state.counters.direct.borrow_mut().handovers += 1;
+                    return Box::pin(hand_over(&core, stream, held)).await;
+                }
+            };
+        }
         match next {
             Next::Request => {}
             Next::Linger(time) => {
                 input.linger(time).await;
                 break;
             }
-            Next::Close => break,
+            Next::Close | Next::Shard => break,
         }
     }
-    socket.shutdown();
+    output.stream().socket().shutdown();
 }
 
 /// The timeouts for a request's head. `excess` means that the connection is beyond the limit.
@@ -117,164 +109,4 @@ fn head_timeouts<O>(state: &ServerState<O>, excess: bool) -> HeadTimeouts {
         idle: most.min(Duration::from_millis(limits.idle_timeout_ms.into())),
         arrival: most.min(Duration::from_millis(limits.head_timeout_ms.into())),
     }
-}
-
-/// Answers a malformed head and closes the connection, as it is unknown where the next request begins.
-async fn refuse_head<O: Objects>(state: &ServerState<O>, output: &Output, failure: Failure) -> Next {
-    let settings = state.settings();
-    let id = state.new_request_id();
-    let id = id.as_str();
-    let reply: Reply<O::Reader> = failure_reply(&settings, &failure, "", id, false);
-    state.counters.count(&Sample {
-        kind: RequestKind::Refused,
-        operation: String::new(),
-        status: reply.status,
-        request_bytes: 0,
-        response_bytes: reply.body_bytes(),
-        times: Times::default(),
-        is_slow: false,
-    });
-    let _ = output.send(reply, &common_lines(state, id, true)).await;
-    Next::Linger(LINGER_HEAD)
-}
-
-/// Answers one request, whose head is `bytes`.
-async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, output: &Output, bytes: &mut Vec<u8>, excess: bool) -> Next {
-    let started = state.runtime.now();
-    let settings = state.settings();
-    decode_latin1(bytes);
-    let head = match Head::parse(bytes) {
-        Ok(head) => head,
-        Err(error) => return refuse_head(state, output, error.into()).await,
-    };
-    let id = state.new_request_id();
-    let id = id.as_str();
-    let mut log = RequestLog::begin(state, &settings, &head, id, input);
-    input.begin_body(head.framing, head.expects_continue);
-    let mut batch = None;
-    let (kind, outcome) = answer(state, &settings, &head, id, input, excess, &mut batch).await;
-    // A transfer over queue pairs is counted where it ends.
-    if head.header(RDMA_TOKEN).is_some() && Step::of(&settings, &head) != Some(Step::Ready) {
-        state.counters.rdma.count(&outcome);
-    }
-    let mut close = excess || !head.keep_alive || state.drain.leaving.get();
-    let mut reply = outcome.unwrap_or_else(|failure| {
-        // Some RDMA clients declare the region's size as Content-Length, and send no body.
-        close |= failure.close || head.header(RDMA_TOKEN).is_some() && !input.is_done();
-        log.note_failure(&failure);
-        let to_head = head.method == "HEAD";
-        if settings.website(&head).is_some() {
-            return error_page(&settings, &failure, None, id, to_head);
-        }
-        if is_query(&head) {
-            return query_refusal(&settings, &failure, &head, id, state.runtime.wall_ms() / 1000);
-        }
-        let path = head.target.split('?').next().unwrap_or_default();
-        failure_reply(&settings, &failure, path, id, to_head)
-    });
-    if let Some(origin) = console_origin(&settings, &head) {
-        expose_to_console(&mut reply, origin);
-    }
-    close |= !input.is_drainable(DRAIN_BYTES);
-    // Without chunks, the end of the connection ends the body.
-    close |= batch.is_some() && !head.accepts_chunks;
-    input.end_expectation();
-    log.describe(&reply, input, state.runtime.now().since(started));
-    let (status, mut response_bytes, operation) = (reply.status, reply.body_bytes(), std::mem::take(&mut reply.operation));
-    let mut memory = input.memory + reply.memory_wait();
-    output.sending.set(Duration::ZERO);
-    let common = common_lines(state, id, close);
-    // After a small reply, one system call can send it and wait for the next request.
-    output.set_write_behind(!close && input.is_done() && batch.is_none() && response_bytes <= WRITE_BEHIND_BYTES as u64);
-    let sent = match batch {
-        None => output.send(reply, &common).await,
-        Some(batch) => {
-            let (sent, report) = Box::pin(batch.send(state, &settings, output, reply.head(&common))).await;
-            response_bytes = report.body_bytes;
-            memory += report.memory_wait;
-            log.entries = report.entries;
-            sent
-        }
-    };
-    output.set_write_behind(false);
-    if sent == Err(SendError::Content) {
-        output.flush().await;
-    }
-    let ended = state.runtime.now();
-    if kind != RequestKind::Live {
-        state.drain.last_reply.set(ended);
-    }
-    let times = Times {
-        total: ended.since(started),
-        receiving: input.pace.waited,
-        memory,
-        sending: output.sending.get(),
-    };
-    let limit = Duration::from_millis(settings.tables.limits.slow_request_ms.into());
-    let sample = Sample {
-        kind,
-        operation,
-        // The status was sent before the object could not be read to its end.
-        status: if matches!(sent, Err(SendError::Content)) { 500 } else { status },
-        request_bytes: input.body_bytes,
-        response_bytes,
-        times,
-        is_slow: kind.is_operation() && times.are_slow(limit, input.body_bytes + response_bytes),
-    };
-    state.counters.count(&sample);
-    log.end(state, &settings, &sample, input);
-    if sent.is_err() {
-        return Next::Close;
-    }
-    if close {
-        return Next::Linger(LINGER);
-    }
-    while let Ok(Some(_)) = input.next().await {}
-    if input.is_done() { Next::Request } else { Next::Close }
-}
-
-/// Answers a request. Probes are always answered; S3 requests only if the port is open and the connection is not beyond the limit
-/// (`excess`).
-async fn answer<'r, O: Objects>(
-    state: &ServerState<O>,
-    settings: &Settings,
-    head: &'r Head<'r>,
-    id: &'r str,
-    input: &mut Input,
-    excess: bool,
-    batch: &mut Option<Box<Batch<'r>>>,
-) -> (RequestKind, Result<Reply<O::Reader>, Failure>) {
-    if let Some(reply) = probe::answer(state, head) {
-        return (RequestKind::Live, Ok(reply));
-    }
-    // Before any refusal: a browser hides the reason for a failed preflight from the page.
-    if head.method == "OPTIONS" && console_origin(settings, head).is_some() {
-        return (RequestKind::Preflight, Ok(console_preflight(head)));
-    }
-    let refuse = |code, reason| (RequestKind::Refused, Err(Failure::new(code, no_effect(reason))));
-    if excess {
-        return refuse(
-            code::SlowDown,
-            "The server has reached its connection limit, and all connections are busy",
-        );
-    }
-    if !input.is_secured() && settings.tables.tls.as_ref().is_some_and(ClientTls::is_required) {
-        return (RequestKind::Refused, ask_for_tls(settings, head));
-    }
-    if !state.open.get() {
-        return refuse(code::ServiceUnavailable, "The server is starting and is not ready yet");
-    }
-    operate(state, settings, head, id, input, batch).await
-}
-
-/// The header lines that every reply of this connection has.
-fn common_lines<O: Objects>(state: &ServerState<O>, id: &str, close: bool) -> SmallVec<[u8; 128]> {
-    let mut common = SmallVec::from_slice(&state.common_lines());
-    common.extend_from_slice(b"x-amz-request-id: ");
-    common.extend_from_slice(id.as_bytes());
-    common.extend_from_slice(b"\r\n");
-    if close {
-        common.extend_from_slice(b"connection: close\r\n");
-    }
-    common
 }

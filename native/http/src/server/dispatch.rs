@@ -114,7 +114,7 @@ async fn operate_signed<'r, O: Objects>(
         Operation::GetObject { .. } | Operation::PutObject | Operation::UploadPart { .. } if request.fields.get(RDMA_TOKEN).is_some() => {
             Box::pin(transfer(state, &request, input, limit)).await
         }
-        Operation::GetObject { part } => get_object(state, &request, part).await,
+        Operation::GetObject { part } => get_object(state, &request, part, input.client()).await,
         Operation::HeadObject { part } => head_object(state, &request, part).await,
         Operation::PutObject => put_object(state, &request, request.upload(input, limit, &state.digester)).await,
         Operation::UploadPart { number } => upload_part(state, &request, request.upload(input, limit, &state.digester), number).await,

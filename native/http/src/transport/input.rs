@@ -31,7 +31,7 @@ pub(crate) const SLOW_HEAD: Duration = Duration::from_secs(1);
 const LAST_LOOKS: usize = 4;
 const LAST_LOOK: Duration = Duration::from_millis(1);
 /// Asks the client for the body.
-const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
+const CONTINUE: &str = "HTTP/1.1 100 Continue\r\n";
 
 /// Why there is no further request.
 #[derive(Debug)]
@@ -263,17 +263,29 @@ impl Input {
         }
     }
 
+    /// Whether the client waits for 100 Continue, and may then send a body of any length.
+    pub(crate) fn awaits_continue(&self) -> bool {
+        self.owes_continue && matches!(self.body, BodyState::Chunked(_)) && self.buffer.unread().is_empty()
+    }
+
+    /// Sends 100 Continue with these header lines.
+    pub(crate) async fn send_continue(&mut self, lines: &str) -> Result<(), BodyEnd> {
+        self.owes_continue = false;
+        let send = self.stream.send(vec![[CONTINUE, lines, "\r\n"].concat().into()]);
+        let sent = self.timer.limit(self.after(self.timer.body_timeout.get()), send).await;
+        sent.map_err(|_| BodyEnd::Slow(self.pace))?.map_err(|_| BodyEnd::Broken)
+    }
+
+    /// The stream, and what was received of further requests.
+    pub(crate) fn into_stream(self) -> (Stream, ReadBuffer) {
+        (self.stream, self.buffer)
+    }
+
     async fn next_piece(&mut self) -> Result<Option<Bytes>, BodyEnd> {
         // An empty body is asked for too: botocore takes the status that it gets instead for the answer to its next request.
         let wanted = !matches!(self.body, BodyState::Failed);
         if wanted && std::mem::take(&mut self.owes_continue) && self.buffer.unread().is_empty() {
-            let deadline = self.after(self.timer.body_timeout.get());
-            let send = self.stream.send(vec![Bytes::from_static(CONTINUE)]);
-            self.timer
-                .limit(deadline, send)
-                .await
-                .map_err(|_| BodyEnd::Slow(self.pace))?
-                .map_err(|_| BodyEnd::Broken)?;
+            self.send_continue("").await?;
         }
         match &self.body {
             BodyState::Length(left) => {

@@ -220,6 +220,17 @@ impl Output {
         Ok(())
     }
 
+    pub(crate) fn stream(&self) -> &Stream {
+        &self.stream
+    }
+
+    /// Sends all of `buffers` within `timeout`.
+    pub(crate) async fn send_within(&self, timeout: Duration, buffers: Vec<Bytes>) -> Result<(), SendError> {
+        let send = self.stream.send(buffers);
+        let sent = self.timer.limit(self.runtime.now().after(timeout), send).await;
+        sent.ok().and_then(Result::ok).ok_or(SendError::Peer)
+    }
+
     /// Sends buffers in one system call, if the socket takes them.
     pub(crate) async fn send_bytes(&self, buffers: Vec<Bytes>) -> Result<(), SendError> {
         let began = self.runtime.now();

@@ -35,6 +35,11 @@ impl Pace {
     pub(crate) fn allow_pauses(&mut self) {
         self.longest *= LONGEST_PAUSE;
     }
+    /// The body's bytes go elsewhere, so its client gets the longest pause at once.
+    pub(crate) fn allow_silence(&mut self) {
+        self.allow_pauses();
+        self.left = self.longest;
+    }
     /// Bytes arrived after this time, or none did.
     pub(crate) fn note(&mut self, bytes: usize, waited: Duration) {
         self.received += bytes as u64;

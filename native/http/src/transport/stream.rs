@@ -1,7 +1,8 @@
 //! A client connection as a stream of plaintext bytes, with or without TLS.
 
 use bytes::Bytes;
-use openlake_io::{AlignedBuffer, Socket};
+use openlake_io::{AlignedBuffer, DetachedSocket, Runtime, Socket};
+use openlake_object::{Bearer, Protection};
 use openlake_tls::{Progress, Session};
 use rustls::ProtocolVersion;
 use std::io;
@@ -20,6 +21,15 @@ pub(crate) struct Client {
 }
 
 impl Client {
+    pub(crate) fn as_bearer(self) -> Bearer {
+        let protection = match (self.is_secured, self.is_tls_1_2) {
+            (false, _) => Protection::None,
+            (true, true) => Protection::Tls12,
+            (true, false) => Protection::Tls13,
+        };
+        let address = self.address;
+        Bearer { protection, address }
+    }
     /// The same client, for bytes that bypass its connection and so are not encrypted.
     pub(crate) fn without_tls(self) -> Client {
         Client { is_secured: false, ..self }
@@ -41,7 +51,23 @@ pub(crate) struct Stream {
     address: Option<IpAddr>,
 }
 
+/// A stream on its way to another core.
+pub(crate) struct DetachedStream(DetachedSocket, Option<Session>);
+
+impl DetachedStream {
+    pub(crate) fn attach(self, runtime: &Runtime) -> io::Result<Stream> {
+        Ok(Stream::over(runtime.attach(self.0)?, self.1.map(Rc::new)))
+    }
+}
+
 impl Stream {
+    /// Fails if the stream has other handles.
+    pub(crate) async fn detach(self) -> io::Result<DetachedStream> {
+        let session = self
+            .session
+            .map(|session| Rc::into_inner(session).ok_or(io::ErrorKind::ResourceBusy));
+        Ok(DetachedStream(self.socket.detach().await?, session.transpose()?))
+    }
     pub(crate) fn plain(socket: Socket) -> Stream {
         Stream::over(socket, None)
     }

@@ -100,6 +100,11 @@ pub(crate) struct Opening {
     place: Vec<u8>,
 }
 
+/// Whether a record's encoded metadata names a data key.
+pub(crate) fn is_encrypted(metadata: &[u8]) -> bool {
+    value_of(metadata, ENVELOPE).is_some()
+}
+
 impl Opening {
     /// For the record under `key`, or a part or version of that object, from its encoded metadata. `None`: it is not encrypted.
     pub async fn of(keys: &WrappingKeys, key: &Key, metadata: &[u8]) -> Result<Option<Rc<Opening>>, StoreError> {

@@ -17,6 +17,10 @@ impl HeldMemory {
         let lease = hold.lease_to(Client::Sends);
         HeldMemory { hold, lease }
     }
+    pub(crate) fn without_lease(hold: Hold) -> HeldMemory {
+        let lease = Weak::new();
+        HeldMemory { hold, lease }
+    }
     /// How long it took to get it.
     pub fn waited(&self) -> Duration {
         self.hold.waited

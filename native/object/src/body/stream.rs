@@ -9,7 +9,9 @@ use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_checksum::Algorithm;
+use openlake_direct::ShardMap;
 use openlake_encryption::DataKey;
+use openlake_peer::Bearer;
 use std::any::Any;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
@@ -24,6 +26,16 @@ pub struct Finish {
 
 /// Takes that many bytes from the core's memory budget for bodies, if it can spare them. Dropping the result gives them back.
 pub type SpareMemory = Rc<dyn Fn(usize) -> Option<Box<dyn Any>>>;
+
+/// A body whose client can send the shards to their holders itself (direct.md, "Writes").
+pub trait DirectBody {
+    /// Who may use the grant.
+    fn bearer(&self) -> Bearer;
+    /// Passes the map to the client, and returns once that has reported that the holders have all shards.
+    fn hand_out(&mut self, map: ShardMap) -> LocalBoxFuture<'_, Result<(), BodyError>>;
+    /// Compares the CRC-64/NVME and the CRC-32 of all bytes with what the client has declared. [`Body::finish`] follows.
+    fn verify(&mut self, crc64: u64, crc32: u32) -> Result<(), BodyError>;
+}
 
 /// The body of a request.
 pub trait Body {
@@ -66,6 +78,10 @@ pub trait Body {
     /// Where all its bytes are stored already, if they are and [`Body::finish`] knows its answer without reading them. Drives may copy them
     /// then; otherwise `next` is called as ever.
     fn stored(&self) -> Option<StoredBytes> {
+        None
+    }
+    /// The other way to receive it, if there is one. Unless a map was handed out, `next` may still be called.
+    fn direct(&mut self) -> Option<&mut dyn DirectBody> {
         None
     }
     /// Reports how long the body waited for memory.

@@ -1,6 +1,6 @@
 //! Reads and lists records of the reserved bucket in their home sets. `copies/read.rs` also does so while one of these is unavailable.
 
-use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::list::page::{Listing, list_heads};
 use crate::list::set_cursor::{self, SetCursor};
@@ -77,7 +77,7 @@ pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<Stor
             let payload = Bytes::new();
             return Ok(Some(StoredRecord { head, payload }));
         }
-        let is_here = Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
+        let is_here = geometry_of(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
         // A caller may hold memory for the body of its reply, so small records wait for none.
         let _place = match is_here {
             true => None,

@@ -1,6 +1,6 @@
 //! Encodes bytes into the shards of all slots.
 
-use crate::body::stripe::Geometry;
+use crate::body::stripe::geometry_of;
 use crate::commit::condition::Condition;
 use crate::commit::label::{Label, template};
 use crate::error::StoreError;
@@ -57,7 +57,7 @@ pub(crate) fn inline_shards(
 
 /// The blocks of one stripe, in order of slot. Data blocks share its memory.
 pub(crate) fn encode_stripe(operation: &Operation, coding: Coding, stripe: &Bytes) -> Result<Vec<Bytes>, StoreError> {
-    let cut = Geometry::new(coding, stripe.len() as u64);
+    let cut = geometry_of(coding, stripe.len() as u64);
     let span = cut.block_span(0) as usize;
     let mut blocks = Vec::with_capacity(cut.slots());
     for slot in 0..usize::from(coding.data) {

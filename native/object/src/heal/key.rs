@@ -1,6 +1,6 @@
 //! Heals one key: writes the set's committed version to the drive that lacks it.
 
-use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::heal::rebuild::{rebuild_inline, rebuild_staged};
@@ -145,7 +145,7 @@ impl Healer {
             Shard::Held
         } else if head.kind == Kind::Tombstone || head.payload_size == 0 {
             Shard::None
-        } else if Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64 {
+        } else if geometry_of(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64 {
             located.shards = prefetched.unwrap_or_default();
             self.step_unless(is_batched, || rebuild_inline(&self.context, operation, located))
                 .await?
@@ -194,7 +194,7 @@ impl Healer {
         let slot = self.context.slot.slot;
         let bytes = match shard {
             Shard::None => 0,
-            _ => Geometry::new(head.coding, head.payload_size).shard_length(usize::from(slot)),
+            _ => geometry_of(head.coding, head.payload_size).shard_length(usize::from(slot)),
         };
         match self.context.drive.fill(key.clone(), record_of(head, slot, shard), filling).await {
             Answer::Ack => {

@@ -1,6 +1,6 @@
 //! Orders the keys of a range by urgency, and groups them into tasks. Pure.
 
-use crate::body::stripe::{Geometry, INLINE_BYTES, shards_needed};
+use crate::body::stripe::{INLINE_BYTES, geometry_of, shards_needed};
 use crate::heal::error::HealError;
 use crate::protocol::evaluate::{Finding, Found, evaluate};
 use crate::set::quorum::Quorum;
@@ -82,7 +82,7 @@ impl Planned {
 fn shard_bytes_of(found: &Found) -> u64 {
     match found.head.kind {
         Kind::Tombstone => 0,
-        _ => Geometry::new(found.head.coding, found.head.payload_size).shard_length(0),
+        _ => geometry_of(found.head.coding, found.head.payload_size).shard_length(0),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reconstructs the drive's shard of an object. A large one is staged some stripes at a time, so that little of it is in memory.
 
-use crate::body::stripe::Geometry;
+use crate::body::stripe::geometry_of;
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::read::span_workers::WantedSpan;
@@ -33,7 +33,7 @@ pub(super) async fn rebuild_staged(context: &DriveContext, key: &Key, located: &
     // The writer that left this slot out has unstaged what it sent there.
     context.drive.allow_staging(located.head.write_id);
     for_each_span(context, &located.head, |span| stage_span(context, key, located, span)).await?;
-    let length = Geometry::new(located.head.coding, located.head.payload_size).shard_length(usize::from(context.slot.slot));
+    let length = geometry_of(located.head.coding, located.head.payload_size).shard_length(usize::from(context.slot.slot));
     Ok(Shard::Staged { length })
 }
 
@@ -42,7 +42,7 @@ pub(super) async fn for_each_span<E, Work>(context: &DriveContext, head: &Head, 
 where
     Work: Future<Output = Result<(), E>>,
 {
-    let (geometry, work) = (Geometry::new(head.coding, head.payload_size), &work);
+    let (geometry, work) = (geometry_of(head.coding, head.payload_size), &work);
     let (stripes, most_spans) = (geometry.stripes(), context.healing.span_workers.count() + WAITING_SPANS);
     let (mut next, mut failure) = (0, None);
     let mut running = FuturesUnordered::new();
@@ -91,7 +91,7 @@ pub(super) async fn rebuild_span(context: &DriveContext, key: &Key, located: &Lo
 /// Stages the blocks of some stripes.
 async fn stage_span(context: &DriveContext, key: &Key, located: &Located, stripes: Range<u64>) -> Result<(), HealError> {
     let head = &located.head;
-    let geometry = Geometry::new(head.coding, head.payload_size);
+    let geometry = geometry_of(head.coding, head.payload_size);
     let offset = stripes.start * geometry.block();
     let chunk = rebuild_span(context, key, located, stripes).await?;
     if chunk.is_empty() {

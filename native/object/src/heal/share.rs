@@ -1,6 +1,6 @@
 //! Lets a healed record share the shard of a duplicate that the drive holds already (protocol.md, "Shared shards").
 
-use crate::body::stripe::Geometry;
+use crate::body::stripe::geometry_of;
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::rebuild::{for_each_span, rebuild_span};
@@ -65,7 +65,7 @@ pub(super) async fn stage_duplicate(
             context.pace.note_own(1);
             match context.drive.handle(share).await {
                 Answer::Staged { .. } => {
-                    let length = Geometry::new(head.coding, head.payload_size).shard_length(usize::from(slot));
+                    let length = geometry_of(head.coding, head.payload_size).shard_length(usize::from(slot));
                     return Ok(Some(Shard::Staged { length }));
                 }
                 Answer::Gone => {}
@@ -115,7 +115,7 @@ async fn equals_rebuilt(
 }
 
 async fn compare_span(context: &DriveContext, key: &Key, located: &Located, own: &ShardName, stripes: Range<u64>) -> Result<(), Mismatch> {
-    let geometry = Geometry::new(located.head.coding, located.head.payload_size);
+    let geometry = geometry_of(located.head.coding, located.head.payload_size);
     let has_block = |index: &u64| geometry.block_length(usize::from(context.slot.slot), *index) > 0;
     let count = stripes.clone().filter(has_block).count();
     if count == 0 {

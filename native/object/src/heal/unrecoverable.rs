@@ -2,7 +2,7 @@
 //! healing continues without them. Records that are marked as lost need no healing, and are only listed with them. An entry is dropped when
 //! its version is deleted or overwritten. Before replacements make a key unresolvable, its record is replaced by a marked one.
 
-use crate::body::stripe::Geometry;
+use crate::body::stripe::geometry_of;
 use crate::heal::barrier::barrier_of;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
@@ -194,7 +194,7 @@ impl Healer {
     }
 
     async fn has_lost_stripe(&self, operation: &Rc<Operation>, head: &Head) -> Result<bool, HealError> {
-        for index in 0..Geometry::new(head.coding, head.payload_size).stripes() {
+        for index in 0..geometry_of(head.coding, head.payload_size).stripes() {
             if self.context.pace.step(lacks_blocks(operation, head, index)).await? {
                 self.context.coordinator.runtime.sleep(SECOND_LOOK).await;
                 if lacks_blocks(operation, head, index).await? {

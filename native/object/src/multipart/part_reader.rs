@@ -1,29 +1,18 @@
 //! Streams a byte range of a multipart object, part by part.
 
 use crate::body::encryption::Opening;
-use crate::body::stripe::BLOCK_SHIFT;
 use crate::error::StoreError;
-use crate::multipart::manifest::{Excerpt, ManifestPart};
-use crate::multipart::part::part_key;
-use crate::read::locate::{Need, locate};
+use crate::multipart::manifest::Excerpt;
+use crate::multipart::part_ranges::{PartRange, find_part, part_ranges};
 use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::{MIN_DELIVERED_BYTES, Piece};
 use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
-use crate::set::redirect::following;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
-use openlake_drive::Kind;
 use openlake_peer::ClientRegion;
 use std::rc::Rc;
-
-/// The range of one part.
-struct PartRange {
-    part: ManifestPart,
-    first: u64,
-    length: u64,
-}
 
 pub(crate) struct PartReader {
     operation: Rc<Operation>,
@@ -49,28 +38,7 @@ impl PartReader {
         (first, length): (u64, u64),
         to_region: bool,
     ) -> Result<PartReader, ReadError> {
-        let end = first.saturating_add(length);
-        let mut start = excerpt.start;
-        let mut ranges = Vec::new();
-        for part in &excerpt.parts {
-            let next = start.saturating_add(part.size);
-            let (from, to) = (first.max(start), end.min(next));
-            if from < to {
-                ranges.push(PartRange {
-                    part: *part,
-                    first: from - start,
-                    length: to - from,
-                });
-            }
-            start = next;
-        }
-        if start < end || first < excerpt.start {
-            let text = format!(
-                "the manifest lists bytes {:?}, the object's record requires {first}..{end}",
-                excerpt.bytes()
-            );
-            return Err(ReadError::Failed(StoreError::Unavailable(text)));
-        }
+        let ranges = part_ranges(&excerpt, (first, length))?;
         let mut reader = PartReader {
             operation: operation.clone(),
             upload: excerpt.upload,
@@ -177,30 +145,12 @@ impl PartReader {
         Box::pin(self.find_and_open(range))
     }
     async fn find_and_open(&self, range: &PartRange) -> Result<PayloadReader, ReadError> {
-        let (object, part) = (&self.operation.key, &range.part);
-        let key = part_key(object.bucket, object.placement_name(), self.upload, part.number, part.write_id);
         let (first, length) = (range.first + self.taken, range.length - self.taken);
         let is_delivered = self.to_region && self.opening.is_none() && length >= MIN_DELIVERED_BYTES;
         for _ in 0..4 {
             let opening = self.opening.clone().map(|opening| (opening, Some(range.part.write_id)));
-            // Parts never change, so each may be read in another set than the manifest.
-            let found = following(async || {
-                let operation = self.operation.rerouted(key.clone())?;
-                let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
-                let need = Need::Data {
-                    first: u32::try_from(first / stripe).unwrap_or(u32::MAX),
-                    count: u32::from(!is_delivered),
-                };
-                let (need, brought) = need.as_memory_allows(&operation);
-                Ok(locate(&operation, need).await?.map(|located| (operation, located, brought)))
-            });
-            let Some((operation, located, brought)) = found.await.map_err(ReadError::Failed)? else {
-                break;
-            };
-            let head = &located.head;
-            if head.kind != Kind::Data || head.write_id != range.part.write_id {
-                break;
-            }
+            let found = find_part(&self.operation, self.upload, &range.part, (first, u32::from(!is_delivered))).await;
+            let (operation, located, brought) = found?;
             let version = Version::new(&operation, located);
             match PayloadReader::open(version, opening, (first, length), brought, self.to_region).await {
                 Ok(reader) => return Ok(reader),

@@ -1,6 +1,6 @@
 //! A version on its way to the slots: one record for all, and for each slot the form in which its bytes travel.
 
-use crate::body::stripe::{Geometry, INLINE_BYTES, shards_needed_of};
+use crate::body::stripe::{INLINE_BYTES, geometry_of, shards_needed_of};
 use crate::metadata::version_id::first_proposed;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
@@ -112,7 +112,7 @@ impl Proposal {
     /// That happens if the acceptance of an earlier ballot was lost.
     pub fn record(&self, slot: u8, flipped: bool) -> Option<Record> {
         let shard = self.shards.get(usize::from(slot))?.clone()?;
-        let length = Geometry::new(self.template.coding, self.template.payload_size).shard_length(usize::from(slot));
+        let length = geometry_of(self.template.coding, self.template.payload_size).shard_length(usize::from(slot));
         let shard = match shard {
             Shard::Staged { .. } if flipped => Shard::Held,
             Shard::Held if flipped && length > INLINE_BYTES as u64 => Shard::Staged { length },

@@ -52,7 +52,10 @@ impl Fetches {
             sending.waiting.set(sending.waiting.get() - 1);
             sending.last.set(operation.coordinator.runtime.now());
             let result = operation.ask(slot, &request).await;
-            if matches!(&result, Ok(Answer::Blocks(_) | Answer::State { shard: Some(_), .. })) {
+            if matches!(
+                &result,
+                Ok(Answer::Blocks(_) | Answer::States(_) | Answer::State { shard: Some(_), .. })
+            ) {
                 grant.arrived();
             }
             (slot, result)

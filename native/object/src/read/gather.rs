@@ -4,7 +4,7 @@ use crate::protocol::evaluate::{Finding, evaluate};
 use crate::read::fetches::Fetches;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
-use crate::set::slot_order::{Substitution, preferred, substitution};
+use crate::set::slot_order::read_order;
 use openlake_drive::{Answer, KeyState, Request, ShardBytes, Want};
 use smallvec::SmallVec;
 use std::rc::Rc;
@@ -56,13 +56,7 @@ impl Gather {
     /// Asks up to `most` more slots. Returns how many were left to ask.
     pub fn ask_more(&mut self, most: usize) -> usize {
         let mut count = 0;
-        let mut order = preferred(&self.operation);
-        if let Some(Substitution { parity, data }) = substitution(&self.operation) {
-            // Without late slots the order is that of their numbers. The local slot goes first, because a HEAD asks fewer than k.
-            order.swap(usize::from(parity), usize::from(data));
-            order.swap(usize::from(data), 0);
-        }
-        for slot in order {
+        for slot in read_order(&self.operation) {
             if count < most && self.asked & bit(slot) == 0 {
                 self.ask(slot);
                 count += 1;

@@ -1,7 +1,7 @@
 //! Determines whether a key's newest version is unrecoverable, and which of its bytes are (protocol.md, "Unrecoverable versions"). Only the
 //! answers of all slots prove that: an unavailable drive may return with the missing shard.
 
-use crate::body::stripe::{Geometry, shards_needed};
+use crate::body::stripe::{geometry_of, shards_needed};
 use crate::error::StoreError;
 use crate::metadata::lost::{LOST_RECORDS_SINCE, LostRanges};
 use crate::metadata::version_id::VersionPlace;
@@ -78,7 +78,7 @@ pub(crate) fn is_recent(operation: &Operation, head: &Head) -> bool {
 /// Whether a stripe has too few sound blocks. An error names a slot that does not answer.
 pub(crate) async fn lacks_blocks(operation: &Rc<Operation>, head: &Head, index: u64) -> Result<bool, String> {
     operation.deadline.restart();
-    let geometry = Geometry::new(head.coding, head.payload_size);
+    let geometry = geometry_of(head.coding, head.payload_size);
     let request = Request::Blocks {
         key: operation.key.clone(),
         write_id: head.write_id,
@@ -122,7 +122,7 @@ pub(crate) async fn find_loss(operation: &Rc<Operation>, head: &Head) -> Option<
     if newest.lacks_shards {
         return Some(Located::new(LostRanges::everything().mark(found), 0));
     }
-    let geometry = Geometry::new(found.coding, found.payload_size);
+    let geometry = geometry_of(found.coding, found.payload_size);
     let mut lost = LostRanges::of(&found.metadata);
     let unmarked = (0..geometry.stripes()).filter(|index| !lost.covers(&geometry.stripe_range(*index)));
     let suspect = unreadable_among(operation, &found, unmarked).await?;

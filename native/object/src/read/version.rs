@@ -1,7 +1,7 @@
 //! Reads the blocks of one version from the slots that hold them, and verifies their checksums. Missing blocks are reconstructed from k
 //! others of the same stripe.
 
-use crate::body::stripe::{Geometry, shards_needed};
+use crate::body::stripe::{Geometry, geometry_of, shards_needed};
 use crate::error::StoreError;
 use crate::metadata::lost::LostRanges;
 use crate::read::fetches::Fetches;
@@ -81,7 +81,7 @@ impl Version {
     pub fn new(operation: &Rc<Operation>, located: Located) -> Version {
         let Located { head, holders, mut shards } = located;
         shards.retain(|(_, shard)| shard.write_id == head.write_id);
-        let geometry = Geometry::new(head.coding, head.payload_size);
+        let geometry = geometry_of(head.coding, head.payload_size);
         Version {
             operation: operation.clone(),
             lost: LostRanges::of(&head.metadata),
@@ -172,6 +172,18 @@ impl Version {
             }
         }
         Ok(())
+    }
+
+    /// The payload of a version of one stripe, if the blocks that came with its head are enough.
+    pub fn payload_at_hand(&self) -> Option<Vec<Bytes>> {
+        let length = self.head.payload_size;
+        self.check_not_lost(0, length).ok().filter(|()| length <= self.geometry.stripe())?;
+        let wanted = self
+            .geometry
+            .blocks_of_range(0, 0, length)
+            .fold(0, |mask, slot| mask | bit(slot as u8));
+        let blocks = self.finished(&self.start(0, &[]), wanted, shards_needed(&self.head)).ok()??;
+        Some(blocks.into_iter().map(|(_, block)| block).collect())
     }
 
     /// Blocks of one stripe, for the slots in `wanted`, in order of slot.

@@ -1,6 +1,6 @@
 //! Looks in a target for the records with which a copy may share shards.
 
-use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::list::drive_pages::{clean_pages, common_cover, scan};
 use crate::list::set_cursor::after;
@@ -24,7 +24,7 @@ pub(super) fn fingerprint_of(key: &Key, finding: &Finding) -> Option<Fingerprint
 impl Mover {
     /// The candidates in the target for a version of the target operation's key.
     pub async fn candidates(&self, target: &Rc<Operation>, head: &Head) -> Result<Candidates, StoreError> {
-        let geometry = Geometry::new(target.coding(head.payload_size, head.coding.manifest), head.payload_size);
+        let geometry = geometry_of(target.coding(head.payload_size, head.coding.manifest), head.payload_size);
         if geometry.shard_length(0) <= INLINE_BYTES as u64 || is_on(Mutation::MoveUnshared) {
             return Ok(Candidates::default());
         }

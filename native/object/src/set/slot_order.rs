@@ -17,6 +17,17 @@ pub(crate) fn preferred(operation: &Operation) -> SlotOrder {
     })
 }
 
+/// The same with the [`substitution`], if there is one.
+pub(crate) fn read_order(operation: &Operation) -> SlotOrder {
+    let mut order = preferred(operation);
+    if let Some(Substitution { parity, data }) = substitution(operation) {
+        // Without late slots the order is that of their numbers. The local slot goes first, because a HEAD asks fewer than k.
+        order.swap(usize::from(parity), usize::from(data));
+        order.swap(usize::from(data), 0);
+    }
+    order
+}
+
 /// `slots` in the order to ask them for blocks: those that answer first, and among these the holders.
 pub(crate) fn likeliest_first(operation: &Operation, slots: impl Iterator<Item = u8>, holders: SlotMask) -> SlotOrder {
     by_rank(slots, |slot| {

@@ -55,6 +55,10 @@ pub trait Slots {
     ) -> LocalBoxFuture<'static, Delivered> {
         ready(None).boxed_local()
     }
+    /// The mesh, which signs shard grants and serves their bearers. `None`: there are no direct transfers.
+    fn mesh(&self) -> Option<&Mesh> {
+        None
+    }
     /// Sends without waiting for an answer.
     fn send(&self, slot: SlotId, request: Request);
     /// The same for a request that blocks nobody, and may wait briefly for other traffic to the slot's node.
@@ -121,6 +125,9 @@ impl Slots for Mesh {
     ) -> LocalBoxFuture<'static, Delivered> {
         let mesh = self.clone();
         async move { mesh.deliver(slot, fence, request, &client, place).await }.boxed_local()
+    }
+    fn mesh(&self) -> Option<&Mesh> {
+        Some(self)
     }
     fn send(&self, slot: SlotId, request: Request) {
         Mesh::send(self, slot, request);

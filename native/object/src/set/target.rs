@@ -32,6 +32,8 @@ pub(crate) struct Properties {
     pub has_commit_marks: bool,
     /// Drives can share or copy the shards that they hold.
     pub reuses_shards: bool,
+    /// Clients can stage shards themselves.
+    pub takes_direct_writes: bool,
     /// A key can have other versions than `null`.
     pub has_versions: bool,
     pub has_quota: bool,
@@ -51,6 +53,7 @@ const QUORUM: Properties = Properties {
     shows_health: true,
     has_commit_marks: true,
     reuses_shards: true,
+    takes_direct_writes: true,
     has_versions: true,
     has_quota: true,
     has_md5_etags: true,
@@ -67,6 +70,7 @@ const CACHE_SLOT: Properties = Properties {
     shows_health: false,
     has_commit_marks: false,
     reuses_shards: false,
+    takes_direct_writes: false,
     has_versions: false,
     has_quota: false,
     has_md5_etags: false,

@@ -11,13 +11,14 @@ const CRC64: &str = "CRC64";
 const CRC64_ETAGS_SINCE: u8 = 3;
 
 impl Store {
-    /// The ETag algorithm of an object or part that is about to be stored. SSE-C objects and cache buckets always have CRC64.
-    pub fn etag_of_new<'a>(&'a self, bucket: &'a str, has_customer_key: bool) -> Pending<'a, EtagAlgorithm> {
+    /// The ETag algorithm of an object or part that is about to be stored. Cache buckets always have CRC64. `wants_crc64`: it has
+    /// SSE-C, or its client has asked for that.
+    pub fn etag_of_new<'a>(&'a self, bucket: &'a str, wants_crc64: bool) -> Pending<'a, EtagAlgorithm> {
         Box::pin(async move {
             if self.cluster_version() < CRC64_ETAGS_SINCE {
                 return Ok(EtagAlgorithm::Md5);
             }
-            if has_customer_key || !self.buckets.find(bucket).await?.properties().has_md5_etags {
+            if wants_crc64 || !self.buckets.find(bucket).await?.properties().has_md5_etags {
                 return Ok(EtagAlgorithm::Crc64);
             }
             let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;

@@ -2,7 +2,7 @@
 
 use crate::admission::{Intent, operation_on};
 use crate::body::encryption::Opening;
-use crate::body::stripe::{BLOCK_SHIFT, Geometry, INLINE_BYTES};
+use crate::body::stripe::{BLOCK_SHIFT, INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest_pages::{parts_around, parts_of_range};
@@ -18,6 +18,7 @@ use crate::read::version::{Located, ReadError, Version};
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
+use crate::store::direct_read::offer_range;
 use crate::store::object_body::{ObjectBody, Source};
 use crate::write::put::needed_to_store;
 use openlake_drive::{Head, Key};
@@ -60,6 +61,8 @@ pub enum Purpose {
     /// Its body goes into a client's memory region, so no blocks come here that their holders can deliver. It is read with
     /// [`ObjectBody::next_into`]. If the version is overwritten, even its first read may fail.
     Region,
+    /// Its client can read the shards itself, if [`ObjectBody::shard_maps`] has any. Otherwise as for a reply.
+    Direct,
     /// Its body is stored again at once. It brings the memory for that too: a write that waited for memory while it holds some could
     /// wait for another one that does the same. So its [`crate::Body::brings_memory`] must be true.
     Copy,
@@ -75,9 +78,10 @@ pub(crate) async fn get(
 ) -> Result<(Head, u64, u64, ObjectBody), StoreError> {
     let to_region = purpose == Purpose::Region;
     let is_short = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) < MIN_DELIVERED_BYTES - 1);
+    let is_long = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) >= openlake_direct::MIN_BYTES - 1);
     for _ in 0..RESTARTS {
         let operation = operation_on(coordinator, key.clone(), bucket.terms(), Intent::Read).await?;
-        let need = if to_region && !is_short {
+        let need = if to_region && !is_short || purpose == Purpose::Direct && is_long {
             Need::Data { first: 0, count: 0 }
         } else {
             first_blocks(&operation, range, operation.target().properties().first_blocks)
@@ -93,7 +97,7 @@ pub(crate) async fn get(
         let opening = Opening::of(&coordinator.keys, &operation.key, &head.metadata).await?;
         let needed = needed_bytes(&head, length)
             + match purpose {
-                Purpose::Reply | Purpose::Region => 0,
+                Purpose::Reply | Purpose::Region | Purpose::Direct => 0,
                 Purpose::Copy => needed_to_store(&operation, encrypted_length(length)),
             };
         let mut place = match coordinator.body_budget.try_admit(needed as usize) {
@@ -107,7 +111,13 @@ pub(crate) async fn get(
                 place
             }
         };
-        let body = if head.coding.manifest {
+        let offers = match (purpose, &opening) {
+            (Purpose::Direct, None) => Box::pin(offer_range(&operation, &located, (first, length))).await,
+            _ => Ok(None),
+        };
+        let body = if let Some(offers) = offers.transpose() {
+            offers.map(ObjectBody::of_offers)
+        } else if head.coding.manifest {
             drop(brought);
             let parts = Box::pin(open_parts(&operation, located, opening.clone(), (first, length), to_region)).await;
             parts.map(|reader| {
@@ -194,7 +204,7 @@ fn needed_bytes(head: &Head, length: u64) -> u64 {
         // A manifest without page headers is read entirely.
         return head.payload_size + length.min(LEAST_BYTES);
     }
-    let is_inline = Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
+    let is_inline = geometry_of(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
     if is_inline { length } else { length.min(LEAST_BYTES) }
 }
 

@@ -9,8 +9,10 @@ use crate::multipart::part_reader::PartReader;
 use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::Piece;
 use crate::read::stripe_reader::LEAST_BYTES;
+use crate::set::grants::Offer;
 use bytes::Bytes;
-use openlake_peer::ClientRegion;
+use openlake_direct::ShardMap;
+use openlake_peer::{Bearer, ClientRegion};
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -26,6 +28,8 @@ pub struct ObjectBody {
     place: Option<Hold>,
     /// What it gave back of that while it rests.
     given_back: usize,
+    /// Stand in for the bytes, if the client reads the shards itself.
+    offers: Vec<Offer>,
 }
 
 pub(super) enum Source {
@@ -41,6 +45,7 @@ impl ObjectBody {
             opening: None,
             place: None,
             given_back: 0,
+            offers: Vec::new(),
         }
     }
     pub(super) fn new(source: Source, opening: Option<Rc<Opening>>, place: Hold) -> ObjectBody {
@@ -49,7 +54,19 @@ impl ObjectBody {
             opening,
             place: Some(place),
             given_back: 0,
+            offers: Vec::new(),
         }
+    }
+    pub(super) fn of_offers(offers: Vec<Offer>) -> ObjectBody {
+        ObjectBody {
+            offers,
+            ..ObjectBody::empty()
+        }
+    }
+    /// If the body was opened for a direct read and has no bytes of its own: where they are, in order, with grants for `bearer`.
+    pub fn shard_maps(&self, bearer: Bearer) -> Option<Vec<ShardMap>> {
+        let maps: Option<Vec<ShardMap>> = self.offers.iter().map(|offer| offer.sign(bearer, false)).collect();
+        maps.filter(|maps| !maps.is_empty())
     }
     /// Has an object decrypted that only a customer's key opens: before the first byte is read. False: it is another key.
     pub fn unlock(&mut self, key: &CustomerKey) -> bool {

@@ -1,7 +1,7 @@
 //! Writes a version that is stored under one key under another one of its erasure set, or again under the same, with other metadata.
 
 use crate::body::stored::StoredBytes;
-use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::commit::label::Label;
 use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
@@ -23,7 +23,7 @@ use std::rc::Rc;
 
 /// Whether its shards are inside its records.
 pub(crate) fn is_inline(head: &Head) -> bool {
-    Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64
+    geometry_of(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64
 }
 
 /// Whether it is a large single-part object.

@@ -4,7 +4,7 @@ use crate::body::encrypted_body::EncryptedBody;
 use crate::body::lease::Client;
 use crate::body::memory::Hold;
 use crate::body::stream::{Body, HeldBody, ResumedBody, read_small};
-use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::cache::write::write_cached;
 use crate::commit::condition::Condition;
 use crate::commit::encode::inline_draft;
@@ -20,6 +20,7 @@ use crate::set::operation::Operation;
 use crate::set::target::Target;
 use crate::write::stage::{self, Staged, stage};
 use crate::write::stage_copy::stage_copy;
+use crate::write::stage_direct::stage_direct;
 use crate::write::stage_share::try_share;
 use bytes::{Bytes, BytesMut};
 use openlake_drive::{Ballot, Coding, WriteId};
@@ -73,7 +74,13 @@ pub(crate) async fn receive_object(operation: &Rc<Operation>, write_id: WriteId,
 /// Receives a client's body. Large ones are on the drives then.
 pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, body: &mut dyn Body) -> Result<ReceivedBody, StoreError> {
     let length = body.length();
-    let memory = if body.brings_memory() {
+    let coding = operation.coding(length, false);
+    operation.note_storing();
+    let supplied = match body.direct().filter(|_| !is_small(operation, length)) {
+        Some(body) => Box::pin(stage_direct(operation, write_id, (coding, length), body)).await?,
+        None => None,
+    };
+    let memory = if body.brings_memory() || supplied.is_some() {
         None
     } else {
         let mut place = operation.coordinator.admit(needed_to_store(operation, length)).await?;
@@ -82,14 +89,14 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         Some(place)
     };
     operation.deadline.restart();
-    operation.note_storing();
     let source = body.stored();
-    let bytes = if body.has_open_end() {
+    let bytes = if let Some(staged) = supplied {
+        ReceivedBytes::Staged(coding, Rc::new(staged))
+    } else if body.has_open_end() {
         Box::pin(receive_open(operation, write_id, body)).await?
     } else if is_small(operation, length) {
         ReceivedBytes::Small(read_small(body, length).await?)
     } else {
-        let coding = operation.coding(length, false);
         let copied = match &source {
             Some(source) => match Box::pin(try_share(operation, write_id, source)).await {
                 Some(shared) => Some(shared),
@@ -216,7 +223,7 @@ pub(crate) async fn put_payload_under(
 ) -> Result<Ballot, StoreError> {
     let length = payload.len() as u64;
     let coding = operation.coding(length, label.manifest_of.is_some());
-    if Geometry::new(coding, length).shard_length(0) <= INLINE_BYTES as u64 {
+    if geometry_of(coding, length).shard_length(0) <= INLINE_BYTES as u64 {
         let draft = inline_draft(operation, write_id, payload, label, &rules.condition)?;
         return propose(operation, draft, rules, bounds).await;
     }

@@ -5,7 +5,7 @@
 
 use crate::body::memory::Hold;
 use crate::body::stream::{Body, check_length};
-use crate::body::stripe::{BLOCK_SHIFT, Geometry};
+use crate::body::stripe::{BLOCK_SHIFT, Geometry, geometry_of};
 use crate::commit::encode::{encode_stripe, with_parity};
 use crate::error::StoreError;
 use crate::set::calls::Calls;
@@ -125,7 +125,7 @@ pub(crate) async fn stage(operation: &Rc<Operation>, write_id: WriteId, coding: 
         unstage(operation, write_id, |_| true);
         return Err(error);
     }
-    let cut = Geometry::new(coding, body.length());
+    let cut = geometry_of(coding, body.length());
     let shards = operation.slots().map(|slot| {
         let taken = lanes.alive & bit(slot) != 0;
         taken.then(|| Shard::Staged {
@@ -176,7 +176,7 @@ impl Lanes {
         self.received += next.as_ref().map_or(0, Bytes::len) as u64;
         self.has_ended = next.is_none();
         let length = body.length();
-        self.cut = (!body.has_open_end()).then(|| Geometry::new(self.coding, length));
+        self.cut = (!body.has_open_end()).then(|| geometry_of(self.coding, length));
         if self.received > length || self.has_ended {
             check_length(self.received, length)?;
         }

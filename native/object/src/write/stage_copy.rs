@@ -2,7 +2,7 @@
 //! encoded again.
 
 use crate::body::stored::StoredBytes;
-use crate::body::stripe::Geometry;
+use crate::body::stripe::geometry_of;
 use crate::set::operation::Operation;
 use crate::write::stage::Staged;
 use futures_util::future::join_all;
@@ -26,7 +26,7 @@ pub(crate) async fn stage_copy(operation: &Rc<Operation>, write_id: WriteId, cod
     if !operation.target().properties().reuses_shards || (source.set, source.head.coding) != (operation.set().id, coding) {
         return None;
     }
-    let cut = Geometry::new(coding, source.head.payload_size);
+    let cut = geometry_of(coding, source.head.payload_size);
     let length = |slot: u8| cut.shard_length(usize::from(slot));
     let copies = operation
         .slots()

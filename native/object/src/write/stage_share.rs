@@ -2,7 +2,7 @@
 //! (protocol.md, "Shared shards").
 
 use crate::body::stored::StoredBytes;
-use crate::body::stripe::Geometry;
+use crate::body::stripe::geometry_of;
 use crate::read::reconstruct::stage_reconstructed;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::operation::Operation;
@@ -76,7 +76,7 @@ pub(crate) async fn share_or_supply(
 }
 
 fn staged(operation: &Operation, write_id: WriteId, source: &StoredBytes, slots: SlotMask, min_ballot: Ballot) -> Staged {
-    let geometry = Geometry::new(source.head.coding, source.head.payload_size);
+    let geometry = geometry_of(source.head.coding, source.head.payload_size);
     let shard = |slot: u8| {
         let length = geometry.shard_length(usize::from(slot));
         (slots & bit(slot) != 0).then_some(Shard::Staged { length })

@@ -6,7 +6,7 @@
 //!                                             +------------------ refused -----------------+
 //! ```
 
-use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::commit::encode::inline_shards;
 use crate::commit::promises::{Promises, promises};
 use crate::metadata::lost::loss_mark;
@@ -88,7 +88,7 @@ async fn copy_payload(
     pacer: Option<&dyn Pacer>,
 ) -> Result<(Vec<Option<Shard>>, Option<Staged>, Transferred), ReadError> {
     let (write_id, size) = (located.head.write_id, located.head.payload_size);
-    if Geometry::new(coding, size).shard_length(0) <= INLINE_BYTES as u64 {
+    if geometry_of(coding, size).shard_length(0) <= INLINE_BYTES as u64 {
         let payload = if size == 0 {
             Bytes::new()
         } else {

@@ -210,6 +210,9 @@ impl Acceptor {
             | Request::NextSpace { .. }
             | Request::HealScan { .. }
             | Request::InlineShards { .. }
+            | Request::ReadMany { .. }
+            | Request::OpenIntake(_)
+            | Request::CloseIntake { .. }
             | Request::Digest { .. }
             | Request::Handoff { .. }
             | Request::SlotOwnership { .. } => Answer::Failed("not played here".to_owned()),

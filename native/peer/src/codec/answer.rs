@@ -29,6 +29,8 @@
 //! 26 routed page   bytes (cursors), the fields of a page                                      (version 3; before: wrong)
 //! 27 found         bytes (a bit for each name)                                                (version 3)
 //! 28 cache usage   generation u64, list cache usage                                           (version 3)
+//! 29 supplied      shard digests                                                              (version 4)
+//! 30 states        list option (state, option shard)                                          (version 4)
 //! 40 declined                                                                                 (version 4; before: ack)
 //! ```
 
@@ -224,6 +226,14 @@ impl Wire for Answer {
                 writer.u64(*generation);
                 buckets.encode(writer);
             }
+            Answer::States(states) => {
+                writer.u8(30);
+                states.encode(writer);
+            }
+            Answer::Supplied(digests) => {
+                writer.u8(29);
+                digests.encode(writer);
+            }
             Answer::Declined if writer.version() < DECLINES_SINCE => Answer::Ack.encode(writer),
             Answer::Declined => writer.u8(40),
             Answer::Blank => Answer::Failed(BLANK.to_owned()).encode(writer),
@@ -288,6 +298,8 @@ impl Wire for Answer {
                 generation: cursor.u64()?,
                 buckets: Wire::decode(cursor)?,
             },
+            29 => Answer::Supplied(Box::new(Wire::decode(cursor)?)),
+            30 => Answer::States(Wire::decode(cursor)?),
             40 => Answer::Declined,
             value => {
                 return Err(DecodeError::Unknown {

@@ -46,17 +46,15 @@ impl Wire for CacheUsage {
     }
 }
 
-pub fn encode_lookup(writer: &mut Writer<'_>, bucket: u64, names: &[Bytes]) {
-    writer.u8(24);
+pub fn encode_names(writer: &mut Writer<'_>, tag: u8, bucket: u64, names: &[Bytes]) {
+    writer.u8(tag);
     writer.u64(bucket);
     writer.u32(names.len() as u32);
     names.iter().for_each(|name| writer.bytes(name));
 }
 
-pub fn decode_lookup(cursor: &mut Cursor<'_>) -> Result<Request, DecodeError> {
-    let bucket = cursor.u64()?;
-    let names = decode_list(cursor, "number of names", Cursor::bytes)?;
-    Ok(Request::CacheLookup { bucket, names })
+pub fn decode_names(cursor: &mut Cursor<'_>) -> Result<(u64, Vec<Bytes>), DecodeError> {
+    Ok((cursor.u64()?, decode_list(cursor, "number of names", Cursor::bytes)?))
 }
 
 pub fn encode_usage(writer: &mut Writer<'_>, buckets: &[u64]) {

@@ -25,13 +25,16 @@
 //! 23 handoff       option bytes (handoff state)                                                   (version 3; before: next space)
 //! 24 cache lookup  bucket u64, names list bytes                                                   (version 3)
 //! 25 cache usage   buckets list u64                                                               (version 3)
+//! 26 open intake   expected shard                                                                 (version 4; before: next space)
+//! 27 close intake  write id 16                                                                    (version 4; before: next space)
+//! 28 read many     bucket u64, names list bytes                                                   (version 4; before: next space)
 //! 55 list versions as list                                                                        (version 4; before: scan)
 //! ```
 
 use super::list::{LIST, LIST_VERSIONS, SCAN, decode_range, encode_range};
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::stage::{decode_stage, encode_stage};
-use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer, cache};
+use super::{Cursor, DIRECT_SINCE, DecodeError, HANDOFFS_SINCE, Wire, Writer, cache};
 use openlake_drive::{Key, Request, ShardName, Space, Want, WriteId};
 
 /// The protocol versions that added `stage copy`, `usage`, `stage share` and `inline shards`.
@@ -136,6 +139,17 @@ impl Wire for Request {
                 source.encode(writer);
                 source_write_id.encode(writer);
             }
+            Request::OpenIntake(_) | Request::CloseIntake { .. } | Request::ReadMany { .. } if writer.version() < DIRECT_SINCE => {
+                PAST_LAST_BUCKET.encode(writer)
+            }
+            Request::OpenIntake(shard) => {
+                writer.u8(26);
+                shard.encode(writer);
+            }
+            Request::CloseIntake { write_id } => {
+                writer.u8(27);
+                write_id.encode(writer);
+            }
             Request::Unstage { write_id } => {
                 writer.u8(4);
                 write_id.encode(writer);
@@ -233,7 +247,8 @@ impl Wire for Request {
                 writer.u8(15);
                 step.encode(writer);
             }
-            Request::CacheLookup { bucket, names } => cache::encode_lookup(writer, *bucket, names),
+            Request::CacheLookup { bucket, names } => cache::encode_names(writer, 24, *bucket, names),
+            Request::ReadMany { bucket, names } => cache::encode_names(writer, 28, *bucket, names),
             Request::CacheUsage { buckets } => cache::encode_usage(writer, buckets),
         }
     }
@@ -316,8 +331,13 @@ impl Wire for Request {
             23 => Request::Handoff {
                 state: Wire::decode(cursor)?,
             },
-            24 => cache::decode_lookup(cursor)?,
+            24 => cache::decode_names(cursor).map(|(bucket, names)| Request::CacheLookup { bucket, names })?,
+            28 => cache::decode_names(cursor).map(|(bucket, names)| Request::ReadMany { bucket, names })?,
             25 => cache::decode_usage(cursor)?,
+            26 => Request::OpenIntake(Box::new(Wire::decode(cursor)?)),
+            27 => Request::CloseIntake {
+                write_id: Wire::decode(cursor)?,
+            },
             18 => Request::Usage {
                 from: cursor.u64()?,
                 limit: cursor.u32()?,

@@ -1,6 +1,7 @@
 //! Round trips of every message, and arbitrary bytes.
 
 mod cache;
+mod direct;
 mod first_version;
 mod golden;
 mod handoff;
@@ -208,6 +209,7 @@ fn request() -> impl Strategy<Value = Request> {
         slot_ownership::step().prop_map(|step| Request::SlotOwnership { step }),
         usage::request(),
         healing::request(),
+        direct::request(),
         handoff::request(),
         cache::request(),
     ]
@@ -256,6 +258,7 @@ fn answer() -> impl Strategy<Value = Answer> {
         slot_ownership::set_view().prop_map(Answer::SetView),
         usage::answer(),
         healing::answer(),
+        direct::answer(),
         handoff::answer(),
         cache::answer(),
         (vec(row, 0..3), covers, any::<bool>()).prop_map(|(rows, covers, backfilling)| Answer::Page {

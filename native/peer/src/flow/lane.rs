@@ -6,7 +6,7 @@ use crate::SlotId;
 use crate::codec::frame::MAX_BULK_BYTES;
 use crate::notify::Notify;
 use foldhash::HashMap;
-use openlake_drive::{Request, Shard, Want};
+use openlake_drive::{Request, SMALL_PAYLOAD_BYTES, Shard, Want};
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -80,6 +80,7 @@ pub fn answer_bytes(request: &Request) -> usize {
             want: Want::Blocks { count, .. },
             ..
         } => (*count as usize).saturating_mul(LARGEST_BLOCK_BYTES).min(MAX_BULK_BYTES),
+        Request::ReadMany { names, .. } => names.len() * SMALL_PAYLOAD_BYTES as usize,
         _ => 0,
     }
 }

@@ -42,7 +42,7 @@ impl Mesh {
         }
         let timed = matches!(
             request,
-            Request::Read { .. } | Request::Blocks { .. } | Request::Scan { .. } | Request::List { .. }
+            Request::Read { .. } | Request::ReadMany { .. } | Request::Blocks { .. } | Request::Scan { .. } | Request::List { .. }
         );
         let link = self.link(node)?;
         if fence.is_some_and(|fence| fence.signer.is_some()) && link.version() == 1 {

@@ -71,10 +71,13 @@ impl SlotServer for Slot {
                 Request::Barrier { .. }
                 | Request::NextSpace { .. }
                 | Request::InlineShards { .. }
+                | Request::ReadMany { .. }
                 | Request::Digest { .. }
                 | Request::Usage { .. }
                 | Request::CacheUsage { .. }
                 | Request::SlotOwnership { .. }
+                | Request::OpenIntake(_)
+                | Request::CloseIntake { .. }
                 | Request::StageShare { .. }
                 | Request::StageCopy { .. } => Answer::Failed("not played here".to_owned()),
                 Request::Scan { limit, .. } | Request::List { limit, .. } | Request::HealScan { limit, .. } => {

@@ -17,6 +17,7 @@ Measure = Callable[[Client, int | None], str]
 
 _MIB = 1 << 20
 _RDMA = ("verbs", "shm", "tcp")
+_ALL = (*_RDMA, "direct", "http")
 # A wrong setting should fail quickly.
 _MAX_ATTEMPTS = 3
 # By a pattern that matches a line of the report.
@@ -26,7 +27,8 @@ _FIXES = {
     "^peer memory: registering memory": "on the host: modprobe nvidia-peermem",
     "failed: .*registering memory": "raise `ulimit -l`, or add the capability IPC_LOCK",
     "^shm .*declined": "none is needed unless a node runs on this host outside a pod",
-    "^(?!shm ).*declined": "check the route from the nodes to this device, and network.rdma and network.rdmaClientNetworks of the cluster",
+    "^(?!shm |direct ).*declined": "check the nodes' route to this device, and network.rdma and network.rdmaClientNetworks of the cluster",
+    "^direct .*no node is reachable": "let this host reach the S3 port of each node, not only the Service",
     "NoCredentials|InvalidAccessKeyId|SignatureDoesNotMatch": "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE",
     "AccessDenied": "allow s3:PutObject, s3:GetObject and s3:DeleteObject below the URL",
     "NoSuchBucket": "create the bucket, or pass an existing one",
@@ -69,9 +71,11 @@ def _report(name: str, outcome: str, *notes: str) -> None:
 def _check_path(client: Client, transport: str, gpu: int | None, measure: Measure) -> bool:
     name = f"{transport} {'host' if gpu is None else f'cuda:{gpu}'}"
     try:
-        if transport != "http":
+        if transport in _RDMA:
             client._engine().native.probe(gpu)
         outcome = measure(client, gpu)
+        if transport == "direct" and (reason := client.stats()["unavailable"].get("direct")):
+            raise failed(reason, "TransportUnavailable")
     except OSError as error:
         _report(name, f"failed: {_reason(error)}")
         return False
@@ -107,7 +111,7 @@ def _check_cluster(arguments: argparse.Namespace, plain: Client, endpoint_url: s
     url, data = f"{arguments.url.rstrip('/')}/openlake-check-{uuid.uuid4().hex}", os.urandom(arguments.size_mib * _MIB)
     plain.put_from(url, data)
     try:
-        return _check_transports(arguments, endpoint_url, (*_RDMA, "http"), lambda client, gpu: _round_trip(client, plain, url, data, gpu))
+        return _check_transports(arguments, endpoint_url, _ALL, lambda client, gpu: _round_trip(client, plain, url, data, gpu))
     finally:
         for each in (url, f"{url}.copy"):
             try:
@@ -145,14 +149,15 @@ def main() -> int:
         epilog="The exit status is 0 if any transport works, or with --transport if all named ones do.",
     )
     check.add_argument("url", nargs="?", help="s3://BUCKET/PREFIX for two temporary objects; without it, the test stays on this host")
-    check.add_argument("--transport", action="append", choices=(*_RDMA, "http"), help="test only this one; verbs is RDMA through a NIC")
+    check.add_argument("--transport", action="append", choices=_ALL, help="test only this one; verbs is RDMA through a NIC")
     check.add_argument("--rdma-device", action="append", default=[], metavar="NAME", help="use only this NIC, such as mlx5_0")
     check.add_argument("--size-mib", type=int, default=192, metavar="N", help="the size of the objects (default: %(default)s)")
     arguments = parser.parse_args()
     if not 1 <= arguments.size_mib <= 16384:
         check.error(f"--size-mib is {arguments.size_mib}, expected 1 to 16384")
-    if arguments.url is None and "http" in (arguments.transport or ()):
-        check.error("--transport is http, expected a URL with it")
+    for transport in arguments.transport or ():
+        if arguments.url is None and transport not in _RDMA:
+            check.error(f"--transport is {transport}, expected a URL with it")
     if arguments.url is not None and not re.match("s3://[^/]", arguments.url):
         check.error(f"url is {arguments.url!r}, expected s3://BUCKET/PREFIX; the endpoint comes from AWS_ENDPOINT_URL")
     try:

@@ -43,7 +43,7 @@ class Engine:
         # The environment of this process may name another store.
         if known is not None and known.endpoint_url == self.settings.endpoint_url:
             self.native.inherit_nodes(known.nodes, known.cluster_id, known.is_id_on_every_node)
-        if self.settings.transport != "http":
+        if self.settings.transport not in ("http", "direct"):
             prepare_environment()
             # An open endpoint would leave its file in /dev/shm. Unlike atexit, this also runs in a worker process, and only for its own.
             multiprocessing.util.Finalize(self, self.native.close, exitpriority=0)

@@ -12,7 +12,7 @@ import botocore.session
 
 from ._transports import choose
 
-TRANSPORTS = ("auto", "http", "verbs", "tcp", "shm")
+TRANSPORTS = ("auto", "http", "direct", "verbs", "tcp", "shm")
 _MAX_CONCURRENCY = 1024
 _MAX_ATTEMPTS = 1000
 _MAX_TIMEOUT_SECONDS = 86400

@@ -35,7 +35,7 @@ def choose(transport: str, endpoint_url: str, anonymous: bool) -> tuple[str, dic
         unavailable["verbs"] = f"{_DEVICES} has no InfiniBand or RoCE device; in a pod, request one from the device plugin"
     elif obstacle := policy_obstacle(endpoint_url, anonymous):
         unavailable["verbs"] = obstacle
-    return "http" if "verbs" in unavailable else "auto", unavailable
+    return "direct" if "verbs" in unavailable else "auto", unavailable
 
 
 def prepare_environment() -> None:

@@ -6,6 +6,7 @@ use crate::errors::{Failure, code};
 use crate::objects::{ObjectReader, Objects};
 use crate::operations::forward::read_whole;
 use crate::operations::get::fetch;
+use crate::operations::object_reply::map_lines;
 use crate::request::key_list::{Entry, ListFormat};
 use crate::request::route::Operation;
 use crate::request::{Request, encryption, range};
@@ -13,7 +14,7 @@ use crate::state::ServerState;
 use crate::transport::input::Input;
 use crate::transport::stream::Client;
 use bytes::Bytes;
-use openlake_object::{BucketView, CustomerKey, HeldMemory, ObjectInfo, Purpose, Range};
+use openlake_object::{BucketView, CustomerKey, HeldMemory, ObjectInfo, Purpose, Range, SmallObject};
 
 /// An entry of up to this size is read completely before it is sent. A reader's admission to the memory budget covers that much.
 const BUFFERED_BYTES: u64 = 256 * 1024;
@@ -32,6 +33,7 @@ pub(super) struct Shared {
     pub client: Client,
     pub customer: Option<CustomerKey>,
     pub is_cache: bool,
+    purpose: Purpose,
     /// Accounts for a long list of keys.
     pub list_memory: Option<HeldMemory>,
 }
@@ -52,6 +54,8 @@ pub(super) struct Opened<R> {
     pub length: u64,
     /// All bytes of a small entry. `None`: they are streamed from `reader`.
     pub buffered: Option<Vec<Bytes>>,
+    /// `buffered` has the lines of shard maps instead.
+    pub is_mapped: bool,
     /// Also holds the memory of `buffered`.
     pub reader: R,
 }
@@ -75,6 +79,7 @@ impl Shared {
             client: input.client(),
             customer,
             is_cache: bucket.cache.is_some(),
+            purpose: request.read_purpose(),
             list_memory,
         };
         Ok((shared, body))
@@ -95,6 +100,52 @@ impl Shared {
         }
     }
 
+    /// Whether [`Shared::get_small`] may be tried for an entry.
+    pub(super) fn is_plain(&self, entry: &Entry) -> bool {
+        !self.is_cache && self.customer.is_none() && entry.range.is_none() && entry.version.is_none()
+    }
+
+    /// What [`Shared::get`] returns for each entry, if that is a small object. The result may end early.
+    pub(super) async fn get_small<O: Objects>(
+        &self,
+        state: &ServerState<O>,
+        batch: &Request<'_>,
+        entries: &[Entry],
+    ) -> Vec<Option<Opened<O::Reader>>> {
+        let (mut requests, mut keys) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
+        let mut bucket = None;
+        for entry in entries {
+            let request = batch.for_entry("GET", Operation::GetObject { part: None }, entry);
+            if authorize(state, &request, self.client).await.is_err() {
+                break;
+            }
+            // The first key has the oldest access mark, so the drives refuse the read if the policies change during this loop.
+            if bucket.is_none() {
+                let Ok((first, _)) = request.object(&state.objects).await else {
+                    break;
+                };
+                bucket = Some(first);
+            }
+            requests.push(request);
+            keys.push(entry.key.clone());
+        }
+        let Some(bucket) = bucket else { return Vec::new() };
+        let objects = state.objects.get_small(bucket, &keys).await;
+        let open = |(object, request): (Option<SmallObject<O::Reader>>, &Request<'_>)| {
+            let object = object.filter(|object| authorize_read(request, &object.info.metadata, true).is_ok())?;
+            Some(Opened {
+                status: 200,
+                length: object.info.size,
+                info: object.info,
+                bucket,
+                buffered: Some(object.pieces),
+                is_mapped: false,
+                reader: object.reader,
+            })
+        };
+        objects.into_iter().zip(&requests).map(open).collect()
+    }
+
     async fn open<O: Objects>(
         &self,
         state: &ServerState<O>,
@@ -105,11 +156,13 @@ impl Shared {
         if needs_screening(request, bucket, self.customer.as_ref()) {
             Box::pin(screen_read(state, request, self.customer.as_ref(), true)).await?;
         }
-        let (info, _, length, mut reader) = fetch(state, request, bucket, &key, asked, Purpose::Reply).await?;
+        let (info, _, length, mut reader) = fetch(state, request, bucket, &key, asked, self.purpose).await?;
         authorize_read(request, &info.metadata, true)?;
         encryption::open(self.customer.as_ref(), bucket, &key, &info, &mut reader)?;
-        let buffered = match length {
-            ..=BUFFERED_BYTES => {
+        let maps = reader.shard_maps(request.bearer(self.client));
+        let buffered = match (&maps, length) {
+            (Some(maps), _) => Some(vec![map_lines(maps)]),
+            (None, ..=BUFFERED_BYTES) => {
                 let read = read_to_end(&mut reader, length).await;
                 Some(read.map_err(|failure| failure.or_cache_miss(bucket))?)
             }
@@ -122,6 +175,7 @@ impl Shared {
             bucket,
             length,
             buffered,
+            is_mapped: maps.is_some(),
             reader,
         })
     }

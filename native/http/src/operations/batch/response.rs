@@ -80,10 +80,13 @@ impl<'b, R: ObjectReader> Response<'b, R> {
 
     /// Adds an entry whose bytes are `pieces`.
     pub(super) fn add_buffered(&mut self, opened: Opened<R>, pieces: Vec<Bytes>) {
-        self.add_status_line(&opened);
+        let length: usize = pieces.iter().map(Bytes::len).sum();
+        self.add_status_line(&opened, opened.is_mapped.then_some(length));
+        // Logs and metrics count the bytes that shard maps stand for.
+        self.body_bytes += opened.length.saturating_sub(length as u64);
         let mut crc = Crc64::new();
         let line = self.text.split().freeze();
-        self.parts_bytes += line.len() + opened.length as usize;
+        self.parts_bytes += line.len() + length;
         self.parts.push(line);
         for piece in pieces {
             crc.update(&piece);
@@ -97,7 +100,7 @@ impl<'b, R: ObjectReader> Response<'b, R> {
     /// Sends an entry that begins with `first`. Buffered entries must have been flushed.
     pub(super) async fn stream(&mut self, opened: Opened<R>, first: Bytes) -> Result<(), SendError> {
         debug_assert!(self.parts.is_empty());
-        self.add_status_line(&opened);
+        self.add_status_line(&opened, None);
         let text = self.text.split();
         let mut head = self.begin_chunk(text.len() as u64 + opened.length);
         head.extend_from_slice(&text);
@@ -151,9 +154,13 @@ impl<'b, R: ObjectReader> Response<'b, R> {
         }
         head
     }
-    fn add_status_line(&mut self, opened: &Opened<R>) {
+    fn add_status_line(&mut self, opened: &Opened<R>, maps_length: Option<usize>) {
         let (status, length, size, etag) = (opened.status, opened.length, opened.info.size, quoted_etag(&opened.info));
-        self.add_text(format_args!("{status} {length} {size} {}\n", etag.as_str().trim_matches('"')));
+        let etag = etag.as_str().trim_matches('"');
+        match maps_length {
+            None => self.add_text(format_args!("{status} {length} {size} {etag}\n")),
+            Some(maps_length) => self.add_text(format_args!("{status} {length} {size} {etag} {maps_length}\n")),
+        }
     }
     fn add_text(&mut self, text: fmt::Arguments<'_>) {
         // Writing to memory cannot fail.

@@ -3,6 +3,8 @@
 //! The next entry waits for memory like a single GET. Later ones are read ahead, and kept only if memory is still spare once they are open.
 //! So all batches together hold at most the spare part of the budget while they wait, and cannot deadlock each other. An entry that is not
 //! kept is read again.
+//!
+//! Consecutive entries are first tried as a group, which costs one request to each drive. That ends once a group is mostly not small objects.
 
 use crate::errors::Failure;
 use crate::objects::Objects;
@@ -13,9 +15,11 @@ use crate::state::ServerState;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use openlake_object::SMALL_OBJECTS_AT_ONCE;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
+use std::ops::Range;
 use std::pin::pin;
 use std::task::{Context, Poll};
 
@@ -28,6 +32,11 @@ const LARGE_BYTES: u64 = 1 << 20;
 const HEADROOM_BYTES: usize = 2 << 20;
 
 pub(super) type Outcome<R> = Result<Opened<R>, Failure>;
+
+enum Read<R> {
+    Single(usize, Box<Outcome<R>>),
+    Group(Range<usize>, Vec<Option<Opened<R>>>),
+}
 
 /// What the caller is doing while the window advances.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,8 +57,12 @@ pub(super) struct Window<'b, O: Objects> {
     /// How many entries from `cursor` on may be read ahead.
     width: usize,
     unread: BTreeSet<usize>,
-    running: FuturesUnordered<LocalBoxFuture<'b, (usize, Outcome<O::Reader>)>>,
-    ready: BTreeMap<usize, Outcome<O::Reader>>,
+    running: FuturesUnordered<LocalBoxFuture<'b, Read<O::Reader>>>,
+    /// The first entry that may be part of a group. Once groups have ended, it is past the last.
+    ungrouped: usize,
+    is_group_running: bool,
+    /// Boxed, because the map moves its values.
+    ready: BTreeMap<usize, Box<Outcome<O::Reader>>>,
     /// The error code of all remaining entries.
     failure: Option<&'static str>,
 }
@@ -65,6 +78,8 @@ impl<'b, O: Objects> Window<'b, O> {
             width: INITIAL_WIDTH,
             unread: (0..entries.len()).collect(),
             running: FuturesUnordered::new(),
+            ungrouped: 0,
+            is_group_running: false,
             ready: BTreeMap::new(),
             failure: None,
         }
@@ -77,7 +92,9 @@ impl<'b, O: Objects> Window<'b, O> {
         }
         let outcome = poll_fn(|context| {
             self.advance(context, Phase::AwaitingEntry);
-            self.ready.remove(&self.cursor).map_or(Poll::Pending, Poll::Ready)
+            self.ready
+                .remove(&self.cursor)
+                .map_or(Poll::Pending, |outcome| Poll::Ready(*outcome))
         })
         .await;
         self.cursor += 1;
@@ -114,27 +131,74 @@ impl<'b, O: Objects> Window<'b, O> {
             self.width = 0;
             self.unread.extend(std::mem::take(&mut self.ready).into_keys());
         }
-        let cursor = self.cursor;
-        let is_awaited = |index: usize| phase == Phase::AwaitingEntry && index == cursor;
         // Each read is polled before the next starts, so that the check for headroom sees the memory that it took.
         loop {
-            while let Poll::Ready(Some((index, outcome))) = self.running.poll_next_unpin(context) {
-                if is_awaited(index) || outcome.is_err() || (phase != Phase::Paused && self.state.objects.has_spare_memory(0)) {
-                    self.ready.insert(index, outcome);
-                } else {
-                    self.unread.insert(index);
-                    self.width = 0;
+            while let Poll::Ready(Some(read)) = self.running.poll_next_unpin(context) {
+                match read {
+                    Read::Single(index, outcome) => self.keep(index, outcome, phase),
+                    Read::Group(indexes, found) => self.keep_group(indexes, found, phase),
                 }
             }
             let Some(&index) = self.unread.first() else { return };
-            let may_start = is_awaited(index) || (index < cursor + self.width && self.state.objects.has_spare_memory(HEADROOM_BYTES));
-            if !may_start {
+            let group = self.group_at(index);
+            let width = if group.is_some() && self.width > 0 {
+                SMALL_OBJECTS_AT_ONCE
+            } else {
+                self.width
+            };
+            let may_start =
+                self.is_awaited(index, phase) || (index < self.cursor + width && self.state.objects.has_spare_memory(HEADROOM_BYTES));
+            // The running group shows whether another is worthwhile.
+            if !may_start || (self.is_group_running && index >= self.ungrouped) {
                 return;
             }
-            self.unread.remove(&index);
             let (state, request, shared, entries) = (self.state, self.request, self.shared, self.entries);
-            let read = async move { (index, shared.get(state, request, &entries[index]).await) };
-            self.running.push(read.boxed_local());
+            self.running.push(match group {
+                None => {
+                    self.unread.remove(&index);
+                    async move { Read::Single(index, Box::new(shared.get(state, request, &entries[index]).await)) }.boxed_local()
+                }
+                Some(indexes) => {
+                    indexes.clone().for_each(|index| _ = self.unread.remove(&index));
+                    (self.ungrouped, self.is_group_running) = (indexes.end, true);
+                    async move { Read::Group(indexes.clone(), shared.get_small(state, request, &entries[indexes]).await) }.boxed_local()
+                }
+            });
+        }
+    }
+
+    fn is_awaited(&self, index: usize, phase: Phase) -> bool {
+        phase == Phase::AwaitingEntry && index == self.cursor
+    }
+
+    /// The group that would begin with an entry.
+    fn group_at(&self, index: usize) -> Option<Range<usize>> {
+        let is_member =
+            |index: &usize| *index >= self.ungrouped && self.unread.contains(index) && self.shared.is_plain(&self.entries[*index]);
+        let count = (index..index + SMALL_OBJECTS_AT_ONCE).take_while(is_member).count();
+        (count > 1).then_some(index..index + count)
+    }
+
+    fn keep_group(&mut self, indexes: Range<usize>, found: Vec<Option<Opened<O::Reader>>>, phase: Phase) {
+        self.is_group_running = false;
+        if found.iter().flatten().count() * 2 < indexes.len() {
+            self.ungrouped = self.entries.len();
+        }
+        let mut found = found.into_iter();
+        for index in indexes {
+            match found.next().flatten() {
+                Some(opened) => self.keep(index, Box::new(Ok(opened)), phase),
+                None => _ = self.unread.insert(index),
+            }
+        }
+    }
+
+    fn keep(&mut self, index: usize, outcome: Box<Outcome<O::Reader>>, phase: Phase) {
+        if self.is_awaited(index, phase) || outcome.is_err() || (phase != Phase::Paused && self.state.objects.has_spare_memory(0)) {
+            self.ready.insert(index, outcome);
+        } else {
+            self.unread.insert(index);
+            self.width = 0;
         }
     }
 }

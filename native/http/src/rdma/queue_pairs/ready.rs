@@ -8,7 +8,7 @@ use crate::message::reply::{Content, Reply};
 use crate::message::uri::{Address, split_target};
 use crate::metrics::kind::RequestKind;
 use crate::objects::{ObjectReader, Objects};
-use crate::operations::get::get_object;
+use crate::operations::get::get_object_by;
 use crate::operations::object_reply::VERSION_ID;
 use crate::rdma::pieces::Pieces;
 use crate::rdma::queue_pairs::headers::Readiness;
@@ -25,6 +25,7 @@ use futures_util::future::{Either, select};
 use openlake_checksum::{Algorithm, Hasher};
 use openlake_fabric::{FabricError, PairMemory};
 use openlake_io::Runtime;
+use openlake_object::Purpose;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -95,7 +96,7 @@ async fn send<O: Objects>(
     authorize(state, &object, client.without_tls())
         .await
         .map_err(|failure| object.describe(failure))?;
-    let mut content = match get_object(state, &object, None).await {
+    let mut content = match get_object_by(state, &object, None, (Purpose::Reply, client)).await {
         Ok(content) => content,
         Err(failure) => return Err(object.describe(hide_missing_key(state, &object, failure).await)),
     };

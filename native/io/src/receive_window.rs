@@ -11,7 +11,7 @@
 //! If the port is the bottleneck, this converges on the smallest window that saturates it, so the switch queues almost nothing. Packet loss
 //! means that the window was too large: it shrinks immediately and stays below that size for a while, unless throughput drops.
 
-use openlake_io::Instant;
+use crate::engine::time::Instant;
 use std::time::Duration;
 
 /// The bounds of the receive window: two blocks, and one millisecond at 400 Gb/s.

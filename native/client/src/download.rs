@@ -1,19 +1,20 @@
-//! Moves the bytes of one ranged read or one upload request. `download` and `upload` choose the transport, and count the bytes for it.
+//! Moves the bytes of one ranged read: chooses the transport, and counts the bytes for it.
 
 use crate::batch::{self, Entry};
 use crate::call::Call;
+use crate::direct::{self, download::DirectBody};
 use crate::discovery;
 use crate::error::{Error, Kind, Result};
 use crate::head::Head;
-use crate::object::{CRC64_HEADER, Location, ObjectInfo, Verifier, crc64_of, encode_crc64, encode_key};
+use crate::object::{Location, ObjectInfo, Verifier, encode_key};
 use crate::pieces::{Piece, Segment};
 use crate::rdma;
 use crate::request::Request;
-use crate::response::Response;
 use crate::session::Session;
-use crate::transports::{lease, wants_rdma};
-use openlake_arena::{Buffer, BufferMut, Gpu, Need, SlotLease};
+use crate::transports::{stage, wants_rdma};
+use openlake_arena::{BufferMut, SlotLease};
 use openlake_checksum::Crc64;
+use openlake_direct::MIN_BYTES;
 use std::sync::Arc;
 
 /// The object that the pieces of a read come from.
@@ -34,6 +35,13 @@ pub(crate) struct Downloaded {
     pub(crate) crc64: u64,
 }
 
+/// Where the bytes of a piece go, and whether they may come from their holders.
+struct Reception<'a, 'memory> {
+    piece: &'a mut Piece<'memory>,
+    staging: Option<SlotLease<'a>>,
+    offers_direct: bool,
+}
+
 /// Reads one piece.
 pub(crate) fn download(session: &Arc<Session>, call: &Call<'_>, source: Source<'_>, piece: &mut Piece<'_>) -> Result<Downloaded> {
     if wants_rdma(session.config.transport, piece.length as usize) {
@@ -45,27 +53,25 @@ pub(crate) fn download(session: &Arc<Session>, call: &Call<'_>, source: Source<'
             return Ok(Downloaded { info, length, crc64 });
         }
     }
-    let mut staging = stage(session, call, piece.gpu(), piece.length as usize)?;
-    // S3 has no checksum for a range, but a batch entry has one.
-    if discovery::features(session, call)?.batch
-        && !source.is_combined
-        && let Some(downloaded) = download_as_batch(session, call, source, piece, &mut staging)?
-    {
-        return Ok(downloaded);
-    }
-    from_version(source, |version_id| {
-        download_as_get(session, call, source, version_id, piece, &mut staging)
-    })
-}
-
-/// Pinned host memory for an HTTP transfer to or from a GPU.
-fn stage<'a>(session: &'a Session, call: &Call<'_>, gpu: Option<&'static Gpu>, bytes: usize) -> Result<Option<SlotLease<'a>>> {
-    let need = Need {
-        bytes,
-        gpu,
-        allows_direct: false,
+    let has_batches = discovery::features(session, call)?.batch;
+    let mut reception = Reception {
+        staging: stage(&session.transports, call, piece.gpu(), piece.length as usize)?,
+        offers_direct: direct::is_offered(session, Some(piece.length)),
+        piece,
     };
-    gpu.map(|_| lease(call, &session.transports.http, need)).transpose()
+    loop {
+        // S3 has no checksum for a range, but a batch entry has one.
+        let as_batch = (has_batches && !source.is_combined).then(|| download_as_batch(session, call, source, &mut reception));
+        let downloaded = as_batch.and_then(Result::transpose).unwrap_or_else(|| {
+            from_version(source, |version_id| {
+                download_as_get(session, call, source, version_id, &mut reception)
+            })
+        });
+        match downloaded {
+            Err(error) if error.kind == Kind::Declined && reception.offers_direct => reception.offers_direct = false,
+            downloaded => return downloaded,
+        }
+    }
 }
 
 /// Reading by version ID needs s3:GetObjectVersion, so it is tried only after the version has been replaced.
@@ -95,18 +101,22 @@ fn download_as_batch(
     session: &Session,
     call: &Call<'_>,
     source: Source<'_>,
-    piece: &mut Piece<'_>,
-    staging: &mut Option<SlotLease<'_>>,
+    reception: &mut Reception<'_, '_>,
 ) -> Result<Option<Downloaded>> {
-    let entry = format!("{}?range={}-{}\n", encode_key(source.location.key), piece.start, piece.end() - 1);
-    let result = session.send(call, &batch::request(source.location.bucket, &entry), &mut |response| {
-        let (length, info) = match batch::read_entry(response)? {
-            Entry::Found { length, info } if !is_other_version(source, &info) => (length, info),
+    let (first, last) = (reception.piece.start, reception.piece.end() - 1);
+    let entry = format!("{}?range={first}-{last}\n", encode_key(source.location.key));
+    let request = reception.offer(batch::request(source.location.bucket, &entry));
+    let result = session.send(call, &request, &mut |response| {
+        let (length, info, maps) = match batch::read_entry(response)? {
+            Entry::Found { length, info, maps } if !is_other_version(source, &info) => (length, info, maps),
             _ => return Ok(None),
         };
+        check_length(reception.piece, length, &info)?;
+        if let Some(crc64) = reception.read_shards(session, call, maps, length, None)? {
+            return Ok(Some(Downloaded { info, length, crc64 }));
+        }
         let mut crc = Crc64::new();
-        check_length(piece, length, &info)?;
-        receive(response, piece, staging, length, &mut |bytes| crc.update(bytes))?;
+        reception.receive(length, &mut |slice| response.fill(slice, &mut |bytes| crc.update(bytes)))?;
         batch::verify(response, &crc)?;
         session.counters.received_over_http(length, true);
         let crc64 = crc.finish();
@@ -136,24 +146,28 @@ fn download_as_get(
     call: &Call<'_>,
     source: Source<'_>,
     version_id: Option<&str>,
-    piece: &mut Piece<'_>,
-    staging: &mut Option<SlotLease<'_>>,
+    reception: &mut Reception<'_, '_>,
 ) -> Result<Downloaded> {
-    let mut request = ranged_request(source, version_id, piece);
-    if piece.start == 0 && !source.is_combined {
+    let mut request = reception.offer(ranged_request(source, version_id, reception.piece));
+    if reception.piece.start == 0 && !source.is_combined {
         request = request.with_checksum_mode();
     }
     session.send(call, &request, &mut |response| {
-        let (length, info) = checked_range(&response.head, source, piece)?;
+        let (length, info) = checked_range(&response.head, source, reception.piece)?;
+        let whole_crc64 = info.crc64.filter(|_| length == info.size);
+        if let Some(crc64) = reception.read_shards(session, call, response.shard_maps()?, length, whole_crc64)? {
+            return Ok(Downloaded { info, length, crc64 });
+        }
         let mut verifier = Verifier::new(&response.head, length == info.size && !source.is_combined);
         let mut crc = Crc64::new();
-        receive(response, piece, staging, length, &mut |bytes| {
+        let mut digest = |bytes: &[u8]| {
             if source.is_combined {
                 crc.update(bytes)
             } else {
                 verifier.update(bytes)
             }
-        })?;
+        };
+        reception.receive(length, &mut |slice| response.fill(slice, &mut digest))?;
         session
             .counters
             .received_over_http(length, verifier.finish()? || source.is_combined);
@@ -199,66 +213,50 @@ fn check_length(piece: &Piece<'_>, length: u64, info: &ObjectInfo) -> Result<()>
     Ok(())
 }
 
-/// Receives the first `length` bytes of a piece.
-fn receive(
-    response: &mut Response<'_>,
-    piece: &mut Piece<'_>,
-    staging: &mut Option<SlotLease<'_>>,
-    length: u64,
-    digest: &mut dyn FnMut(&[u8]),
-) -> Result<()> {
-    if let Some(staging) = staging {
-        return staging.scatter::<Error>(length as usize, piece.targets(), &mut |slice| response.fill(slice, &mut *digest));
+impl Reception<'_, '_> {
+    fn offer<'a>(&self, request: Request<'a>) -> Request<'a> {
+        if self.offers_direct { request.offering_direct() } else { request }
     }
-    let (mut left, mut gap) = (length as usize, Vec::new());
-    for segment in &mut piece.segments {
-        let memory: &mut [u8] = match segment {
-            Segment::Fill(BufferMut::Host(memory)) => memory,
-            Segment::Fill(BufferMut::Device(_)) => unreachable!("a piece on a GPU is staged"),
-            Segment::Skip(length) => {
-                gap.resize(*length, 0_u8);
-                &mut gap
+
+    /// Reads the `length` bytes that `maps` stand for, and returns their CRC. `None`: the response has the bytes themselves.
+    fn read_shards(
+        &mut self,
+        session: &Session,
+        call: &Call<'_>,
+        maps: Option<Vec<u8>>,
+        length: u64,
+        crc64: Option<u64>,
+    ) -> Result<Option<u64>> {
+        let Some(maps) = maps else {
+            if self.offers_direct && length >= MIN_BYTES {
+                direct::note_relayed(session);
             }
+            return Ok(None);
         };
-        let count = memory.len().min(left);
-        response.fill(&mut memory[..count], digest)?;
-        left -= count;
+        let mut body = DirectBody::new(session, call, &maps, length)?;
+        self.receive(length, &mut |slice| body.fill(slice))?;
+        body.finish(crc64).map(Some)
     }
-    Ok(())
-}
 
-/// Uploads `sources` with a PutObject or UploadPart request. The result has their size and, if checksums are enabled, their CRC.
-pub(crate) fn upload(session: &Arc<Session>, call: &Call<'_>, request: Request<'_>, sources: &[Buffer<'_>]) -> Result<ObjectInfo> {
-    discovery::features(session, call)?;
-    let info = match rdma::put(session, call, &request, sources)? {
-        Some(info) => info,
-        None => {
-            let mut staging = stage(
-                session,
-                call,
-                sources.iter().find_map(Buffer::gpu),
-                sources.iter().map(Buffer::len).sum(),
-            )?;
-            let slices: Vec<&[u8]> = match &mut staging {
-                Some(staging) => vec![staging.gather(sources)?],
-                None => sources.iter().filter_map(Buffer::host).collect(),
-            };
-            upload_as_body(session, call, request, &slices)?
+    /// Passes the memory for the first `length` bytes of the piece to `fill`, in order.
+    fn receive(&mut self, length: u64, fill: &mut dyn FnMut(&mut [u8]) -> Result<()>) -> Result<()> {
+        if let Some(staging) = &mut self.staging {
+            return staging.scatter::<Error>(length as usize, self.piece.targets(), fill);
         }
-    };
-    call.add_progress(info.size);
-    Ok(info)
-}
-
-fn upload_as_body<'a>(session: &Session, call: &Call<'_>, mut request: Request<'a>, slices: &[&'a [u8]]) -> Result<ObjectInfo> {
-    let size: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
-    let crc64 = session.config.upload_checksums.then(|| crc64_of(slices));
-    if let Some(crc64) = crc64 {
-        request = request.header(CRC64_HEADER, encode_crc64(crc64));
+        let (mut left, mut gap) = (length as usize, Vec::new());
+        for segment in &mut self.piece.segments {
+            let memory: &mut [u8] = match segment {
+                Segment::Fill(BufferMut::Host(memory)) => memory,
+                Segment::Fill(BufferMut::Device(_)) => unreachable!("a piece on a GPU is staged"),
+                Segment::Skip(length) => {
+                    gap.resize(*length, 0_u8);
+                    &mut gap
+                }
+            };
+            let count = memory.len().min(left);
+            fill(&mut memory[..count])?;
+            left -= count;
+        }
+        Ok(())
     }
-    let info = session.send(call, &request.data(slices), &mut |response| {
-        ObjectInfo::of_write(&response.head, size)
-    })?;
-    session.counters.http_sent_bytes.add(size);
-    Ok(ObjectInfo { crc64, ..info })
 }

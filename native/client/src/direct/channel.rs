@@ -1,0 +1,151 @@
+//! A connection to the holder of one shard, with at most one request in flight.
+
+use crate::call::Call;
+use crate::connection::{Connection, Wait};
+use crate::error::{Error, Kind, Result};
+use crate::head::{Framing, Head};
+use crate::response::Response;
+use crate::session::Session;
+use openlake_direct::{BLOCKS_HEADER, GRANT_HEADER, Holder, SHARD_PATH, ShardMap};
+use std::ops::Range;
+use std::time::Duration;
+
+/// Dropping it aborts its connection, unless [`Channel::release`] has returned that to the pool.
+pub(super) struct Channel<'a> {
+    session: &'a Session,
+    /// The timeout if no other holder can take over: that of a request which another node can.
+    wait: Wait<'a>,
+    /// The timeout for connecting, and for the head of a response.
+    start_timeout: Duration,
+    pub(super) shard: usize,
+    holder: Holder,
+    connection: Option<Connection>,
+    /// The head of the request in flight, if the server may have closed the connection before it.
+    repeatable: Option<String>,
+    closes: bool,
+}
+
+impl<'a> Channel<'a> {
+    pub(super) fn new(session: &'a Session, call: &'a Call<'a>, map: &ShardMap, shard: usize) -> Result<Channel<'a>> {
+        let holder = map.holders[shard].ok_or_else(|| Error::malformed(format!("shard {shard} has no holder")))?;
+        let timeout = session.config.timeout / 6;
+        Ok(Channel {
+            session,
+            wait: Wait { call, timeout },
+            start_timeout: timeout,
+            shard,
+            holder,
+            connection: session.nodes.holders.take_connection(holder),
+            repeatable: None,
+            closes: false,
+        })
+    }
+
+    /// Shortens the wait for a holder that another can replace.
+    pub(super) fn expect_start_within(&mut self, timeout: Duration) {
+        self.start_timeout = timeout.clamp(self.wait.timeout / 20, self.wait.timeout);
+    }
+
+    /// Sends the head of a request. With `length` it is a PUT, whose body must wait for 100 Continue.
+    pub(super) fn request(&mut self, map: &ShardMap, stripes: &Range<u64>, length: Option<u64>) -> Result<()> {
+        let (method, framing) = match length {
+            None => ("GET", String::new()),
+            Some(length) => ("PUT", format!("content-length: {length}\r\nexpect: 100-continue\r\n")),
+        };
+        let (host, blocks) = (
+            self.session.config.endpoint.host(),
+            format!("{} {} {}", self.shard, stripes.start, stripes.end - stripes.start),
+        );
+        let grant = &map.grant;
+        let head = format!(
+            "{method} {SHARD_PATH} HTTP/1.1\r\nhost: {host}\r\n{GRANT_HEADER}: {grant}\r\n{BLOCKS_HEADER}: {blocks}\r\n{framing}\r\n"
+        );
+        if std::mem::take(&mut self.closes) {
+            self.connection = None;
+        }
+        self.repeatable = None;
+        if let Some(connection) = &mut self.connection
+            && connection.send(self.wait, head.as_bytes(), &[]).is_ok()
+        {
+            self.repeatable = Some(head);
+            return Ok(());
+        }
+        self.send_on_new_connection(&head)
+    }
+
+    fn send_on_new_connection(&mut self, head: &str) -> Result<()> {
+        let unknown = || Error::wrong_cluster("its address is unknown");
+        let (address, cluster) = self.session.nodes.holders.address(self.holder).ok_or_else(unknown)?;
+        // A handshake and the check of the cluster take several round trips.
+        let timeout = self.wait.timeout.min(self.start_timeout * 4);
+        let connected = self.session.connect_to_node(Wait { timeout, ..self.wait }, &address, &cluster);
+        self.connection = Some(connected.map_err(|error| self.blame(error))?);
+        self.with_connection(|connection, wait| connection.send(wait, head.as_bytes(), &[]))
+    }
+
+    /// The head of the next response, if it has this status.
+    pub(super) fn response(&mut self, status: u16) -> Result<Head> {
+        let wait = Wait {
+            timeout: self.start_timeout,
+            ..self.wait
+        };
+        let connection = self.connection.as_mut().ok_or_else(Error::closed)?;
+        let head = match (Response::read_head(connection, wait, "GET"), self.repeatable.take()) {
+            // A server may close an idle connection at any time, which is not a failure.
+            (Err(error), Some(request)) if error.kind == Kind::Disconnected => {
+                self.send_on_new_connection(&request)?;
+                return self.response(status);
+            }
+            (head, _) => head.map_err(|error| self.blame(error))?,
+        };
+        self.closes = head.has("connection", "close");
+        if head.status == status && matches!(head.framing, Framing::Length(_)) {
+            return Ok(head);
+        }
+        self.with_connection(|connection, wait| Err(Response::new(head, connection, wait).error("GET")))
+    }
+
+    pub(super) fn send(&mut self, slices: &[&[u8]]) -> Result<()> {
+        self.with_connection(|connection, wait| connection.send(wait, &[], slices))
+    }
+
+    /// Fills `target` from the body of the response.
+    pub(super) fn fill(&mut self, mut target: &mut [u8]) -> Result<()> {
+        self.with_connection(|connection, wait| {
+            while !target.is_empty() {
+                match connection.read(wait, target)? {
+                    0 => return Err(Error::closed()),
+                    count => target = &mut std::mem::take(&mut target)[count..],
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// The response was read to its end.
+    pub(super) fn release(mut self) {
+        if let Some(connection) = self.connection.take().filter(|_| !self.closes) {
+            self.session.nodes.holders.keep_connection(self.holder, connection);
+        }
+    }
+
+    fn with_connection<T>(&mut self, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
+        let result = transfer(self.connection.as_mut().ok_or_else(Error::closed)?, self.wait);
+        result.map_err(|error| self.blame(error))
+    }
+
+    fn blame(&self, error: Error) -> Error {
+        if error.is_node_failure() {
+            self.session.nodes.holders.record_failure(self.holder);
+        }
+        error.about(&format!("drive {} of node-{}", self.holder.drive, self.holder.node))
+    }
+}
+
+impl Drop for Channel<'_> {
+    fn drop(&mut self) {
+        if let Some(connection) = self.connection.take() {
+            connection.abort();
+        }
+    }
+}

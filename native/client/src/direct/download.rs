@@ -1,0 +1,223 @@
+//! Reads the bytes that shard maps stand for from their holders, stripe by stripe. A holder that fails is replaced by another one.
+
+use super::channel::Channel;
+use super::declined;
+use crate::call::Call;
+use crate::error::{Error, Kind, Result};
+use crate::head::Framing;
+use crate::holders::Paced;
+use crate::session::Session;
+use openlake_checksum::{combine, crc64};
+use openlake_direct::{CHECKSUMS_HEADER, Decoder, ShardMap, ShardMask, choose_shards};
+use openlake_io::{Instant, blocking};
+use std::collections::VecDeque;
+use std::ops::Range;
+
+/// What one request asks of a holder: one drive read.
+const REQUEST_BYTES: u64 = 2 << 20;
+/// A holder that another can replace is late after this multiple of the usual latency.
+const LATE_FACTOR: u32 = 8;
+
+/// The responses of the holders for some stripes.
+struct Round<'a> {
+    stripes: Range<u64>,
+    shards: ShardMask,
+    /// With the CRCs of the blocks that are still to come.
+    channels: Vec<(Channel<'a>, VecDeque<u64>)>,
+    paced: Paced<'a>,
+}
+
+/// The shard whose holder has failed, unless the failure has another cause.
+type Failure = (Option<usize>, Error);
+
+/// The bytes of a range, in order. Each block is verified before it is returned.
+pub(crate) struct DirectBody<'a> {
+    session: &'a Session,
+    call: &'a Call<'a>,
+    maps: VecDeque<ShardMap>,
+    began: Instant,
+    /// The next stripe of the first map, and those of its shards that have failed.
+    next_stripe: u64,
+    failed: ShardMask,
+    /// Shards that failed in earlier maps. The parts of an object are on the same drives.
+    suspect: ShardMask,
+    last_error: Option<Error>,
+    round: Option<Round<'a>>,
+    decoder: Decoder,
+    /// A stripe that did not fit the caller's slice, and how much of it is left.
+    buffer: Vec<u8>,
+    unread: Range<usize>,
+    length: u64,
+    crc64: u64,
+}
+
+impl<'a> DirectBody<'a> {
+    /// `lines` must have shard maps for `length` bytes.
+    pub(crate) fn new(session: &'a Session, call: &'a Call<'a>, lines: &[u8], length: u64) -> Result<DirectBody<'a>> {
+        let began = blocking::now();
+        let maps: Option<VecDeque<ShardMap>> = String::from_utf8_lossy(lines).lines().map(ShardMap::parse).collect();
+        let maps = maps.filter(|maps| maps.iter().map(|map| map.span.length()).sum::<u64>() == length);
+        let maps = maps.ok_or_else(|| declined(session, began, Error::malformed("the shard maps are malformed")))?;
+        Ok(DirectBody {
+            session,
+            call,
+            next_stripe: maps.front().map_or(0, |map| map.span.stripes().start),
+            maps,
+            began,
+            failed: 0,
+            suspect: 0,
+            last_error: None,
+            round: None,
+            decoder: Decoder::default(),
+            buffer: Vec::new(),
+            unread: 0..0,
+            length,
+            crc64: 0,
+        })
+    }
+
+    /// Fills `target` with the next bytes.
+    pub(crate) fn fill(&mut self, mut target: &mut [u8]) -> Result<()> {
+        while !target.is_empty() {
+            if self.unread.is_empty() {
+                let map = self
+                    .maps
+                    .front()
+                    .ok_or_else(|| Error::malformed("the shard maps are shorter than the range"))?;
+                let length = map.span.stripe_length(self.next_stripe) as usize;
+                if let Some(stripe) = target.split_off_mut(..length) {
+                    self.read_stripe(stripe)?;
+                    continue;
+                }
+                let mut buffer = std::mem::take(&mut self.buffer);
+                buffer.resize(length, 0);
+                self.read_stripe(&mut buffer)?;
+                (self.buffer, self.unread) = (buffer, 0..length);
+            }
+            let count = target.len().min(self.unread.len());
+            let filled = target.split_off_mut(..count).unwrap_or_default();
+            filled.copy_from_slice(&self.buffer[self.unread.start..][..count]);
+            self.unread.start += count;
+        }
+        Ok(())
+    }
+
+    /// Counts the bytes, all of which were read, and returns their CRC-64/NVME. `expected`: that CRC, if the object has it.
+    pub(crate) fn finish(self, expected: Option<u64>) -> Result<u64> {
+        if expected.is_some_and(|expected| expected != self.crc64) {
+            return Err(declined(self.session, self.began, Error::corrupt()));
+        }
+        self.session.counters.direct_received_bytes.add(self.length);
+        Ok(self.crc64)
+    }
+
+    fn read_stripe(&mut self, target: &mut [u8]) -> Result<()> {
+        let checksum = loop {
+            match self.try_stripe(target) {
+                Ok(checksum) => break checksum,
+                Err((Some(shard), error)) if !matches!(error.kind, Kind::Cancelled | Kind::Denied) => {
+                    self.session.counters.retries.add(1);
+                    (self.failed, self.last_error) = (self.failed | 1 << shard, Some(error));
+                }
+                Err((_, error)) => return Err(declined(self.session, self.began, error)),
+            }
+        };
+        self.crc64 = combine(self.crc64, checksum, target.len() as u64);
+        self.next_stripe += 1;
+        if let Some(mut round) = self.round.take_if(|round| round.stripes.end == self.next_stripe) {
+            round.paced.has_arrived = true;
+            round.channels.into_iter().for_each(|(channel, _)| channel.release());
+        }
+        if self.next_stripe == self.maps[0].span.stripes().end {
+            self.maps.pop_front();
+            self.suspect |= self.failed;
+            (self.next_stripe, self.failed) = (self.maps.front().map_or(0, |map| map.span.stripes().start), 0);
+        }
+        Ok(())
+    }
+
+    /// A failure ends the round.
+    fn try_stripe(&mut self, target: &mut [u8]) -> std::result::Result<u64, Failure> {
+        let mut round = match self.round.take() {
+            Some(round) => round,
+            None => self.start_round()?,
+        };
+        let (map, rest) = (&self.maps[0], self.next_stripe..round.stripes.end);
+        let checksum = self.decoder.stripe((&map.span, rest.start), round.shards, target, |shard, block| {
+            let found = round.channels.iter_mut().find(|(channel, _)| channel.shard == shard);
+            let (channel, checksums) = found.expect("each shard with bytes was requested");
+            // A holder that is short of memory sends only the first blocks of a request.
+            if checksums.is_empty() {
+                let requested = channel.request(map, &rest, None);
+                *checksums = requested
+                    .and_then(|()| checksums_of(channel, map, &rest))
+                    .map_err(|error| (Some(shard), error))?;
+            }
+            channel.fill(block).map_err(|error| (Some(shard), error))?;
+            checksums
+                .pop_front()
+                .filter(|checksum| *checksum == crc64(block))
+                .ok_or_else(|| (Some(shard), Error::corrupt()))
+        })?;
+        self.round = Some(round);
+        Ok(checksum)
+    }
+
+    /// Requests the next stripes, and reads the heads of the responses.
+    fn start_round(&mut self) -> std::result::Result<Round<'a>, Failure> {
+        let (session, call, map) = (self.session, self.call, &self.maps[0]);
+        let (holders, span) = (&session.nodes.holders, &map.span);
+        let count = (REQUEST_BYTES / span.geometry.block())
+            .min(holders.round_bytes() / span.geometry.stripe())
+            .max(1);
+        let stripes = self.next_stripe..span.stripes().end.min(self.next_stripe + count);
+        let usable = map.shards_where(|holder| session.nodes.is_usable(holder)) & !self.failed;
+        let turn = holders.rotate();
+        let Some(shards) =
+            choose_shards(span, &stripes, usable & !self.suspect, turn).or_else(|| choose_shards(span, &stripes, usable, turn))
+        else {
+            let avoided = || Error::new(Kind::Unreachable, "ConnectionFailed", "too many drives have failed recently");
+            return Err((None, self.last_error.take().unwrap_or_else(avoided)));
+        };
+        let lengths = (0..span.geometry.slots()).map(|shard| (shard, span.shard_bytes(shard, stripes.clone())));
+        let lengths: Vec<(usize, u64)> = lengths.filter(|(shard, length)| shards >> shard & 1 == 1 && *length > 0).collect();
+        let paced = holders
+            .pace(call, lengths.iter().map(|(_, length)| length).sum())
+            .map_err(|error| (None, error))?;
+        let has_spare = usable & !shards != 0 && !span.cuts(&stripes);
+        let mut channels = Vec::with_capacity(lengths.len());
+        for (shard, _) in lengths {
+            let mut channel = Channel::new(session, call, map, shard).map_err(|error| (Some(shard), error))?;
+            if has_spare {
+                channel.expect_start_within(holders.latency() * LATE_FACTOR);
+            }
+            channel.request(map, &stripes, None).map_err(|error| (Some(shard), error))?;
+            channels.push((channel, VecDeque::new()));
+        }
+        let requested_at = blocking::now();
+        let heads = channels.iter_mut().try_for_each(|(channel, checksums)| {
+            *checksums = checksums_of(channel, map, &stripes).map_err(|error| (Some(channel.shard), error))?;
+            Ok(())
+        });
+        holders.record_latency(blocking::now().since(requested_at));
+        heads.map(|()| Round {
+            stripes,
+            shards,
+            channels,
+            paced,
+        })
+    }
+}
+
+/// Reads the head of a response that must have the first blocks of these stripes, and at least one.
+fn checksums_of(channel: &mut Channel<'_>, map: &ShardMap, stripes: &Range<u64>) -> Result<VecDeque<u64>> {
+    let head = channel.response(200)?;
+    let digits = head.get(CHECKSUMS_HEADER).unwrap_or_default().as_bytes().chunks(16);
+    let lengths = stripes.clone().map(|index| map.span.in_block(channel.shard, index).len() as u64);
+    let lengths: Vec<u64> = lengths.filter(|length| *length > 0).collect();
+    let length = lengths.get(..digits.len().max(1)).map(|sent| Framing::Length(sent.iter().sum()));
+    let checksums = digits.map(|digits| u64::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok());
+    let checksums: Option<VecDeque<u64>> = checksums.collect();
+    let checksums = checksums.filter(|checksums| !checksums.is_empty() && length == Some(head.framing));
+    checksums.ok_or_else(|| Error::malformed("the checksums or the length of a holder's response do not match its request"))
+}

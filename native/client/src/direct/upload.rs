@@ -1,0 +1,79 @@
+//! Uploads a part as shards, if the node answers its offer with a shard map, and otherwise as a body.
+
+use super::channel::Channel;
+use super::{declined, note_relayed};
+use crate::call::Call;
+use crate::error::{Error, Kind, Result};
+use crate::head::Head;
+use crate::object::ObjectInfo;
+use crate::request::Request;
+use crate::session::Session;
+use openlake_direct::{Encoder, SHARD_MAP_HEADER, ShardMap};
+use openlake_io::blocking;
+use std::cell::Cell;
+
+/// What one request brings to a holder: one drive write.
+const REQUEST_BYTES: u64 = 2 << 20;
+
+/// `request` is an UploadPart whose body has `size` bytes.
+pub(crate) fn upload_part(session: &Session, call: &Call<'_>, request: Request<'_>, size: u64) -> Result<ObjectInfo> {
+    let (slices, is_direct) = (request.body.clone(), Cell::new(false));
+    let began = blocking::now();
+    let on_continue = |head: &Head| {
+        is_direct.set(false);
+        let Some(line) = head.get(SHARD_MAP_HEADER) else { return Ok(true) };
+        let map = ShardMap::parse(line).filter(|map| map.span.bytes == (0..size) && map.span.geometry.parameters().3 == size);
+        let sent = map.map_or_else(
+            || Err(Error::malformed("the shard map is malformed")),
+            |map| send_shards(session, call, &map, &slices),
+        );
+        is_direct.set(sent.is_ok());
+        sent.map(|()| false).map_err(|error| declined(session, began, error))
+    };
+    let mut request = request.offering_direct().continued_by(&on_continue);
+    // The retries are left to the ordinary request.
+    request.max_attempts = Some(1);
+    let info = match session.send(call, &request, &mut |response| ObjectInfo::of_write(&response.head, size)) {
+        Err(error) if error.kind == Kind::Transient || error.is_node_failure() => return Err(declined(session, began, error)),
+        result => result?,
+    };
+    if is_direct.get() {
+        session.counters.direct_sent_bytes.add(size);
+    } else {
+        session.counters.http_sent_bytes.add(size);
+        note_relayed(session);
+    }
+    Ok(info)
+}
+
+/// Returns when every holder has staged its shard.
+fn send_shards(session: &Session, call: &Call<'_>, map: &ShardMap, slices: &[&[u8]]) -> Result<()> {
+    let geometry = map.span.geometry;
+    if map.shards_where(|holder| session.nodes.is_usable(holder)).count_ones() as usize != geometry.slots() {
+        return Err(Error::new(Kind::Unreachable, "ConnectionFailed", "a drive has failed recently"));
+    }
+    let open = |shard| Channel::new(session, call, map, shard).map(|channel| (channel, false));
+    let mut channels: Vec<(Channel<'_>, bool)> = (0..geometry.slots()).map(open).collect::<Result<_>>()?;
+    let (mut encoder, count) = (Encoder::new(geometry), (REQUEST_BYTES / geometry.block()).max(1));
+    for first in (0..geometry.stripes()).step_by(count as usize) {
+        let stripes = first..geometry.stripes().min(first + count);
+        // One holder at a time, so that its permission to send is used at once. It stages the blocks while the others get theirs.
+        for ((channel, is_staging), blocks) in channels.iter_mut().zip(encoder.encode(slices, stripes.clone())) {
+            let length = map.span.shard_bytes(channel.shard, stripes.clone());
+            if length == 0 {
+                continue;
+            }
+            if std::mem::replace(is_staging, true) {
+                channel.response(200)?;
+            }
+            channel.request(map, &stripes, Some(length))?;
+            channel.response(100)?;
+            channel.send(&blocks)?;
+        }
+    }
+    for (mut channel, _) in channels.into_iter().filter(|(_, is_staging)| *is_staging) {
+        channel.response(200)?;
+        channel.release();
+    }
+    Ok(())
+}

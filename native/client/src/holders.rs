@@ -1,0 +1,170 @@
+//! The drives that a client transfers shards with: their addresses, health and idle connections, and the pacing of their responses.
+//!
+//! A connection stays with one drive, because the node moves it to the core that owns that drive.
+
+use crate::call::{Call, lock};
+use crate::cluster::{Cluster, ClusterIdentity};
+use crate::config::Endpoint;
+use crate::connection::{Connection, MAX_IDLE};
+use crate::error::Result;
+use openlake_direct::{Holder, Pacer, Turn};
+use openlake_io::{Instant, blocking};
+use std::collections::{HashMap, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Condvar, Mutex, PoisonError};
+use std::time::Duration;
+
+/// For all drives together, well below the usual limit of 1,024 file descriptors.
+const MAX_IDLE_CONNECTIONS: usize = 384;
+
+#[derive(Default)]
+struct State {
+    cluster: ClusterIdentity,
+    /// By node ID.
+    addresses: HashMap<u32, Endpoint>,
+    /// Oldest first.
+    idle: VecDeque<(Holder, Instant, Connection)>,
+    /// By node ID: consecutive failures, and the end of the pause after the last one.
+    failed: HashMap<u32, (u32, Instant)>,
+    /// The running mean of the time until a response begins.
+    latency: Duration,
+    /// No direct transfers are offered before this time.
+    paused_until: Instant,
+}
+
+#[derive(Default)]
+pub(crate) struct Holders {
+    state: Mutex<State>,
+    /// With the number of threads that wait for a turn.
+    pacer: Mutex<(Pacer, usize)>,
+    turn_ended: Condvar,
+    rotation: AtomicU64,
+    /// Why the last transfer that should have been direct was not.
+    pub(crate) unavailable: Mutex<Option<String>>,
+}
+
+/// A turn of the pacer, which ends when it is dropped.
+pub(crate) struct Paced<'a> {
+    holders: &'a Holders,
+    turn: Turn,
+    pub(crate) has_arrived: bool,
+}
+
+impl Holders {
+    pub(crate) fn update(&self, cluster: &Cluster) {
+        let by_id = |(name, address): &(String, Endpoint)| Some((name.strip_prefix("node-")?.parse().ok()?, address.clone()));
+        let addresses = cluster.nodes.iter().filter_map(by_id).collect();
+        let mut state = lock(&self.state);
+        if (&state.cluster, &state.addresses) != (&cluster.identity, &addresses) {
+            *state = State {
+                cluster: cluster.identity.clone(),
+                addresses,
+                ..State::default()
+            };
+            // Otherwise all clients of a job would begin with the same drives.
+            self.rotation.store(blocking::random_u64() >> 1, Ordering::Relaxed);
+        }
+    }
+
+    /// Where a holder is, and the cluster that the server there must belong to.
+    pub(crate) fn address(&self, holder: Holder) -> Option<(Endpoint, ClusterIdentity)> {
+        let state = lock(&self.state);
+        Some((state.addresses.get(&holder.node)?.clone(), state.cluster.clone()))
+    }
+
+    /// Its address, unless its node has failed recently.
+    pub(crate) fn usable_address(&self, holder: Holder) -> Option<Endpoint> {
+        let state = lock(&self.state);
+        let is_healthy = state.failed.get(&holder.node).is_none_or(|(_, until)| *until <= blocking::now());
+        state.addresses.get(&holder.node).filter(|_| is_healthy).cloned()
+    }
+
+    /// Avoids a holder's node for 1 to 64 seconds. Failures of parallel requests count once.
+    pub(crate) fn record_failure(&self, holder: Holder) {
+        let (mut state, now) = (lock(&self.state), blocking::now());
+        state.idle.retain(|(other, ..)| other.node != holder.node);
+        let (failures, until) = state.failed.entry(holder.node).or_insert((0, now));
+        if *until <= now {
+            *until = now.after(Duration::from_secs(1 << (*failures).min(6)));
+            *failures += 1;
+        }
+    }
+
+    pub(crate) fn pause(&self, duration: Duration) {
+        lock(&self.state).paused_until = blocking::now().after(duration);
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        blocking::now() < lock(&self.state).paused_until
+    }
+
+    /// A response began after this time, or was given up.
+    pub(crate) fn record_latency(&self, latency: Duration) {
+        let mut state = lock(&self.state);
+        state.latency = (state.latency * 15 + latency) / 16;
+    }
+
+    pub(crate) fn latency(&self) -> Duration {
+        lock(&self.state).latency
+    }
+
+    pub(crate) fn take_connection(&self, holder: Holder) -> Option<Connection> {
+        let (mut state, now) = (lock(&self.state), blocking::now());
+        let expired = state.idle.partition_point(|(_, since, _)| now.since(*since) >= MAX_IDLE);
+        state.idle.drain(..expired);
+        let index = state.idle.iter().rposition(|(other, ..)| *other == holder)?;
+        state.idle.remove(index).map(|(.., connection)| connection)
+    }
+
+    /// Takes a connection whose last request has succeeded.
+    pub(crate) fn keep_connection(&self, holder: Holder, connection: Connection) {
+        let mut state = lock(&self.state);
+        state.failed.remove(&holder.node);
+        if state.idle.len() == MAX_IDLE_CONNECTIONS {
+            state.idle.pop_front();
+        }
+        state.idle.push_back((holder, blocking::now(), connection));
+    }
+
+    pub(crate) fn close_connections(&self) {
+        lock(&self.state).idle.clear();
+    }
+
+    /// A number that rises with each call, and selects the shards of a read.
+    pub(crate) fn rotate(&self) -> u64 {
+        self.rotation.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// The most that one round should request of all its holders.
+    pub(crate) fn round_bytes(&self) -> u64 {
+        lock(&self.pacer).0.turn_bytes()
+    }
+
+    /// Waits until `bytes` more may be requested.
+    pub(crate) fn pace(&self, call: &Call<'_>, bytes: u64) -> Result<Paced<'_>> {
+        loop {
+            call.check()?;
+            let mut pacer = lock(&self.pacer);
+            if let Some(turn) = pacer.0.begin(blocking::now(), bytes) {
+                return Ok(Paced {
+                    holders: self,
+                    turn,
+                    has_arrived: false,
+                });
+            }
+            pacer.1 += 1;
+            let woken = self.turn_ended.wait_timeout(pacer, Pacer::COUNTED_FOR);
+            woken.unwrap_or_else(PoisonError::into_inner).0.1 -= 1;
+        }
+    }
+}
+
+impl Drop for Paced<'_> {
+    fn drop(&mut self) {
+        let (pacer, waiting) = &mut *lock(&self.holders.pacer);
+        pacer.end(self.turn, self.has_arrived.then(blocking::now), *waiting > 0);
+        if *waiting > 0 {
+            self.holders.turn_ended.notify_one();
+        }
+    }
+}

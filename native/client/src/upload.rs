@@ -1,0 +1,55 @@
+//! Moves the bytes of one PutObject or UploadPart: chooses the transport, and counts the bytes for it.
+
+use crate::call::Call;
+use crate::direct;
+use crate::discovery;
+use crate::error::{Kind, Result};
+use crate::object::{CRC64_HEADER, ObjectInfo, crc64_of, encode_crc64};
+use crate::rdma;
+use crate::request::Request;
+use crate::session::Session;
+use crate::transports::stage;
+use openlake_arena::Buffer;
+use openlake_direct::{ETAG_HEADER, MIN_BYTES};
+use std::sync::Arc;
+
+/// Uploads `sources` with a PutObject or UploadPart request. The result has their size and, if checksums are enabled, their CRC.
+pub(crate) fn upload(session: &Arc<Session>, call: &Call<'_>, mut request: Request<'_>, sources: &[Buffer<'_>]) -> Result<ObjectInfo> {
+    let size: usize = sources.iter().map(Buffer::len).sum();
+    // MD5 would be the largest cost of the servers. Small objects keep it, because scripts compare their ETags with it.
+    if discovery::features(session, call)?.etag && size as u64 >= MIN_BYTES {
+        request = request.header(ETAG_HEADER, "CRC64");
+    }
+    let info = match rdma::put(session, call, &request, sources)? {
+        Some(info) => info,
+        None => {
+            let mut staging = stage(&session.transports, call, sources.iter().find_map(Buffer::gpu), size)?;
+            let slices: Vec<&[u8]> = match &mut staging {
+                Some(staging) => vec![staging.gather(sources)?],
+                None => sources.iter().filter_map(Buffer::host).collect(),
+            };
+            upload_as_body(session, call, request, &slices)?
+        }
+    };
+    call.add_progress(info.size);
+    Ok(info)
+}
+
+fn upload_as_body<'a>(session: &Session, call: &Call<'_>, mut request: Request<'a>, slices: &[&'a [u8]]) -> Result<ObjectInfo> {
+    let size: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
+    let crc64 = session.config.upload_checksums.then(|| crc64_of(slices));
+    if let Some(crc64) = crc64 {
+        request = request.header(CRC64_HEADER, encode_crc64(crc64));
+    }
+    let request = request.data(slices);
+    // A PutObject commits, and a part does not.
+    if !request.commits && direct::is_offered(session, Some(size)) {
+        match direct::upload::upload_part(session, call, request.clone(), size) {
+            Err(error) if error.kind == Kind::Declined => {}
+            result => return result.map(|info| ObjectInfo { crc64, ..info }),
+        }
+    }
+    let info = session.send(call, &request, &mut |response| ObjectInfo::of_write(&response.head, size))?;
+    session.counters.http_sent_bytes.add(size);
+    Ok(ObjectInfo { crc64, ..info })
+}

@@ -1,0 +1,67 @@
+//! Homomorphic fingerprints: the fingerprints of data shards encode to those of their parity shards. So a node can verify parity without
+//! receiving any shard (Hendricks, Ganger and Reiter, "Verifying Distributed Erasure-Coded Data", 2007).
+//!
+//! The code treats every byte position alike, so it commutes with moving and adding bytes. A fingerprint has three sums. Each adds every
+//! chunk of the shard at a secret offset below 2,048. If a parity shard has a wrong chunk, at most one of that chunk's offsets lets the
+//! other errors cancel it. Wrong parity therefore passes with a probability of at most 2^-33, provided that its author does not know the
+//! seed. This needs no multiplication, so it is equally fast without GFNI.
+
+use crate::simd::shifted_sum::{CHUNK_BYTES, Chunk, SHIFTS, ShiftedSum, add_to_all};
+use openlake_checksum::sha256::digest;
+
+const SUMS: usize = 3;
+/// One SHA-256 has 16 bits for each offset of this many chunks.
+const CHUNKS_PER_DIGEST: u64 = 5;
+
+/// The fingerprint of a shard whose bytes arrive in order.
+pub struct Fingerprint {
+    seed: [u8; 16],
+    chunks: u64,
+    offsets: [u8; 32],
+    sums: Box<[ShiftedSum; SUMS]>,
+}
+
+impl Fingerprint {
+    /// The length of [`Fingerprint::finish`].
+    pub const BYTES: usize = SUMS * size_of::<ShiftedSum>();
+
+    /// All shards of a payload need the same seed.
+    pub fn new(seed: [u8; 16]) -> Fingerprint {
+        Fingerprint {
+            seed,
+            chunks: 0,
+            offsets: [0; 32],
+            sums: Box::new([ShiftedSum::ZERO; SUMS]),
+        }
+    }
+
+    /// Adds the next bytes. Their length must be a multiple of 4 KiB, unless they are the last.
+    pub fn update(&mut self, bytes: &[u8]) {
+        let (chunks, rest) = bytes.as_chunks();
+        chunks.iter().for_each(|chunk| self.add(chunk));
+        if !rest.is_empty() {
+            let mut last = [0; CHUNK_BYTES];
+            last[..rest.len()].copy_from_slice(rest);
+            self.add(&last);
+        }
+    }
+
+    /// The fingerprint, which [`crate::Code::encode`] takes like a shard.
+    pub fn finish(&self) -> Vec<u8> {
+        self.sums.iter().flat_map(ShiftedSum::bytes).collect()
+    }
+
+    fn add(&mut self, chunk: &Chunk) {
+        let place = (self.chunks % CHUNKS_PER_DIGEST) as usize;
+        if place == 0 {
+            let mut message = [0; 24];
+            message[..16].copy_from_slice(&self.seed);
+            message[16..].copy_from_slice(&self.chunks.to_le_bytes());
+            self.offsets = digest(&message);
+        }
+        self.chunks += 1;
+        let words = self.offsets.as_chunks().0;
+        let shifts = std::array::from_fn(|sum| usize::from(u16::from_le_bytes(words[place * SUMS + sum])) % SHIFTS);
+        add_to_all(&mut self.sums, chunk, shifts);
+    }
+}

@@ -1,0 +1,85 @@
+//! Adds chunks to sums at any byte offset: the kernel of `fingerprint`. The compiler vectorizes it.
+//!
+//! Unaligned stores cost twice as much as unaligned loads, so the sums are aligned, and the chunk is read at an offset.
+
+#[cfg(target_arch = "x86_64")]
+use openlake_checksum::{Instructions, allows};
+
+/// All sums and one chunk fit into the L1 cache.
+pub(crate) const CHUNK_BYTES: usize = 4096;
+/// The number of offsets.
+pub(crate) const SHIFTS: usize = 2048;
+const LANE_BYTES: usize = 32;
+const CHUNK_LANES: usize = CHUNK_BYTES / LANE_BYTES;
+
+pub(crate) type Chunk = [u8; CHUNK_BYTES];
+type Lane = [u8; LANE_BYTES];
+
+#[derive(Clone, Copy)]
+#[repr(align(64))]
+pub(crate) struct ShiftedSum([Lane; (CHUNK_BYTES + SHIFTS) / LANE_BYTES]);
+
+impl ShiftedSum {
+    pub(crate) const ZERO: ShiftedSum = ShiftedSum([[0; LANE_BYTES]; _]);
+
+    pub(crate) fn bytes(&self) -> impl Iterator<Item = u8> {
+        self.0.as_flattened().iter().copied()
+    }
+}
+
+/// Adds `chunk` to each sum, at its offset below [`SHIFTS`].
+pub(crate) fn add_to_all<const SUMS: usize>(sums: &mut [ShiftedSum; SUMS], chunk: &Chunk, shifts: [usize; SUMS]) {
+    #[cfg(target_arch = "x86_64")]
+    if allows(Instructions::Avx2) && is_x86_feature_detected!("avx2") {
+        // SAFETY: this CPU has AVX2.
+        return unsafe { add_with_avx2(sums, chunk, shifts) };
+    }
+    add(sums, chunk, shifts);
+}
+
+#[cfg(target_arch = "x86_64")]
+#[target_feature(enable = "avx2")]
+fn add_with_avx2<const SUMS: usize>(sums: &mut [ShiftedSum; SUMS], chunk: &Chunk, shifts: [usize; SUMS]) {
+    add(sums, chunk, shifts);
+}
+
+#[inline(always)]
+fn add<const SUMS: usize>(sums: &mut [ShiftedSum; SUMS], chunk: &Chunk, shifts: [usize; SUMS]) {
+    // The chunk's last lane, a lane of zeros, and its first lane: the two lanes that it fills in part are slices of this.
+    let mut edges = [0; 3 * LANE_BYTES];
+    edges[..LANE_BYTES].copy_from_slice(&chunk[CHUNK_BYTES - LANE_BYTES..]);
+    edges[2 * LANE_BYTES..].copy_from_slice(&chunk[..LANE_BYTES]);
+    for (sum, shift) in sums.iter_mut().zip(shifts) {
+        let lanes = sum.0[shift / LANE_BYTES..][..=CHUNK_LANES].as_flattened_mut();
+        let in_first = LANE_BYTES - shift % LANE_BYTES;
+        let (first, rest) = lanes.split_at_mut(LANE_BYTES);
+        let (middle, last) = rest.split_at_mut(CHUNK_BYTES - LANE_BYTES);
+        add_lanes(middle, &chunk[in_first..]);
+        add_lanes(first, &edges[LANE_BYTES + in_first..]);
+        add_lanes(last, &edges[in_first..]);
+    }
+}
+
+#[inline(always)]
+fn add_lanes(sum: &mut [u8], bytes: &[u8]) {
+    let (lanes, others) = (sum.as_chunks_mut::<LANE_BYTES>().0, bytes.as_chunks::<LANE_BYTES>().0);
+    for (lane, other) in lanes.iter_mut().zip(others) {
+        *lane = std::array::from_fn(|at| lane[at] ^ other[at]);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_chunk_lands_at_every_offset() {
+        let chunk: Chunk = std::array::from_fn(|at| (at % 251) as u8 + 1);
+        for shift in 0..SHIFTS {
+            let mut sums = [ShiftedSum::ZERO];
+            add_to_all(&mut sums, &chunk, [shift]);
+            let expected = [&vec![0; shift], &chunk[..], &vec![0; SHIFTS - shift]].concat();
+            assert!(sums[0].bytes().eq(expected), "{shift}");
+        }
+    }
+}

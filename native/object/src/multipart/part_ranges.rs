@@ -1,0 +1,69 @@
+//! Finds the parts that hold a byte range of a multipart object.
+
+use crate::body::memory::Hold;
+use crate::body::stripe::BLOCK_SHIFT;
+use crate::error::StoreError;
+use crate::multipart::manifest::{Excerpt, ManifestPart};
+use crate::multipart::part::part_key;
+use crate::read::locate::{Need, locate};
+use crate::read::version::{Located, ReadError};
+use crate::set::operation::Operation;
+use crate::set::redirect::following;
+use openlake_drive::Kind;
+use std::rc::Rc;
+
+/// The range of one part.
+pub(crate) struct PartRange {
+    pub part: ManifestPart,
+    pub first: u64,
+    pub length: u64,
+}
+
+/// Divides bytes `first..first + length` of the object among its parts.
+pub(crate) fn part_ranges(excerpt: &Excerpt, (first, length): (u64, u64)) -> Result<Vec<PartRange>, ReadError> {
+    let end = first.saturating_add(length);
+    let mut start = excerpt.start;
+    let mut ranges = Vec::new();
+    for part in &excerpt.parts {
+        let next = start.saturating_add(part.size);
+        let (from, to) = (first.max(start), end.min(next));
+        if from < to {
+            ranges.push(PartRange {
+                part: *part,
+                first: from - start,
+                length: to - from,
+            });
+        }
+        start = next;
+    }
+    if start < end || first < excerpt.start {
+        let text = format!(
+            "the manifest lists bytes {:?}, the object's record requires {first}..{end}",
+            excerpt.bytes()
+        );
+        return Err(ReadError::Failed(StoreError::Unavailable(text)));
+    }
+    Ok(ranges)
+}
+
+/// Locates a part of the object that `object` is about, with up to `count` blocks of each shard from its byte `first` on. `Vanished`: the
+/// object was replaced, and its parts were removed.
+pub(crate) async fn find_part(
+    object: &Operation,
+    upload: [u8; 16],
+    part: &ManifestPart,
+    (first, count): (u64, u32),
+) -> Result<(Rc<Operation>, Located, Option<Hold>), ReadError> {
+    let key = part_key(object.key.bucket, object.key.placement_name(), upload, part.number, part.write_id);
+    // Parts never change, so each may be read in another set than the manifest.
+    let found = following(async || {
+        let operation = object.rerouted(key.clone())?;
+        let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
+        let first = u32::try_from(first / stripe).unwrap_or(u32::MAX);
+        let (need, brought) = Need::Data { first, count }.as_memory_allows(&operation);
+        Ok(locate(&operation, need).await?.map(|located| (operation, located, brought)))
+    });
+    let found = found.await.map_err(ReadError::Failed)?;
+    let is_part = |located: &Located| located.head.kind == Kind::Data && located.head.write_id == part.write_id;
+    found.filter(|(_, located, _)| is_part(located)).ok_or(ReadError::Vanished)
+}

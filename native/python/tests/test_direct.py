@@ -1,0 +1,80 @@
+"""Direct transfers: which bytes take them, and that a failure only costs the fallback."""
+
+import json
+import random
+
+import pytest
+
+from openlake import Client
+
+MIB = 1 << 20
+DATA = random.Random(5).randbytes(30 * MIB + 7)
+
+
+@pytest.fixture
+def direct(cluster):
+    with Client("direct") as client:
+        yield client
+
+
+def counts(client, transport="direct"):
+    transferred = client.stats()["transports"][transport]
+    return transferred["received_bytes"], transferred["sent_bytes"]
+
+
+def test_large_transfers_are_direct_and_other_clients_see_the_same_object(direct, s3, bucket):
+    url = direct.put_from(f"s3://{bucket}/object", [DATA[:1000], DATA[1000 : 13 * MIB], DATA[13 * MIB :]]).url
+    assert s3.get_object(Bucket=bucket, Key="object", ChecksumMode="ENABLED")["Body"].read() == DATA
+    s3.put_object(Bucket=bucket, Key="foreign", Body=DATA)
+    assert direct.get(url) == direct.get(f"s3://{bucket}/foreign") == DATA
+    assert (counts(direct), counts(direct, "http")) == ((2 * len(DATA), len(DATA)), (0, 0))
+    assert (direct.stats()["unavailable"], direct.stats()["retries"]) == ({}, 0)
+
+
+def test_random_ranges_and_batches_are_direct_from_one_mib(direct, bucket_url):
+    url, dice = direct.put_from(f"{bucket_url}/object", DATA).url, random.Random(6)
+    ranges = [(dice.randrange(20 * MIB), bytearray(dice.randrange(MIB, 9 * MIB))) for _ in range(8)]
+    for offset, buffer in ranges:
+        direct.get_into(url, buffer, offset)
+    assert all(buffer == DATA[offset : offset + len(buffer)] for offset, buffer in ranges)
+    # One range has a short piece behind a multiple of 12 MiB.
+    assert 0 < counts(direct, "http")[0] == sum(len(buffer) for _, buffer in ranges) - counts(direct)[0] < MIB
+    sizes, before = [10, 2 * MIB, 4096, MIB - 1, 3 * MIB + 1], counts(direct)[0]
+    urls = [direct.put_from(f"{bucket_url}/{size}", DATA[:size]).url for size in sizes]
+    assert direct.get_many(urls) == [DATA[:size] for size in sizes]
+    assert counts(direct)[0] - before == 5 * MIB + 1
+
+
+def test_reads_stay_direct_and_writes_are_relayed_while_a_node_is_down(direct, cluster, bucket_url):
+    url = direct.put_from(f"{bucket_url}/object", DATA).url
+    assert direct.get(url) == DATA
+    cluster.kill_node(2)
+    assert direct.get(url) == DATA
+    assert counts(direct) == (2 * len(DATA), len(DATA))
+    direct.put_from(url, DATA[::-1])
+    assert counts(direct, "http") == (0, len(DATA)) and "direct" in direct.stats()["unavailable"]
+    assert direct.get(url) == DATA[::-1]
+
+
+def test_an_encrypted_object_is_relayed(direct, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="object", Body=DATA, ServerSideEncryption="AES256")
+    assert direct.get(f"s3://{bucket}/object") == DATA
+    assert counts(direct) == (0, 0) and "encryption" in direct.stats()["unavailable"]["direct"]
+
+
+def test_a_policy_denies_a_direct_transfer_like_any_other(direct, s3, bucket):
+    url = direct.put_from(f"s3://{bucket}/object", DATA).url
+    statement = {"Effect": "Deny", "Principal": "*", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": f"arn:aws:s3:::{bucket}/*"}
+    statement["Condition"] = {"Bool": {"aws:SecureTransport": "false"}}
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    for transfer in (lambda: direct.get(url), lambda: direct.put_from(url, DATA)):
+        with pytest.raises(PermissionError):
+            transfer()
+
+
+@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
+def test_another_store_gets_ordinary_requests(proxy, bucket_url):
+    with Client("direct", endpoint_url=proxy.url) as client:
+        assert client.get(client.put_from(f"{bucket_url}/object", DATA).url) == DATA
+        assert counts(client) == (0, 0) and "not an OpenLake cluster" in client.stats()["unavailable"]["direct"]
+    assert not any(name.startswith("x-openlake-") for exchange in proxy.exchanges for name in exchange.headers)

@@ -1,0 +1,77 @@
+"""One round of a row of the table `client`: transfers objects with `openlake.Client`, and prints what that took as JSON."""
+
+import json
+import random
+import statistics
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from openlake import Client
+
+MIB = 1 << 20
+
+
+@dataclass(frozen=True)
+class Round:
+    operation: str
+    transport: str
+    endpoint: str
+    prefix: str
+    size_bytes: int
+    objects: int
+    seconds: float
+    # Ends the round instead of its duration.
+    count: int | None = None
+
+    @property
+    def urls(self) -> list[str]:
+        return [f"{self.prefix}{number:010}" for number in range(self.objects)]
+
+
+def content(size_bytes: int) -> bytes:
+    return random.Random(1).randbytes(MIB) * (size_bytes // MIB)
+
+
+def transfer_of(client: Client, spec: Round) -> tuple[Callable[[int], object], Callable[[], bool]]:
+    """The measured call, and the check of the last one's result."""
+    urls = spec.urls
+    if spec.size_bytes < MIB:
+        return lambda _: client.get_many(urls), lambda: all(len(body) == spec.size_bytes for body in client.get_many(urls))
+    data = content(spec.size_bytes)
+    if spec.operation == "put":
+        return lambda number: client.put_from(urls[number % len(urls)], data), lambda: client.stat(urls[0]).size == len(data)
+    # Not zeros, so that its pages exist.
+    buffer = bytearray(b"x") * len(data)
+    return lambda number: client.get_into(urls[number % len(urls)], buffer), lambda: buffer == data
+
+
+def main() -> None:
+    spec = Round(**json.loads(sys.argv[1]))
+    with Client(spec.transport, endpoint_url=spec.endpoint) as client:
+        transfer, is_correct = transfer_of(client, spec)
+        calls: list[float] = []
+        processor_began = time.process_time()
+        while len(calls) < spec.count if spec.count else sum(calls) < spec.seconds:
+            began = time.perf_counter()
+            transfer(len(calls))
+            calls.append(time.perf_counter() - began)
+        processor_seconds = time.process_time() - processor_began
+        transports = {name: sum(counts.values()) for name, counts in client.stats()["transports"].items()}
+        if not is_correct():
+            sys.exit("the client returned wrong bytes")
+    units = len(calls) * (spec.size_bytes // MIB or spec.objects)
+    report = {
+        "units": units,
+        "perSecond": units / sum(calls),
+        "p50Us": statistics.median(calls) * 1e6,
+        "p99Us": max(calls) * 1e6,
+        "clientUs": processor_seconds * 1e6 / units,
+        "directShare": transports.get("direct", 0) / sum(transports.values()),
+    }
+    print(json.dumps(report))
+
+
+if __name__ == "__main__":
+    main()
