@@ -238,12 +238,12 @@ function pythonPackage(): readonly Defined[] {
     ...commands({ stage: 'python', needs: ['python', 'pytorch'] }, { mypy: [...mypy, 'native/python/python/openlake'] }),
     ...tests(
       withNodes('python', 'python package', 'language model', 'libfabric'),
-      /^native\/python\/tests\/(?!engines\/|torch\/test_frameworks)(\w+\/)?test_\w+\.py$/,
+      /^native\/python\/tests\/(?!engines\/|torch\/test_(frameworks|libraries))(\w+\/)?test_\w+\.py$/,
       [packageFolder],
     ),
     ...tests(
       withNodes('python', 'python package', 'training frameworks', 'libfabric'),
-      /^native\/python\/tests\/torch\/test_frameworks\.py$/,
+      /^native\/python\/tests\/torch\/test_(frameworks|libraries)\.py$/,
       [packageFolder, frameworksFolder],
     ),
     ...tests(

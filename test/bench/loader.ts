@@ -19,6 +19,7 @@ Workloads (default: all)
   model        load one safetensors file into CPU tensors
   checkpoint   save and load a distributed checkpoint of half the model's size
   samples      list a prefix and read its objects of 100 KiB
+  files        write and read a file object, with obstore and s3fs; copy a folder, with s5cmd
   get          server CPU for a large GET over each transport, compared with four MinIO servers, which read from the page cache
 
 Libraries, at their defaults except for the endpoint, path-style addressing and the following

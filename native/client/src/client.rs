@@ -6,12 +6,13 @@ use crate::cluster::Cluster;
 use crate::config::{Config, Credentials};
 use crate::discovery;
 use crate::error::{Error, Result};
-use crate::list::{Page, list_page};
+use crate::list::{Listing, Page, list_page};
 use crate::object::{Allocator, Location, ObjectInfo};
 use crate::request::Request;
 use crate::session::Session;
 use crate::stats::Stats;
 use crate::transports::unavailable;
+use crate::write::Existing;
 use crate::{many, rdma, read, write};
 use openlake_arena::{Buffer, BufferMut, Gpu};
 use std::sync::Arc;
@@ -121,10 +122,48 @@ impl Client {
     }
 
     /// Stores the concatenation of `slices`.
-    pub fn put(&self, call: &Call<'_>, url: &str, slices: &[Buffer<'_>]) -> Result<ObjectInfo> {
+    pub fn put(&self, call: &Call<'_>, url: &str, slices: &[Buffer<'_>], existing: Existing) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
         await_gpu(slices.iter().map(Buffer::gpu))?;
-        self.run(call, location, |session| write::put(session, call, location, slices))
+        self.run(call, location, |session| write::put(session, call, location, slices, existing))
+    }
+
+    /// Begins a multipart upload whose length is not known yet, and returns its ID.
+    pub fn create_upload(&self, call: &Call<'_>, url: &str) -> Result<String> {
+        let location = Location::of_object(url)?;
+        self.run(call, location, |session| write::create(session, call, location))
+    }
+
+    pub fn upload_part(&self, call: &Call<'_>, (url, id): (&str, &str), number: u32, slices: &[Buffer<'_>]) -> Result<ObjectInfo> {
+        let location = Location::of_object(url)?;
+        await_gpu(slices.iter().map(Buffer::gpu))?;
+        self.run(call, location, |session| {
+            write::upload_part(session, call, (location, id), number, slices)
+        })
+    }
+
+    /// `parts` are the results of `upload_part`, from number 1 on.
+    pub fn complete_upload(
+        &self,
+        call: &Call<'_>,
+        (url, id): (&str, &str),
+        parts: &[ObjectInfo],
+        existing: Existing,
+    ) -> Result<ObjectInfo> {
+        let location = Location::of_object(url)?;
+        self.run(call, location, |session| {
+            write::complete(session, call, (location, id), parts, existing)
+        })
+    }
+
+    pub fn abort_upload(&self, (url, id): (&str, &str)) -> Result<()> {
+        write::abort(&self.session, Location::of_object(url)?, id).map_err(|error| error.about(url))
+    }
+
+    /// As `stat`, with the object's CRC if it has one. With SSE-KMS that needs the permission to decrypt.
+    pub fn stat_with_checksum(&self, call: &Call<'_>, url: &str) -> Result<ObjectInfo> {
+        let location = Location::of_object(url)?;
+        self.run(call, location, |session| read::current_version(session, call, location))
     }
 
     pub fn stat(&self, call: &Call<'_>, url: &str) -> Result<ObjectInfo> {
@@ -150,9 +189,9 @@ impl Client {
         self.run(call, location, |session| session.send(call, &request, &mut |_| Ok(())))
     }
 
-    pub fn list_page(&self, call: &Call<'_>, url_prefix: &str, token: Option<&str>) -> Result<Page> {
+    pub fn list_page(&self, call: &Call<'_>, url_prefix: &str, listing: Listing<'_>) -> Result<Page> {
         let prefix = Location::of_prefix(url_prefix)?;
-        self.run(call, prefix, |session| list_page(session, call, prefix, token))
+        self.run(call, prefix, |session| list_page(session, call, prefix, listing))
     }
 
     /// With `keep_errors`, an object that cannot be read fails only its own result.

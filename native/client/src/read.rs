@@ -24,7 +24,7 @@ pub(crate) fn stat(session: &Session, call: &Call<'_>, location: Location<'_>, r
     result.map_err(|error| explain(session, call, location, error))
 }
 
-fn current_version(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<ObjectInfo> {
+pub(crate) fn current_version(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<ObjectInfo> {
     stat(session, call, location, &Request::for_object("HEAD", location).with_checksum_mode())
 }
 

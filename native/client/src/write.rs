@@ -19,21 +19,43 @@ const MAX_PARTS: u64 = 10_000;
 /// An abort delays the error or the Ctrl-C that caused it.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// What a write does if its key has an object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Existing {
+    Replace,
+    /// The write fails with `PreconditionFailed`.
+    Keep,
+}
+
+impl Existing {
+    fn commit(self, request: Request<'_>) -> Request<'_> {
+        match self {
+            Existing::Replace => request.committing(),
+            Existing::Keep => request.header("if-none-match", "*").committing(),
+        }
+    }
+}
+
 /// Stores the concatenation of `slices`.
-pub(crate) fn put(session: &Arc<Session>, call: &Call<'_>, location: Location<'_>, slices: &[Buffer<'_>]) -> Result<ObjectInfo> {
+pub(crate) fn put(
+    session: &Arc<Session>,
+    call: &Call<'_>,
+    location: Location<'_>,
+    slices: &[Buffer<'_>],
+    existing: Existing,
+) -> Result<ObjectInfo> {
     let size: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
     if size <= PIECE_BYTES {
-        return upload(session, call, Request::for_object("PUT", location).committing(), slices);
+        return upload(session, call, existing.commit(Request::for_object("PUT", location)), slices);
     }
     let upload_id = create(session, call, location)?;
     let part_bytes = size.div_ceil(MAX_PARTS).next_multiple_of(PIECE_BYTES);
     let part_bytes = part_bytes.max(direct::piece_bytes(session, size, slices.iter().all(|slice| slice.gpu().is_none())));
     let parts: Vec<(u32, Vec<Buffer<'_>>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
     let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
-        let request = Request::for_object("PUT", location).query("partNumber", &number.to_string());
-        upload(session, call, request.query("uploadId", &upload_id), &part)
+        upload_part(session, call, (location, &upload_id), number, &part)
     });
-    let completed = uploaded.and_then(|parts| complete(session, call, location, &upload_id, &parts));
+    let completed = uploaded.and_then(|parts| complete(session, call, (location, &upload_id), &parts, existing));
     completed.map_err(|error| match abort(session, location, &upload_id) {
         Err(failure) if failure.status != 404 => Error {
             message: format!("{}; multipart upload {upload_id} could not be aborted: {failure}", error.message),
@@ -43,7 +65,21 @@ pub(crate) fn put(session: &Arc<Session>, call: &Call<'_>, location: Location<'_
     })
 }
 
-fn create(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<String> {
+/// A multipart upload: its object and its ID.
+type Upload<'a> = (Location<'a>, &'a str);
+
+pub(crate) fn upload_part(
+    session: &Arc<Session>,
+    call: &Call<'_>,
+    (location, upload_id): Upload<'_>,
+    number: u32,
+    slices: &[Buffer<'_>],
+) -> Result<ObjectInfo> {
+    let request = Request::for_object("PUT", location).query("partNumber", &number.to_string());
+    upload(session, call, request.query("uploadId", upload_id), slices)
+}
+
+pub(crate) fn create(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<String> {
     let mut request = Request::for_object("POST", location).query("uploads", "");
     if session.config.upload_checksums {
         request = request.header("x-amz-checksum-algorithm", "CRC64NVME");
@@ -56,7 +92,13 @@ fn create(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<
     })
 }
 
-fn complete(session: &Session, call: &Call<'_>, location: Location<'_>, upload_id: &str, parts: &[ObjectInfo]) -> Result<ObjectInfo> {
+pub(crate) fn complete(
+    session: &Session,
+    call: &Call<'_>,
+    (location, upload_id): Upload<'_>,
+    parts: &[ObjectInfo],
+    existing: Existing,
+) -> Result<ObjectInfo> {
     let mut document = String::from("<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
     for (index, part) in parts.iter().enumerate() {
         let (number, etag) = (index + 1, xml::escape(&part.etag));
@@ -76,7 +118,7 @@ fn complete(session: &Session, call: &Call<'_>, location: Location<'_>, upload_i
         request = request.header(CRC64_HEADER, encode_crc64(crc64));
         request = request.header("x-amz-checksum-type", "FULL_OBJECT");
     }
-    session.send(call, &request.document(&document).committing(), &mut |response| {
+    session.send(call, &existing.commit(request.document(&document)), &mut |response| {
         let etag = xml::read_document(200, &response.document()?, |root| {
             xml::required(root, "ETag").map(|etag| etag.trim_matches('"').to_owned())
         })?;
@@ -89,7 +131,7 @@ fn complete(session: &Session, call: &Call<'_>, location: Location<'_>, upload_i
 }
 
 /// Has a call of its own, because that of the upload may be cancelled.
-fn abort(session: &Session, location: Location<'_>, upload_id: &str) -> Result<()> {
+pub(crate) fn abort(session: &Session, location: Location<'_>, upload_id: &str) -> Result<()> {
     let began = blocking::now();
     let is_in_time = |_: u64| blocking::now().since(began) < ABORT_TIMEOUT;
     let mut request = Request::for_object("DELETE", location).query("uploadId", upload_id);

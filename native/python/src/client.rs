@@ -4,7 +4,9 @@ use crate::gpu::open_gpu;
 use crate::memory::{Memory, disjoint_groups};
 use crate::new_bytes::{BytesAllocator, NewBytes};
 use crate::operation::{exception, raise, run};
-use openlake_client::{Buffer, CaBundle, Cluster, ClusterIdentity, Config, Credentials, Endpoint, ObjectInfo, RailStats, Transport};
+use openlake_client::{
+    Buffer, CaBundle, Cluster, ClusterIdentity, Config, Credentials, Endpoint, Existing, Listing, ObjectInfo, RailStats, Transport,
+};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
@@ -27,13 +29,19 @@ pub(crate) struct Settings {
 
 /// Size, ETag and version ID.
 type Version = (u64, String, Option<String>);
-/// Objects with their URLs, and the continuation token.
-type Listed = (Vec<(String, Version)>, Option<String>);
+/// Objects with their URLs, the URLs of folders, and the continuation token.
+type Listed = (Vec<(String, Version)>, Vec<String>, Option<String>);
+/// Size, ETag and CRC.
+type Part = (u64, String, Option<u64>);
 /// The names and URLs of the nodes, the cluster's ID, and whether every node reports it.
 type KnownNodes = (Vec<(String, String)>, Option<String>, bool);
 
 fn version_of(info: ObjectInfo) -> Version {
     (info.size, info.etag, info.version_id)
+}
+
+fn existing(is_exclusive: bool) -> Existing {
+    if is_exclusive { Existing::Keep } else { Existing::Replace }
 }
 
 fn describe_rail(py: Python<'_>, rail: RailStats) -> PyResult<Bound<'_, PyDict>> {
@@ -150,14 +158,77 @@ impl Client {
     }
 
     /// Also returns whether the bucket is a cache.
-    fn put_from(&self, py: Python<'_>, watch: Py<PyAny>, url: &str, buffers: Vec<Bound<'_, PyAny>>) -> PyResult<(Version, bool)> {
+    fn put_from(
+        &self,
+        py: Python<'_>,
+        watch: Py<PyAny>,
+        url: &str,
+        buffers: Vec<Bound<'_, PyAny>>,
+        is_exclusive: bool,
+    ) -> PyResult<(Version, bool)> {
         let sources = buffers.into_iter().map(|buffer| Memory::borrow(buffer, false));
         let sources = sources.collect::<PyResult<Vec<_>>>()?;
         let slices: Vec<Buffer<'_>> = sources.iter().map(Memory::as_source).collect();
         let total_bytes = slices.iter().map(|slice| slice.len()).sum();
-        let info = run(py, &watch, total_bytes, |call| self.client.put(call, url, &slices))?;
+        let info = run(py, &watch, total_bytes, |call| {
+            self.client.put(call, url, &slices, existing(is_exclusive))
+        })?;
         let in_cache = info.in_cache;
         Ok((version_of(info), in_cache))
+    }
+
+    fn create_upload(&self, py: Python<'_>, watch: Py<PyAny>, url: &str) -> PyResult<String> {
+        run(py, &watch, 0, |call| self.client.create_upload(call, url))
+    }
+
+    fn upload_part(
+        &self,
+        py: Python<'_>,
+        watch: Py<PyAny>,
+        upload: (String, String),
+        number: u32,
+        buffer: Bound<'_, PyAny>,
+    ) -> PyResult<Part> {
+        let source = Memory::borrow(buffer, false)?;
+        let slices = [source.as_source()];
+        let part = run(py, &watch, slices[0].len(), |call| {
+            self.client.upload_part(call, (&upload.0, &upload.1), number, &slices)
+        })?;
+        Ok((part.size, part.etag, part.crc64))
+    }
+
+    fn complete_upload(
+        &self,
+        py: Python<'_>,
+        watch: Py<PyAny>,
+        upload: (String, String),
+        parts: Vec<Part>,
+        is_exclusive: bool,
+    ) -> PyResult<(Version, bool)> {
+        let info_of = |(size, etag, crc64)| ObjectInfo {
+            size,
+            etag,
+            crc64,
+            ..ObjectInfo::default()
+        };
+        let parts: Vec<ObjectInfo> = parts.into_iter().map(info_of).collect();
+        let info = run(py, &watch, 0, |call| {
+            self.client
+                .complete_upload(call, (&upload.0, &upload.1), &parts, existing(is_exclusive))
+        })?;
+        let in_cache = info.in_cache;
+        Ok((version_of(info), in_cache))
+    }
+
+    fn abort_upload(&self, py: Python<'_>, upload: (String, String)) -> PyResult<()> {
+        py.detach(|| self.client.abort_upload((&upload.0, &upload.1)))
+            .map_err(|error| raise(py, &error))
+    }
+
+    fn stat_with_checksum(&self, py: Python<'_>, watch: Py<PyAny>, url: &str) -> PyResult<(Version, Option<u64>)> {
+        let info = run(py, &watch, 0, |call| self.client.stat_with_checksum(call, url))?;
+        let crc64 = info.crc64;
+        Ok((version_of(info), crc64))
     }
 
     fn get_many(&self, py: Python<'_>, watch: Py<PyAny>, urls: Vec<String>, return_exceptions: bool) -> PyResult<Vec<Py<PyAny>>> {
@@ -183,10 +254,23 @@ impl Client {
         run(py, &watch, 0, |call| self.client.is_cache(call, url))
     }
 
-    fn list_page(&self, py: Python<'_>, watch: Py<PyAny>, url_prefix: &str, token: Option<String>) -> PyResult<Listed> {
-        let page = run(py, &watch, 0, |call| self.client.list_page(call, url_prefix, token.as_deref()))?;
+    fn list_page(
+        &self,
+        py: Python<'_>,
+        watch: Py<PyAny>,
+        url_prefix: &str,
+        token: Option<String>,
+        has_folders: bool,
+        max_keys: Option<u32>,
+    ) -> PyResult<Listed> {
+        let listing = Listing {
+            token: token.as_deref(),
+            has_folders,
+            max_keys,
+        };
+        let page = run(py, &watch, 0, |call| self.client.list_page(call, url_prefix, listing))?;
         let objects = page.objects.into_iter().map(|(url, info)| (url, version_of(info)));
-        Ok((objects.collect(), page.next))
+        Ok((objects.collect(), page.folders, page.next))
     }
 
     fn delete(&self, py: Python<'_>, watch: Py<PyAny>, url: &str) -> PyResult<()> {

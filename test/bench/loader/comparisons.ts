@@ -1,6 +1,7 @@
 /** The workloads of `npm run bench:loader`. Each has its own cluster, on which the libraries alternate so that drift affects all alike. */
 import { join } from 'node:path';
-import { loaderPython } from '../../provision/loader-bench.mjs';
+import { s5cmdPath } from '../../provision/bench-peer.mjs';
+import { loaderPython, s3fsPython } from '../../provision/loader-bench.mjs';
 import { packageFolder } from '../../provision/python-package.mjs';
 import { DEFAULT_BUCKET } from '../loads.ts';
 import { generate, runClient, type Store, settle } from '../measure.ts';
@@ -22,6 +23,7 @@ export type Settings = {
 type Entrant = { readonly name: string; readonly library: string; readonly transport: string; readonly store: Store };
 
 const DRIVER = join(import.meta.dirname, 'driver.py');
+const FILES_DRIVER = join(import.meta.dirname, 'files.py');
 const STEP_LIMIT_SECONDS = 900;
 const PEERS = ['s3torchconnector', 'boto3'];
 
@@ -41,10 +43,12 @@ async function drive(settings: Settings, { library, transport, store }: Entrant,
     PYTHONPATH: packageFolder,
     PYTHONDONTWRITEBYTECODE: '1',
     RUNAI_STREAMER_S3_USE_VIRTUAL_ADDRESSING: '0',
+    S5CMD: s5cmdPath,
     TMPDIR: folder,
   };
   await settle(store, 5000);
-  const output = await runClient({ ...store, env }, [loaderPython, DRIVER, JSON.stringify(step)], STEP_LIMIT_SECONDS);
+  const command = [library === 's3fs' ? s3fsPython : loaderPython, /_(file|folder)$/.test(action) ? FILES_DRIVER : DRIVER];
+  const output = await runClient({ ...store, env }, [...command, JSON.stringify(step)], STEP_LIMIT_SECONDS);
   return JSON.parse(output.trim().split('\n').at(-1) ?? '') as Times;
 }
 
@@ -102,6 +106,26 @@ async function dataset(settings: Settings): Promise<readonly Comparison[]> {
   return [{ title: `List and read ${settings.samples} samples of 100 KiB`, contenders }];
 }
 
+async function files(settings: Settings): Promise<readonly Comparison[]> {
+  await using store = await startOpenLake(settings.folder, FOUR_NODES);
+  await prepare(settings, store);
+  const [writes = [], reads = []] = await measure(settings, libraries(settings, store, ['obstore', 's3fs']), ['write_file', 'read_file']);
+  const [uploads = [], downloads = []] = await measure(settings, libraries(settings, store, ['s5cmd']), [
+    'upload_folder',
+    'download_folder',
+  ]);
+  const size = `${checkpointMib(settings)} MiB`;
+  return [
+    { title: `Write a file object of ${size} in steps of 1 MiB`, contenders: writes },
+    { title: 'Read it', contenders: reads },
+    {
+      title: `Upload a folder with four shards of ${size} in all and 200 small files, including the start of the command`,
+      contenders: uploads,
+    },
+    { title: 'Download it', contenders: downloads },
+  ];
+}
+
 async function largeGet(settings: Settings): Promise<readonly Comparison[]> {
   await using stack = new AsyncDisposableStack();
   const store = stack.use(await startOpenLake(settings.folder, FOUR_NODES));
@@ -122,5 +146,6 @@ export const WORKLOADS: ReadonlyMap<string, (settings: Settings) => Promise<read
   ['model', model],
   ['checkpoint', checkpoint],
   ['samples', dataset],
+  ['files', files],
   ['get', largeGet],
 ]);

@@ -1,9 +1,11 @@
 """A fast S3 client for OpenLake and other object stores."""
 
+from ._async_client import AsyncClient
 from ._blocks import BlockStore
 from ._buffers import Buffer
 from ._client import Client, ObjectInfo
 from ._errors import OpenLakeError
 from ._native import __version__
+from ._writer import ObjectWriter
 
-__all__ = ["BlockStore", "Buffer", "Client", "ObjectInfo", "OpenLakeError", "__version__"]
+__all__ = ["AsyncClient", "BlockStore", "Buffer", "Client", "ObjectInfo", "ObjectWriter", "OpenLakeError", "__version__"]

@@ -3,36 +3,22 @@
 from __future__ import annotations
 
 import builtins
+import io
 import operator
 import os
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, fields
 from typing import Any, Literal, overload
 
 from ._buffers import Buffer, export, export_all
 from ._engine import Engine, KnownNodes, Progress
+from ._local_files import download_file, upload_file
+from ._object_info import ObjectInfo
+from ._reader import READ_AHEAD_BYTES, open_reader
 from ._settings import Options
+from ._writer import ObjectWriter
 
-
-@dataclass(frozen=True, slots=True)
-class ObjectInfo:
-    """One version of an object. The ETag has no quotes. Only `put_from` sets `in_cache`, if it has written to a cache bucket."""
-
-    url: str
-    size: int
-    etag: str
-    version_id: str | None = None
-    in_cache: bool = field(default=False, compare=False, repr=False)
-
-
-def _restore_info(info: ObjectInfo, state: Sequence[object]) -> None:
-    # A pickle of release 0.2.0 lacks `in_cache`.
-    for each, value in zip(fields(info), (*state, False), strict=False):
-        object.__setattr__(info, each.name, value)
-
-
-# Before Python 3.11.4, `dataclass` replaces a method of this name.
-ObjectInfo.__setstate__ = _restore_info  # type: ignore[attr-defined]
+# Pickles of release 0.2.0 name ObjectInfo in this module.
+__all__ = ["Client", "ObjectInfo"]
 
 
 def _byte_count(name: str, value: int) -> int:
@@ -149,8 +135,31 @@ class Client:
         If a cache bucket declines the write, this raises OpenLakeError with the code `WriteDeclined`.
         """
         engine = self._engine()
-        version, in_cache = engine.native.put_from(engine.start(progress), url, export_all(buffer))
+        version, in_cache = engine.native.put_from(engine.start(progress), url, export_all(buffer), False)
         return ObjectInfo(url, *version, in_cache)
+
+    @overload
+    def open(self, obj: str | ObjectInfo, mode: Literal["rb"] = "rb", *, read_ahead_bytes: int = ...) -> io.BufferedReader: ...
+    @overload
+    def open(self, obj: str, mode: Literal["wb", "xb"]) -> ObjectWriter: ...
+    def open(
+        self, obj: str | ObjectInfo, mode: str = "rb", *, read_ahead_bytes: int = READ_AHEAD_BYTES
+    ) -> io.BufferedReader | ObjectWriter:
+        """With "rb", a seekable file of one version. With "wb", an upload that `close` commits; "xb" fails then if the key exists."""
+        if mode == "rb":
+            info = obj if isinstance(obj, ObjectInfo) else self.stat(obj)
+            return open_reader(self._engine, info, _byte_count("read_ahead_bytes", read_ahead_bytes))
+        if mode not in ("wb", "xb"):
+            raise ValueError(f"mode is {mode!r}, expected 'rb', 'wb' or 'xb'; for text, wrap the file in io.TextIOWrapper")
+        return ObjectWriter(self._engine, obj.url if isinstance(obj, ObjectInfo) else obj, is_exclusive=mode == "xb")
+
+    def upload_file(self, path: str | os.PathLike[str], url: str, *, progress: Progress | None = None) -> ObjectInfo:
+        """Stores a local file."""
+        return upload_file(self._engine, os.fspath(path), url, progress)
+
+    def download_file(self, url: str, path: str | os.PathLike[str], *, progress: Progress | None = None) -> ObjectInfo:
+        """Replaces a local file, which gets its name only when it is complete and verified."""
+        return download_file(self._engine, url, os.fspath(path), progress)
 
     @overload
     def get_many(self, urls: Iterable[str], *, return_exceptions: Literal[False] = False) -> builtins.list[bytes]: ...
@@ -178,12 +187,22 @@ class Client:
 
     def list(self, url_prefix: str) -> Iterator[ObjectInfo]:
         """Yields every object whose URL starts with `url_prefix`, in key order and without version IDs."""
+        for objects, _ in self._pages(url_prefix):
+            yield from objects
+
+    def list_folder(self, url_prefix: str) -> tuple[builtins.list[ObjectInfo], builtins.list[str]]:
+        """The objects directly below a prefix, and the URLs of the folders there, which end in `/`."""
+        pages = [*self._pages(url_prefix, has_folders=True)]
+        return [info for objects, _ in pages for info in objects], [url for _, folders in pages for url in folders]
+
+    def _pages(
+        self, url_prefix: str, has_folders: bool = False, max_keys: int | None = None
+    ) -> Iterator[tuple[builtins.list[ObjectInfo], builtins.list[str]]]:
         token: str | None = None
         while True:
             engine = self._engine()
-            objects, token = engine.native.list_page(engine.start(), url_prefix, token)
-            for url, version in objects:
-                yield ObjectInfo(url, *version)
+            objects, folders, token = engine.native.list_page(engine.start(), url_prefix, token, has_folders, max_keys)
+            yield [ObjectInfo(url, *version) for url, version in objects], folders
             if token is None:
                 return
 

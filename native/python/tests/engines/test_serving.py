@@ -5,6 +5,7 @@ import contextlib
 import io
 import json
 import os
+import shlex
 import signal
 import socket
 import subprocess
@@ -16,6 +17,7 @@ from urllib.parse import urlsplit
 import pytest
 import torch
 from cache_counts import cache_counts
+from examples import example
 from local_cluster import OPENLAKE, wait_until
 from manual import commands, examples
 from safetensors.torch import save_file
@@ -217,3 +219,14 @@ def test_other_weights_of_an_adapter_at_the_same_path_get_another_salt(variables
     output = subprocess.check_output(["env", "python", "-c", SALTS_OF_AN_ADAPTER, tmp_path], env=variables, text=True)
     first, same, other = (word for word in output.split() if word.startswith("salt="))
     assert first == same != other
+
+
+def test_a_model_from_a_bucket_generates_the_same_tokens_as_from_its_folder(bucket, variables):
+    with running(["env", "vllm", "serve", MODEL, *SMALL_ENGINE], ENGINE_PORT, variables):
+        expected = complete()
+    words = shlex.split(example("vLLM", "sh", bucket))
+    with openlake.Client() as client:
+        for path in filter(Path.is_file, MODEL.glob("*.*")):
+            client.upload_file(path, f"{words[2]}/{path.name}")
+    with running(["env", *words, *SMALL_ENGINE], ENGINE_PORT, variables):
+        assert complete(model=words[2]) == expected and "violet walrus" in expected[0]

@@ -16,7 +16,7 @@ import torch
 import torch.distributed.checkpoint as dcp
 
 import openlake.torch
-from openlake import Client, OpenLakeError
+from openlake import Client, OpenLakeError, _threads
 from openlake.torch import (
     Chunk,
     IterableDataset,
@@ -119,13 +119,13 @@ def test_a_second_ctrl_c_waits_for_the_threads_too(sigint):
     def work(is_slow):
         if is_slow:
             sigint()
-            _transfer.cancellation.get().wait()
+            _threads.cancellation.get().wait()
             sigint()
             time.sleep(0.2)
             finished.append(True)
 
     with pytest.raises(KeyboardInterrupt):
-        _transfer.in_parallel(work, [False, True])
+        _threads.in_parallel(work, [False, True])
     assert finished
 
 

@@ -18,10 +18,11 @@ from torch.futures import Future
 
 from .. import Client
 from .._errors import not_found
+from .._threads import in_parallel
 from ._checkpoint_format import METADATA_NAME, Location, is_checkpoint_url, location_of, prefix_of
 from ._process import client_or_default, error_code, progress_bar
 from ._tensors import allocate, batches, check_target, is_plain
-from ._transfer import Read, Stored, in_parallel, read_tensors
+from ._transfer import Read, Stored, read_tensors
 
 # Of the items that cannot be read in place.
 _BATCH_BYTES = 256 << 20

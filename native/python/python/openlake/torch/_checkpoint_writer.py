@@ -5,6 +5,7 @@ import io
 import logging
 import math
 import os
+import re
 import uuid
 from typing import Any
 
@@ -15,6 +16,7 @@ from torch.distributed.checkpoint.planner import SavePlan, SavePlanner, WriteIte
 from torch.futures import Future
 
 from .. import Client
+from .._threads import in_parallel
 from ._checkpoint_format import DATA_NAME, METADATA_NAME, Location, data_names, encode_metadata, entry_of, is_checkpoint_url, prefix_of
 from ._process import client_or_default, error_code, progress_bar, warn_if_cache
 from ._tensors import batches, check_memory, is_plain
@@ -25,6 +27,8 @@ _log = logging.getLogger("openlake")
 
 # Also bounds the copies of tensors that are not contiguous.
 _OBJECT_BYTES = 1 << 30
+# Of FileSystemWriter and its subclasses.
+_OTHER_DATA_NAME = re.compile(r"__\d+_\d+\.distcp")
 
 
 def _planned_bytes(item: WriteItem) -> int:
@@ -157,3 +161,15 @@ def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
     for unreferenced in urls:
         client.delete(unreferenced)
     return urls
+
+
+def delete_checkpoint(url: str, *, client: Client | None = None) -> list[str]:
+    """Deletes a checkpoint and what interrupted saves left, and returns the URLs. Other objects stay. No save may be in progress."""
+    client, prefix = client_or_default(client), prefix_of(url)
+    names = [info.url[len(prefix) :] for info in client.list_folder(prefix)[0]]
+    # First, so that no reader finds a checkpoint that lacks data.
+    metadata = [prefix + name for name in names if name == METADATA_NAME]
+    data = [prefix + name for name in names if DATA_NAME.fullmatch(name) or _OTHER_DATA_NAME.fullmatch(name)]
+    for urls in (metadata, data):
+        in_parallel(client.delete, urls, 16)
+    return metadata + data

@@ -1,6 +1,7 @@
 """Datasets with one sample per object. They hold no connection or thread between iterations, so workers can fork or unpickle them."""
 
 import contextlib
+import itertools
 import os
 import sys
 import threading
@@ -158,6 +159,10 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         client: By default, a client that is configured by the environment.
     """
 
+    # That of the latest iteration, and the one that the next continues.
+    _position: dict[str, Any] | None = None
+    _loaded: dict[str, Any] | None = None
+
     def __init__(
         self,
         source: str | Iterable[str | ObjectInfo],
@@ -185,6 +190,12 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         # Only in a worker: the loop that has spawned it, and its iterations so far.
         self._spawning_loop, self._worker_iterations = Loop(), 0
 
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        # Its position is not that of the objects. Without these methods, a StatefulDataLoader repeats and discards the earlier batches.
+        if "__iter__" in vars(cls) and cls.state_dict is IterableDataset.state_dict:
+            cls.state_dict = cls.load_state_dict = None  # type: ignore[assignment, method-assign]
+
     def __getstate__(self) -> dict[str, Any]:
         return {**self.__dict__, "_spawning_loop": Loop() if get_spawning_popen() is None else self._find_loop()}
 
@@ -202,6 +213,23 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
     def set_epoch(self, epoch: int) -> None:
         """Selects the permutation of the next iteration. Call it on every rank before each epoch, unless a framework counts them."""
         self._worker_state.set_epoch(epoch, is_explicit=not is_epoch_set_by_accelerate(), is_counted=is_iterated_by_accelerate())
+
+    def state_dict(self) -> dict[str, Any]:
+        """The position of the latest iteration in this process. A StatefulDataLoader collects those of its workers."""
+        return dict(self._loaded or self._position or {})
+
+    def load_state_dict(self, state: dict[str, Any]) -> None:
+        """Makes the next iteration continue at that position, in its epoch, without reading the earlier samples."""
+        self._loaded = dict(state) or None
+
+    def _begin(self, share: dict[str, int], epoch: Callable[[], int]) -> dict[str, Any]:
+        """The position of a new iteration, which reads the samples that `share` determines."""
+        loaded, self._loaded = self._loaded, None
+        if loaded is not None and (changed := [name for name in share if loaded.get(name) != share[name]]):
+            found = ", ".join(f"{name} {loaded.get(name)} instead of {share[name]}" for name in changed)
+            raise ValueError(f"the dataset's state has {found}: expected the same objects, seed, ranks, workers and batch size")
+        self._position = loaded or {**share, "epoch": epoch(), "samples": 0}
+        return self._position
 
     def _find_loop(self) -> Loop:
         loop = find_loop(self if type(self).__iter__ is IterableDataset.__iter__ else None)
@@ -260,18 +288,23 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         # A wrapper without a length may turn each object into many samples, so it needs all workers. Accelerate needs full batches.
         if not loop.has_length and not (loop.expects_all and len(positions) >= workers * run):
             run = 1
-        if not self._shuffle or not positions:
+        is_shuffled = self._shuffle and bool(positions)
+        share = {"objects": count, "shuffle": int(self._shuffle), "seed": self._seed, "first": positions.start, "ranks": positions.step}
+        share.update(end=positions.stop, worker=first, workers=workers, batch=run if workers > 1 else 1)
+        progress = self._begin(share, lambda: self._epoch_of(loop, first == 0) if is_shuffled else 0)
+        if not is_shuffled:
             starts = range(first * run, len(positions), workers * run)
-            return self._read(position % count for start in starts for position in positions[start : start + run])
+            return self._read((position % count for start in starts for position in positions[start : start + run]), progress)
         # The multiplier keeps seed 1 in epoch 0 apart from seed 0 in epoch 1. The generator uses 32 bits of its seed.
-        generator = torch.Generator(device="cpu").manual_seed((self._seed * 0x9E3779B1 + self._epoch_of(loop, first == 0)) % (1 << 32))
+        generator = torch.Generator(device="cpu").manual_seed((self._seed * 0x9E3779B1 + progress["epoch"]) % (1 << 32))
         order = torch.randperm(count, generator=generator, device="cpu")
         starts_of_runs = torch.arange(0, len(positions), run, device="cpu")[first::workers]
         numbers = (starts_of_runs[:, None] + torch.arange(min(run, len(positions)), device="cpu")).flatten()
         own = order[(positions.start + numbers[numbers < len(positions)] * positions.step) % count]
-        return self._read(index for start in range(0, len(own), 65536) for index in own[start : start + 65536].tolist())
+        return self._read((index for start in range(0, len(own), 65536) for index in own[start : start + 65536].tolist()), progress)
 
-    def _read(self, indices: Iterable[int]) -> Iterator[Any]:
+    def _read(self, indices: Iterable[int], position: dict[str, Any]) -> Iterator[Any]:
+        indices = itertools.islice(indices, position["samples"], None)
         objects, pid = self._objects, os.getpid()
         batch_bytes = max(1, self._read_ahead_bytes // (_BATCHES_IN_FLIGHT + 1))
         least_bytes, assumed_bytes = -(-batch_bytes // _MAX_BATCH_SAMPLES), batch_bytes
@@ -288,6 +321,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
             # A few samples say little about the rest, so no more are requested than have been seen.
             assumed_bytes = max(*recent, _LEAST_ASSUMED_BYTES, batch_bytes * (_BATCHES_IN_FLIGHT + 1) // len(recent))
             for sample in objects.transformed(samples):
+                position["samples"] += 1
                 yield sample
                 if os.getpid() != pid:
                     raise RuntimeError("this iterator was started before a fork, which ends its threads: call iter(dataset) again")

@@ -1,29 +1,48 @@
 """Loads safetensors files into new tensors, or into the parameters of a model."""
 
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from concurrent.futures import Future
+from typing import NamedTuple
 
 import torch
 
 from .. import Client
+from .._threads import Workers, result_of
 from ._header import read_header
 from ._pretrained import unverified_buffers
-from ._process import client_or_default, warn
+from ._process import client_or_default, progress_bar, warn
 from ._shards import find_tensors
 from ._slices import Selection, block_of
-from ._tensors import allocate, check_memory, check_target, is_plain, shared_groups
+from ._tensors import allocate, batches, check_memory, check_target, is_plain, shared_groups
 from ._transfer import Read, Stored, read_tensors
 
 # Of a tied weight that a file holds twice. Weights that were trained separately differ from their first elements on.
 _COMPARED_ELEMENTS = 1 << 16
+# The read-ahead of `iter_tensors` is divided into this many reads.
+_GROUPS = 4
+
+_Names = Iterable[str] | Callable[[str], bool] | None
+_Slices = Mapping[str, Selection] | Callable[[str, tuple[int, ...]], Selection] | None
+
+
+class _Selected(NamedTuple):
+    name: str
+    stored: Stored
+    starts: Sequence[int]
+    lengths: Sequence[int]
+
+    def size(self) -> int:
+        return math.prod(self.lengths) * self.stored.dtype.itemsize
 
 
 def load_file(
     url: str,
     device: str | int | torch.device = "cpu",
     *,
-    names: Iterable[str] | Callable[[str], bool] | None = None,
-    slices: Mapping[str, Selection] | Callable[[str, tuple[int, ...]], Selection] | None = None,
+    names: _Names = None,
+    slices: _Slices = None,
     client: Client | None = None,
     progress: bool = True,
 ) -> dict[str, torch.Tensor]:
@@ -41,9 +60,13 @@ def load_file(
         SafetensorsError: A header or the index is invalid.
         KeyError: `names` or `slices` has a name that the model lacks.
     """
+    client = client_or_default(client)
+    return _read(client, _select(client, url, names, slices), torch.device(device), url, progress)
+
+
+def _select(client: Client, url: str, names: _Names, slices: _Slices) -> list[_Selected]:
     if isinstance(names, str):
         raise TypeError(f"names is {names!r}: expected a collection of names, or a function")
-    client, device = client_or_default(client), torch.device(device)
     required: set[str] = set()
     if names is None:
         headers = find_tensors(client, url, lambda _: True)
@@ -56,14 +79,66 @@ def load_file(
         headers = find_tensors(client, url, required.__contains__)
     if missing := sorted(required - headers.keys()):
         raise KeyError(f"{url} has no tensor named {', '.join(missing)}")
-    reads: dict[str, Read] = {}
+    selected = []
     for name, header in headers.items():
         stored = header.stored(name)
         selection = slices(name, stored.shape) if callable(slices) else (slices or {}).get(name)
-        starts, lengths = block_of(name, stored.shape, selection)
-        reads[name] = Read(stored, starts, allocate(lengths, stored.dtype, device))
+        selected.append(_Selected(name, stored, *block_of(name, stored.shape, selection)))
+    return selected
+
+
+def _read(client: Client, selected: list[_Selected], device: torch.device, url: str, progress: bool) -> dict[str, torch.Tensor]:
+    reads = {name: Read(stored, starts, allocate(lengths, stored.dtype, device)) for name, stored, starts, lengths in selected}
     read_tensors(client, list(reads.values()), url, progress)
     return {name: read.target for name, read in reads.items()}
+
+
+def iter_tensors(
+    url: str,
+    device: str | int | torch.device = "cpu",
+    *,
+    names: _Names = None,
+    slices: _Slices = None,
+    read_ahead_bytes: int = 512 << 20,
+    client: Client | None = None,
+    progress: bool = True,
+) -> Generator[tuple[str, torch.Tensor], None, None]:
+    """Yields what `load_file` returns, in the order of the files. The caller owns each tensor.
+
+    The tensors that it holds or is reading have at most `read_ahead_bytes`, unless that is a single one.
+    """
+    if read_ahead_bytes < 1:
+        raise ValueError(f"read_ahead_bytes is {read_ahead_bytes}: expected a positive number")
+    client, device = client_or_default(client), torch.device(device)
+    selected = sorted(_select(client, url, names, slices), key=lambda each: (getattr(each.stored.source, "url", ""), each.stored.offset))
+    return _stream(client, selected, device, url, read_ahead_bytes, progress)
+
+
+def _stream(
+    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool
+) -> Generator[tuple[str, torch.Tensor], None, None]:
+    if device.type == "cuda" and device.index is None:
+        # The current device is that of a thread.
+        device = torch.device("cuda", torch.cuda.current_device())
+    groups = deque((sum(map(_Selected.size, group)), group) for group in batches(selected, _Selected.size, limit // _GROUPS))
+    pending: deque[tuple[int, Future[dict[str, torch.Tensor]]]] = deque()
+    workers = Workers(2)
+    try:
+        with progress_bar("Loading", url, sum(size for size, _ in groups), progress) as advance:
+            while groups or pending:
+                while groups and (not pending or sum(size for size, _ in pending) + groups[0][0] <= limit):
+                    size, group = groups.popleft()
+                    pending.append((size, workers.submit(_read, client, group, device, url, False)))
+                size, future = pending.popleft()
+                tensors = result_of(future)
+                if advance is not None:
+                    advance(size)
+                for name in list(tensors):
+                    yield name, tensors.pop(name)
+                    if workers.is_inherited:
+                        raise RuntimeError("this iterator was started before a fork, which ends its threads")
+    finally:
+        workers.cancel()
 
 
 def _differ(client: Client, first: Stored, second: Stored) -> bool:

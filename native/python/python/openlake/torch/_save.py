@@ -18,6 +18,9 @@ from ._transfer import size_of, write_object
 
 _SHARD_BYTES = 5_000_000_000
 
+# A name below a prefix, and what is concatenated.
+StoredObject = tuple[str, list[bytes | torch.Tensor]]
+
 
 def _check(tensors: Mapping[str, torch.Tensor], metadata: Mapping[str, str] | None) -> None:
     if not isinstance(tensors, Mapping):
@@ -67,7 +70,23 @@ def _write(
         objects = [(shard, serialize({name: tensors[name] for name in names}, marked)) for shard, names in files.items()]
         # Last, so that it names only files that exist.
         objects.append((INDEX_NAME, [_index(tensors, files, save_id)]))
-    folder = inspect_folder(client, prefix) if file in ("", SINGLE_NAME) else None
+    by_file = {name: {each: tensors[each] for each in names} for name, names in files.items()}
+    store_weights(client, (url, prefix), objects, by_file, file in ("", SINGLE_NAME), progress, save_id)
+
+
+def store_weights(
+    client: Client,
+    place: tuple[str, str],
+    objects: list[StoredObject],
+    files: Mapping[str, Mapping[str, torch.Tensor]],
+    is_model: bool,
+    progress: bool,
+    save_id: str = "",
+) -> None:
+    """Stores objects in order. `place`: the caller's URL and the prefix. `is_model`: `files` replace the model in that folder."""
+    url, prefix = place
+    tensors = {name: tensor for each in files.values() for name, tensor in each.items()}
+    folder = inspect_folder(client, prefix) if is_model else None
     (first, first_parts), *others = objects
     withdrawal: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
     if folder is not None and len(files) > 1 and folder.would_mix(files):

@@ -7,9 +7,9 @@ from typing import TypeVar
 
 from .. import Client
 from .._errors import not_found
+from .._threads import in_parallel
 from ._header import MAX_JSON_BYTES, Header, SafetensorsError, invalid, parse_json, read_header
 from ._process import error_code, warn
-from ._transfer import in_parallel
 
 T = TypeVar("T")
 

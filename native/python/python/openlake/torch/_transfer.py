@@ -1,25 +1,16 @@
 """Moves tensors to and from objects. Contiguous data needs no copy; all other data passes through bounded staging buffers."""
 
 import math
-import threading
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import FIRST_EXCEPTION, CancelledError, ThreadPoolExecutor, wait
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 import torch
 
 from .. import Client, ObjectInfo
-from .._engine import cancellation
+from .._threads import in_parallel
 from ._process import Progress, progress_bar
 from ._tensors import CPU, allocate, batches, bytes_of, copy_into, is_buffer, on_device, span_elements, synchronize
 
-T = TypeVar("T")
-R = TypeVar("R")
-
-_THREADS = 4
-# A signal that another thread receives does not wake the main thread.
-_SIGNAL_CHECK_SECONDS = 0.05
 # Of each thread.
 _STAGING_BYTES = 64 << 20
 # Reading across a gap of this size costs less than another request.
@@ -55,50 +46,6 @@ class _Range:
     strides: tuple[int, ...]
     target: torch.Tensor
     is_direct: bool
-
-
-def in_parallel(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
-    """The first failure, or Ctrl-C, cancels all calls. It is raised when none of them can touch a buffer any more."""
-    if len(items) < 2:
-        return [function(item) for item in items]
-    cancelled, changed, running = threading.Event(), threading.Condition(), set[int]()
-
-    def call(item: T) -> R:
-        with changed:
-            if cancelled.is_set():
-                raise CancelledError
-            running.add(threading.get_ident())
-        try:
-            cancellation.set(cancelled)
-            return function(item)
-        finally:
-            with changed:
-                running.remove(threading.get_ident())
-                changed.notify()
-
-    pool = ThreadPoolExecutor(_THREADS, thread_name_prefix="openlake-read")
-    try:
-        futures = [pool.submit(call, item) for item in items]
-        pending = set(futures)
-        while pending:
-            done, pending = wait(pending, _SIGNAL_CHECK_SECONDS, FIRST_EXCEPTION)
-            for future in done:
-                future.result()
-        return [future.result() for future in futures]
-    finally:
-        interruption = None
-        while True:
-            try:
-                with changed:
-                    cancelled.set()
-                    changed.wait_for(lambda: not running)
-                break
-            except BaseException as error:
-                # A second Ctrl-C must wait too.
-                interruption = error
-        pool.shutdown(cancel_futures=True)
-        if interruption is not None:
-            raise interruption
 
 
 def _split(offset: int, dtype: torch.dtype, strides: tuple[int, ...], target: torch.Tensor) -> Iterator[_Range]:

@@ -1,0 +1,116 @@
+"""The client for asyncio. Each call runs on a thread, and has ended when its coroutine has."""
+
+from __future__ import annotations
+
+import asyncio
+import builtins
+import contextvars
+import functools
+import os
+import threading
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, TypeVar
+
+from ._buffers import Buffer
+from ._client import Client, ObjectInfo
+from ._engine import Progress, cancellation
+
+R = TypeVar("R")
+
+_THREADS = 64
+
+
+class AsyncClient:
+    """Has the arguments and methods of `Client`. `progress` is called on another thread.
+
+    A cancelled call raises CancelledError only when its requests have ended and its multipart upload is aborted.
+    """
+
+    def __init__(self, transport: str = "auto", **options: Any) -> None:
+        self.client = Client(transport, **options)
+        self._pool: tuple[int, ThreadPoolExecutor] | None = None
+
+    def __getstate__(self) -> dict[str, object]:
+        return {**self.__dict__, "_pool": None}
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    async def _run(self, function: Callable[..., R], *arguments: object, **options: object) -> R:
+        if self._pool is None or self._pool[0] != os.getpid():
+            self._pool = os.getpid(), ThreadPoolExecutor(_THREADS, "openlake-async")
+        cancelled, context = threading.Event(), contextvars.copy_context()
+        context.run(cancellation.set, cancelled)
+        call = self._pool[1].submit(context.run, functools.partial(function, *arguments, **options))
+        result = asyncio.wrap_future(call)
+        try:
+            return await asyncio.shield(result)
+        except asyncio.CancelledError:
+            cancelled.set()
+            call.cancel()
+            while not result.done():
+                try:
+                    await asyncio.wait([result])
+                except asyncio.CancelledError:
+                    # The caller's buffer is still in use.
+                    continue
+            if not result.cancelled():
+                result.exception()
+            raise
+
+    async def close(self) -> None:
+        await self._run(self.client.close)
+        pool, self._pool = self._pool, None
+        if pool is not None:
+            pool[1].shutdown(wait=False)
+
+    async def get(self, url: str) -> bytes:
+        return await self._run(self.client.get, url)
+
+    async def get_into(self, url: str, buffer: Buffer, offset: int = 0) -> int:
+        return await self._run(self.client.get_into, url, buffer, offset)
+
+    async def get_ranges_into(
+        self, obj: str | ObjectInfo, ranges: Sequence[tuple[int, Buffer]], *, progress: Progress | None = None
+    ) -> ObjectInfo | None:
+        return await self._run(self.client.get_ranges_into, obj, ranges, progress=progress)
+
+    async def put_from(self, url: str, buffer: Buffer | Sequence[Buffer], *, progress: Progress | None = None) -> ObjectInfo:
+        return await self._run(self.client.put_from, url, buffer, progress=progress)
+
+    async def upload_file(self, path: str | os.PathLike[str], url: str, *, progress: Progress | None = None) -> ObjectInfo:
+        return await self._run(self.client.upload_file, path, url, progress=progress)
+
+    async def download_file(self, url: str, path: str | os.PathLike[str], *, progress: Progress | None = None) -> ObjectInfo:
+        return await self._run(self.client.download_file, url, path, progress=progress)
+
+    async def get_many(self, urls: Iterable[str], *, return_exceptions: bool = False) -> builtins.list[Any]:
+        return await self._run(self.client.get_many, urls, return_exceptions=return_exceptions)
+
+    async def exists(self, urls: Iterable[str]) -> builtins.list[bool]:
+        return await self._run(self.client.exists, urls)
+
+    async def stat(self, url: str) -> ObjectInfo:
+        return await self._run(self.client.stat, url)
+
+    async def is_cache(self, url: str) -> bool | None:
+        return await self._run(self.client.is_cache, url)
+
+    async def list(self, url_prefix: str) -> AsyncIterator[ObjectInfo]:
+        pages = self.client._pages(url_prefix)
+        while (page := await self._run(lambda: next(pages, None))) is not None:
+            for info in page[0]:
+                yield info
+
+    async def list_folder(self, url_prefix: str) -> tuple[builtins.list[ObjectInfo], builtins.list[str]]:
+        return await self._run(self.client.list_folder, url_prefix)
+
+    async def delete(self, url: str) -> None:
+        await self._run(self.client.delete, url)
+
+    def stats(self) -> dict[str, Any]:
+        return self.client.stats()

@@ -1,0 +1,174 @@
+"""`python -m openlake cp`: copies files and folders to, from and between buckets."""
+
+import argparse
+import os
+import signal
+import sys
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+from ._client import Client
+from ._errors import failed, not_found
+from ._local_files import PARTIAL_NAME, copy_object, has_same_content, replacing, stat_with_checksum
+from ._progress import progress_bar
+from ._threads import in_parallel
+
+# Up to this size, one GET reads and verifies an object.
+_SMALL_BYTES = 4 << 20
+# Each large file has parallel requests of its own, and about 100 MiB of buffers.
+_LARGE_AT_ONCE = 4
+_SMALL_AT_ONCE = 32
+_FILES_PER_ROUND = 4096
+# Errors that concern one file. Any other would repeat for all.
+_CODES_OF_ONE_FILE = (None, "AccessDenied", "ChecksumMismatch", "KeyTooLongError", "NoSuchKey", "PreconditionFailed", "UnsafeKey")
+
+
+@dataclass(frozen=True)
+class _File:
+    source: str
+    size: int
+    # Below the target. `None`: the target names the file itself.
+    name: str | None
+
+
+def _is_url(place: str) -> bool:
+    return place.startswith("s3://")
+
+
+def _walk(folder: str, ancestors: frozenset[str] = frozenset()) -> Iterator[tuple[str, int]]:
+    """Follows symbolic links, of which a snapshot of Hugging Face consists."""
+    real = os.path.realpath(folder)
+    if real in ancestors:
+        return
+    with os.scandir(folder) as entries:
+        listed = sorted(entries, key=lambda entry: entry.name)
+    for entry in listed:
+        if entry.is_dir():
+            yield from _walk(entry.path, ancestors | {real})
+        elif not PARTIAL_NAME.fullmatch(entry.name) and (entry.is_file() or not os.path.exists(entry.path)):
+            # A broken link fails when it is read.
+            yield entry.path, entry.stat().st_size if entry.is_file() else 0
+
+
+def _find(client: Client, source: str, target: str) -> list[_File]:
+    is_into_folder = target.endswith("/") or (target.count("/") == 2 if _is_url(target) else os.path.isdir(target))
+    name = os.path.basename(source) if is_into_folder else None
+    if not _is_url(source):
+        if not os.path.isdir(source):
+            return [_File(source, os.path.getsize(source), name)]
+        return [_File(path, size, os.path.relpath(path, source)) for path, size in _walk(source)]
+    if not source.endswith("/") and source.count("/") > 2:
+        try:
+            return [_File(source, client.stat(source).size, name)]
+        except FileNotFoundError:
+            pass
+    prefix = source.removesuffix("/") + "/"
+    # Consoles create an empty object for each folder.
+    listed = [info for info in client.list(prefix) if info.size > 0 or not info.url.endswith("/")]
+    if not listed:
+        raise not_found(f"{source} is no object, and has none below it", "NoSuchKey")
+    return [_File(info.url, info.size, info.url[len(prefix) :]) for info in listed]
+
+
+def local_path(folder: str, name: str) -> str:
+    """Creates the folders of a name that came from a key, none of which may lead out of `folder`."""
+    parts = name.split("/")
+    if "\0" in name or {"", ".", ".."}.intersection(parts):
+        raise failed(f"the name {name!r} is not a path below {folder}", "UnsafeKey")
+    os.makedirs(folder, exist_ok=True)
+    path, root = folder, os.path.realpath(folder)
+    for part in parts[:-1]:
+        path = os.path.join(path, part)
+        if os.path.islink(path) and os.path.commonpath([root, os.path.realpath(path)]) != root:
+            raise failed(f"{path} is a link that leads out of {folder}", "UnsafeKey")
+        os.makedirs(path, exist_ok=True)
+    return os.path.join(path, parts[-1])
+
+
+def _download(client: Client, file: _File, path: str, advance: Callable[[int], object]) -> bool:
+    if os.path.isfile(path) and os.path.getsize(path) == file.size and has_same_content(client._engine(), file.source, path):
+        return False
+    if file.size > _SMALL_BYTES:
+        client.download_file(file.source, path, progress=advance)
+    else:
+        with replacing(path) as write:
+            write(client.get(file.source))
+        advance(file.size)
+    return True
+
+
+def _has_copy(client: Client, source: str, url: str) -> bool:
+    engine = client._engine()
+    try:
+        if not _is_url(source):
+            return has_same_content(engine, url, source)
+        (original, expected), (copy, found) = (stat_with_checksum(engine, each) for each in (source, url))
+    except (FileNotFoundError, PermissionError):
+        # The copy reports what is wrong, and may need fewer permissions.
+        return False
+    return original.size == copy.size and (original.etag == copy.etag or expected is not None and expected == found)
+
+
+def _upload(client: Client, file: _File, url: str, advance: Callable[[int], object]) -> bool:
+    if _has_copy(client, file.source, url):
+        return False
+    if _is_url(file.source):
+        copy_object(client._engine, file.source, url, advance)
+    else:
+        client.upload_file(file.source, url, progress=advance)
+    return True
+
+
+def copy(client: Client, source: str, target: str, has_progress: bool) -> list[bool | Exception]:
+    """For each file: whether it was copied or was there already, or why it failed."""
+    files = _find(client, source, target)
+    outcomes: list[bool | Exception] = []
+    with progress_bar("Copying", source, sum(file.size for file in files), has_progress) as bar:
+        advance = bar or (lambda _: None)
+
+        def copy_one(file: _File) -> bool | Exception:
+            try:
+                if _is_url(target):
+                    is_copied = _upload(client, file, target if file.name is None else f"{target.removesuffix('/')}/{file.name}", advance)
+                else:
+                    is_copied = _download(client, file, target if file.name is None else local_path(target, file.name), advance)
+            except (OSError, ValueError) as error:
+                if getattr(error, "code", None) not in _CODES_OF_ONE_FILE:
+                    raise
+                print(f"error: {file.source!r}: {error}", file=sys.stderr)
+                return error
+            advance(0 if is_copied else file.size)
+            return is_copied
+
+        for threads, is_small in ((_SMALL_AT_ONCE, True), (_LARGE_AT_ONCE, False)):
+            group = [file for file in files if (file.size <= _SMALL_BYTES) == is_small]
+            for first in range(0, len(group), _FILES_PER_ROUND):
+                outcomes += in_parallel(copy_one, group[first : first + _FILES_PER_ROUND], threads)
+    return outcomes
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.description = "Copies a file, or all that is below a folder or prefix. Skips files whose content is there already."
+    parser.epilog = "Endpoint and credentials are those of the AWS CLI. The exit status is 1 if any file failed."
+    parser.add_argument("source", help="a local path, or s3://BUCKET/KEY or s3://BUCKET/PREFIX/")
+    parser.add_argument("target", help="the same; a single file keeps its name if the target is a folder or ends in /")
+    parser.add_argument("--transport", default="auto", help="of the client (default: %(default)s)")
+    parser.add_argument("--quiet", action="store_true", help="print only errors")
+
+
+def run(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> int:
+    places = (arguments.source, arguments.target)
+    if not any(map(_is_url, places)) or any("://" in place and not _is_url(place) or not place for place in places):
+        parser.error(f"source is {places[0]!r} and target is {places[1]!r}, expected s3://BUCKET/... and a local path, or two such URLs")
+    # Kubernetes stops a container with SIGTERM, which must remove partial files and abort uploads too.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
+    try:
+        with Client(arguments.transport) as client:
+            outcomes = copy(client, *places, has_progress=not arguments.quiet)
+    except (OSError, ValueError) as error:
+        print(f"error: {error}", file=sys.stderr)
+        return 1
+    copied, skipped = outcomes.count(True), outcomes.count(False)
+    if not arguments.quiet:
+        print(f"{copied} copied, {skipped} already there, {len(outcomes) - copied - skipped} failed")
+    return 0 if copied + skipped == len(outcomes) else 1

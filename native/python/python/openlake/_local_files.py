@@ -1,0 +1,101 @@
+"""Transfers between objects and local files, and compares them."""
+
+import contextlib
+import hashlib
+import os
+import re
+import uuid
+from collections.abc import Callable, Iterator
+from typing import Protocol
+
+from . import _native
+from ._engine import Engine, Progress
+from ._errors import failed
+from ._object_info import ObjectInfo
+from ._reader import READ_AHEAD_BYTES, ObjectReader
+from ._threads import check_cancellation
+from ._writer import ObjectWriter
+
+PARTIAL_NAME = re.compile(r"\.openlake-[0-9a-f]{32}\.partial")
+_STEP_BYTES = 4 << 20
+
+
+class _Source(Protocol):
+    def readinto(self, buffer: bytearray, /) -> int | None: ...
+
+
+def steps_of(source: _Source, size: int, progress: Progress | None = None) -> Iterator[memoryview]:
+    """The rest of a file of about `size` bytes. Each view is valid until the next."""
+    buffer = bytearray(min(size, _STEP_BYTES) or _STEP_BYTES // 64)
+    while count := source.readinto(buffer):
+        check_cancellation()
+        yield memoryview(buffer)[:count]
+        if progress is not None:
+            progress(count)
+
+
+def stat_with_checksum(engine: Engine, url: str) -> tuple[ObjectInfo, int | None]:
+    version, crc64 = engine.native.stat_with_checksum(engine.start(), url)
+    return ObjectInfo(url, *version), crc64
+
+
+def upload_file(engine: Callable[[], Engine], path: str, url: str, progress: Progress | None) -> ObjectInfo:
+    with open(path, "rb", buffering=0) as source, ObjectWriter(engine, url) as target:
+        for step in steps_of(source, os.fstat(source.fileno()).st_size, progress):
+            target.write(step)
+    assert target.info is not None
+    return target.info
+
+
+@contextlib.contextmanager
+def replacing(path: str) -> Iterator[Callable[[memoryview | bytes], object]]:
+    """Yields a function that writes a new file, which takes the place of `path` if the block succeeds."""
+    if os.path.isdir(path):
+        raise IsADirectoryError(f"{path} is a directory, expected the path of a file")
+    partial = os.path.join(os.path.dirname(path), f".openlake-{uuid.uuid4().hex}.partial")
+    try:
+        with open(partial, "xb") as file:
+            yield file.write
+        os.replace(partial, path)
+    except BaseException:
+        with contextlib.suppress(OSError):
+            os.unlink(partial)
+        raise
+
+
+def _read_verified(engine: Callable[[], Engine], url: str, write: Callable[[memoryview], object], progress: Progress | None) -> ObjectInfo:
+    info, expected = stat_with_checksum(engine(), url)
+    crc64 = 0
+    with ObjectReader(engine, info, READ_AHEAD_BYTES) as source:
+        for step in steps_of(source, info.size, progress):
+            write(step)
+            # Other stores have no checksums for ranges.
+            crc64 = crc64 if expected is None else _native.crc64(step, crc64)
+    if expected not in (None, crc64):
+        raise failed(f"{url}: the bytes do not match the object's checksum", "ChecksumMismatch")
+    return info
+
+
+def download_file(engine: Callable[[], Engine], url: str, path: str, progress: Progress | None) -> ObjectInfo:
+    with replacing(path) as write:
+        return _read_verified(engine, url, write, progress)
+
+
+def copy_object(engine: Callable[[], Engine], source: str, target: str, progress: Progress | None = None) -> None:
+    with ObjectWriter(engine, target) as file:
+        _read_verified(engine, source, file.write, progress)
+
+
+def has_same_content(engine: Engine, url: str, path: str) -> bool:
+    """False unless the object's CRC-64/NVME, or else an MD5 in its ETag, proves it."""
+    info, expected = stat_with_checksum(engine, url)
+    if info.size != os.path.getsize(path) or expected is None and len(info.etag) != 32:
+        return False
+    crc64, md5 = 0, hashlib.md5(usedforsecurity=False)
+    with open(path, "rb", buffering=0) as file:
+        for step in steps_of(file, info.size):
+            if expected is None:
+                md5.update(step)
+            else:
+                crc64 = _native.crc64(step, crc64)
+    return md5.hexdigest() == info.etag if expected is None else crc64 == expected

@@ -1,0 +1,35 @@
+"""The files of a model other than its weights. Frameworks read its configuration and tokenizer only from a local folder."""
+
+import re
+
+from ._client import Client, ObjectInfo
+from ._copy import local_path
+from ._errors import not_found
+from ._threads import in_parallel
+
+_WEIGHTS = re.compile(r".*\.(bin|ckpt|distcp|gguf|h5|msgpack|onnx|onnx_data|ot|pt|pth|safetensors|tensors|tflite)", re.DOTALL)
+# Those of transformers and of sentence-transformers. Others, such as checkpoints, can be large.
+_SUBFOLDER = re.compile(r"(additional_chat_templates|\d+_\w+|\w*tokenizer\w*)/")
+_MAX_BYTES = 256 << 20
+
+
+def model_prefix(url: str) -> str:
+    if not isinstance(url, str) or not re.match("s3://[^/]", url):
+        raise ValueError(f"url is {url!r}: expected a string s3://BUCKET/PREFIX")
+    return url.removesuffix("/") + "/"
+
+
+def list_model(client: Client, prefix: str) -> dict[str, ObjectInfo]:
+    """By name below the prefix."""
+    objects, folders = client.list_folder(prefix)
+    for folder in folders:
+        if _SUBFOLDER.fullmatch(folder[len(prefix) :]):
+            objects += client.list_folder(folder)[0]
+    if not objects:
+        raise not_found(f"{prefix} has no objects", "NoSuchKey")
+    return {info.url[len(prefix) :]: info for info in objects if not info.url.endswith("/")}
+
+
+def download_small_files(client: Client, files: dict[str, ObjectInfo], folder: str) -> None:
+    names = [name for name, info in files.items() if not _WEIGHTS.fullmatch(name) and info.size <= _MAX_BYTES]
+    in_parallel(lambda name: client.download_file(files[name].url, local_path(folder, name)), names, 8)

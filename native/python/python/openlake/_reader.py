@@ -1,0 +1,128 @@
+"""An object as a seekable file. Sequential reads start a read-ahead, which grows with what they have read."""
+
+import errno
+import io
+import operator
+from collections import deque
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import Any, NamedTuple
+
+from ._engine import Engine
+from ._object_info import ObjectInfo
+from ._threads import Workers, result_of
+
+READ_AHEAD_BYTES = 64 << 20
+# A shorter request would cost about as much.
+_LEAST_BYTES = 256 << 10
+_CHUNKS = 4
+
+
+class _Chunk(NamedTuple):
+    start: int
+    end: int
+    filled: Future[bytearray]
+
+
+class ObjectReader(io.RawIOBase):
+    def __init__(self, engine: Callable[[], Engine], info: ObjectInfo, read_ahead_bytes: int) -> None:
+        self._workers: Workers | None = None
+        # Consecutive, and the buffers of earlier ones: new memory costs more in page faults than its transfer does.
+        self._chunks: deque[_Chunk] = deque()
+        self._spare: list[bytearray] = []
+        self._engine, self._read_ahead_bytes = engine, read_ahead_bytes
+        self.info, self.name, self.mode = info, info.url, "rb"
+        # Where the current run of sequential reads began, and where it has arrived.
+        self._position = self._run_start = self._run_end = 0
+
+    def readable(self) -> bool:
+        return True
+
+    def seekable(self) -> bool:
+        return True
+
+    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
+        if whence not in (io.SEEK_SET, io.SEEK_CUR, io.SEEK_END):
+            raise ValueError(f"whence is {whence!r}, expected 0, 1 or 2")
+        position = operator.index(offset) + (0, self._position, self.info.size)[whence]
+        if position < 0:
+            # As for a local file. zipfile relies on it.
+            raise OSError(errno.EINVAL, f"the position is {position}, expected 0 or more")
+        self._position = position
+        return position
+
+    def readall(self) -> bytes:
+        data = bytearray(max(self.info.size - self._position, 0))
+        with memoryview(data) as view:
+            filled = 0
+            while filled < len(data):
+                filled += self.readinto(view[filled:])
+        return bytes(data)
+
+    def readinto(self, buffer: Any) -> int:
+        target = memoryview(buffer).cast("B")[: max(self.info.size - self._position, 0)]
+        if not target:
+            return 0
+        self._drop_passed()
+        if not self._chunks and len(target) >= self._read_ahead_bytes // 2:
+            self._fill(self._position, target)
+            count = len(target)
+        else:
+            self._request(self._position + len(target))
+            start, end, filled = self._chunks[0]
+            try:
+                data = result_of(filled)
+            except BaseException:
+                self._drop_all()
+                raise
+            count = min(len(target), end - self._position)
+            target[:count] = memoryview(data)[self._position - start :][:count]
+        self._position = self._run_end = self._position + count
+        return count
+
+    def _fill(self, offset: int, target: memoryview) -> None:
+        engine, info = self._engine(), self.info
+        engine.native.get_ranges_into(engine.start(), info.url, (info.size, info.etag, info.version_id), [(offset, target)])
+
+    def _read_chunk(self, start: int, length: int, data: bytearray | None) -> bytearray:
+        data = bytearray(length) if data is None or len(data) < length else data
+        self._fill(start, memoryview(data)[:length])
+        return data
+
+    def _drop_passed(self) -> None:
+        chunks, position = self._chunks, self._position
+        is_covered = bool(chunks) and chunks[0].start <= position <= chunks[-1].end
+        if self._workers is not None and self._workers.is_inherited or chunks and not is_covered:
+            self._drop_all()
+        if not is_covered and position != self._run_end:
+            self._run_start = position
+        while chunks and chunks[0].end <= position:
+            filled = chunks.popleft().filled
+            if not filled.cancel() and filled.exception() is None and not self._spare:
+                self._spare.append(filled.result())
+
+    def _drop_all(self) -> None:
+        workers, self._workers = self._workers, None
+        self._chunks.clear()
+        if workers is not None:
+            workers.cancel()
+
+    def _request(self, needed_end: int) -> None:
+        chunks, ahead = self._chunks, max(self._position - self._run_start, 0)
+        most = max(self._read_ahead_bytes // _CHUNKS, 1)
+        length = min(max(ahead, needed_end - self._position, _LEAST_BYTES), most)
+        wanted_end, start = min(needed_end + ahead, self.info.size), chunks[-1].end if chunks else self._position
+        while start < wanted_end and len(chunks) < _CHUNKS:
+            self._workers = self._workers or Workers(2)
+            end, data = min(start + length, self.info.size), self._spare.pop() if self._spare else None
+            chunks.append(_Chunk(start, end, self._workers.submit(self._read_chunk, start, end - start, data)))
+            start = end
+
+    def close(self) -> None:
+        self._spare.clear()
+        super().close()
+        self._drop_all()
+
+
+def open_reader(engine: Callable[[], Engine], info: ObjectInfo, read_ahead_bytes: int) -> io.BufferedReader:
+    return io.BufferedReader(ObjectReader(engine, info, read_ahead_bytes), 64 << 10)

@@ -1,0 +1,96 @@
+"""Threads that call the client on behalf of a caller, and that end with it: by Ctrl-C, by a failure, or by its own cancellation."""
+
+import os
+import threading
+from collections.abc import Callable, Collection, Sequence
+from concurrent.futures import FIRST_EXCEPTION, CancelledError, Future, ThreadPoolExecutor, wait
+from typing import Any, TypeVar
+
+from ._engine import cancellation
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+# A signal that another thread receives does not wake the main thread.
+_SIGNAL_CHECK_SECONDS = 0.05
+
+
+class Workers:
+    """After `cancel`, no call can touch a buffer any more. A forked child has none of the threads, and must not use them."""
+
+    def __init__(self, threads: int) -> None:
+        self._pid = os.getpid()
+        self._cancelled, self._changed, self._running = threading.Event(), threading.Condition(), set[int]()
+        self._pool = ThreadPoolExecutor(threads, thread_name_prefix="openlake-worker")
+
+    @property
+    def is_inherited(self) -> bool:
+        return self._pid != os.getpid()
+
+    def submit(self, function: Callable[..., R], *arguments: object) -> Future[R]:
+        return self._pool.submit(self._call, function, *arguments)
+
+    def _call(self, function: Callable[..., R], *arguments: object) -> R:
+        with self._changed:
+            if self._cancelled.is_set():
+                raise CancelledError
+            self._running.add(threading.get_ident())
+        try:
+            cancellation.set(self._cancelled)
+            return function(*arguments)
+        finally:
+            with self._changed:
+                self._running.remove(threading.get_ident())
+                self._changed.notify()
+
+    def cancel(self) -> None:
+        if self.is_inherited:
+            return
+        interruption = None
+        while True:
+            try:
+                with self._changed:
+                    self._cancelled.set()
+                    # The garbage collector may close a file on one of its own threads.
+                    self._changed.wait_for(lambda: self._running <= {threading.get_ident()})
+                break
+            except BaseException as error:
+                # A second Ctrl-C must wait too.
+                interruption = error
+        self._pool.shutdown(wait=False, cancel_futures=True)
+        if interruption is not None:
+            raise interruption
+
+
+def check_cancellation() -> None:
+    if (cancelled := cancellation.get()) is not None and cancelled.is_set():
+        raise CancelledError
+
+
+def wait_for(futures: Collection[Future[Any]]) -> None:
+    """Returns when all have succeeded, and raises the first failure."""
+    pending = set(futures)
+    while pending:
+        check_cancellation()
+        done, pending = wait(pending, _SIGNAL_CHECK_SECONDS, FIRST_EXCEPTION)
+        for future in done:
+            future.result()
+
+
+def result_of(future: Future[R]) -> R:
+    if not future.done():
+        wait_for([future])
+    return future.result()
+
+
+def in_parallel(function: Callable[[T], R], items: Sequence[T], threads: int = 4) -> list[R]:
+    """The first failure, or Ctrl-C, cancels all calls. It is raised when none of them can touch a buffer any more."""
+    if len(items) < 2:
+        return [function(item) for item in items]
+    workers = Workers(threads)
+    try:
+        futures = [workers.submit(function, item) for item in items]
+        wait_for(futures)
+        return [future.result() for future in futures]
+    finally:
+        workers.cancel()

@@ -1,0 +1,13 @@
+"""Adds the load format `openlake` to vLLM, which calls `register` in each of its processes. Other load formats are not affected."""
+
+import logging
+
+
+def register() -> None:
+    try:
+        from ._vllm_loader import install
+    except ImportError as error:
+        # A release without these classes must still start.
+        logging.getLogger("openlake").warning("This release of vLLM cannot use --load-format openlake: %s", error)
+        return
+    install()

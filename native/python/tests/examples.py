@@ -1,0 +1,16 @@
+"""Runs the examples of docs/operating/integrations.md as they stand, with the test's bucket."""
+
+import re
+
+from local_cluster import ROOT
+
+
+def example(heading, language, bucket):
+    text = (ROOT / "docs/operating/integrations.md").read_text().partition(f"# {heading}\n")[2]
+    code = re.search(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)[1]
+    return re.sub(r"(s3|openlake)://(models|datasets|checkpoints)/", rf"\1://{bucket}/\2/", code)
+
+
+def run_example(heading, bucket, **names):
+    exec(example(heading, "python", bucket), names)
+    return names

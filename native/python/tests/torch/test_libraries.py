@@ -1,0 +1,134 @@
+"""The libraries that reach a bucket through fsspec, Lightning's checkpoints, and the state of a dataset under torchdata."""
+
+import datasets
+import fsspec
+import lightning
+import pandas
+import pyarrow.parquet
+import pytest
+import torch
+import torch.distributed.checkpoint as dcp
+from examples import run_example
+from torchdata.stateful_dataloader import StatefulDataLoader
+
+from openlake import Client
+from openlake.lightning import CheckpointIO
+from openlake.torch import IterableDataset, StorageReader, StorageWriter, delete_checkpoint
+
+TABLE = pandas.DataFrame({"number": range(1000), "label": ["a", "b"] * 500})
+
+
+@pytest.fixture
+def client(cluster):
+    with Client() as client:
+        yield client
+
+
+def test_the_example_for_fsspec_and_partitioned_tables(client, bucket, tmp_path, monkeypatch):
+    monkeypatch.setattr(datasets.config, "HF_DATASETS_CACHE", tmp_path)
+    monkeypatch.setattr(datasets.config, "HF_UPDATE_DOWNLOAD_COUNTS", False)
+    names = run_example("fsspec", bucket, table=TABLE)
+    assert names["again"].equals(TABLE) and [row["number"] for row in names["rows"]] == list(range(1000))
+    TABLE.to_parquet(f"openlake://{bucket}/parts", partition_cols=["label"])
+    assert sorted(pandas.read_parquet(f"openlake://{bucket}/parts")["number"]) == list(range(1000))
+    datasets.Dataset.from_pandas(TABLE).save_to_disk(f"openlake://{bucket}/saved")
+    assert datasets.load_from_disk(f"openlake://{bucket}/saved")[7] == {"number": 7, "label": "b"}
+    with client.open(f"s3://{bucket}/file", "wb") as file:
+        pyarrow.parquet.write_table(pyarrow.Table.from_pandas(TABLE), file)
+    with client.open(f"s3://{bucket}/file") as file:
+        assert pyarrow.parquet.read_table(file).to_pandas().equals(TABLE)
+
+
+def test_checkpoints_by_id_under_the_scheme_s3_and_their_deletion(client, bucket, monkeypatch):
+    monkeypatch.setattr("os.sync", lambda: None)
+    run_example("Use it for s3://", bucket)
+    assert type(fsspec.filesystem("s3")).__name__ == "OpenLakeFileSystem"
+    state, loaded = {"weight": torch.rand(100, 100)}, {"weight": torch.zeros(100, 100)}
+    first, second = f"s3://{bucket}/step-1", f"s3://{bucket}/step-10"
+    dcp.save(state, checkpoint_id=first)
+    dcp.save(state, storage_writer=StorageWriter(second))
+    dcp.load(loaded, checkpoint_id=first)
+    assert torch.equal(loaded["weight"], state["weight"])
+    notes = client.put_from(f"{first}/notes.txt", b"kept").url
+    assert delete_checkpoint(first)[0] == f"{first}/.metadata" and StorageReader(second).exists()
+    assert len(delete_checkpoint(second)) == 2 and [info.url for info in client.list(f"s3://{bucket}")] == [notes]
+
+
+class Model(lightning.LightningModule):
+    def __init__(self):
+        super().__init__()
+        self.layer = torch.nn.Linear(4, 1)
+
+    def training_step(self, batch):
+        return self.layer(batch).sum()
+
+    def configure_optimizers(self):
+        return torch.optim.Adam(self.parameters())
+
+
+def test_the_example_for_lightning_keeps_the_newest_checkpoint_and_resumes(client, bucket, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    model, loader = Model(), torch.utils.data.DataLoader(torch.rand(8, 4), batch_size=4)
+    run_example("Lightning", bucket, model=model, loader=loader)
+    [saved] = client.list(f"s3://{bucket}/checkpoints/run-7/")
+    assert saved.url.endswith("epoch=2-step=6.ckpt")
+    resumed = Model()
+    trainer = lightning.Trainer(plugins=[CheckpointIO()], max_epochs=3, logger=False, enable_checkpointing=False)
+    trainer.fit(resumed, loader, ckpt_path=saved.url.replace("s3", "openlake", 1))
+    assert trainer.global_step == 6 and torch.equal(resumed.layer.weight, model.layer.weight)
+
+
+@pytest.fixture
+def images(client, bucket):
+    for number in range(50):
+        client.put_from(f"s3://{bucket}/datasets/images/{number:02}", bytes([number]))
+    return f"s3://{bucket}/datasets/images/"
+
+
+def first_byte(sample):
+    return sample.data[0]
+
+
+@pytest.mark.parametrize("workers", [0, 2])
+@pytest.mark.parametrize("stop", [3, 13])
+def test_a_loader_resumes_within_an_epoch_without_reading_earlier_samples(client, images, workers, stop):
+    def start(source=images, seed=0):
+        dataset = IterableDataset(source, first_byte, shuffle=True, seed=seed)
+        return dataset, StatefulDataLoader(dataset, batch_size=4, num_workers=workers, collate_fn=list)
+
+    listed = list(client.list(images))
+    dataset, loader = start()
+    epochs = [dataset.set_epoch(epoch) or list(loader) for epoch in (5, 6)]
+    dataset.set_epoch(5)
+    batches = iter(loader)
+    used, state = [next(batches) for _ in range(stop)], loader.state_dict()
+    del batches, loader
+    _, other = start(seed=1)
+    other.load_state_dict(state)
+    with pytest.raises(ValueError, match="seed 0 instead of 1"):
+        list(other)
+    for number in sum(used, []):
+        client.delete(listed[number].url)
+    dataset, loader = start(listed)
+    loader.load_state_dict(state)
+    assert used + list(loader) == epochs[0]
+    for number in sum(used, []):
+        client.put_from(listed[number].url, bytes([number]))
+    dataset.set_epoch(6)
+    assert list(loader) == epochs[1]
+
+
+def test_the_example_for_a_resume(bucket, images):
+    assert len(run_example("Resume within an epoch", bucket)["rest"]) == 6
+
+
+class Doubled(IterableDataset):
+    def __iter__(self):
+        return (record for number in super().__iter__() for record in (number, -number))
+
+
+def test_a_subclass_with_several_records_for_each_object_loses_none(images):
+    first, second = (StatefulDataLoader(Doubled(images, first_byte), batch_size=3, collate_fn=list) for _ in range(2))
+    used = next(iter(first))
+    second.load_state_dict(first.state_dict())
+    assert used + sum(second, []) == [record for number in range(50) for record in (number, -number)]
