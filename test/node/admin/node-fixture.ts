@@ -10,6 +10,7 @@ export function healthyStatus(): EngineStatus {
   return {
     engineKind: 'uring',
     engineReason: 'io_uring works here',
+    direct: { requests: [{ name: 'read', value: 3 }], sentBytes: 4096, receivedBytes: 0, handovers: 1 },
     rdma: {
       loaded: true,
       reason: 'libfabric 1.17 with mlx5_0',
