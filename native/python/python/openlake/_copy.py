@@ -15,7 +15,7 @@ from ._threads import in_parallel
 
 # Up to this size, one GET reads and verifies an object.
 _SMALL_BYTES = 4 << 20
-# Each large file has parallel requests of its own, and about 100 MiB of buffers.
+# Each large file has parallel requests of its own, and up to 100 MiB of buffers.
 _LARGE_AT_ONCE = 4
 _SMALL_AT_ONCE = 32
 _FILES_PER_ROUND = 4096

@@ -2,22 +2,26 @@
 
 import contextlib
 import hashlib
+import itertools
 import os
 import re
 import uuid
-from collections.abc import Callable, Iterator
+from collections import deque
+from collections.abc import Callable, Generator, Iterator
 from typing import Protocol
 
 from . import _native
 from ._engine import Engine, Progress
 from ._errors import failed
 from ._object_info import ObjectInfo
-from ._reader import READ_AHEAD_BYTES, ObjectReader
-from ._threads import check_cancellation
+from ._reader import read_range
+from ._threads import Workers, check_cancellation, result_of
 from ._writer import ObjectWriter
 
 PARTIAL_NAME = re.compile(r"\.openlake-[0-9a-f]{32}\.partial")
 _STEP_BYTES = 4 << 20
+_CHUNK_BYTES = 8 << 20
+_CHUNKS = 3
 
 
 class _Source(Protocol):
@@ -63,14 +67,36 @@ def replacing(path: str) -> Iterator[Callable[[memoryview | bytes], object]]:
         raise
 
 
+def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo) -> Generator[memoryview, None, None]:
+    """Each view is valid until the next. A few buffers take turns, because new memory costs more than its transfer."""
+
+    def read(start: int, buffer: memoryview) -> memoryview:
+        read_range(engine(), info, start, buffer[: info.size - start])
+        return buffer[: info.size - start]
+
+    starts, workers = iter(range(0, info.size, _CHUNK_BYTES)), Workers(_CHUNKS)
+    try:
+        first = itertools.islice(starts, _CHUNKS)
+        pending = deque(workers.submit(read, start, memoryview(bytearray(min(_CHUNK_BYTES, info.size - start)))) for start in first)
+        while pending:
+            yield (chunk := result_of(pending.popleft()))
+            check_cancellation()
+            if (start := next(starts, None)) is not None:
+                pending.append(workers.submit(read, start, chunk))
+    finally:
+        workers.cancel()
+
+
 def _read_verified(engine: Callable[[], Engine], url: str, write: Callable[[memoryview], object], progress: Progress | None) -> ObjectInfo:
     info, expected = stat_with_checksum(engine(), url)
     crc64 = 0
-    with ObjectReader(engine, info, READ_AHEAD_BYTES) as source:
-        for step in steps_of(source, info.size, progress):
-            write(step)
+    with contextlib.closing(_chunks_of(engine, info)) as chunks:
+        for chunk in chunks:
+            write(chunk)
             # Other stores have no checksums for ranges.
-            crc64 = crc64 if expected is None else _native.crc64(step, crc64)
+            crc64 = crc64 if expected is None else _native.crc64(chunk, crc64)
+            if progress is not None:
+                progress(len(chunk))
     if expected not in (None, crc64):
         raise failed(f"{url}: the bytes do not match the object's checksum", "ChecksumMismatch")
     return info

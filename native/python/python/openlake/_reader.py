@@ -24,6 +24,10 @@ class _Chunk(NamedTuple):
     filled: Future[bytearray]
 
 
+def read_range(engine: Engine, info: ObjectInfo, offset: int, target: memoryview) -> None:
+    engine.native.get_ranges_into(engine.start(), info.url, (info.size, info.etag, info.version_id), [(offset, target)])
+
+
 class ObjectReader(io.RawIOBase):
     def __init__(self, engine: Callable[[], Engine], info: ObjectInfo, read_ahead_bytes: int) -> None:
         self._workers: Workers | None = None
@@ -65,7 +69,7 @@ class ObjectReader(io.RawIOBase):
             return 0
         self._drop_passed()
         if not self._chunks and len(target) >= self._read_ahead_bytes // 2:
-            self._fill(self._position, target)
+            read_range(self._engine(), self.info, self._position, target)
             count = len(target)
         else:
             self._request(self._position + len(target))
@@ -80,13 +84,9 @@ class ObjectReader(io.RawIOBase):
         self._position = self._run_end = self._position + count
         return count
 
-    def _fill(self, offset: int, target: memoryview) -> None:
-        engine, info = self._engine(), self.info
-        engine.native.get_ranges_into(engine.start(), info.url, (info.size, info.etag, info.version_id), [(offset, target)])
-
     def _read_chunk(self, start: int, length: int, data: bytearray | None) -> bytearray:
         data = bytearray(length) if data is None or len(data) < length else data
-        self._fill(start, memoryview(data)[:length])
+        read_range(self._engine(), self.info, start, memoryview(data)[:length])
         return data
 
     def _drop_passed(self) -> None:
