@@ -1,7 +1,6 @@
 /** Leader election: there are never two leaders, and the next one takes over when the Lease is given up or not renewed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Lease } from '@kubernetes/client-node';
 import { createClient } from '../../../operator/kube/client.ts';
 import { type Leadership, microTime, startElection } from '../../../operator/kube/leader.ts';
@@ -20,6 +19,12 @@ function elect(kube: FakeKube, identity: string, stack: AsyncDisposableStack, sh
   return stack.adopt(startElection(createClient(kube.config), options), (leadership) => leadership.release());
 }
 
+/** Gives each replica a few attempts. The leader makes two requests in each. */
+async function severalRounds(kube: FakeKube, replicas: number): Promise<void> {
+  const earlier = kube.requests.length;
+  await eventually(() => kube.requests.length >= earlier + 4 * (replicas + 1));
+}
+
 const holder = (kube: FakeKube): string | undefined => (kube.store.get(place) as V1Lease | undefined)?.spec?.holderIdentity;
 
 test('one of two leads; when it lets go the other takes over at once', HANG, async () => {
@@ -28,7 +33,7 @@ test('one of two leads; when it lets go the other takes over at once', HANG, asy
   const first = elect(kube, 'a', stack);
   await first.acquired;
   const second = elect(kube, 'b', stack);
-  await sleep(300);
+  await severalRounds(kube, 2);
   assert.ok(first.isLeader() && !second.isLeader());
   assert.ok(first.renewedMsAgo() < times.deadlineMs);
   assert.equal(second.renewedMsAgo(), Number.POSITIVE_INFINITY);
@@ -73,7 +78,7 @@ test('of many that try at once one gets it', async () => {
   await using stack = new AsyncDisposableStack();
   const all = ['a', 'b', 'c', 'd', 'e'].map((identity) => elect(kube, identity, stack));
   await Promise.race(all.map((leadership) => leadership.acquired));
-  await sleep(300);
+  await severalRounds(kube, all.length);
   assert.deepEqual(all.filter((leadership) => leadership.isLeader()).length, 1);
   await Promise.all(all.map((leadership) => leadership.release()));
 });
