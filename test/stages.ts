@@ -2,7 +2,7 @@
 import { basename, join } from 'node:path';
 import { readSource, root, sourceFiles } from './architecture/sources.ts';
 import { sdkClientFolder } from './provision/bench-client.mjs';
-import { cpuEngineFolder } from './provision/cpu-engine.mjs';
+import { cpuEngineFolder, cpuSglangFolder } from './provision/cpu-engine.mjs';
 import { enginesFolder } from './provision/inference-engines.mjs';
 import { isInstalled } from './provision/machine.mjs';
 import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
@@ -256,6 +256,7 @@ function pythonPackage(): readonly Defined[] {
       /^native\/python\/tests\/engines\/test_serving\.py$/,
       [packageFolder, enginesFolder],
       `OPENLAKE_TEST_CPU_ENGINE=${cpuEngineFolder}`,
+      `OPENLAKE_TEST_CPU_SGLANG=${cpuSglangFolder}`,
     ),
   ];
 }

@@ -16,7 +16,7 @@ Runs four nodes (2 + 2) on one CPU and the client on another. Each measurement i
 client, but not imports or verification. Needs up to 12 GiB in TMPDIR. Exits with 1 if a step fails or returns wrong bytes.
 
 Workloads (default: all)
-  model        load one safetensors file into CPU tensors
+  model        load one safetensors file into CPU tensors; stream it within a memory bound
   checkpoint   save and load a distributed checkpoint of half the model's size
   samples      list a prefix and read its objects of 100 KiB
   files        write and read a file object, with obstore and s3fs; copy a folder, with s5cmd

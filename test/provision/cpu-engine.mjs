@@ -1,5 +1,5 @@
 /**
- * Installs a build of vLLM that serves on a CPU, and LMCache, into a cached environment of their own.
+ * Installs a build of vLLM that serves on a CPU, and LMCache, into a cached environment of their own, and SGLang beside it.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,6 +20,38 @@ const LIBRARIES = fileURLToPath(new URL('cpu-engine.txt', import.meta.url));
 
 export const cpuEngineFolder = cachedFolder('cpu-engine', [VLLM_SHA256, ...TORCH, readFileSync(LIBRARIES, 'utf8')].join(' '));
 
+/** With what it imports and the environment lacks. Without its kernels, it computes with PyTorch. */
+const SGLANG = [
+  'sglang==1.0.1',
+  'dill==0.4.1',
+  'distro==1.9.0',
+  'gguf==0.19.0',
+  'meteorjson==3.13.0',
+  'nvidia-ml-py==13.620.70',
+  'triton==3.9.0',
+  'xxhash==4.1.0',
+  'zstandard==0.26.0',
+];
+
+/** For PYTHONPATH. */
+export const cpuSglangFolder = cachedFolder('cpu-sglang', [cpuEngineFolder, ...SGLANG].join(' '));
+
+/** @param {readonly string[]} words */
+function install(words) {
+  const python = ['--python', join(cpuEngineFolder, 'bin', 'python'), '--disable-pip-version-check'];
+  run(join(pythonFolder, 'bin', 'pip'), [...python, 'install', '--quiet', '--no-deps', '--no-compile', '--only-binary=:all:', ...words]);
+}
+
+function installSglang() {
+  console.log(`provision: ${SGLANG.join(', ')}: the test of SGLang's model loader`);
+  rmSync(cpuSglangFolder, { recursive: true, force: true });
+  install(['--target', cpuSglangFolder, ...SGLANG]);
+  // Only its audio models call torchaudio, whose builds need another PyTorch.
+  mkdirSync(join(cpuSglangFolder, 'torchaudio'));
+  for (const name of ['__init__.py', 'functional.py']) writeFileSync(join(cpuSglangFolder, 'torchaudio', name), '');
+  writeFileSync(join(cpuSglangFolder, 'ready'), '');
+}
+
 /** The command `vllm` fails unless a distribution has that name. */
 function addAlias() {
   const folder = join(cpuEngineFolder, 'lib', 'python3.12', 'site-packages', `vllm-${VERSION}+cpu.dist-info`);
@@ -27,17 +59,20 @@ function addAlias() {
   writeFileSync(join(folder, 'METADATA'), `Metadata-Version: 2.1\nName: vllm\nVersion: ${VERSION}+cpu\n`);
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url) && !existsSync(join(cpuEngineFolder, 'ready'))) {
+function installVllm() {
   console.log(`provision: ${VLLM} (3 GB): the test of whole inference engines`);
   rmSync(cpuEngineFolder, { recursive: true, force: true });
   mkdirSync(cpuEngineFolder, { recursive: true });
   runIn(cpuEngineFolder, 'micromamba', 'create', '--yes', '--quiet', '--prefix', cpuEngineFolder, '--channel', 'conda-forge', ...TORCH);
   const pinned = join(cpuEngineFolder, 'vllm.txt');
   writeFileSync(pinned, `${VLLM} --hash=sha256:${VLLM_SHA256}\n`);
-  const install = ['--python', join(cpuEngineFolder, 'bin', 'python'), '--disable-pip-version-check', 'install', '--quiet', '--no-deps'];
   // pip requires a digest of every package in a run or of none.
-  for (const file of [pinned, LIBRARIES])
-    run(join(pythonFolder, 'bin', 'pip'), [...install, '--no-compile', '--only-binary=:all:', '--requirement', file]);
+  for (const file of [pinned, LIBRARIES]) install(['--requirement', file]);
   addAlias();
   writeFileSync(join(cpuEngineFolder, 'ready'), '');
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  if (!existsSync(join(cpuEngineFolder, 'ready'))) installVllm();
+  if (!existsSync(join(cpuSglangFolder, 'ready'))) installSglang();
 }

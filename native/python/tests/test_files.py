@@ -94,6 +94,20 @@ def test_an_exception_aborts_the_upload_also_through_a_wrapper(client, s3, bucke
     assert (client.get(url), open_uploads(s3, bucket)) == (b"before", [])
 
 
+def test_closing_in_a_later_handler_never_returns_without_storing(client, url):
+    closed, committed = client.open(url, "wb"), client.open(url, "wb")
+    closed.write(b"closed")
+    committed.write(b"committed")
+    try:
+        raise KeyError
+    except KeyError:
+        with pytest.raises(KeyError):
+            closed.close()
+        assert client.exists([url]) == [False]
+        committed.commit()
+    assert client.get(url) == b"committed"
+
+
 def test_a_file_that_is_dropped_stores_nothing_and_one_in_a_handler_does(client, s3, bucket, url):
     client.open(url, "wb").write(DATA)
     io.TextIOWrapper(client.open(url, "wb")).write("half")

@@ -25,6 +25,9 @@ type Entrant = { readonly name: string; readonly library: string; readonly trans
 const DRIVER = join(import.meta.dirname, 'driver.py');
 const FILES_DRIVER = join(import.meta.dirname, 'files.py');
 const STEP_LIMIT_SECONDS = 900;
+const READ_AHEAD_MIB = 128;
+/** Of the model in workloads.py. */
+const LARGEST_TENSOR_MIB = 16;
 const PEERS = ['s3torchconnector', 'boto3'];
 
 /** Half the model, in whole layers of 64 MiB: the drives hold one checkpoint of each library, and those that were replaced. */
@@ -35,7 +38,8 @@ function checkpointMib({ modelMib }: Settings): number {
 /** Runs one step in a new process, once the store has finished its background work. */
 async function drive(settings: Settings, { library, transport, store }: Entrant, action: string, round = 0): Promise<Times> {
   const { modelMib, samples, folder } = settings;
-  const step = { action, library, transport, round, modelMib, checkpointMib: checkpointMib(settings), samples, pids: store.pids };
+  const sizes = { modelMib, checkpointMib: checkpointMib(settings), readAheadMib: READ_AHEAD_MIB, samples };
+  const step = { action, library, transport, round, ...sizes, pids: store.pids };
   const env = {
     ...store.env,
     AWS_ENDPOINT_URL: store.endpoints[0] ?? '',
@@ -69,9 +73,9 @@ async function measure(settings: Settings, entrants: readonly Entrant[], actions
   return actions.map((action) =>
     entrants.map((entrant) => {
       const own = results.filter((result) => result.entrant === entrant && result.action === action);
-      const of = (figure: keyof Times): number => median(own.map(({ times }) => times[figure]));
+      const of = (figure: keyof Times): number => median(own.map(({ times }) => times[figure] ?? 0));
       const times = { wallSeconds: of('wallSeconds'), clientSeconds: of('clientSeconds'), serverSeconds: of('serverSeconds') };
-      return { name: entrant.name, times };
+      return { name: entrant.name, times: of('memoryMib') > 0 ? { ...times, memoryMib: of('memoryMib') } : times };
     }),
   );
 }
@@ -85,7 +89,11 @@ async function model(settings: Settings): Promise<readonly Comparison[]> {
   await using store = await startOpenLake(settings.folder, FOUR_NODES);
   await prepare(settings, store, 'fill_model');
   const [contenders = []] = await measure(settings, libraries(settings, store, ['Run:ai Model Streamer', ...PEERS]), ['load_model']);
-  return [{ title: `Load a safetensors model of ${settings.modelMib} MiB`, contenders }];
+  const [streams = []] = await measure(settings, libraries(settings, store, ['Run:ai Model Streamer']), ['stream_model']);
+  return [
+    { title: `Load a safetensors model of ${settings.modelMib} MiB`, contenders },
+    { title: `Stream its tensors of up to ${LARGEST_TENSOR_MIB} MiB, with a bound of ${READ_AHEAD_MIB} MiB`, contenders: streams },
+  ];
 }
 
 async function checkpoint(settings: Settings): Promise<readonly Comparison[]> {

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import torch
 import workloads
-from timing import figures, measured, step
+from timing import figures, measured, peak_memory, step
 
 import openlake.torch
 
@@ -41,6 +41,14 @@ def load_model():
     with measured():
         tensors = library().load_model()
     verify(tensors, workloads.weights(step["modelMib"], 0))
+
+
+def stream_model():
+    """Each tensor is summed and dropped, as an engine copies and drops it."""
+    reader = library()
+    with measured(), peak_memory():
+        sums = {name: int(tensor.view(torch.int64).sum()) for name, tensor in reader.stream_model(step["readAheadMib"] << 20)}
+    assert sums == {name: int(tensor.view(torch.int64).sum()) for name, tensor in workloads.weights(step["modelMib"], 0).items()}
 
 
 def save_checkpoint():
@@ -81,6 +89,6 @@ def large_get():
     figures.update({name: total / LARGE_GET_PASSES for name, total in figures.items()})
 
 
-ACTIONS = (fill_model, fill_samples, load_model, save_checkpoint, load_checkpoint, read_samples, large_get)
+ACTIONS = (fill_model, fill_samples, load_model, stream_model, save_checkpoint, load_checkpoint, read_samples, large_get)
 {action.__name__: action for action in ACTIONS}[step["action"]]()
 print(json.dumps(figures))

@@ -1,7 +1,13 @@
 /** The tables of `npm run bench:loader`. */
 
 /** Of one round, or the medians of several. */
-export type Times = { readonly wallSeconds: number; readonly clientSeconds: number; readonly serverSeconds: number };
+export type Times = {
+  readonly wallSeconds: number;
+  readonly clientSeconds: number;
+  readonly serverSeconds: number;
+  /** The largest growth of the client's resident set, for steps that measure it. */
+  readonly memoryMib?: number;
+};
 
 export type Contender = { readonly name: string; readonly times: Times };
 
@@ -18,7 +24,9 @@ export function formatComparison({ title, contenders }: Comparison): string {
   const rows = contenders.map(({ name, times }) => [
     name,
     ...FIGURES.map((figure) => `${times[figure].toFixed(3)} s (${(times[figure] / ours.times[figure]).toFixed(2)} x)`),
+    times.memoryMib === undefined ? '' : `${times.memoryMib.toFixed(0)} MiB`,
   ]);
-  const table = [['', ...FIGURES.map((figure) => LABELS[figure])], ...rows].map((cells) => cells.map((cell) => cell.padEnd(COLUMN)));
+  const header = ['', ...FIGURES.map((figure) => LABELS[figure]), ours.times.memoryMib === undefined ? '' : 'peak memory'];
+  const table = [header, ...rows].map((cells) => cells.map((cell) => cell.padEnd(COLUMN)));
   return [title, ...table.map((cells) => cells.join('').trimEnd())].join('\n');
 }

@@ -4,9 +4,11 @@ import contextlib
 import ctypes
 import json
 import os
+import re
 import resource
 import sys
 import time
+from pathlib import Path
 
 step = json.loads(sys.argv[1])
 figures = {}
@@ -36,3 +38,16 @@ def measured():
     yield
     for name, value in clocks().items():
         figures[name] = figures.get(name, 0) + value - before[name]
+
+
+def _peak_mib() -> float:
+    return int(re.findall(r"VmHWM:\s*(\d+)", Path("/proc/self/status").read_text())[0]) / 1024
+
+
+@contextlib.contextmanager
+def peak_memory():
+    """By how much the resident set grows at most."""
+    Path("/proc/self/clear_refs").write_text("5")
+    before = _peak_mib()
+    yield
+    figures["memoryMib"] = _peak_mib() - before

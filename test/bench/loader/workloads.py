@@ -66,6 +66,9 @@ class OpenLake:
     def load_model(self):
         return openlake.torch.load_file(ROOT + MODEL_KEY, client=self.client)
 
+    def stream_model(self, bound_bytes):
+        return openlake.torch.iter_tensors(ROOT + MODEL_KEY, read_ahead_bytes=bound_bytes, client=self.client)
+
     def save_checkpoint(self, state, prefix):
         dcp.save(state, storage_writer=openlake.torch.StorageWriter(ROOT + prefix, client=self.client))
 
@@ -83,6 +86,12 @@ class Streamer:
             streamer.stream_file(ROOT + MODEL_KEY)
             # By default the caller owns the tensors, so they need no clone.
             return dict(streamer.get_tensors())
+
+    def stream_model(self, bound_bytes):
+        os.environ["RUNAI_STREAMER_MEMORY_LIMIT"] = str(bound_bytes)
+        with SafetensorsStreamer() as streamer:
+            streamer.stream_file(ROOT + MODEL_KEY)
+            yield from streamer.get_tensors()
 
 
 class Connector:

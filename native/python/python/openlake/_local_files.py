@@ -20,7 +20,7 @@ from ._writer import ObjectWriter
 
 PARTIAL_NAME = re.compile(r"\.openlake-[0-9a-f]{32}\.partial")
 _STEP_BYTES = 4 << 20
-_CHUNK_BYTES = 8 << 20
+_CHUNK_BYTES = 4 << 20
 _CHUNKS = 3
 
 

@@ -1,16 +1,24 @@
 """The files of a model other than its weights. Frameworks read its configuration and tokenizer only from a local folder."""
 
+import hashlib
+import os
 import re
+from typing import Any
 
 from ._client import Client, ObjectInfo
 from ._copy import local_path
 from ._errors import not_found
 from ._threads import in_parallel
 
+LOAD_FORMAT = "openlake"
 _WEIGHTS = re.compile(r".*\.(bin|ckpt|distcp|gguf|h5|msgpack|onnx|onnx_data|ot|pt|pth|safetensors|tensors|tflite)", re.DOTALL)
 # Those of transformers and of sentence-transformers. Others, such as checkpoints, can be large.
 _SUBFOLDER = re.compile(r"(additional_chat_templates|\d+_\w+|\w*tokenizer\w*)/")
 _MAX_BYTES = 256 << 20
+
+
+def is_url(place: object) -> bool:
+    return isinstance(place, str) and place.startswith("s3://")
 
 
 def model_prefix(url: str) -> str:
@@ -33,3 +41,21 @@ def list_model(client: Client, prefix: str) -> dict[str, ObjectInfo]:
 def download_small_files(client: Client, files: dict[str, ObjectInfo], folder: str) -> None:
     names = [name for name, info in files.items() if not _WEIGHTS.fullmatch(name) and info.size <= _MAX_BYTES]
     in_parallel(lambda name: client.download_file(files[name].url, local_path(folder, name)), names, 8)
+
+
+def mirror_model(client: Client, prefix: str, cache_folder: str) -> str:
+    """The folder is named after the versions of its files, so a replaced model gets another, and engines can share one."""
+    files = list_model(client, prefix)
+    stems = {name.partition(".")[0].partition("-")[0] for name in files if name.endswith(".safetensors")}
+    if stems == {"consolidated"} and "config.json" in files:
+        raise ValueError(f"{prefix} has only Mistral's consolidated weights, which do not fit its config.json: use a local folder")
+    versions = repr((client.stats()["endpoint_url"], prefix, sorted((name, info.etag) for name, info in files.items())))
+    folder = os.path.join(cache_folder, "openlake", hashlib.sha256(versions.encode()).hexdigest()[:32])
+    os.makedirs(folder, exist_ok=True)
+    download_small_files(client, {name: info for name, info in files.items() if not os.path.exists(os.path.join(folder, name))}, folder)
+    return folder
+
+
+def take_stream_options(extra_config: dict[str, Any]) -> dict[str, Any]:
+    """Removes our keys from an engine's `--model-loader-extra-config`, because its own loader refuses them."""
+    return {name: extra_config.pop(name) for name in ("read_ahead_bytes", "transport") if name in extra_config}

@@ -2,8 +2,6 @@
 
 import copy
 import functools
-import hashlib
-import os
 import re
 import time
 from collections.abc import Callable, Iterator
@@ -18,31 +16,16 @@ from vllm.model_executor.model_loader.ep_weight_filter import should_skip_weight
 from vllm.model_executor.models.utils import is_pp_missing_parameter
 
 from ._client import Client
-from ._model_files import download_small_files, list_model, model_prefix
+from ._model_files import LOAD_FORMAT, is_url, mirror_model, model_prefix, take_stream_options
 from .torch import iter_tensors
 
-LOAD_FORMAT = "openlake"
 # In `model_loader_extra_config`, which reaches the workers: the prefix that each local folder stands for.
 _PREFIXES = "prefixes"
-_OPTIONS = ("read_ahead_bytes", "transport")
 _LAYER = re.compile(r"\.\d+\.")
 
 
-def _is_url(place: object) -> bool:
-    return isinstance(place, str) and place.startswith("s3://")
-
-
-def _mirror(client: Client, prefix: str) -> str:
-    """The folder is named after the versions of its files, so a replaced model gets another, and engines can share one."""
-    files = list_model(client, prefix)
-    stems = {name.partition(".")[0].partition("-")[0] for name in files if name.endswith(".safetensors")}
-    if stems == {"consolidated"} and "config.json" in files:
-        raise ValueError(f"{prefix} has only Mistral's consolidated weights, which do not fit its config.json: use a local folder")
-    versions = repr((client.stats()["endpoint_url"], prefix, sorted((name, info.etag) for name, info in files.items())))
-    folder = os.path.join(envs.VLLM_CACHE_ROOT, "openlake", hashlib.sha256(versions.encode()).hexdigest()[:32])
-    os.makedirs(folder, exist_ok=True)
-    download_small_files(client, {name: info for name, info in files.items() if not os.path.exists(os.path.join(folder, name))}, folder)
-    return folder
+def _mirror(client: Client, url: str) -> str:
+    return mirror_model(client, model_prefix(url), envs.VLLM_CACHE_ROOT)
 
 
 def _with_local_folders(create_model_config: Callable[..., Any]) -> Callable[..., Any]:
@@ -53,13 +36,13 @@ def _with_local_folders(create_model_config: Callable[..., Any]) -> Callable[...
         if arguments.load_format == LOAD_FORMAT:
             extra = dict(arguments.model_loader_extra_config or {})
             with Client("http") as client:
-                if _is_url(url := arguments.model):
-                    arguments.model = _mirror(client, model_prefix(url))
+                if is_url(url := arguments.model):
+                    arguments.model = _mirror(client, url)
                     arguments.served_model_name = arguments.served_model_name or url
                     arguments.model_loader_extra_config = {**extra, _PREFIXES: {arguments.model: model_prefix(url)}}
                 for name in ("tokenizer", "hf_config_path"):
-                    if _is_url(url := getattr(arguments, name, "")):
-                        setattr(arguments, name, _mirror(client, model_prefix(url)))
+                    if is_url(url := getattr(arguments, name, "")):
+                        setattr(arguments, name, _mirror(client, url))
         return create_model_config(arguments, *more, **options)
 
     return create
@@ -71,7 +54,7 @@ class OpenLakeModelLoader(DefaultModelLoader):
     def __init__(self, load_config: Any) -> None:
         extra = dict(load_config.model_loader_extra_config or {})
         self._prefixes: dict[str, str] = extra.pop(_PREFIXES, {})
-        self._options = {name: extra.pop(name) for name in _OPTIONS if name in extra}
+        self._options = take_stream_options(extra)
         self._model: Any = None
         default = copy.copy(load_config)
         default.load_format, default.model_loader_extra_config = "auto", extra

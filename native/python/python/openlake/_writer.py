@@ -118,13 +118,15 @@ class ObjectWriter(io.BufferedIOBase):
         return ObjectInfo(self.name, *version, in_cache)
 
     def close(self) -> None:
-        """Commits the object, unless an exception is being handled that was not when the file was opened."""
-        # TextIOWrapper, compressors and fsspec close their file without passing on the exception of their block.
-        if not self.closed and (error := sys.exc_info()[1]) not in (None, self._handled):
+        """Commits the object, unless an exception is being handled that was not when the file was opened. It raises that again."""
+        # TextIOWrapper, compressors and fsspec close their file without passing on the exception of their block. Raising it changes
+        # nothing for them, and shows a caller that has handled it that nothing was stored.
+        if not self.closed and (error := sys.exc_info()[1]) is not None and error is not self._handled:
             _log.warning("%s is closed after %r, so its upload is aborted", self.name, error)
             self._failure = None
             self.abort()
-        elif self.autocommit:
+            raise error
+        if self.autocommit:
             self.commit()
 
     def commit(self) -> None:

@@ -115,7 +115,7 @@ def complete(**request):
     with urllib.request.urlopen(post) as response:
         reply = json.load(response)
     [choice], details = reply["choices"], reply["usage"]["prompt_tokens_details"] or {}
-    return choice["text"], choice["token_ids"], details.get("cached_tokens", 0)
+    return choice["text"], choice.get("token_ids"), details.get("cached_tokens", 0)
 
 
 def is_hit(**request):
@@ -221,12 +221,30 @@ def test_other_weights_of_an_adapter_at_the_same_path_get_another_salt(variables
     assert first == same != other
 
 
+def upload_model(url):
+    with openlake.Client() as client:
+        for path in filter(Path.is_file, MODEL.glob("*.*")):
+            client.upload_file(path, f"{url}/{path.name}")
+
+
 def test_a_model_from_a_bucket_generates_the_same_tokens_as_from_its_folder(bucket, variables):
     with running(["env", "vllm", "serve", MODEL, *SMALL_ENGINE], ENGINE_PORT, variables):
         expected = complete()
     words = shlex.split(example("vLLM", "sh", bucket))
-    with openlake.Client() as client:
-        for path in filter(Path.is_file, MODEL.glob("*.*")):
-            client.upload_file(path, f"{words[2]}/{path.name}")
-    with running(["env", *words, *SMALL_ENGINE], ENGINE_PORT, variables):
+    upload_model(words[2])
+    # Each stage reads only its layers.
+    with running(["env", *words, *SMALL_ENGINE, "--pipeline-parallel-size", "2"], ENGINE_PORT, variables):
         assert complete(model=words[2]) == expected and "violet walrus" in expected[0]
+
+
+def test_sglang_serves_a_model_from_a_bucket(bucket, variables, tmp_path):
+    words, folder = shlex.split(example("SGLang", "sh", bucket)), os.environ["OPENLAKE_TEST_CPU_SGLANG"]
+    upload_model(words[3])
+    variables |= {"PATH": f"{folder}/bin:{variables['PATH']}", "PYTHONPATH": f"{variables['PYTHONPATH']}:{folder}"}
+    variables |= {"SGLANG_CACHE_DIR": str(tmp_path), "SGLANG_HOST_IP": "127.0.0.1"}
+    words += ["--model-loader-extra-config", '{"read_ahead_bytes": 33554432}', "--port", str(ENGINE_PORT), "--skip-server-warmup"]
+    words += ["--device", "cpu", "--attention-backend", "torch_native", "--sampling-backend", "pytorch", "--grammar-backend", "none"]
+    words += ["--disable-overlap-schedule", "--dtype", "float32", "--max-total-tokens", "1024", "--mem-fraction-static", "0.9"]
+    with running(["env", *words], ENGINE_PORT, variables):
+        assert "violet walrus" in complete(model=words[3])[0]
+    assert not list(tmp_path.rglob("*.safetensors"))

@@ -9,6 +9,7 @@ import pytest
 import torch
 import torch.distributed.checkpoint as dcp
 from examples import run_example
+from lightning.pytorch.plugins.io import AsyncCheckpointIO
 from torchdata.stateful_dataloader import StatefulDataLoader
 
 from openlake import Client
@@ -54,6 +55,16 @@ def test_checkpoints_by_id_under_the_scheme_s3_and_their_deletion(client, bucket
     assert len(delete_checkpoint(second)) == 2 and [info.url for info in client.list(f"s3://{bucket}")] == [notes]
 
 
+def test_a_checkpoint_in_a_bucket_with_dots_under_a_name_like_a_pattern(s3, bucket, monkeypatch):
+    monkeypatch.setattr("os.sync", lambda: None)
+    s3.create_bucket(Bucket=f"a.{bucket}")
+    state, loaded = {"weight": torch.rand(10)}, {"weight": torch.zeros(10)}
+    for _ in range(2):
+        dcp.save(state, checkpoint_id=f"openlake://a.{bucket}/run[1] ü+%41")
+    dcp.load(loaded, checkpoint_id=f"openlake://a.{bucket}/run[1] ü+%41")
+    assert torch.equal(loaded["weight"], state["weight"])
+
+
 class Model(lightning.LightningModule):
     def __init__(self):
         super().__init__()
@@ -76,6 +87,13 @@ def test_the_example_for_lightning_keeps_the_newest_checkpoint_and_resumes(clien
     trainer = lightning.Trainer(plugins=[CheckpointIO()], max_epochs=3, logger=False, enable_checkpointing=False)
     trainer.fit(resumed, loader, ckpt_path=saved.url.replace("s3", "openlake", 1))
     assert trainer.global_step == 6 and torch.equal(resumed.layer.weight, model.layer.weight)
+
+
+def test_lightning_saves_in_the_background_and_loads_only_weights(client, bucket):
+    url, background = f"openlake://{bucket}/last.ckpt", AsyncCheckpointIO(CheckpointIO())
+    background.save_checkpoint({"weight": torch.ones(4)}, url)
+    background.teardown()
+    assert torch.equal(background.load_checkpoint(url, weights_only=True)["weight"], torch.ones(4))
 
 
 @pytest.fixture

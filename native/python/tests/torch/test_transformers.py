@@ -1,5 +1,6 @@
 """A real model from and to a bucket, compared with a local folder, and tensors one by one."""
 
+import re
 import tempfile
 import weakref
 from pathlib import Path
@@ -8,7 +9,7 @@ import pytest
 import torch
 from examples import run_example
 from language_model import MODEL
-from transformers import AutoModelForCausalLM, AutoTokenizer, MixtralConfig
+from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer, MixtralConfig
 
 from openlake import Client
 from openlake.torch import SafetensorsError, _load, iter_tensors, load_file, save_file
@@ -48,6 +49,23 @@ def test_the_example_equals_a_local_folder_and_writes_no_weights_to_disk(client,
     assert {name: saved[name] == expected.get(name) for name in saved} == dict.fromkeys(expected, True)
 
 
+CUSTOM_CONFIG = """
+from transformers import PretrainedConfig
+class CustomConfig(PretrainedConfig):
+    model_type = "custom"
+"""
+
+
+def test_a_model_keeps_its_code_and_a_tokenizer_its_text_files(client, prefix, tmp_path, monkeypatch):
+    monkeypatch.setattr("transformers.dynamic_module_utils.HF_MODULES_CACHE", str(tmp_path))
+    client.put_from(f"{prefix}configuration_custom.py", CUSTOM_CONFIG.encode())
+    client.put_from(f"{prefix}config.json", b'{"model_type": "custom", "auto_map": {"AutoConfig": "configuration_custom.CustomConfig"}}')
+    assert type(from_pretrained(AutoConfig, prefix, trust_remote_code=True)).__name__ == "CustomConfig"
+    for name in ("config.json", "tokenizer_config.json", "vocab.json", "merges.txt"):
+        client.upload_file(MODEL / name, f"{prefix}plain/{name}")
+    assert from_pretrained(AutoTokenizer, prefix, subfolder="plain")("walrus") == AutoTokenizer.from_pretrained(MODEL)("walrus")
+
+
 @pytest.fixture
 def mixtral():
     """transformers renames its weights when it saves and loads them."""
@@ -84,18 +102,31 @@ def test_an_interrupted_overwrite_does_not_load(observed, prefix, mixtral):
 def test_streamed_tensors_are_the_callers_and_stay_within_the_bound(prefix, monkeypatch):
     tensors = {f"t{number:02}": torch.rand(size) for number, size in enumerate([1000, 0, 90_000, 3, 20_000] * 8)}
     save_file(tensors, prefix, max_shard_bytes=1 << 20)
-    alive, peaks, allocate = weakref.WeakValueDictionary(), [], _load.allocate
+    alive, peaks, allocate = weakref.WeakValueDictionary(), [], _load.allocate_unpooled
 
     def counting(*arguments):
         alive[len(peaks)] = tensor = allocate(*arguments)
         peaks.append(sum(each.nbytes for each in list(alive.values())))
         return tensor
 
-    monkeypatch.setattr(_load, "allocate", counting)
+    monkeypatch.setattr(_load, "allocate_unpooled", counting)
     assert [name for name, tensor in iter_tensors(prefix, read_ahead_bytes=500_000) if torch.equal(tensor, tensors[name])] == list(tensors)
     assert max(peaks) <= 500_000 + 360_000
     kept = dict(iter_tensors(prefix, read_ahead_bytes=1, names=["t02", "t04"], slices={"t02": slice(5, 9)}))
     assert torch.equal(kept["t02"], tensors["t02"][5:9]) and torch.equal(kept["t04"], tensors["t04"])
+
+
+def test_the_process_of_a_stream_needs_its_bound_and_one_tensor(client, prefix):
+    def peak_mib():
+        return int(re.search(r"VmHWM:\s*(\d+)", Path("/proc/self/status").read_text())[1]) >> 10
+
+    save_file({f"t{number:02}": torch.full((2 << 20,), float(number)) for number in range(48)}, prefix)
+    # Opens the connections, which have buffers of their own.
+    load_file(prefix, names=["t00", "t01", "t02"], client=client)
+    Path("/proc/self/clear_refs").write_text("5")
+    before = peak_mib()
+    assert [int(tensor[-1]) for _, tensor in iter_tensors(prefix, read_ahead_bytes=64 << 20, client=client)] == list(range(48))
+    assert peak_mib() - before <= 64 + 8
 
 
 def test_the_examples_for_tensors_and_files(client, bucket, tmp_path, monkeypatch):

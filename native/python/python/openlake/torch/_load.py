@@ -15,7 +15,7 @@ from ._pretrained import unverified_buffers
 from ._process import client_or_default, progress_bar, warn
 from ._shards import find_tensors
 from ._slices import Selection, block_of
-from ._tensors import allocate, batches, check_memory, check_target, is_plain, shared_groups
+from ._tensors import allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups
 from ._transfer import Read, Stored, read_tensors
 
 # Of a tied weight that a file holds twice. Weights that were trained separately differ from their first elements on.
@@ -61,7 +61,7 @@ def load_file(
         KeyError: `names` or `slices` has a name that the model lacks.
     """
     client = client_or_default(client)
-    return _read(client, _select(client, url, names, slices), torch.device(device), url, progress)
+    return _read(client, _select(client, url, names, slices), torch.device(device), url, progress, allocate)
 
 
 def _select(client: Client, url: str, names: _Names, slices: _Slices) -> list[_Selected]:
@@ -87,8 +87,10 @@ def _select(client: Client, url: str, names: _Names, slices: _Slices) -> list[_S
     return selected
 
 
-def _read(client: Client, selected: list[_Selected], device: torch.device, url: str, progress: bool) -> dict[str, torch.Tensor]:
-    reads = {name: Read(stored, starts, allocate(lengths, stored.dtype, device)) for name, stored, starts, lengths in selected}
+def _read(
+    client: Client, selected: list[_Selected], device: torch.device, url: str, progress: bool, new: Callable[..., torch.Tensor]
+) -> dict[str, torch.Tensor]:
+    reads = {name: Read(stored, starts, new(lengths, stored.dtype, device)) for name, stored, starts, lengths in selected}
     read_tensors(client, list(reads.values()), url, progress)
     return {name: read.target for name, read in reads.items()}
 
@@ -128,7 +130,7 @@ def _stream(
             while groups or pending:
                 while groups and (not pending or sum(size for size, _ in pending) + groups[0][0] <= limit):
                     size, group = groups.popleft()
-                    pending.append((size, workers.submit(_read, client, group, device, url, False)))
+                    pending.append((size, workers.submit(_read, client, group, device, url, False, allocate_unpooled)))
                 size, future = pending.popleft()
                 tensors = result_of(future)
                 if advance is not None:

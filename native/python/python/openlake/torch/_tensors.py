@@ -2,6 +2,8 @@
 
 import contextlib
 import ctypes
+import math
+import mmap
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeVar
@@ -13,12 +15,21 @@ from .._buffers import check_tensor
 T = TypeVar("T")
 
 CPU = torch.device("cpu")
+_LEAST_MAPPED_BYTES = 1 << 20
 _INTEGERS = {1: torch.uint8, 2: torch.int16, 4: torch.int32, 8: torch.int64}
 
 
 def allocate(shape: Sequence[int], dtype: torch.dtype, device: torch.device = CPU) -> torch.Tensor:
     """Without huge pages: a hypervisor may have reclaimed the free ones, and then they cost several times as much as small pages."""
     return torch.empty(tuple(shape), dtype=dtype, device=device)
+
+
+def allocate_unpooled(shape: Sequence[int], dtype: torch.dtype, device: torch.device) -> torch.Tensor:
+    """Its host memory returns to the system when it is dropped. malloc keeps freed tensors, which doubles the memory of a stream."""
+    size = math.prod(shape) * dtype.itemsize
+    if device.type != "cpu" or size < _LEAST_MAPPED_BYTES:
+        return allocate(shape, dtype, device)
+    return torch.frombuffer(mmap.mmap(-1, size, mmap.MAP_PRIVATE), dtype=torch.uint8).view(dtype).view(tuple(shape)).detach()
 
 
 def is_plain(tensor: torch.Tensor) -> bool:

@@ -1,0 +1,73 @@
+"""Adds the load format `openlake` to SGLang, which calls `register` in each of its processes. Other load formats are not affected."""
+
+import json
+import os
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from ._client import Client
+from ._model_files import LOAD_FORMAT, is_url, mirror_model, model_prefix, take_stream_options
+
+# Workers inherit it: the prefix that each local folder stands for, and the options of the stream. Without it, the loader has no hook.
+_VARIABLE = "OPENLAKE_SGLANG_MODELS"
+_WEIGHTS_ITERATOR = "sglang.srt.model_loader.loader.DefaultModelLoader._get_weights_iterator"
+
+
+def _streamed(prefix: str, source: Any, options: dict[str, Any], is_needed: Callable[[str], bool]) -> Iterator[tuple[str, Any]]:
+    from .torch import iter_tensors
+
+    if source.allow_patterns_overrides:
+        patterns = source.allow_patterns_overrides
+        raise ValueError(f"the model reads weights from {patterns}, which --load-format openlake cannot select: use a local folder")
+    with Client(options.pop("transport", "auto")) as client:
+        yield from iter_tensors(prefix, names=is_needed, client=client, **options)
+
+
+def _weights(original: Callable[..., Any], loader: Any, source: Any, **arguments: Any) -> Any:
+    models = json.loads(os.environ[_VARIABLE])
+    if (prefix := models["prefixes"].get(source.model_or_path)) is None:
+        return original(loader, source, **arguments)
+    draft_index = loader.load_config.draft_model_idx
+    # The rule is about the names in the checkpoint, which a prefix or a draft layer changes.
+    is_unused = None if source.prefix or draft_index is not None else source.is_unused_weight
+    tensors = _streamed(prefix, source, models["options"], lambda name: is_unused is None or not is_unused(name))
+    if draft_index is not None:
+        return loader._filter_mtp_weights(tensors, source.prefix, draft_index)
+    return ((source.prefix + name, tensor) for name, tensor in tensors)
+
+
+def _hook_loader() -> None:
+    from sglang.srt.plugins.hook_registry import HookRegistry, HookType
+
+    HookRegistry.register(_WEIGHTS_ITERATOR, _weights, HookType.AROUND)
+
+
+def _use_local_folders(server_args: Any, previous: Callable[[Any], None]) -> None:
+    """SGLang reads the configuration before it creates the loader, and would leave a URL to Run:ai Model Streamer."""
+    from sglang.srt.arg_groups.overrides import declare_resolution, resolving_view
+    from sglang.srt.environ import envs
+
+    given = resolving_view(server_args)
+    if given.load_format == LOAD_FORMAT:
+        extra = given.model_loader_extra_config or {}
+        extra = json.loads(extra) if isinstance(extra, str) else dict(extra)
+        options, cache_folder = take_stream_options(extra), os.path.expanduser(envs.SGLANG_CACHE_DIR.get())
+        places = {name: getattr(given, name) for name in ("model_path", "tokenizer_path", "speculative_draft_model_path")}
+        urls = {name: model_prefix(place) for name, place in places.items() if is_url(place)}
+        with Client("http") as client:
+            folders = {name: mirror_model(client, prefix, cache_folder) for name, prefix in urls.items()}
+        earlier = json.loads(os.environ.get(_VARIABLE, "{}")).get("prefixes", {})
+        os.environ[_VARIABLE] = json.dumps({"prefixes": earlier | {folders[name]: urls[name] for name in urls}, "options": options})
+        settings = {"load_format": "auto", "model_loader_extra_config": json.dumps(extra)}
+        declare_resolution(server_args, LOAD_FORMAT, served_model_name=given.served_model_name or given.model_path, **settings, **folders)
+    previous(server_args)
+
+
+def register() -> None:
+    from sglang.srt.arg_groups.choices import add_load_format_choices
+    from sglang.srt.arg_groups.resolution_hooks import register_resolution_hook
+
+    register_resolution_hook("handle_model_source_paths")(_use_local_folders)
+    add_load_format_choices([LOAD_FORMAT])
+    if _VARIABLE in os.environ:
+        _hook_loader()
