@@ -1,6 +1,7 @@
 /** Every job of a test run, by stage: its command and its needs. suites.ts decides when it runs. */
 import { basename, join } from 'node:path';
 import { readSource, root, sourceFiles } from './architecture/sources.ts';
+import { actionlint } from './provision/actionlint.mjs';
 import { sdkClientFolder } from './provision/bench-client.mjs';
 import { cpuEngineFolder, cpuSglangFolder } from './provision/cpu-engine.mjs';
 import { enginesFolder } from './provision/inference-engines.mjs';
@@ -287,6 +288,7 @@ export function allJobs(): readonly Job[] {
       { stage: 'shell lint', needs: ['shellcheck'] },
       { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^test\/provision\/.*\.sh$/)] },
     ),
+    ...commands({ stage: 'workflow lint', needs: ['actionlint'] }, { actionlint: [actionlint.path] }),
     ...commands({ stage: 'go lint', needs: ['go', 'bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),
     ...compiling(),
     ...files({ stage: 'unit' }, /^test\/(bench|native|node|operator)\/.*(?<!\.process)\.test\.ts$/, withoutProcesses),

@@ -42,6 +42,7 @@ const EVERY_SYSTEM_RUN = [
   'ruff',
   'mypy',
   'shellcheck',
+  'actionlint',
   'clippy for the Python extension',
   'clippy for the model',
   'native/python/tests/test_objects.py',

@@ -65,6 +65,7 @@ export const NEEDS = {
   dex: { ...withGo('openid-provider.mjs'), whyNot: () => (dex === undefined ? whyNoGo() : undefined) },
   'conformance suite': { ...withGo('conformance-suite.mjs'), whyNot: () => (isSuiteBuilt ? undefined : whyNoGo()) },
   shellcheck: { packages: { shellcheck: 'shellcheck' } },
+  actionlint: { whyNot: () => whyNoCommand('micromamba'), after: ['shellcheck'], commands: [script('actionlint.mjs')] },
   firewall: { packages: { iptables: 'iptables', 'mkfs.ext4': 'e2fsprogs' } },
   'block devices': { packages: { losetup: 'mount', 'mkfs.ext4': 'e2fsprogs', parted: 'parted', sgdisk: 'gdisk', fdisk: 'fdisk' } },
   'virtual machine': {

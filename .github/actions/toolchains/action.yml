@@ -1,0 +1,12 @@
+name: Toolchains
+description: Installs Node.js and Rust. The project's scripts install everything else.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 24
+        package-manager-cache: false
+    - uses: dtolnay/rust-toolchain@1.95.0
+      with:
+        components: clippy, rustfmt

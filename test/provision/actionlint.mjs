@@ -1,0 +1,7 @@
+/** Installs the linter of GitHub workflows. Plain JavaScript, because the machine's own Node may be as old as 20. */
+import { fileURLToPath } from 'node:url';
+import { condaProgram } from './conda-program.mjs';
+
+export const actionlint = condaProgram('actionlint', '1.7.12', 'the linter of the workflows');
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) actionlint.install();
