@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
   annotations:
     helm.sh/resource-policy: keep
 value: 900000000
@@ -25,9 +25,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 spec:
   maxUnavailable: 1
   selector:
@@ -45,9 +45,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 
 ---
 # Source: openlake-operator/templates/crds.yaml
@@ -58,9 +58,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -454,9 +454,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -2464,9 +2464,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -2684,9 +2684,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 rules:
   - apiGroups:
     - ""
@@ -2734,9 +2734,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -2756,9 +2756,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 rules:
   - apiGroups:
     - openlake.dev
@@ -2870,9 +2870,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -2893,9 +2893,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -2915,9 +2915,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -2937,9 +2937,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.2.0
+    helm.sh/chart: openlake-operator-0.3.0
 spec:
   replicas: 2
   selector:
@@ -2964,7 +2964,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: your-registry.invalid/openlake/operator:0.2.0
+          image: your-registry.invalid/openlake/operator:0.3.0
           imagePullPolicy: IfNotPresent
           args:
             - --namespace=openlake

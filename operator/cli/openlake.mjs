@@ -13,7 +13,7 @@ function obstacle() {
   if (existsSync(source)) {
     if (process.features.typescript) return undefined;
     const folder = fileURLToPath(new URL('../..', import.meta.url));
-    return `${node}, and ${folder} is a checkout, whose TypeScript requires a newer one: run \`npm start\` there to install it, then use \`npx openlake\`; elsewhere, install the output of \`npm pack\``;
+    return `${node}, and ${folder} is a checkout, whose TypeScript requires a newer one: run \`npm start\` there to install it, then use \`npx --no-install openlake\`; elsewhere, install the output of \`npm pack\``;
   }
   if (existsSync(compiled)) return undefined;
   return 'This package lacks its JavaScript: it was packed or installed with --ignore-scripts';

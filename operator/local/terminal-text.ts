@@ -28,7 +28,8 @@ export function typedFolder(folder: string): string {
 
 /** The `openlake` command for the cluster of a data directory, as typed in the current folder. */
 export function openlakeCommand(words: string, directory: string): string {
-  const name = isInstalled() ? 'openlake' : 'npx openlake';
+  // In another folder, npx would otherwise fetch whichever package has this name.
+  const name = isInstalled() ? 'openlake' : 'npx --no-install openlake';
   const typed = typedFolder(directory);
   if (typed === '.openlake') return `${name} ${words}`;
   // A name that begins with a dash must be one word with the option.

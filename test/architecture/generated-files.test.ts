@@ -5,6 +5,7 @@ import { chartFiles } from '../../helm/generate.ts';
 import { crdFiles } from '../../operator/api/crd.ts';
 import { referencePage } from '../../operator/api/reference-page.ts';
 import { readSource, sourceFiles } from './sources.ts';
+import { versionFiles } from './version-files.ts';
 
 const FIELDS = 'docs/reference/custom-resources.md';
 
@@ -20,4 +21,9 @@ test('the chart holds no custom resource that is not in crds/', () => {
     inChart.filter((path) => !chartFiles().has(path)),
     [],
   );
+});
+
+test('crates, charts, images, examples and pages name the version of package.json', () => {
+  const outdated = [...versionFiles()].filter(([path, text]) => readSource(path) !== text).map(([path]) => path);
+  assert.deepEqual(outdated, [], 'run: npm run generate');
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus } from '../../operator/api/status.ts';
+import { version } from '../architecture/version-files.ts';
 import { type Client, isWhole, type Lake, sharedLake } from './lake.ts';
 
 /** Whether a condition or a member has this message. */
@@ -26,7 +27,7 @@ describe('mistakes', () => {
   });
 
   const mistakes = [
-    { name: 'a version that has no image', wrong: { version: '9.9.9' }, right: { version: '0.2.0' }, message: /node:9\.9\.9.*not found/ },
+    { name: 'a version that has no image', wrong: { version: '9.9.9' }, right: { version }, message: /node:9\.9\.9.*not found/ },
     {
       name: 'a user who may not read the drives',
       wrong: { pod: { runAsUser: 1000 } },

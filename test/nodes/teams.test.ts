@@ -8,12 +8,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { V1Pod, V1Secret, V1Service } from '@kubernetes/client-node';
+import { version } from '../architecture/version-files.ts';
 import { CertificateAuthority } from '../certificates.ts';
 import { waitUntil } from '../support/wait.ts';
 import { isWhole, type Lake, sharedLake } from './lake.ts';
 
 const TEAMS = ['red', 'blue'] as const;
-const IMAGE = 'registry.example.com/openlake/node:0.2.0';
+const IMAGE = `registry.example.com/openlake/node:${version}`;
 
 /** Writes an object and reads it back, then tries the same with the bucket of the other team. Prints the outcomes. */
 const JOB = `
