@@ -96,7 +96,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9._/:]{0,253}[a-z0-9])?$
                       maxLength: 255
                       default: your-registry.invalid/openlake/node
-                      description: Repository of the node image. No image is published, so the default is a placeholder that must be replaced.
+                      description: Repository of the node image. A default under `.invalid` is a placeholder, which `push.sh` of a release replaces.
                     digest:
                       type: string
                       pattern: ^sha256:[0-9a-f]{64}$

@@ -178,7 +178,7 @@ const onRealNodes = (path: string, ...more: readonly string[]): readonly string[
 /** Tests that start storage nodes. */
 function systemTests(): readonly Defined[] {
   const nodes = {
-    ...withNodes('nodes', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'images', 'kubelet'),
+    ...withNodes('nodes', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'npm cache', 'images', 'kubelet'),
     usesAllCores: true,
   };
   // Some files install the operator themselves. The others share one cluster.
@@ -211,6 +211,9 @@ function systemTests(): readonly Defined[] {
     ...files(withNodes('clients', 's3 clients'), /^test\/clients\//),
     ...files(withNodes('rdma', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
     ...files(withNodes('package', 'npm cache'), /^test\/package\//),
+    ...files({ stage: 'release' }, /^test\/release\/options\./),
+    ...files({ stage: 'release', needs: ['root', 'images', 'npm cache'] }, /^test\/release\/(?!options\.|source-image\.)/),
+    ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
     ...files(withNodes('upgrade', 'python', 'previous release'), /^test\/upgrade\//),
     ...files(withNodes('images', 'root', 'kubernetes', 'images', 'libfabric'), images),
     ...files(
@@ -286,7 +289,7 @@ export function allJobs(): readonly Job[] {
     ...commands({ stage: 'python lint', needs: ['python'] }, { ruff }),
     ...commands(
       { stage: 'shell lint', needs: ['shellcheck'] },
-      { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^test\/provision\/.*\.sh$/)] },
+      { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^(test\/provision|helm)\/.*\.sh$/)] },
     ),
     ...commands({ stage: 'workflow lint', needs: ['actionlint'] }, { actionlint: [actionlint.path] }),
     ...commands({ stage: 'go lint', needs: ['go', 'bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),

@@ -1,7 +1,7 @@
 # Values of the operator chart. values.schema.json validates them and rejects unknown keys.
 
 image:
-  # The repository that you pushed the operator image to. No image is published, so the default is a placeholder.
+  # The repository of the operator image. A name under .invalid is a placeholder, which push.sh of a release replaces.
   repository: your-registry.invalid/openlake/operator
   # Defaults to the chart's appVersion.
   tag: ""

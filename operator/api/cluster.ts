@@ -34,7 +34,7 @@ const Image = Type.Object(
       // A name without a registry would resolve to Docker Hub, where anyone can register it. Names under `.invalid` never resolve.
       default: 'your-registry.invalid/openlake/node',
       expected: 'an image repository',
-      description: 'Repository of the node image. No image is published, so the default is a placeholder that must be replaced.',
+      description: 'Repository of the node image. A default under `.invalid` is a placeholder, which `push.sh` of a release replaces.',
     }),
     digest: Type.Optional(
       Type.String({

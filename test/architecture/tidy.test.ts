@@ -28,7 +28,7 @@ test(`no source file is longer than ${MAX_LINES} lines`, () => {
 
 test('environment, exit, clock, randomness and timers are used only in boundary modules', () => {
   const edge =
-    /^(test\/|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|runtime\/|console\/(app\/|build\.mjs)|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
+    /^(test\/|helm\/release\/main\.ts|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|runtime\/|console\/(app\/|build\.mjs)|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
   const inner = code.filter((path) => /\.(ts|mjs)$/.test(path) && !edge.test(path));
   assert.deepEqual(
     violations(inner, /\bprocess\.(env|exit)\b|\bDate\.now\(|\bMath\.random\(|\bset(Timeout|Interval)\(|\bnew Date\(\)/),

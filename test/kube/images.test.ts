@@ -1,4 +1,4 @@
-/** Both images are built from their Dockerfiles, are small, and run. An object is stored through the node's. */
+/** Both images of the release are small, and run. An object is stored through the node's. */
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -16,7 +16,7 @@ import { planCluster } from '../../operator/plan/members/plan-cluster.ts';
 import { runProgram } from '../cluster/cluster.ts';
 import { assertConsoleServed } from '../console/served.ts';
 import { reservePort } from '../support/ports.ts';
-import { type BuiltImage, buildImage, runBeside, startInImage } from './images.ts';
+import { type BuiltImage, mountImage, runBeside, startInImage } from './images.ts';
 import { type Service } from './service.ts';
 
 const USER = 65532;
@@ -97,14 +97,14 @@ async function sizeBytes(path: string): Promise<number> {
 }
 
 describe('images', () => {
-  before(async () => {
+  before(() => {
     folder = mkdtempSync(join(tmpdir(), 'openlake-images-'));
-    node = await buildImage('node');
-    operator = await buildImage('operator');
+    node = mountImage('node');
+    operator = mountImage('operator');
   });
 
-  after(async () => {
-    for (const image of [node, operator]) await image?.[Symbol.asyncDispose]();
+  after(() => {
+    for (const image of [node, operator]) image?.[Symbol.dispose]();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -115,7 +115,7 @@ describe('images', () => {
     ] as const) {
       assert.equal(image.config.User, `${USER}:${USER}`);
       assert.equal(image.config.Labels['org.opencontainers.image.title'], title);
-      assert.equal(image.config.Labels['org.opencontainers.image.revision'], 'test');
+      assert.match(image.config.Labels['org.opencontainers.image.revision'] ?? '', /^[0-9a-f]{40}(-dirty)?$/);
       assert.deepEqual(image.config.Entrypoint, ['node', program]);
       assert.ok(existsSync(join(image.folder, program)), `${program} is missing`);
       assert.equal(image.config.Healthcheck?.Test[0], 'CMD');

@@ -1,16 +1,27 @@
 /**
- * Builds both images with buildah, and runs programs from them as a container runtime does: with chroot, a read-only filesystem, the
- * image's user and environment, and the mounts of the pod.
+ * Builds the release for the tests, and runs programs from its images as a container runtime does: with chroot, a read-only filesystem, the
+ * image's user and environment, and the mounts of the pod. Builds need the package registries, so the test runner calls this first:
+ *
+ *     node test/kube/images.ts           npm run release, on the base images of the tests
+ *     node test/kube/images.ts source    Dockerfile.node alone, which then compiles the data plane itself
  */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { sourceFiles } from '../architecture/sources.ts';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { type ImageName, imageTag } from '../../helm/release/images.ts';
+import { run } from '../../operator/local/prepare.mjs';
+import { root, sourceFiles } from '../architecture/sources.ts';
+import { version } from '../architecture/version-files.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
-import { baseImages, buildahEnvironment, buildahOptions, makeBaseImages } from '../provision/base-images.mjs';
+import { baseImages, buildah, buildahEnvironment, makeBaseImages } from '../provision/base-images.mjs';
+import { cache } from '../provision/cache.mjs';
+import { toolPath } from '../provision/go-tools.mjs';
 import { type Service, startService } from './service.ts';
 
-const root = join(import.meta.dirname, '..', '..');
+/** Tests that change it work on a copy. */
+export const releaseFolder: string = join(cache, 'release');
+
+const SOURCE_IMAGE = 'localhost/openlake-test/node:source';
 
 /** The configuration of an image. */
 export type ImageConfig = {
@@ -24,74 +35,40 @@ export type ImageConfig = {
 };
 
 /** A built image with its files below `folder`. Disposing of it removes the container. The image stays for the next run. */
-export type BuiltImage = AsyncDisposable & { readonly folder: string; readonly config: ImageConfig };
+export type BuiltImage = Disposable & { readonly folder: string; readonly config: ImageConfig };
 
-/** Label of an image with the hash of everything that it was built from. */
-const KEY_LABEL = 'openlake-test.key';
-
-/** A hash of the base images, the Dockerfile and all files that the build may use. */
-function buildKey(name: 'node' | 'operator', bases: Readonly<Record<string, string>>): string {
-  const hash = createHash('sha256').update(JSON.stringify(bases));
-  const context = {
-    node: /^(LICENSE|package.*\.json|tsconfig\.json|\.dockerignore|(native|node)\/.*)$/,
-    operator: /^(LICENSE|package.*\.json|\.dockerignore|(crds|node|operator)\/.*)$/,
-  }[name];
-  for (const path of [`Dockerfile.${name}`, ...sourceFiles(context)]) hash.update(`${path}\n`).update(readFileSync(join(root, path)));
-  return hash.digest('hex');
-}
-
-/** Runs buildah without blocking this process, and returns its output. */
-export async function buildah(...words: readonly string[]): Promise<string> {
-  const env = buildahEnvironment() as Record<string, string>;
-  const done = await runProgram('nice', { args: ['-n', '10', 'buildah', ...buildahOptions, ...words], env });
-  if (done.code !== 0) throw new Error(`buildah ${words.join(' ')} ended with ${done.code}:\n${done.stdout}\n${done.stderr}`);
-  return done.stdout.trim();
-}
-
-/** The image with this tag; undefined if there is none. */
-async function inspect(tag: string): Promise<ImageConfig | undefined> {
-  const text = await buildah('inspect', '--type', 'image', tag).catch(() => undefined);
-  return text === undefined ? undefined : (JSON.parse(text) as { readonly Docker: { readonly config: ImageConfig } }).Docker.config;
-}
-
-/** Builds Dockerfile.NAME, unless it was built from the same files already, and returns the tag. Cargo compiles only what changed. */
-export async function buildTagged(name: 'node' | 'operator'): Promise<string> {
+/** Calls `build` with the options for the base images, unless it has run with the same images and files already. */
+function buildOnce(name: string, build: (options: readonly string[]) => void): void {
   makeBaseImages();
-  const bases = baseImages();
-  const buildArguments = { BUILD_BASE: bases.builder, NODE_BASE: bases.nodejs, RUNTIME_BASE: bases.runtime, REVISION: 'test' };
-  const tag = `localhost/openlake-test/${name}:built`;
-  const key = buildKey(name, bases);
-  if ((await inspect(tag))?.Labels[KEY_LABEL] !== key) {
-    const build = [
-      'build',
-      '--pull-never',
-      '--format',
-      'docker',
-      '--layers=false',
-      '--force-rm',
-      '--label',
-      `${KEY_LABEL}=${key}`,
-      '--tag',
-      tag,
-    ];
-    const given = Object.entries(buildArguments).flatMap(([argument, value]) => ['--build-arg', `${argument}=${value}`]);
-    await buildah(...build, ...given, '--file', join(root, `Dockerfile.${name}`), root);
-    await buildah('rmi', '--prune', '--force');
+  const { builder, nodejs, runtime } = baseImages();
+  const options = [`BUILD_BASE=${builder}`, `NODE_BASE=${nodejs}`, `RUNTIME_BASE=${runtime}`].flatMap((base) => ['--build-arg', base]);
+  const hash = createHash('sha256').update(options.join());
+  for (const path of sourceFiles(/^(?!test\/|docs\/)/).filter((path) => path !== '' && existsSync(join(root, path)))) {
+    hash.update(`${path}\n`).update(readFileSync(join(root, path)));
   }
-  return tag;
+  const [mark, key] = [join(cache, 'images', `${name}.built`), hash.digest('hex')];
+  if (existsSync(mark) && readFileSync(mark, 'utf8') === key) return;
+  rmSync(mark, { force: true });
+  build(options);
+  buildah('rmi', '--prune', '--force');
+  writeFileSync(mark, key);
 }
 
-/** Builds an image if necessary, and unpacks its root filesystem. */
-export async function buildImage(name: 'node' | 'operator'): Promise<BuiltImage> {
-  const tag = await buildTagged(name);
-  const config = await inspect(tag);
-  if (config === undefined) throw new Error(`${tag} was built but cannot be inspected`);
-  const container = await buildah('from', '--pull-never', tag);
-  return {
-    folder: await buildah('mount', container),
-    config,
-    [Symbol.asyncDispose]: async () => void (await buildah('rm', container)),
-  };
+function buildRelease(options: readonly string[]): void {
+  const env = { ...buildahEnvironment(), XDG_CACHE_HOME: join(cache, 'xdg'), PATH: `${dirname(toolPath('helm'))}:${process.env['PATH']}` };
+  run('npm', ['run', 'release', '--', '--out', releaseFolder, ...options], { env });
+}
+
+function buildFromSource(options: readonly string[]): void {
+  buildah('build', '--format', 'docker', '--force-rm', '--tag', SOURCE_IMAGE, ...options, '--file', join(root, 'Dockerfile.node'), root);
+}
+
+/** Mounts the root filesystem of an image of the release, or of the node image from source. */
+export function mountImage(name: ImageName | 'source'): BuiltImage {
+  const tag = name === 'source' ? SOURCE_IMAGE : imageTag(name, version);
+  const { Docker } = JSON.parse(buildah('inspect', '--type', 'image', tag)) as { readonly Docker: { readonly config: ImageConfig } };
+  const container = buildah('from', '--pull-never', tag);
+  return { folder: buildah('mount', container), config: Docker.config, [Symbol.dispose]: () => void buildah('rm', container) };
 }
 
 /** The mounts of a container: the path on the host, by path in the container. ':ro' after the latter makes it read-only. */
@@ -163,5 +140,7 @@ export async function runBeside(
   return runProgram('nsenter', { args: [...enter, 'env', '-i', ...env, ...options.command] });
 }
 
-// Builds need the package registries, so the test runner calls this before the tests.
-if (import.meta.main) for (const name of ['node', 'operator'] as const) console.log(`provision: ${await buildTagged(name)}`);
+if (import.meta.main) {
+  if (process.argv[2] === 'source') buildOnce('source', buildFromSource);
+  else buildOnce('release', buildRelease);
+}

@@ -11,7 +11,7 @@ import { waitUntil } from '../support/wait.ts';
 import type { Json } from './api-client.ts';
 import { startControlPlane } from './control-plane.ts';
 import { helmMust, operatorChart, root } from './helm.ts';
-import { buildImage, runBeside, startInImage } from './images.ts';
+import { mountImage, runBeside, startInImage } from './images.ts';
 
 const USER = 65532;
 const CLUSTER = '/apis/openlake.dev/v1alpha1/namespaces/openlake/openlakeclusters/minimal';
@@ -22,7 +22,7 @@ const eventually = <T>(what: string, logFile: string, probe: () => Promise<T | u
 
 test('the operator of the image reconciles with the chart’s permissions, read-only and as a non-root user', async () => {
   await using plane = await startControlPlane();
-  await using image = await buildImage('operator');
+  using image = mountImage('operator');
   const folder = mkdtempSync(join(tmpdir(), 'openlake-operator-image-'));
   try {
     await helmMust(

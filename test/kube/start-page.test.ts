@@ -1,8 +1,9 @@
-/** Runs the commands of docs/start.md for a Kubernetes cluster, except those that build images. */
+/** Runs the commands of docs/start.md for a Kubernetes cluster, except the one that pushes images. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { writeKubernetesFiles } from '../../helm/release/kubernetes-files.ts';
 import { runProgram } from '../cluster/cluster.ts';
 import { buildGoTools, toolPath } from '../provision/go-tools.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
@@ -11,8 +12,8 @@ import { startKubeCluster } from './kube-cluster.ts';
 import { sharedControlPlane } from './shared.ts';
 
 const NAMESPACE = 'openlake';
-/** Commands that build images, or that never end. */
-const LEFT_OUT = /docker |--watch/;
+/** Commands that need images, or that never end. */
+const LEFT_OUT = /push\.sh|--watch/;
 /** Without a container runtime, port-forward.ts takes the place of `kubectl port-forward`. */
 const KUBECTL = `#!/bin/sh
 for word; do [ "$word" = port-forward ] && exec "${process.execPath}" "${join(root, 'test/kube/kubelet/port-forward.ts')}" "$@"; done
@@ -45,6 +46,9 @@ test('the commands of the page lead from nothing to an object, and back', async 
   const there = commandsOf(page, 'On a Kubernetes cluster').filter((line) => !LEFT_OUT.test(line));
   const back = commandsOf(page, 'Clean up');
   assert.ok(there.length >= 12 && back.length >= 2, `${there.length} and ${back.length} commands`);
+  const release = join(plane.folder, 'release');
+  mkdirSync(release);
+  writeKubernetesFiles({ source: root, files: release, env: { PATH: dirname(toolPath('helm')), HOME: plane.folder } });
   const commands = join(plane.folder, 'commands');
   mkdirSync(commands);
   writeFileSync(join(commands, 'kubectl'), KUBECTL, { mode: 0o755 });
@@ -54,7 +58,7 @@ test('the commands of the page lead from nothing to an object, and back', async 
   const run = (script: readonly string[]): ReturnType<typeof runProgram> =>
     runProgram('bash', {
       // Ends what the commands left running in their shell.
-      args: ['--norc', '-euo', 'pipefail', '-c', `cd "${root}"\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script.join('\n')}`],
+      args: ['--norc', '-euo', 'pipefail', '-c', `cd "${release}"\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script.join('\n')}`],
       env: {
         PATH: [commands, dirname(toolPath('helm')), join(pythonFolder, 'bin'), process.env['PATH']].join(':'),
         KUBECONFIG: plane.adminKubeconfig,

@@ -7,7 +7,8 @@ import { packagesFolder } from '../provision/node-tools.mjs';
 export const CGROUP = 'OPENLAKE_NODES_CGROUP';
 
 /** The network of the nodes. It exists only in network namespaces that the tests make. */
-export const LAN = { gateway: '198.18.0.1', registryPort: 5000, pods: '198.18.0.0/16' } as const;
+export const LAN = { gateway: '198.18.0.1', pods: '198.18.0.0/16' } as const;
+export const REGISTRY = 'registry.example.com';
 /** There is no DNS server: names of Services are not resolved. */
 const DNS = '10.0.0.10';
 export const CONTAINERD_SOCKET = '/run/containerd/containerd.sock';
@@ -21,15 +22,15 @@ export type Place = {
   readonly cgroup: string;
   /** The folder of these files. */
   readonly folder: string;
+  /** The file of the CA that has signed the registry's certificate. */
+  readonly registryCa: string;
 };
 
 /** The content of each file, by name. */
 export function nodeFiles(place: Place): Readonly<Record<string, string>> {
-  const registry = `http://${LAN.gateway}:${LAN.registryPort}`;
   return {
     'containerd.toml': stringify(containerd(place.folder)),
-    // All images come from this registry, whatever their names say.
-    'registries/_default/hosts.toml': stringify({ server: registry, host: { [registry]: { capabilities: ['pull', 'resolve'] } } }),
+    [`registries/${REGISTRY}/hosts.toml`]: stringify({ server: `https://${REGISTRY}`, ca: place.registryCa }),
     'network/pods.conflist': JSON.stringify(podNetwork(place.podBlock)),
     'kubelet.json': JSON.stringify(kubelet(place)),
   };
@@ -47,7 +48,7 @@ function containerd(folder: string): object {
     grpc: { address: CONTAINERD_SOCKET },
     plugins: {
       'io.containerd.cri.v1.images': {
-        pinned_images: { sandbox: 'registry.example.com/pause:1' },
+        pinned_images: { sandbox: `${REGISTRY}/pause:1` },
         registry: { config_path: join(folder, 'registries') },
       },
       'io.containerd.cri.v1.runtime': {

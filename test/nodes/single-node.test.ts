@@ -1,5 +1,5 @@
 /**
- * The trial on a single node. Its namespace is deleted together with the operator, and a new resource finds the data on its drives. The
+ * The trial on a single node, with install.yaml instead of Helm. Its namespace is deleted together with the operator, and a new resource finds the data on its drives. The
  * order of deletion is that of real kubelets and the real garbage collector.
  */
 import assert from 'node:assert/strict';
@@ -10,7 +10,7 @@ import { waitUntil } from '../support/wait.ts';
 import { commandsOf } from './page.ts';
 import { sharedNodes } from './real-nodes.ts';
 
-const EXAMPLE = 'kubectl -n openlake apply -f helm/examples/one-node.yaml';
+const EXAMPLE = 'kubectl -n openlake apply -f one-node.yaml';
 
 test('one node serves, goes with its namespace, and comes back with its data', async (context) => {
   const { shell, plane } = await sharedNodes();
@@ -21,9 +21,10 @@ test('one node serves, goes with its namespace, and comes back with its data', a
   };
   const page = commandsOf('start.md', 'On a Kubernetes cluster');
   const at = (text: string): number => page.findIndex((line) => line.includes(text));
-  const [build, apply, proof] = [at('helm install'), at('apply -f helm/examples/trial.yaml'), at('cmp - README.md')];
+  const [build, apply, proof] = [at('helm install'), at('apply -f trial.yaml'), at('cmp - README.md')];
   assert.ok(build > 0 && apply > build && proof > apply, page.join('\n'));
-  const operator = page.slice(build, apply);
+  const operator = commandsOf('operating/install.md', 'Helm chart').filter((line) => /install\.yaml|Established/.test(line));
+  assert.equal(operator.length, 2, operator.join('\n'));
   const [wait = '', ...object] = page.slice(apply + 1, proof + 1);
   assert.match(await run(...page.slice(0, build), ...operator, EXAMPLE, wait, ...object), /^same$/m);
 

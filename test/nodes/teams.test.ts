@@ -40,7 +40,7 @@ describe('two teams', () => {
 
   const watch = async (namespaces: readonly string[]): Promise<void> => {
     const { code, stderr } = await lake.shell([
-      `helm upgrade openlake-operator helm/operator --namespace openlake --reuse-values --set-json 'tenantNamespaces=${JSON.stringify(namespaces)}'`,
+      `helm upgrade openlake-operator openlake-operator-${version}.tgz --namespace openlake --reuse-values --set-json 'tenantNamespaces=${JSON.stringify(namespaces)}'`,
       'kubectl -n openlake rollout status deployment/openlake-operator',
     ]);
     assert.equal(code, 0, stderr);

@@ -1,19 +1,21 @@
 /** Planned maintenance of a cluster in use does not affect a client without retries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { version } from '../architecture/version-files.ts';
 import { isWhole, memberOn, sharedLake } from './lake.ts';
 
 test('an upgrade, node by node', async (context) => {
   const lake = await sharedLake();
   const [first] = lake.nodes;
   assert.ok(first !== undefined);
-  const image = 'registry.example.com/openlake/node:0.2.1';
-  const pushed = await lake.shell([`docker build -f Dockerfile.node -t ${image} .`, `docker push ${image}`]);
+  const repository = 'registry.example.com/openlake/node';
+  const image = `${repository}:9.0.0`;
+  const pushed = await lake.shell([`skopeo copy docker://${repository}:${version} docker://${image}`]);
   assert.equal(pushed.code, 0, pushed.stderr);
   await using client = await lake.startClient(first);
   await client.goOn(200);
-  await lake.change({ version: '0.2.1', update: { minReadySeconds: 5 } });
-  const tookS = await lake.waitFor('the upgrade', (status, object) => isWhole(status, object) && status.version?.target === '0.2.1');
+  await lake.change({ version: '9.0.0', update: { minReadySeconds: 5 } });
+  const tookS = await lake.waitFor('the upgrade', (status, object) => isWhole(status, object) && status.version?.target === '9.0.0');
   await client.goOn(200);
   const requests = await client.end();
   context.diagnostic(`${tookS} s for four nodes, ${requests} requests`);

@@ -10,7 +10,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cache } from './cache.mjs';
@@ -27,9 +27,6 @@ const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt';
 /** Raised when what is done below changes, so that the images are made anew. */
 const RECIPE = '1';
 
-/** Words that come first in every call of buildah: a store of our own, no daemon, no namespaces. */
-export const buildahOptions = ['--root', join(store, driver), '--runroot', join(store, `${driver}-run`), '--storage-driver', driver];
-
 /** Tries an overlay mount in the cache: some sandboxes and filesystems refuse it. */
 function canOverlay() {
   if (whyNoImages() !== undefined) return false;
@@ -41,15 +38,19 @@ function canOverlay() {
   return tried.status === 0;
 }
 
-/** Environment of every call: temporary files and cache mounts stay in the store as well. */
+/** Environment of every call: a store of our own, which also holds temporary files and cache mounts, and no namespaces. */
 export function buildahEnvironment() {
   mkdirSync(join(store, 'tmp'), { recursive: true });
-  return { ...process.env, TMPDIR: join(store, 'tmp'), BUILDAH_ISOLATION: 'chroot' };
+  const settings = join(store, `${driver}.conf`);
+  const storage = Object.entries({ driver, graphroot: join(store, driver), runroot: join(store, `${driver}-run`) });
+  const text = ['[storage]', ...storage.map(([key, value]) => `${key} = ${JSON.stringify(value)}`)].join('\n');
+  if (!existsSync(settings) || readFileSync(settings, 'utf8') !== text) writeFileSync(settings, text);
+  return { ...process.env, CONTAINERS_STORAGE_CONF: settings, TMPDIR: join(store, 'tmp'), BUILDAH_ISOLATION: 'chroot' };
 }
 
 /** Runs buildah, politely; returns its output. Throws with what it printed. */
 export function buildah(...words) {
-  const done = spawnSync('nice', ['-n', '10', 'buildah', ...buildahOptions, ...words], {
+  const done = spawnSync('nice', ['-n', '10', 'buildah', ...words], {
     encoding: 'utf8',
     env: buildahEnvironment(),
     maxBuffer: 64 * 1024 * 1024,
@@ -80,7 +81,7 @@ export function whyNoImages() {
 
 function machine() {
   // The release that users get, not this machine's: it determines the libfabric in the image.
-  const suite = /^ARG RUNTIME_BASE=debian:([a-z]+)/m.exec(readFileSync(join(root, 'Dockerfile.node'), 'utf8'))?.[1];
+  const suite = /^ARG RUNTIME_BASE=\S*debian:([a-z]+)/m.exec(readFileSync(join(root, 'Dockerfile.node'), 'utf8'))?.[1];
   if (suite === undefined) throw new Error('Dockerfile.node has no default for RUNTIME_BASE: expected debian:CODENAME');
   return {
     suite,
@@ -102,7 +103,7 @@ export function baseImages() {
 }
 
 function known(image) {
-  return spawnSync('buildah', [...buildahOptions, 'inspect', '--type', 'image', image], { env: buildahEnvironment() }).status === 0;
+  return spawnSync('buildah', ['inspect', '--type', 'image', image], { env: buildahEnvironment() }).status === 0;
 }
 
 /** Makes an image from another: `fill` gets the container's name and its root filesystem. */

@@ -85,11 +85,20 @@ export const NEEDS = {
     commands: ['kube-definitions.mjs', 'promtool.mjs'].map(script),
   },
   'cert-manager': { ...withGo('cert-manager.mjs'), whyNot: whyNoGo },
+  'release tools': {
+    whyNot: () => whyNoCommand('apt-get') ?? whyNoCommand('micromamba'),
+    after: ['python'],
+    packages: { skopeo: 'skopeo' },
+    commands: [script('release-tools.mjs')],
+  },
+  // The whole release, whose charts need Helm.
   images: {
     ...withCargo('node test/kube/images.ts'),
-    whyNot: whyNoRoot,
+    whyNot: () => whyNoRoot() ?? whyNoRust(),
+    after: ['kubernetes', 'release tools'],
     packages: { buildah: 'buildah', debootstrap: 'debootstrap' },
   },
+  'source image': { ...withCargo('node test/kube/images.ts source'), after: ['images'] },
   kubelet: {
     ...withGo('node-tools.mjs'),
     whyNot: () => whyNoNodes() ?? whyNoTools(NODE_GROUPS),

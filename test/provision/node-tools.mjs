@@ -35,13 +35,22 @@ function makeOnce(target, why, make) {
   }
 }
 
-function makeNodeTools() {
-  makeOnce(packagesFolder, `Debian's ${PACKAGES.join(', ')}, unpacked: runc and CNI plugins for containerd`, (scratch) => {
+/**
+ * @param {string} target
+ * @param {readonly string[]} packages
+ * @param {string} why
+ */
+export function unpackDebianPackages(target, packages, why) {
+  makeOnce(target, `Debian's ${packages.join(', ')}, unpacked: ${why}`, (scratch) => {
     // The list of packages may be older than the packages.
-    const fetch = `apt-get download -qq -o APT::Sandbox::User=root ${PACKAGES.join(' ')}`;
+    const fetch = `apt-get download -qq -o APT::Sandbox::User=root ${packages.join(' ')}`;
     run('sh', ['-c', `cd "$0" && { ${fetch} || { apt-get update -qq && ${fetch}; }; }`, scratch]);
     for (const file of readdirSync(scratch)) run('dpkg-deb', ['--extract', join(scratch, file), join(scratch, 'made')]);
   });
+}
+
+function makeNodeTools() {
+  unpackDebianPackages(packagesFolder, PACKAGES, 'runc and CNI plugins for containerd');
   makeOnce(pauseImage, 'the pause image for pod sandboxes', (scratch) => {
     const container = buildah('from', 'scratch');
     try {

@@ -1,0 +1,45 @@
+/** Compiles the data plane and the Python wheel. Zig links both for an old glibc, whatever this machine has. */
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { machine } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { run, type Workspace } from './workspace.ts';
+
+/** That of RHEL 8, and the oldest on which Node.js 20 and PyTorch run. */
+const GLIBC = '2.28';
+
+const TOOLS = ['ziglang==0.15.2', 'cargo-zigbuild==0.24.0', 'maturin==1.17.0'];
+
+export const RUST_TARGET: string = `${machine()}-unknown-linux-gnu`;
+
+/** Installs the tools from PyPI into the cache, once, and puts them on the path. */
+export function withBuildTools(workspace: Workspace): Workspace {
+  const folder = join(workspace.cache, 'tools');
+  const mark = join(folder, 'installed');
+  if (!existsSync(mark) || readFileSync(mark, 'utf8') !== TOOLS.join()) {
+    rmSync(folder, { recursive: true, force: true });
+    run(workspace, 'python3', '-m', 'venv', folder);
+    run(workspace, join(folder, 'bin', 'pip'), 'install', '--quiet', '--disable-pip-version-check', ...TOOLS);
+    writeFileSync(mark, TOOLS.join());
+  }
+  return { ...workspace, env: { ...workspace.env, PATH: [join(folder, 'bin'), workspace.env['PATH']].join(delimiter) } };
+}
+
+const cargoOptions = (target: string): readonly string[] => ['--release', '--locked', '--target-dir', target];
+
+/** Returns the path of the data plane in the sources. The image and the npm package contain this same file. */
+export function buildDataPlane(workspace: Workspace): string {
+  const target = join(workspace.cache, 'data-plane');
+  const addon = ['--manifest-path', 'native/addon/Cargo.toml', '--target', `${RUST_TARGET}.${GLIBC}`];
+  run(workspace, 'cargo-zigbuild', 'zigbuild', ...addon, ...cargoOptions(target));
+  const path = 'native/release.node';
+  copyFileSync(join(target, RUST_TARGET, 'release', 'libopenlake_addon.so'), join(workspace.source, path));
+  return path;
+}
+
+/** maturin rejects a wheel that needs a newer glibc than its name says. */
+export function buildWheel(workspace: Workspace): void {
+  const portable = ['--zig', '--target', RUST_TARGET, '--compatibility', `manylinux_${GLIBC.replace('.', '_')}`];
+  // In a target directory of its own: maturin names another C compiler, so the two builds would invalidate each other.
+  const options = [...portable, ...cargoOptions(join(workspace.cache, 'wheel'))];
+  run(workspace, 'maturin', 'build', '--manifest-path', 'native/python/Cargo.toml', ...options, '--out', workspace.files);
+}

@@ -1,0 +1,147 @@
+/** The software of others in a release, with its license texts: crates, npm packages, Node.js and Debian packages. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { RUST_TARGET } from './binaries.ts';
+import { type ImageName, readImage } from './images.ts';
+import { outputOf, ReleaseError, type Workspace } from './workspace.ts';
+
+export type Component = {
+  readonly name: string;
+  readonly version: string;
+  /** The package URL, by which scanners look up vulnerabilities. */
+  readonly purl: string;
+  /** An SPDX expression. Debian packages have only texts. */
+  readonly license: string | undefined;
+  readonly texts: readonly string[];
+};
+
+/** Also of the code that a package has vendored, such as the C sources of mimalloc. */
+function licenseTexts(folder: string): readonly string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && /^(licen[sc]e|copying|notice|unlicense)(?!.*\.([cm]?[jt]s|rs|map|json)$)/i.test(entry.name))
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .filter((file) => !relative(folder, file).includes('node_modules/'))
+    .toSorted()
+    .map((file) => readFileSync(file, 'utf8').trim());
+}
+
+type Crate = {
+  readonly name: string;
+  readonly version: string;
+  readonly license: string | null;
+  readonly source: string | null;
+  readonly manifest_path: string;
+};
+
+/** The crates that are linked into the data plane (`addon`) or the wheel (`python`), and Rust's standard library. */
+export function crates(workspace: Workspace, library: 'addon' | 'python'): readonly Component[] {
+  const common = ['--locked', '--manifest-path', `native/${library}/Cargo.toml`, '--all-features'];
+  const metadata = outputOf(workspace, 'cargo', 'metadata', ...common, '--format-version', '1', '--filter-platform', RUST_TARGET);
+  // The graph of `cargo metadata` has the features of the whole workspace, and so too many crates.
+  const tree = outputOf(
+    workspace,
+    'cargo',
+    'tree',
+    ...common,
+    '--target',
+    RUST_TARGET,
+    '--edges',
+    'normal,no-proc-macro',
+    '--prefix',
+    'none',
+  );
+  const linked = new Set(tree.split('\n').map((line) => line.split(' ', 2).join(' ')));
+  const [, rust = ''] = outputOf(workspace, 'rustc', '--version').split(' ');
+  return [
+    ...(JSON.parse(metadata) as { readonly packages: readonly Crate[] }).packages
+      .filter(({ name, version, source }) => source !== null && linked.has(`${name} v${version}`))
+      .map(({ name, version, license, manifest_path }) => ({
+        name,
+        version,
+        purl: `pkg:cargo/${name}@${encodeURIComponent(version)}`,
+        // Older crates write MIT/Apache-2.0.
+        license: license?.replaceAll(/ *\/ */g, ' OR '),
+        texts: licenseTexts(dirname(manifest_path)),
+      })),
+    { name: 'rust-std', version: rust, purl: `pkg:generic/rust-std@${rust}`, license: 'MIT OR Apache-2.0', texts: [] },
+  ];
+}
+
+type LockEntry = {
+  readonly name: string;
+  readonly version: string;
+  readonly license?: string;
+  readonly dev?: boolean;
+  readonly path: string;
+};
+
+function lockEntries(text: string): readonly LockEntry[] {
+  const { packages } = JSON.parse(text) as { readonly packages: Record<string, Omit<LockEntry, 'name' | 'path'>> };
+  // Only the entry of an alias has a name of its own.
+  return Object.entries(packages).flatMap(([path, entry]) =>
+    path === '' ? [] : [{ name: path.replace(/^.*node_modules\//, ''), ...entry, path }],
+  );
+}
+
+function lockedPackages(source: string, isWanted: (entry: LockEntry) => boolean): readonly Component[] {
+  return lockEntries(readFileSync(join(source, 'package-lock.json'), 'utf8'))
+    .filter(isWanted)
+    .map(({ name, version, license, path }) => ({
+      name,
+      version,
+      purl: `pkg:npm/${name.replace('@', '%40')}@${encodeURIComponent(version)}`,
+      license,
+      texts: licenseTexts(join(source, path)),
+    }));
+}
+
+/** The packages in the console's bundle, which lists them in its own notice. To npm they are development dependencies. */
+export function consolePackages({ source }: Workspace): readonly Component[] {
+  const bundle = readFileSync(join(source, 'node/console/.built/bundle.json'), 'utf8');
+  const { gzipped } = JSON.parse(bundle) as { readonly gzipped: Record<string, string> };
+  const notice = gunzipSync(Buffer.from(gzipped['/licenses.txt'] ?? '', 'base64')).toString();
+  return lockedPackages(source, ({ name, version }) => notice.includes(`\n${name} ${version} (`));
+}
+
+/** Node.js at the version of the tests, whose license text is not in every base image. */
+export function nodeLicense({ source }: Workspace): Component {
+  const file = join(source, `node_modules/node/node_modules/node-${process.platform}-${process.arch}/LICENSE`);
+  if (!existsSync(file)) throw new ReleaseError(`${file} is missing: run npm rebuild node`);
+  return { name: 'node', version: '', purl: 'pkg:generic/node', license: 'MIT', texts: [readFileSync(file, 'utf8').trim()] };
+}
+
+/** The dependencies in package.json, with theirs. Each image has a part of them. */
+export function runtimePackages({ source }: Workspace): readonly Component[] {
+  return lockedPackages(source, ({ dev }) => dev !== true);
+}
+
+/** Dockerfile.node records in status.d the packages from which it copies single files. */
+const DEBIAN_PACKAGES = `
+. /etc/os-release
+cat /var/lib/dpkg/status /var/lib/dpkg/status.d/* 2>/dev/null |
+  awk '$1 == "Package:" { name = $2 } $1 == "Architecture:" { arch = $2 } $1 == "Version:" { print name, $2, arch }' |
+  while read -r name rest; do
+    printf '\\0%s\\n' "$ID $VERSION_ID $name $rest"
+    cat "/app/licenses/$name" 2>/dev/null || cat "/usr/share/doc/$name/copyright" 2>/dev/null || true
+  done`;
+
+const NPM_PACKAGES = 'cat /app/node_modules/.package-lock.json';
+
+/** Node.js, the Debian packages, and those of `dependencies` that an image has. */
+export function imageContents(workspace: Workspace, image: ImageName, dependencies: readonly Component[]): readonly Component[] {
+  const script = ['node --print process.versions.node', "printf '\\0'", NPM_PACKAGES, DEBIAN_PACKAGES].join('\n');
+  const [node = '', lock = '', ...records] = readImage(workspace, image, script).split('\0');
+  const installed = new Set(lockEntries(lock).map(({ name, version }) => `${name} ${version}`));
+  const packages = records.map((record) => {
+    const [head = '', ...lines] = record.trim().split('\n');
+    const [distribution, release, name = '', version = '', architecture] = head.split(' ');
+    const purl = `pkg:deb/${distribution}/${name}@${encodeURIComponent(version)}?arch=${architecture}&distro=${distribution}-${release}`;
+    return { name, version, purl, license: undefined, texts: lines.length === 0 ? [] : [lines.join('\n')] };
+  });
+  return [
+    { ...nodeLicense(workspace), version: node.trim(), purl: `pkg:generic/node@${node.trim()}` },
+    ...dependencies.filter(({ name, version }) => installed.has(`${name} ${version}`)),
+    ...packages,
+  ];
+}

@@ -1,0 +1,97 @@
+/** `npm run release`: builds the files of a release into one folder, and publishes its images and charts. */
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { lockTarget } from '../../native/build-lock.mjs';
+import { buildDataPlane, buildWheel, withBuildTools } from './binaries.ts';
+import { type Component, consolePackages, crates, imageContents, nodeLicense, runtimePackages } from './components.ts';
+import { claimFolder, replaceRelease, sha256Of, writeChecksums } from './folder.ts';
+import { buildImage } from './images.ts';
+import { writeKubernetesFiles } from './kubernetes-files.ts';
+import { compileJavaScript, packNpmPackage } from './npm-package.ts';
+import { checkMachine, readOptions, USAGE } from './options.ts';
+import { type Artifact, renderLicenses, renderSbom } from './sbom.ts';
+import { prepareWorkspace, ReleaseError, type Workspace } from './workspace.ts';
+
+const checkout = join(import.meta.dirname, '..', '..');
+
+/** The Dockerfiles, package.json and maturin include the file by this name. */
+const LICENSES = 'LICENSE-THIRD-PARTY.txt';
+
+const say = (text: string): void => console.error(`release: ${text}`);
+
+/** The steps that take seconds come first, so that they fail early. */
+function build(workspace: Workspace, buildArguments: readonly string[]): void {
+  const { source, files } = workspace;
+  say('charts and manifests');
+  writeKubernetesFiles(workspace);
+
+  say('control plane and console');
+  compileJavaScript(workspace);
+  const inPackage = [...crates(workspace, 'addon'), ...consolePackages(workspace)];
+  const inWheel = crates(workspace, 'python');
+  const dependencies = runtimePackages(workspace);
+  writeFileSync(join(source, LICENSES), renderLicenses([...inPackage, ...dependencies, nodeLicense(workspace)]));
+  writeFileSync(join(source, 'native/python', LICENSES), renderLicenses(inWheel));
+  for (const folder of [files, join(source, 'native/python')]) copyFileSync(join(source, 'LICENSE'), join(folder, 'LICENSE'));
+
+  say('operator image');
+  buildImage(workspace, 'operator', buildArguments);
+  say('data plane');
+  const dataPlane = buildDataPlane(workspace);
+  say('node image');
+  buildImage(workspace, 'node', [...buildArguments, `DATA_PLANE=${dataPlane}`]);
+  say('npm package');
+  packNpmPackage(workspace, dataPlane);
+  say('Python wheel');
+  buildWheel(workspace);
+
+  say('SBOM, licenses and checksums');
+  const artifact = (name: RegExp, type: Artifact['type'], components: readonly Component[]): Artifact => {
+    const file = readdirSync(files).find((other) => name.test(other)) ?? '';
+    return { file, type, sha256: sha256Of(join(files, file)), components };
+  };
+  const artifacts = [
+    artifact(/^openlake-node-.*\.tar$/, 'container', [...inPackage, ...imageContents(workspace, 'node', dependencies)]),
+    artifact(/^openlake-operator-.*\.tar$/, 'container', imageContents(workspace, 'operator', dependencies)),
+    artifact(/^openlake-\d.*\.tgz$/, 'application', inPackage),
+    artifact(/\.whl$/, 'library', inWheel),
+  ];
+  writeFileSync(join(files, 'sbom.cdx.json'), renderSbom(workspace, artifacts, new Date()));
+  writeFileSync(join(files, LICENSES), renderLicenses(artifacts.flatMap(({ components }) => components)));
+  writeChecksums(files);
+}
+
+/** The script prints its own errors. */
+function runPushScript(folder: string, ...words: readonly string[]): boolean {
+  return spawnSync('sh', [join(folder, 'push.sh'), ...words], { stdio: 'inherit' }).status === 0;
+}
+
+async function release(): Promise<void> {
+  const { env } = process;
+  const { help, push, ...options } = readOptions(process.argv.slice(2));
+  if (help) return console.log(USAGE);
+  if (push !== undefined && !runPushScript(import.meta.dirname, '--check', push)) throw new ReleaseError('cannot use --push');
+  // npm runs scripts in the checkout, wherever it was called.
+  const out = options.out === undefined ? join(checkout, '.release') : resolve(env['INIT_CWD'] ?? '', options.out);
+  claimFolder(out);
+  checkMachine(checkout, env);
+  const cache = resolve(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'openlake', 'release');
+  if ((await lockTarget(cache, 0)) === 'busy') throw new ReleaseError(`another release is being built in ${cache}`);
+
+  const workspace = withBuildTools(prepareWorkspace(checkout, { cache, out, env }));
+  if (workspace.revision.endsWith('-dirty')) say('the checkout has uncommitted changes, which the release includes');
+  build(workspace, options['build-arg']);
+  replaceRelease(out, workspace.files);
+  say(`OpenLake ${workspace.version} is in ${out}`);
+  if (push !== undefined && !runPushScript(out, push)) {
+    throw new ReleaseError(`the folder is complete, but not published: run 'sh push.sh ${push}' in it to try again`);
+  }
+}
+
+await release().catch((error: unknown) => {
+  if (!(error instanceof ReleaseError)) throw error;
+  say(error.message);
+  process.exitCode = 1;
+});

@@ -1,0 +1,16 @@
+/** Packs the npm package, as `npm pack` does in a checkout, but with the data plane of the release. */
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { run, type Workspace } from './workspace.ts';
+
+/** Compiles the control plane and bundles the console. */
+export function compileJavaScript(workspace: Workspace): void {
+  // As part of `prepack`, the script fails if a part is missing.
+  run({ ...workspace, env: { ...workspace.env, npm_lifecycle_event: 'prepack' } }, process.execPath, 'operator/cli/compile.mjs');
+}
+
+export function packNpmPackage(workspace: Workspace, dataPlane: string): void {
+  const { source, files } = workspace;
+  cpSync(join(source, dataPlane), join(source, '.dist', 'native', `${process.platform}-${process.arch}.node`));
+  run(workspace, 'npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', files);
+}

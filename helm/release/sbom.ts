@@ -1,0 +1,67 @@
+/** Renders the components of a release as a CycloneDX SBOM, and as a file of license texts. */
+import { randomUUID } from 'node:crypto';
+import type { Component } from './components.ts';
+import type { Workspace } from './workspace.ts';
+
+/** A file of the release, and the software of others in it. */
+export type Artifact = {
+  readonly file: string;
+  readonly type: 'container' | 'application' | 'library';
+  readonly sha256: string;
+  readonly components: readonly Component[];
+};
+
+function distinct(components: readonly Component[]): readonly Component[] {
+  const byPurl = new Map(components.map((component) => [component.purl, component]));
+  return [...byPurl.values()].toSorted((one, other) => one.purl.localeCompare(other.purl, 'en'));
+}
+
+/** The dependency graph says which file contains which component. */
+export function renderSbom({ version, revision }: Workspace, artifacts: readonly Artifact[], time: Date): string {
+  const own = { version, licenses: [{ expression: 'Apache-2.0' }] };
+  const document = {
+    bomFormat: 'CycloneDX',
+    specVersion: '1.6',
+    serialNumber: `urn:uuid:${randomUUID()}`,
+    version: 1,
+    metadata: {
+      timestamp: time.toISOString(),
+      component: {
+        'bom-ref': 'openlake',
+        type: 'application',
+        name: 'openlake',
+        ...own,
+        properties: [{ name: 'revision', value: revision }],
+      },
+    },
+    components: [
+      ...artifacts.map(({ file, type, sha256 }) => ({
+        'bom-ref': file,
+        type,
+        name: file,
+        ...own,
+        hashes: [{ alg: 'SHA-256', content: sha256 }],
+      })),
+      ...distinct(artifacts.flatMap(({ components }) => components)).map(({ license, texts: _, ...component }) => ({
+        'bom-ref': component.purl,
+        type: 'library',
+        ...component,
+        ...(license === undefined ? {} : { licenses: [{ expression: license }] }),
+      })),
+    ],
+    dependencies: [
+      { ref: 'openlake', dependsOn: artifacts.map(({ file }) => file) },
+      ...artifacts.map(({ file, components }) => ({ ref: file, dependsOn: distinct(components).map(({ purl }) => purl) })),
+    ],
+  };
+  return `${JSON.stringify(document, undefined, 2)}\n`;
+}
+
+/** Components with the same texts share a section. */
+export function renderLicenses(components: readonly Component[]): string {
+  const sections = [...Map.groupBy(distinct(components), ({ texts }) => texts.join('\n\n'))].map(([text, group]) => {
+    const names = group.map(({ name, version, license }) => `${name} ${version}`.trim() + (license === undefined ? '' : ` (${license})`));
+    return `${names.join('\n')}\n\n${text || 'These were obtained without a license file. Their source distributions have the terms.'}`;
+  });
+  return `${['OpenLake contains the following software.', ...sections].join(`\n\n${'='.repeat(80)}\n\n`)}\n`;
+}

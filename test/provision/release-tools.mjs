@@ -1,0 +1,34 @@
+/**
+ * What the tests of a release need: a registry, a validator of SBOMs, and the parts of a machine with the oldest supported glibc, Node.js
+ * and Python. Plain JavaScript, because the machine's own Node may be as old as 20.
+ */
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { cachedFolder } from './cache.mjs';
+import { runIn } from './go-program.mjs';
+import { unpackDebianPackages } from './node-tools.mjs';
+import { makePythonEnvironment, pythonEnvironment } from './python-clients.mjs';
+
+const registryFolder = cachedFolder('registry', 'docker-registry');
+export const registryProgram = join(registryFolder, 'usr/bin/docker-registry');
+
+const VALIDATOR = ['cyclonedx-python-lib[json-validation]==11.12.0'];
+export const validatorPython = join(pythonEnvironment(VALIDATOR), 'bin/python');
+
+const OLD_LINUX = ['sysroot_linux-64=2.28', 'nodejs=20', 'python=3.10', 'pip', 'botocore', 'tqdm', 'bash', 'coreutils'];
+/** A conda environment without compilers. Its programs run on any glibc. */
+export const oldLinux = cachedFolder('conda', OLD_LINUX.join(' '));
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  // Installing the package would start a registry on all addresses of this machine.
+  unpackDebianPackages(registryFolder, ['docker-registry'], 'a registry to push a release to');
+  makePythonEnvironment(VALIDATOR, 'validates the SBOM');
+  if (!existsSync(join(oldLinux, 'ready'))) {
+    console.log(`provision: ${OLD_LINUX.join(', ')}: an old machine to install a release on`);
+    rmSync(oldLinux, { recursive: true, force: true });
+    mkdirSync(oldLinux, { recursive: true });
+    runIn(oldLinux, 'micromamba', 'create', '--yes', '--quiet', '--prefix', oldLinux, '--channel', 'conda-forge', ...OLD_LINUX);
+    writeFileSync(join(oldLinux, 'ready'), '');
+  }
+}

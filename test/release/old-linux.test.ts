@@ -1,0 +1,56 @@
+/** The npm package and the wheel work on the oldest supported glibc, Node.js and Python, in a root filesystem without any compiler. */
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { version } from '../architecture/version-files.ts';
+import { runProgram } from '../cluster/cluster.ts';
+import { releaseFolder } from '../kube/images.ts';
+import { npmCache } from '../provision/npm-cache.mjs';
+import { oldLinux } from '../provision/release-tools.mjs';
+
+/** The root is in memory, so that removing the folder cannot reach what is mounted below it. The environment knows its own path. */
+const ENTER = `
+root=$1 disk=$2 conda=$3 release=$4 npm=$5; shift 5
+mount -t tmpfs tmpfs "$root" && cd "$root"
+mkdir -p lib64 usr proc sys dev tmp release npm home etc ".$conda"
+mount --bind -o ro "$conda" ".$conda"
+mount --bind -o ro "$conda/x86_64-conda-linux-gnu/sysroot/lib64" lib64
+mount --bind -o ro "$release" release
+mount --bind "$npm" npm
+mount --bind "$disk" home
+mount -t proc proc proc && mount --rbind /dev dev && mount --rbind /sys sys
+ln -s "$conda/bin" bin && ln -s "$conda/bin" usr/bin
+exec chroot . /bin/env -i HOME=/home PATH=/home/bin:/home/venv/bin:/bin AWS_EC2_METADATA_DISABLED=true \\
+  npm_config_prefix=/home npm_config_cache=/npm npm_config_offline=true npm_config_audit=false "$@"
+`;
+
+const CLIENT = `
+import os, botocore.session, openlake
+botocore.session.get_session().create_client("s3").create_bucket(Bucket="first")
+client, body = openlake.Client(), os.urandom(9 << 20)
+client.put_from("s3://first/object", body)
+print("same" if client.get("s3://first/object") == body else "different", "on", os.confstr("CS_GNU_LIBC_VERSION"))`;
+
+const SESSION = `
+cd /home
+command -v cc gcc cargo rustc && exit 1
+npm install --global /release/openlake-${version}.tgz
+python -m venv --system-site-packages venv
+pip install --no-index /release/openlake_client-${version}-*.whl
+openlake up --detach
+trap 'openlake down' EXIT
+. .openlake/env
+npx --no-install openlake local stop-node p0-2 --signal KILL
+python -c '${CLIENT}'
+`;
+
+test('openlake up serves the client of the wheel, on glibc 2.28', async () => {
+  using root = mkdtempDisposableSync(join(tmpdir(), 'openlake-old-root-'));
+  using disk = mkdtempDisposableSync(join(tmpdir(), 'openlake-old-home-'));
+  const enter = ['--mount', 'sh', '-ec', ENTER, 'sh', root.path, disk.path, oldLinux, releaseFolder, npmCache];
+  const { code, stdout, stderr } = await runProgram('unshare', { args: [...enter, 'bash', '-euxc', SESSION] });
+  assert.equal(code, 0, `${stdout}\n${stderr}`);
+  assert.match(stdout, /^same on glibc 2\.28$/m);
+});
