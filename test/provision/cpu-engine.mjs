@@ -28,6 +28,7 @@ const SGLANG = [
   'gguf==0.19.0',
   'meteorjson==3.13.0',
   'nvidia-ml-py==13.620.70',
+  'soundfile==0.14.0',
   'triton==3.9.0',
   'xxhash==4.1.0',
   'zstandard==0.26.0',

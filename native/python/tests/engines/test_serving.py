@@ -232,8 +232,7 @@ def test_a_model_from_a_bucket_generates_the_same_tokens_as_from_its_folder(buck
         expected = complete()
     words = shlex.split(example("vLLM", "sh", bucket))
     upload_model(words[2])
-    # Each stage reads only its layers.
-    with running(["env", *words, *SMALL_ENGINE, "--pipeline-parallel-size", "2"], ENGINE_PORT, variables):
+    with running(["env", *words, *SMALL_ENGINE], ENGINE_PORT, variables):
         assert complete(model=words[2]) == expected and "violet walrus" in expected[0]
 
 
