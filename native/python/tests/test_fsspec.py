@@ -57,6 +57,9 @@ def test_an_exception_or_a_failed_transaction_stores_nothing(bucket):
         fs.pipe(f"{bucket}/discarded", b"data")
         raise KeyError
     with fs.transaction:
+        with pytest.raises(KeyError), fsspec.open_files(f"openlake://{bucket}/part-*", "wb", num=2) as files:
+            files[1].write(b"half")
+            raise KeyError
         fs.pipe(f"{bucket}/kept", b"data")
         assert fs.ls(bucket) == []
     assert fs.ls(bucket, detail=False) == [f"{bucket}/kept"]

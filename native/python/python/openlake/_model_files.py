@@ -50,7 +50,9 @@ def mirror_model(client: Client, prefix: str, cache_folder: str) -> str:
     if stems == {"consolidated"} and "config.json" in files:
         raise ValueError(f"{prefix} has only Mistral's consolidated weights, which do not fit its config.json: use a local folder")
     versions = repr((client.stats()["endpoint_url"], prefix, sorted((name, info.etag) for name, info in files.items())))
-    folder = os.path.join(cache_folder, "openlake", hashlib.sha256(versions.encode()).hexdigest()[:32])
+    # Engines recognize some models by their path, for example to choose a chat template.
+    name = re.sub(r"[^\w.-]+", "_", prefix.removeprefix("s3://")).strip("_")[-60:].lstrip(".")
+    folder = os.path.join(cache_folder, "openlake", hashlib.sha256(versions.encode()).hexdigest()[:32], name)
     os.makedirs(folder, exist_ok=True)
     download_small_files(client, {name: info for name, info in files.items() if not os.path.exists(os.path.join(folder, name))}, folder)
     return folder

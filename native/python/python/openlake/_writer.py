@@ -119,15 +119,18 @@ class ObjectWriter(io.BufferedIOBase):
 
     def close(self) -> None:
         """Commits the object, unless an exception is being handled that was not when the file was opened. It raises that again."""
-        # TextIOWrapper, compressors and fsspec close their file without passing on the exception of their block. Raising it changes
-        # nothing for them, and shows a caller that has handled it that nothing was stored.
+        # TextIOWrapper, compressors and fsspec close their file without passing on the exception of their block.
         if not self.closed and (error := sys.exc_info()[1]) is not None and error is not self._handled:
             _log.warning("%s is closed after %r, so its upload is aborted", self.name, error)
             self._failure = None
             self.abort()
-            raise error
-        if self.autocommit:
+            self._report_abort(error)
+        elif self.autocommit:
             self.commit()
+
+    def _report_abort(self, handled: BaseException) -> None:
+        """A wrapper was about to raise it anyway, and a caller that has handled it learns that nothing was stored."""
+        raise handled
 
     def commit(self) -> None:
         """Closes the file and commits the object. After a failed write, it raises that failure again."""

@@ -50,6 +50,9 @@ class _Writer(ObjectWriter):
         super().__init__(fs.client._engine, f"s3://{path}", is_exclusive)
         self.fs, self.path, self.autocommit = fs, path, autocommit
 
+    def _report_abort(self, handled: BaseException) -> None:
+        """`open_files` would not close its other files after an exception, and a transaction could then commit them."""
+
     def discard(self) -> None:
         self.abort()
 

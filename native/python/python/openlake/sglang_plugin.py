@@ -1,6 +1,7 @@
 """Adds the load format `openlake` to SGLang, which calls `register` in each of its processes. Other load formats are not affected."""
 
 import json
+import logging
 import os
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -27,6 +28,8 @@ def _weights(original: Callable[..., Any], loader: Any, source: Any, **arguments
     models = json.loads(os.environ[_VARIABLE])
     if (prefix := models["prefixes"].get(source.model_or_path)) is None:
         return original(loader, source, **arguments)
+    if loader.load_config.load_format == "mistral":
+        raise ValueError(f"SGLang reads {prefix} in Mistral's own format, which --load-format openlake cannot stream: use a local folder")
     draft_index = loader.load_config.draft_model_idx
     # The rule is about the names in the checkpoint, which a prefix or a draft layer changes.
     is_unused = None if source.prefix or draft_index is not None else source.is_unused_weight
@@ -48,26 +51,33 @@ def _use_local_folders(server_args: Any, previous: Callable[[Any], None]) -> Non
     from sglang.srt.environ import envs
 
     given = resolving_view(server_args)
-    if given.load_format == LOAD_FORMAT:
+    formats = {name: "auto" for name in ("load_format", "speculative_draft_load_format") if getattr(given, name) == LOAD_FORMAT}
+    if formats:
         extra = given.model_loader_extra_config or {}
         extra = json.loads(extra) if isinstance(extra, str) else dict(extra)
         options, cache_folder = take_stream_options(extra), os.path.expanduser(envs.SGLANG_CACHE_DIR.get())
-        places = {name: getattr(given, name) for name in ("model_path", "tokenizer_path", "speculative_draft_model_path")}
+        names = ["speculative_draft_model_path", *(("model_path", "tokenizer_path") if "load_format" in formats else ())]
+        places = {name: getattr(given, name) for name in names}
         urls = {name: model_prefix(place) for name, place in places.items() if is_url(place)}
         with Client("http") as client:
             folders = {name: mirror_model(client, prefix, cache_folder) for name, prefix in urls.items()}
         earlier = json.loads(os.environ.get(_VARIABLE, "{}")).get("prefixes", {})
         os.environ[_VARIABLE] = json.dumps({"prefixes": earlier | {folders[name]: urls[name] for name in urls}, "options": options})
-        settings = {"load_format": "auto", "model_loader_extra_config": json.dumps(extra)}
+        settings = {**formats, "model_loader_extra_config": json.dumps(extra)}
         declare_resolution(server_args, LOAD_FORMAT, served_model_name=given.served_model_name or given.model_path, **settings, **folders)
     previous(server_args)
 
 
 def register() -> None:
-    from sglang.srt.arg_groups.choices import add_load_format_choices
-    from sglang.srt.arg_groups.resolution_hooks import register_resolution_hook
+    try:
+        from sglang.srt.arg_groups.choices import add_load_format_choices
+        from sglang.srt.arg_groups.resolution_hooks import register_resolution_hook
 
-    register_resolution_hook("handle_model_source_paths")(_use_local_folders)
+        register_resolution_hook("handle_model_source_paths")(_use_local_folders)
+    except (ImportError, ValueError) as error:
+        # A release without these hooks must still start.
+        logging.getLogger("openlake").warning("This release of SGLang cannot use --load-format openlake: %s", error)
+        return
     add_load_format_choices([LOAD_FORMAT])
     if _VARIABLE in os.environ:
         _hook_loader()
