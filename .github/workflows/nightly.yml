@@ -36,7 +36,7 @@ jobs:
         with:
           init-shell: none
       # It draws a new seed, and prints the command that repeats the run.
-      - run: npm run test:all
+      - run: npm run test:all -- --fail-on-skip
       - if: failure()
         uses: actions/upload-artifact@v6
         with:

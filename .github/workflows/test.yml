@@ -19,7 +19,7 @@ jobs:
       - uses: ./.github/actions/toolchains
       - name: Allow the user namespaces that isolate the tests
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: npm test
+      - run: npm test -- --fail-on-skip
       - if: failure()
         uses: actions/upload-artifact@v6
         with:
