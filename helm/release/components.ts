@@ -1,10 +1,10 @@
 /** The software of others in a release, with its license texts: crates, npm packages, Node.js and Debian packages. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { RUST_TARGET } from './binaries.ts';
 import { type ImageName, readImage } from './images.ts';
-import { outputOf, ReleaseError, type Workspace } from './workspace.ts';
+import { outputOf, type Workspace } from './workspace.ts';
 
 export type Component = {
   readonly name: string;
@@ -104,13 +104,6 @@ export function consolePackages({ source }: Workspace): readonly Component[] {
   return lockedPackages(source, ({ name, version }) => notice.includes(`\n${name} ${version} (`));
 }
 
-/** Node.js at the version of the tests, whose license text is not in every base image. */
-export function nodeLicense({ source }: Workspace): Component {
-  const file = join(source, `node_modules/node/node_modules/node-${process.platform}-${process.arch}/LICENSE`);
-  if (!existsSync(file)) throw new ReleaseError(`${file} is missing: run npm rebuild node`);
-  return { name: 'node', version: '', purl: 'pkg:generic/node', license: 'MIT', texts: [readFileSync(file, 'utf8').trim()] };
-}
-
 /** The dependencies in package.json, with theirs. Each image has a part of them. */
 export function runtimePackages({ source }: Workspace): readonly Component[] {
   return lockedPackages(source, ({ dev }) => dev !== true);
@@ -126,21 +119,27 @@ cat /var/lib/dpkg/status /var/lib/dpkg/status.d/* 2>/dev/null |
     cat "/app/licenses/$name" 2>/dev/null || cat "/usr/share/doc/$name/copyright" 2>/dev/null || true
   done`;
 
+const NODE = 'node --print process.versions.node; cat /app/licenses/node 2>/dev/null || true';
 const NPM_PACKAGES = 'cat /app/node_modules/.package-lock.json';
+
+function headAndTexts(record: string): { readonly head: string; readonly texts: readonly string[] } {
+  const [head = '', ...lines] = record.trim().split('\n');
+  return { head, texts: lines.length === 0 ? [] : [lines.join('\n')] };
+}
 
 /** Node.js, the Debian packages, and those of `dependencies` that an image has. */
 export function imageContents(workspace: Workspace, image: ImageName, dependencies: readonly Component[]): readonly Component[] {
-  const script = ['node --print process.versions.node', "printf '\\0'", NPM_PACKAGES, DEBIAN_PACKAGES].join('\n');
+  const script = [NODE, "printf '\\0'", NPM_PACKAGES, DEBIAN_PACKAGES].join('\n');
   const [node = '', lock = '', ...records] = readImage(workspace, image, script).split('\0');
   const installed = new Set(lockEntries(lock).map(({ name, version }) => `${name} ${version}`));
-  const packages = records.map((record) => {
-    const [head = '', ...lines] = record.trim().split('\n');
+  const packages = records.map(headAndTexts).map(({ head, texts }) => {
     const [distribution, release, name = '', version = '', architecture] = head.split(' ');
     const purl = `pkg:deb/${distribution}/${name}@${encodeURIComponent(version)}?arch=${architecture}&distro=${distribution}-${release}`;
-    return { name, version, purl, license: undefined, texts: lines.length === 0 ? [] : [lines.join('\n')] };
+    return { name, version, purl, license: undefined, texts };
   });
+  const { head: nodeVersion, texts } = headAndTexts(node);
   return [
-    { ...nodeLicense(workspace), version: node.trim(), purl: `pkg:generic/node@${node.trim()}` },
+    { name: 'node', version: nodeVersion, purl: `pkg:generic/node@${nodeVersion}`, license: 'MIT', texts },
     ...dependencies.filter(({ name, version }) => installed.has(`${name} ${version}`)),
     ...packages,
   ];

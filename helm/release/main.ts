@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { lockTarget } from '../../native/build-lock.mjs';
 import { buildDataPlane, buildWheel, withBuildTools } from './binaries.ts';
-import { type Component, consolePackages, crates, imageContents, nodeLicense, runtimePackages } from './components.ts';
+import { type Component, consolePackages, crates, imageContents, runtimePackages } from './components.ts';
 import { claimFolder, replaceRelease, sha256Of, writeChecksums } from './folder.ts';
 import { buildImage } from './images.ts';
 import { writeKubernetesFiles } from './kubernetes-files.ts';
@@ -32,7 +32,7 @@ function build(workspace: Workspace, buildArguments: readonly string[]): void {
   const inPackage = [...crates(workspace, 'addon'), ...consolePackages(workspace)];
   const inWheel = crates(workspace, 'python');
   const dependencies = runtimePackages(workspace);
-  writeFileSync(join(source, LICENSES), renderLicenses([...inPackage, ...dependencies, nodeLicense(workspace)]));
+  writeFileSync(join(source, LICENSES), renderLicenses([...inPackage, ...dependencies]));
   writeFileSync(join(source, 'native/python', LICENSES), renderLicenses(inWheel));
   for (const folder of [files, join(source, 'native/python')]) copyFileSync(join(source, 'LICENSE'), join(folder, 'LICENSE'));
 

@@ -60,7 +60,7 @@ export function renderSbom({ version, revision }: Workspace, artifacts: readonly
 /** Components with the same texts share a section. */
 export function renderLicenses(components: readonly Component[]): string {
   const sections = [...Map.groupBy(distinct(components), ({ texts }) => texts.join('\n\n'))].map(([text, group]) => {
-    const names = group.map(({ name, version, license }) => `${name} ${version}`.trim() + (license === undefined ? '' : ` (${license})`));
+    const names = group.map(({ name, version, license }) => `${name} ${version}${license === undefined ? '' : ` (${license})`}`);
     return `${names.join('\n')}\n\n${text || 'These were obtained without a license file. Their source distributions have the terms.'}`;
   });
   return `${['OpenLake contains the following software.', ...sections].join(`\n\n${'='.repeat(80)}\n\n`)}\n`;

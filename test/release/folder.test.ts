@@ -78,7 +78,7 @@ test('the folder, the npm package and the wheel have the license texts of what t
     components.filter(({ name, purl }) => purl !== undefined && !licenses.includes(`\n${name} `)),
     [],
   );
-  for (const holder of [/Microsoft Corporation, Daan Leijen/, /Meta Platforms/, /Node\.js contributors/, /Upstream-Name: libfabric/i]) {
+  for (const holder of [/Microsoft Corporation, Daan Leijen/, /Meta Platforms/, /Upstream-Name: libfabric/i]) {
     assert.match(licenses, holder);
   }
   assert.match(await shell(`tar -xOzf openlake-${version}.tgz package/LICENSE-THIRD-PARTY.txt`), /Daan Leijen/);
