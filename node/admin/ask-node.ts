@@ -1,5 +1,5 @@
 /**
- * Reads a route of another node's admin port.
+ * Calls a route of another node's admin port.
  *
  * Nodes without an operator have server certificates only for the names that clients use, so they cannot verify each other by them. So a
  * request carries a proof (proof.ts) instead of the admin token. A 401 is no reason to send the token, because an impostor can cause it.
@@ -25,6 +25,8 @@ export type Member = NodeConfig['nodes'][number];
 type AdminCall = {
   readonly member: Member;
   readonly route: string;
+  /** JSON, which makes the request a POST. */
+  readonly body?: string;
   /** The key of the proof. Default: this node's admin token. */
   readonly token?: string;
   /** Sends the token itself: see old-hosts.ts. */
@@ -49,13 +51,14 @@ export async function askNode({ secrets, s3_tls }: Pick<NodeConfig, 'secrets' | 
 type Attempt = NodeReply & { readonly speaksNoTls?: boolean };
 
 async function ask(call: AdminCall & { token: string }, scheme: 'http' | 'https'): Promise<Attempt> {
-  const { member, route, token, timeoutMs, agents } = call;
-  const proof = call.sendsToken === true ? token : proofFor({ token, route, node: member.id, nowMs: wallMs() });
+  const { member, route, body: sent, token, timeoutMs, agents } = call;
+  const proof = call.sendsToken === true ? token : proofFor({ token, route, body: sent, node: member.id, nowMs: wallMs() });
   const headers = { authorization: `Bearer ${proof}`, 'user-agent': 'openlake' };
   const request = { headers, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
   try {
     const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(member.address, member.admin_port)}${route}`, {
       ...request,
+      ...(sent !== undefined && { method: 'POST', headers: { ...headers, 'content-type': 'application/json' }, body: sent }),
       connection: agents?.[scheme],
       maximumBytes: MAX_REPLY_BYTES,
     });

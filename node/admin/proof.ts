@@ -1,6 +1,7 @@
 /**
  * Authenticates the requests of nodes to each other. They cannot verify each other's admin ports (ask-node.ts), so they send an HMAC under
- * the admin token instead of the token. A proof allows only a GET of one URL on one node, for a few minutes.
+ * the admin token instead of the token. A proof allows only one request on one node, for a few minutes: a GET of one URL, or a POST of
+ * one body to a route of a benchmark.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
@@ -9,12 +10,19 @@ export const REPORT_ROUTE = '/report';
 /** Generous, so that a node with a wrong clock still reports, and the status can name the cause. */
 export const PROOF_VALID_MS = 15 * 60_000;
 
-/** `route` includes the query. `node` is the receiver. */
-type Subject = { readonly token: string; readonly route: string; readonly node: number; readonly nowMs: number };
+/** `route` includes the query. `node` is the receiver. Only a POST has a `body`. */
+type Subject = {
+  readonly token: string;
+  readonly route: string;
+  readonly body?: string | undefined;
+  readonly node: number;
+  readonly nowMs: number;
+};
 
-export function proofFor({ token, route, node, nowMs }: Subject): string {
+export function proofFor({ token, route, body, node, nowMs }: Subject): string {
+  const request = body === undefined ? `GET ${route}` : `POST ${route} ${body}`;
   // 0.2.0 sends and expects this text for reports. Their query only selects the traffic that the caller lacks.
-  const purpose = route.split('?')[0] === REPORT_ROUTE ? 'openlake-report' : `openlake-admin GET ${route}`;
+  const purpose = route.split('?')[0] === REPORT_ROUTE ? 'openlake-report' : `openlake-admin ${request}`;
   return `${nowMs}.${createHmac('sha256', token).update(`${purpose} ${node} ${nowMs}`).digest('hex')}`;
 }
 

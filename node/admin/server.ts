@@ -52,9 +52,9 @@ export async function createAdminServer(state: NodeState, addMore?: (server: Typ
   return server;
 }
 
-/** The `onRequest` hook of every route that is not public. */
+/** The hook of every route that is not public. A POST can have a proof only where this runs after its body was read as text. */
 export function authentication(state: NodeState): (request: FastifyRequest, reply: FastifyReply) => Promise<void> {
-  return async ({ raw, method, url, headers }, reply) => {
+  return async ({ raw, method, url, headers, body }, reply) => {
     if (isRefused(raw, state.s3Tls())) {
       await reply.code(403).send({ error: 'Expected a request over TLS: use https://' });
       return;
@@ -62,7 +62,9 @@ export function authentication(state: NodeState): (request: FastifyRequest, repl
     const { secrets, node } = state.config();
     const given = /^Bearer (.+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
     if (isToken(given, secrets.admin_token)) return noteTokenRequest(url, headers['user-agent']);
-    if (method === 'GET' && isProven(given, { token: secrets.admin_token, route: url, node: node.id, nowMs: wallMs() })) return;
+    const subject = { token: secrets.admin_token, route: url, node: node.id, nowMs: wallMs() };
+    if (method === 'GET' && isProven(given, subject)) return;
+    if (method === 'POST' && typeof body === 'string' && isProven(given, { ...subject, body })) return;
     reply.header('www-authenticate', 'Bearer');
     await reply.code(401).send({ error: 'Expected "Authorization: Bearer" with the admin token' });
   };

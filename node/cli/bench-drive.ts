@@ -4,10 +4,11 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { type DriveBenchReport, loadAddon } from '../engine/addon.ts';
+import { formatLatency } from '../text/duration.ts';
 import { messageOf } from '../text/message-of.ts';
+import { numberOption, sizeOption } from '../text/option-values.ts';
 import { formatSize } from '../text/size.ts';
-import { formatLatency, formatTable } from './bench-report.ts';
-import { numberOption, sizeOption } from './option-values.ts';
+import { formatTable } from './bench-report.ts';
 
 const HELP = `Usage: openlake bench drive DIR [OPTIONS]
 

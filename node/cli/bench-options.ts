@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { parseArgs } from 'node:util';
 import type { BenchCheckpoint, BenchConfig } from '../engine/addon.ts';
-import { durationOption, numberOption, sizeOption } from './option-values.ts';
+import { durationOption, numberOption, sizeOption } from '../text/option-values.ts';
 
 export const OPERATIONS: readonly string[] = ['put', 'get', 'head', 'delete', 'list', 'mixed', 'prepare', 'checkpoint'];
 
@@ -43,9 +43,11 @@ export type BenchRequest = {
 };
 
 export const BENCH_HELP: string = `Usage: openlake bench OPERATION [OPTIONS]
+       openlake bench cluster [OPTIONS]
        openlake bench drive DIR [OPTIONS]
 
-Measures the throughput and latency of any S3 endpoint, or of a single drive (see 'openlake bench drive --help').
+Measures the throughput and latency of any S3 endpoint from this machine. To measure a whole cluster from all of its nodes, or a
+single drive, see 'openlake bench cluster --help' and 'openlake bench drive --help'.
 OPERATION is one of ${OPERATIONS.join(', ')}. mixed is 45 % get, 30 % put, 15 % head, 5 % delete
 and 5 % list; prepare writes every object once, for runs with --prepared. checkpoint saves a large object as a
 multipart upload and restores it with ranged GETs, as a training job does.

@@ -1,14 +1,9 @@
 /** Formats the results of a benchmark run. Pure. */
 
 import type { BenchFigures, BenchProgress, BenchReport } from '../engine/addon.ts';
+import { formatLatency } from '../text/duration.ts';
 import { formatSize } from '../text/size.ts';
 import { type BenchRequest, OPERATIONS } from './bench-options.ts';
-
-/** Microseconds, milliseconds from 1 ms on, or seconds from 10 s on. */
-export function formatLatency(microseconds: number): string {
-  if (microseconds >= 1e7) return `${(microseconds / 1e6).toFixed(2)} s`;
-  return microseconds < 1000 ? `${microseconds.toFixed(0)} us` : `${(microseconds / 1000).toFixed(2)} ms`;
-}
 
 /** The status line on a terminal. `last`: the totals of a second earlier. */
 export function formatProgress({ checkpoint, sizeBytes, count }: BenchRequest, now: BenchProgress, last: BenchProgress): string {

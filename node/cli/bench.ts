@@ -83,6 +83,7 @@ function cleanUpOnSignal(): () => NodeJS.Signals | undefined {
 async function main(): Promise<number> {
   const words = process.argv.slice(2);
   if (words[0] === 'drive') return await benchDrive(words.slice(1));
+  if (words[0] === 'cluster') return await (await import('./bench-cluster.ts')).benchCluster(words.slice(1));
   if (words.length === 0 || words.includes('--help') || words.includes('-h')) {
     console.log(BENCH_HELP);
     return words.length === 0 ? 2 : 0;

@@ -4,11 +4,11 @@ import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import { readInteger } from '../text/number.ts';
+import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from '../text/option-values.ts';
 import { formatSize } from '../text/size.ts';
 import { textTable } from '../text/table.ts';
 import { CACHE_COLUMNS, type CacheChange, type CacheSummary, cacheCells, cacheNote, changeCache, readCache } from './cache-bucket.ts';
 import { ENDPOINT_OPTIONS, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
-import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from './option-values.ts';
 import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 
 const HELP = `Usage: openlake bucket [NAME] [OPTIONS]

@@ -3,12 +3,12 @@
 import { parseArgs } from 'node:util';
 import type { IamParameters } from '../client/aws-client.ts';
 import { readDuration } from '../text/duration.ts';
+import { durationOption } from '../text/option-values.ts';
 import { textTable } from '../text/table.ts';
 import { readDateTime } from '../text/time.ts';
 import type { XmlElement } from '../xml/reader.ts';
 import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
-import { durationOption } from './option-values.ts';
 import { s3Access } from './s3-request.ts';
 
 const HELP = `Usage: openlake key [USER] [OPTIONS]

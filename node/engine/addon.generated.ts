@@ -500,6 +500,56 @@ export type LiveConfig = {
   readonly masterKeys: readonly MasterKeyConfig[];
 };
 
+/** A load that begins at an agreed time. */
+export type LoadConfig = {
+  readonly work: 'get' | 'batch' | 'read' | 'write' | 'checkpoint';
+  /** IP addresses with ports. */
+  readonly endpoints: readonly string[];
+  /** SHA-256 of each server certificate to accept, in hexadecimal. None: without TLS. */
+  readonly certificateDigests: readonly string[];
+  readonly accessKey: string;
+  readonly secretKey: string;
+  readonly region: string;
+  readonly bucket: string;
+  readonly prefix: string;
+  /** A transport of the client library. */
+  readonly transport: string;
+  readonly sizeBytes: number;
+  readonly objects: number;
+  readonly batchKeys: number;
+  readonly streams: number;
+  readonly threads: number;
+  /** Milliseconds since 1970. */
+  readonly startMs: number;
+  readonly warmUpMs: number;
+  readonly durationMs: number;
+};
+
+/** The requests to one of `endpoints`. */
+export type LoadEndpoint = {
+  readonly index: number;
+  readonly requests: number;
+  readonly meanUs: number;
+};
+
+/** The work of the measured time. */
+export type LoadResult = {
+  readonly requests: number;
+  /** From the end of the warm-up to the last response. */
+  readonly elapsedMs: number;
+  /** By how much the last thread missed the start. */
+  readonly lateMs: number;
+  readonly errors: number;
+  readonly retries: number;
+  readonly failures: readonly string[];
+  /** The upper bound of each latency bucket that has requests, in microseconds, and their number. */
+  readonly latencies: [number, number][];
+  readonly served: readonly LoadEndpoint[];
+  /** The share of the bytes that fell back to HTTP. */
+  readonly fallbackShare: number;
+  readonly fallbackReason: string;
+};
+
 /** Where the cluster's access log is to be delivered. */
 export type LogTarget = {
   readonly bucket: string;
@@ -1057,6 +1107,8 @@ export type NativeModule = {
   interruptCheckpoints(): void;
   /** Disables these instruction set extensions in all SIMD kernels. Names are separated by commas. */
   leaveOutInstructions(names: string): void;
+  /** The objects or parts that the latest load has stored. */
+  loadProgress(): number;
   /** Schedules an index rebuild for the next start of the drive's node, which serves meanwhile. Rejects like `inspectDrive`. */
   orderDriveRebuild(path: string): Promise<void>;
   /** Transfers and compares bytes on each RDMA device. A network interface is tested with TCP. The bytes do not leave the host. */
@@ -1071,6 +1123,8 @@ export type NativeModule = {
   runBench(config: BenchConfig, progress: (arg: BenchProgress) => void): Promise<BenchReport>;
   /** Creates a drive at `path`, an empty folder or a blank device, and measures it. */
   runDriveBench(config: DriveBenchConfig): Promise<DriveBenchReport>;
+  /** Waits for the start, and runs the load to its end. Only ending the process stops it. */
+  runLoad(config: LoadConfig): Promise<LoadResult>;
   /** Like `startEngine`, but serves a local directory instead of drives. */
   serveFolder(call: number, config: FolderConfig, settings: string, wake: () => void): NativeEngine;
   /** Starts all cores; the call completes when all of them serve. `settings` is JSON, for `Tables` and `NodeSettings`. */

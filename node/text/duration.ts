@@ -36,3 +36,9 @@ export function formatDuration(seconds: number): string {
   const first = counts.findIndex((count) => count > 0);
   return counts.map((count, unit) => (count > 0 && unit <= first + 1 ? `${count}${'dhms'[unit]}` : '')).join('') || '0s';
 }
+
+/** Microseconds, milliseconds from 1 ms on, or seconds from 10 s on. */
+export function formatLatency(microseconds: number): string {
+  if (microseconds >= 1e7) return `${(microseconds / 1e6).toFixed(2)} s`;
+  return microseconds < 1000 ? `${microseconds.toFixed(0)} us` : `${(microseconds / 1000).toFixed(2)} ms`;
+}

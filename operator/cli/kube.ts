@@ -1,4 +1,6 @@
-/** `openlake kube`, also `kubectl openlake`: inspects clusters on Kubernetes, opens their console, and replaces their nodes. */
+/** `openlake kube`, also `kubectl openlake`: inspects clusters on Kubernetes, opens their console, benchmarks them, and replaces their nodes. */
+import { BENCHMARK_HELP, BENCHMARK_OPTIONS, type BenchmarkOptions, readBenchmarkOptions } from '../../node/benchmark/options.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { ApiError, ConnectionError } from '../kube/errors.ts';
 import { LocalError } from '../local/local-error.ts';
 import { type Command, parseOptions, print, requireKubernetesClient, UsageError } from './command.ts';
@@ -8,11 +10,11 @@ const OPTIONS = {
   context: { type: 'string' },
   kubeconfig: { type: 'string' },
   file: { type: 'string', short: 'f' },
-  output: { type: 'string', short: 'o' },
   'allow-zone-change': { type: 'boolean' },
   'powered-off': { type: 'boolean' },
   'dry-run': { type: 'boolean' },
   'no-browser': { type: 'boolean' },
+  ...BENCHMARK_OPTIONS,
 } as const;
 
 /** The positional arguments of a command, and the options that only it has. */
@@ -21,6 +23,7 @@ type Verb = { readonly positionals?: number; readonly optional?: number; readonl
 const VERBS: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['status', { optional: 1, own: [] }],
   ['console', { optional: 1, own: ['no-browser'] }],
+  ['bench', { optional: 1, own: Object.keys(BENCHMARK_OPTIONS) as (keyof typeof BENCHMARK_OPTIONS)[] }],
   ['plan', { own: ['file'] }],
   ['report', { positionals: 1, own: ['output'] }],
   ['replace', { positionals: 2, own: ['allow-zone-change', 'powered-off', 'dry-run'] }],
@@ -31,14 +34,17 @@ export const kube: Command = {
   summary: 'manage clusters on Kubernetes (also `kubectl openlake`)',
   help: `Usage: kubectl openlake status [NAME]
        kubectl openlake console [NAME] [--no-browser]
+       kubectl openlake bench [NAME] [OPTIONS]
        kubectl openlake plan --file FILE
        kubectl openlake report NAME [--output DIR]
        kubectl openlake replace OLD NEW [--allow-zone-change] [--powered-off] [--dry-run]
 
-Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but replace are read-only.
+Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but bench and replace are read-only.
 
   status   show problems, pools, members, erasure sets, healing and rebalancing. Exit code 1: a cluster is not Ready
   console  forward the web console and the S3 API to free ports on 127.0.0.1, and open a browser. Runs until Ctrl-C
+  bench    measure the cluster with load from all of its nodes: throughput, IOPS at a p99 of 1 ms, CPU time, the slowest node,
+           drive and link, and what limits each result. It takes about two minutes, slows other clients, and uses a temporary bucket
   plan     show what applying a resource would change, which pods it would restart and how much data would move. For the applied
            resource, show the progress of its move. Exit code 1: it would be rejected, or a move would not begin
   report   write a support bundle: the resource, Events, pods, nodes, recent logs and metrics. It contains node names,
@@ -51,16 +57,21 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
   --kubeconfig FILE     the kubeconfig (default: $KUBECONFIG, then ~/.kube/config)
   --no-browser          print the console's URL without opening a browser
   -f, --file FILE       the resource as YAML; - reads standard input
-  -o, --output DIR      the directory to create (default: openlake-report-NAME)
+  -o, --output DIR      for report, the directory to create (default: openlake-report-NAME)
   --allow-zone-change   accept a node in another zone than OLD
   --powered-off         confirm that OLD is powered off and stays off; required if one of its sets has no write quorum
   --dry-run             check NEW and print the entry, without changing the resource
   --help                show this help
+
+Options of bench:
+
+${BENCHMARK_HELP}
 `,
   run: async (args) => {
     const [verb, ...rest] = args;
     const { values, positionals } = parseArguments(verb, rest);
     const [name, newNode = ''] = positionals;
+    const benchmark = verb === 'bench' ? benchmarkOptions(values) : undefined;
     requireKubernetesClient();
     // Loaded on demand: the other commands need no Kubernetes library.
     const { connect } = await import('./kube/access.ts');
@@ -73,6 +84,7 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
           opensBrowser: values['no-browser'] !== true,
           print,
         });
+      if (benchmark !== undefined) return await (await import('./kube/bench.ts')).benchOnKubernetes(access, name, benchmark);
       if (verb === 'report')
         return await (await import('./kube/report.ts')).writeReport(access, { name: name ?? '', folder: values.output, print });
       if (verb === 'replace') {
@@ -93,12 +105,22 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
   },
 };
 
+function benchmarkOptions(values: Parameters<typeof readBenchmarkOptions>[0]): BenchmarkOptions {
+  try {
+    return readBenchmarkOptions(values);
+  } catch (error) {
+    throw new UsageError(messageOf(error));
+  }
+}
+
 function parseArguments(verb: string | undefined, args: readonly string[]): ReturnType<typeof parseOptions<typeof OPTIONS>> {
   const expected = VERBS.get(verb ?? '');
   if (expected === undefined)
-    throw new UsageError(`${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, console, plan, report or replace`);
+    throw new UsageError(
+      `${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, console, bench, plan, report or replace`,
+    );
   const parsed = parseOptions(args, { ...expected, options: OPTIONS });
-  const foreign = [...VERBS.values()].flatMap((other) => (other === expected ? [] : other.own));
+  const foreign = [...VERBS.values()].flatMap(({ own }) => own).filter((option) => !expected.own.includes(option));
   const misplaced = foreign.find((option) => parsed.values[option] !== undefined);
   if (misplaced !== undefined) throw new UsageError(`--${misplaced}: ${verb} has no such option`);
   return parsed;

@@ -3,12 +3,13 @@
 import { installedVersion } from '../../node/runtime/installation.ts';
 import { LocalError } from '../local/local-error.ts';
 import { printable } from '../local/terminal-text.ts';
+import { bench } from './bench.ts';
 import { type Command, print, UsageError } from './command.ts';
 import { down } from './down.ts';
 import { kube } from './kube.ts';
 import { local } from './local.ts';
 import { operator } from './operator.ts';
-import { bench, bucket, drive, fabric, key, node, policy, rebalance, recover, serve, user, writeOff } from './pass-on.ts';
+import { bucket, drive, fabric, key, node, policy, rebalance, recover, serve, user, writeOff } from './pass-on.ts';
 import { plan } from './plan.ts';
 import { replace } from './replace.ts';
 import { status } from './status.ts';

@@ -9,7 +9,10 @@ import type { Command } from './command.ts';
 import { provideDataPlane } from './data-plane.ts';
 
 export const node: Command = passOn('node', { program: 'node/main.ts', summary: 'run one storage node (--config FILE)' });
-export const bench: Command = passOn('bench', { program: 'node/cli/bench.ts', summary: 'benchmark and verify an S3 endpoint' });
+export const benchProgram: Command = passOn('bench', {
+  program: 'node/cli/bench.ts',
+  summary: 'benchmark a cluster, an S3 endpoint or a drive',
+});
 export const bucket: Command = passOn('bucket', {
   program: 'node/cli/bucket.ts',
   summary: 'show bucket usage; set quotas and ETag algorithms; create cache buckets',

@@ -1,22 +1,15 @@
 /** Terminal output: escapes control characters, and formats commands that can be pasted into a shell. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { shellQuote, unicodeEscape } from '../../node/text/escape.ts';
+import { printable, shellQuote } from '../../node/text/escape.ts';
 
-/** Control characters except tab and newline, and bidirectional formatting characters. File names may contain them. */
-// oxlint-disable-next-line no-control-regex
-const CONTROL_CHARACTERS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
-
-/** The text with such characters escaped, as \u001b. */
-export function printable(text: string): string {
-  return text.replace(CONTROL_CHARACTERS, unicodeEscape);
-}
+export { printable };
 
 /** A word quoted for any shell, or, if it has control characters, for bash, zsh and ksh. */
 export function shellWord(word: string): string {
   if (printable(word) === word && !word.includes('\n') && !word.includes('\t')) return shellQuote(word);
   const escaped = word.replace(/[\\']/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\t', '\\t');
-  return `$'${escaped.replace(CONTROL_CHARACTERS, unicodeEscape)}'`;
+  return `$'${printable(escaped)}'`;
 }
 
 /** A path as a user would type it: relative if it is below the current folder. */

@@ -27,8 +27,8 @@ export async function cliPage(): Promise<string> {
   const overview = await helpOf();
   const sections = [section('openlake', overview)];
   const listed = Array.from(overview.matchAll(/^ {2}([a-z-]+) {2}/gm), ([, name = '']) => name);
-  // The only subcommand with a help of its own.
-  for (const name of listed.flatMap((one) => (one === 'bench' ? [one, 'bench drive'] : [one])))
+  // The only subcommands with a help of their own.
+  for (const name of listed.flatMap((one) => (one === 'bench' ? [one, 'bench cluster', 'bench drive'] : [one])))
     sections.push(section(`openlake ${name}`, await helpOf(...name.split(' '))));
   return [INTRODUCTION, ...sections].join('\n');
 }

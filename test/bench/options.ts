@@ -1,6 +1,6 @@
 /** The command line of `npm run bench`. Pure. */
 import { parseArgs } from 'node:util';
-import { numberOption } from '../../node/cli/option-values.ts';
+import { numberOption } from '../../node/text/option-values.ts';
 import { MINIMUM_KEYS, type Scale, type Selection } from './workloads.ts';
 
 export const NEEDED_DISK_GIB = 30;

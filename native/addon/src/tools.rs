@@ -3,6 +3,7 @@
 mod bench;
 mod drive;
 mod fabric;
+mod load;
 mod place;
 mod process;
 mod runtime;

@@ -62,6 +62,11 @@ impl Histogram {
         self.sum_ns += other.sum_ns;
         self.max_ns = self.max_ns.max(other.max_ns);
     }
+    /// The upper bound in nanoseconds and the count of each bucket that is not empty.
+    pub fn buckets(&self) -> impl Iterator<Item = (u64, u64)> {
+        let filled = self.counts.iter().enumerate().filter(|(_, count)| **count > 0);
+        filled.map(|(index, count)| (upper_ns(index), *count))
+    }
     /// The largest duration.
     pub fn max_ns(&self) -> u64 {
         self.max_ns

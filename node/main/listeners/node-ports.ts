@@ -5,6 +5,7 @@ import type { NodeState } from '../../admin/node-state.ts';
 import { createAdminServer } from '../../admin/server.ts';
 import { splitEndpoint } from '../../config/check.ts';
 import { Refusal } from '../../console/refusal.ts';
+import { GeneratorService } from '../../generator/service.ts';
 import { addIamRoutes, type IamAdmin } from '../../iam/admin-routes.ts';
 import { findNamed, type Provider } from '../../identity/identities.ts';
 import type { Overview } from '../../overview/overview.ts';
@@ -20,12 +21,14 @@ export class NodePorts {
   readonly #state: NodeState;
   readonly #options: Options;
   readonly #console: ConsoleListener;
+  readonly #generator: GeneratorService;
   #admin: FastifyInstance | undefined;
   #adminLoopback: Server | undefined;
 
   constructor(state: NodeState, options: Options) {
     this.#state = state;
     this.#options = options;
+    this.#generator = new GeneratorService(state, options.log);
     this.#console = new ConsoleListener({ ...state, provider: (issuer) => this.#provider(issuer) }, options);
   }
 
@@ -35,6 +38,7 @@ export class NodePorts {
     const { listen } = this.#state.config();
     this.#admin = await createAdminServer(this.#state, (server) => addIamRoutes(server, iam));
     overview.addRoute(this.#admin);
+    await this.#generator.addRoutes(this.#admin);
     const admin = splitEndpoint(listen.admin);
     await this.#admin.listen({ host: admin?.address ?? '', port: admin?.port ?? 0 }).catch((error: unknown) => {
       throw new Error(`Cannot serve the admin API on ${listen.admin}: ${messageOf(error)}`);
@@ -56,6 +60,7 @@ export class NodePorts {
     this.#console.close();
     this.#options.overview.close();
     this.#adminLoopback?.close();
+    await this.#generator.close();
     await this.#admin?.close();
   }
 

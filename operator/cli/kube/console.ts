@@ -5,11 +5,9 @@ import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { V1Secret } from '@kubernetes/client-node';
 import { httpRequest } from '../../../node/client/http-request.ts';
-import { describeProblem } from '../../../node/config/check.ts';
 import { messageOf } from '../../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { consolePortOf } from '../../api/console.ts';
-import { validateCluster } from '../../api/validate.ts';
 import { configSecretName, rootSecretName } from '../../desired/names.ts';
 import { getObject } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
@@ -19,8 +17,7 @@ import { shellWord } from '../../local/terminal-text.ts';
 import { readAppliedSecrets } from '../../observe/applied-config.ts';
 import { type AdminTls, adminTlsOf, connectPinned } from '../../observe/pinned-connection.ts';
 import type { Access } from './access.ts';
-import { asResource } from './plan.ts';
-import { readClusters } from './status.ts';
+import { findCluster } from './find-cluster.ts';
 import { openTunnel, PodChooser } from './tunnel.ts';
 
 export type ConsoleOptions = { readonly name: string | undefined; readonly opensBrowser: boolean; readonly print: (text: string) => void };
@@ -40,7 +37,8 @@ const TIMEOUT_MS = 30_000;
 
 /** Runs until SIGINT or SIGTERM, and returns the exit code. Throws LocalError if the console cannot be reached. */
 export async function forwardConsole(access: Access, { name, opensBrowser, print }: ConsoleOptions): Promise<number> {
-  const { cluster, requiresTls } = await findCluster(access, name);
+  const { cluster, status } = await findCluster(access, name);
+  const requiresTls = status?.endpoints?.s3?.startsWith('https:') === true;
   const title = `cluster ${access.namespace}/${cluster.metadata.name}`;
   const port = consolePortOf(cluster.spec);
   if (port === undefined) {
@@ -70,19 +68,6 @@ export async function forwardConsole(access: Access, { name, opensBrowser, print
     page.close();
     s3.close();
   }
-}
-
-async function findCluster(access: Access, name: string | undefined): Promise<{ cluster: OpenLakeCluster; requiresTls: boolean }> {
-  const { namespace } = access;
-  const clusters = await readClusters(access, name);
-  const names = clusters.map(({ metadata }) => metadata?.name ?? '');
-  const [raw] = clusters;
-  if (raw === undefined) throw new LocalError(`There is no OpenLakeCluster in namespace ${namespace}: expected -n NAMESPACE`);
-  if (names.length > 1) throw new LocalError(`Namespace ${namespace} has several clusters: expected one of ${names.join(', ')}`);
-  const validation = validateCluster(asResource(raw, { name: names[0] ?? '', namespace }));
-  if (validation.kind === 'invalid')
-    throw new LocalError(`Cluster ${namespace}/${names[0]} is invalid: ${validation.problems.map(describeProblem).join('; ')}`);
-  return { cluster: validation.cluster, requiresTls: raw.status?.endpoints?.s3?.startsWith('https:') === true };
 }
 
 /** The certificate that the operator gave the nodes. It is read for each connection, because it may be renewed meanwhile. */

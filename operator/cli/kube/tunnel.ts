@@ -5,6 +5,7 @@ import { isNotFound, unless } from '../../kube/errors.ts';
 import { getObject } from '../../kube/patch.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
 import { observePod } from '../../observe/pods.ts';
+import type { ObservedPod } from '../../plan/snapshot.ts';
 import type { Access } from './access.ts';
 
 /** The part of the library's WebSocket that is used here. */
@@ -19,6 +20,9 @@ type Channel = {
 
 /** The first byte of a message selects the stream. This one carries the data of the first port. */
 const DATA_STREAM = Buffer.of(0);
+
+/** The user may not forward ports. */
+export class TunnelDenied extends Error {}
 
 /** Rejects if the API server refuses. If the pod refuses, the stream fails with the kubelet's message. */
 export async function openTunnel({ config, namespace }: Access, pod: string, port: number): Promise<Duplex> {
@@ -48,10 +52,8 @@ export async function openTunnel({ config, namespace }: Access, pod: string, por
   } catch (event) {
     // The library rejects with the WebSocket's event, which is not an Error.
     const { message } = event as { readonly message?: string };
-    throw new Error(
-      `${message}${message?.endsWith('403') === true ? ': expected the permissions get and create on pods/portforward' : ''}`,
-      { cause: event },
-    );
+    if (message?.endsWith('403') !== true) throw new Error(message, { cause: event });
+    throw new TunnelDenied(`${message}: expected the permissions get and create on pods/portforward`, { cause: event });
   }
   if (tunnel.destroyed) channel.terminate();
   channel.once('close', () => tunnel.push(null));
@@ -65,6 +67,15 @@ function sink(onData: (chunk: Buffer) => void): Writable {
       done();
     },
   });
+}
+
+/** Those that run and are not being deleted. */
+export async function listStoragePods({ client, namespace }: Access, cluster: string): Promise<ObservedPod[]> {
+  const labelSelector = `app.kubernetes.io/name=openlake,app.kubernetes.io/instance=${cluster}`;
+  const list = await client.request({ method: 'GET', path: resourcePath(resources.pods, { namespace }), query: { labelSelector } });
+  return (list as { readonly items: readonly V1Pod[] }).items
+    .map((pod) => observePod(pod))
+    .filter((pod) => pod.running && pod.deletedAtMs === undefined);
 }
 
 /** Chooses the pod for new connections: the same one until it is gone, is not ready, or fails. */
@@ -83,14 +94,10 @@ export class PodChooser {
   async choose(): Promise<string> {
     const current = this.#current;
     if (current !== undefined && (await this.#isReady(current))) return current;
-    const { client, namespace } = this.#access;
-    const labelSelector = `app.kubernetes.io/name=openlake,app.kubernetes.io/instance=${this.#cluster}`;
-    const list = await client.request({ method: 'GET', path: resourcePath(resources.pods, { namespace }), query: { labelSelector } });
+    const { namespace } = this.#access;
+    const pods = await listStoragePods(this.#access, this.#cluster);
     const failures = (name: string): number => this.#failures.get(name) ?? 0;
-    const [best] = (list as { readonly items: readonly V1Pod[] }).items
-      .map((pod) => observePod(pod))
-      .filter((pod) => pod.running && pod.deletedAtMs === undefined)
-      .toSorted((left, right) => Number(right.ready) - Number(left.ready) || failures(left.name) - failures(right.name));
+    const [best] = pods.toSorted((left, right) => Number(right.ready) - Number(left.ready) || failures(left.name) - failures(right.name));
     if (best === undefined) throw new Error(`no pod is running: see kubectl openlake status ${this.#cluster} -n ${namespace}`);
     this.#current = best.name;
     return best.name;

@@ -1,8 +1,8 @@
 /** Reads the values of command-line options. Errors name option, value and expectation. */
-import { CACHE_AGE_FORMS, CACHE_SIZE_FORMS, readCacheAge, readCacheSize } from '../text/cache-limits.ts';
-import { DURATION_FORMS, readDuration } from '../text/duration.ts';
-import { readWholeNumber } from '../text/number.ts';
-import { readSize, SIZE_FORMS } from '../text/size.ts';
+import { CACHE_AGE_FORMS, CACHE_SIZE_FORMS, readCacheAge, readCacheSize } from './cache-limits.ts';
+import { DURATION_FORMS, readDuration } from './duration.ts';
+import { readWholeNumber } from './number.ts';
+import { readSize, SIZE_FORMS } from './size.ts';
 
 function refuse(option: string, text: string, expected: string): never {
   throw new Error(`${option} is '${text}': expected ${expected}`);

@@ -1,0 +1,170 @@
+/** Decides what limits a measurement, and what to change. The first rule that applies decides. Pure. */
+import { count } from '../text/count.ts';
+import { formatSize } from '../text/size.ts';
+import { highest, type Measurement, type NodeResult, secondsOf, sumOf } from './measurement.ts';
+import type { Plan } from './plan.ts';
+import { type Ranked, type Ranking, rankParts } from './slowest.ts';
+
+/** A resource is saturated from this share on. */
+const SATURATED_SHARE = 0.85;
+const THROTTLED_SHARE = 0.25;
+/** Of the time that requests took. */
+const DRIVE_TIME_SHARE = 0.5;
+
+export type Limit = {
+  readonly resource:
+    | 'errors'
+    | 'CPU limit'
+    | 'slow drive'
+    | 'slow node'
+    | 'slow link'
+    | 'network'
+    | 'CPU'
+    | 'data plane threads'
+    | 'load generator'
+    | 'drives'
+    | 'concurrency';
+  readonly evidence: string;
+  readonly advice: string;
+};
+
+export type Platform = 'kubernetes' | 'hosts';
+
+/** `ranking` is that of the whole run. */
+export type Context = { readonly platform: Platform; readonly plan: Pick<Plan, 'shortOfMemory'>; readonly ranking: Ranking };
+
+type Rule = (measurement: Measurement, context: Context) => Limit | undefined;
+
+export function percent(share: number): string {
+  return `${Math.round(share * 100)}%`;
+}
+
+/** The node with the largest share, if that reaches `least`. */
+function busiest(
+  { nodes }: Measurement,
+  shareOf: (node: NodeResult) => number,
+  least = SATURATED_SHARE,
+): (NodeResult & { readonly share: string }) | undefined {
+  const node = highest(nodes, shareOf);
+  return node !== undefined && shareOf(node) >= least ? { ...node, share: percent(Math.min(1, shareOf(node))) } : undefined;
+}
+
+const errors: Rule = ({ nodes }) => {
+  const failed = sumOf(nodes, ({ load }) => load.errors);
+  if (failed === 0) return undefined;
+  const evidence = `${count(failed, 'request')} failed, such as: ${nodes.flatMap(({ load }) => load.failures)[0]}`;
+  return { resource: 'errors', evidence, advice: 'Check the status of the cluster and the logs of its nodes.' };
+};
+
+const cpuLimit: Rule = (measurement, { platform }) => {
+  const node = busiest(measurement, ({ usage }) => usage.throttledShare, THROTTLED_SHARE);
+  const setting = platform === 'kubernetes' ? 'spec.pod.resources.limits.cpu' : 'the CPU quota of its service';
+  return (
+    node && {
+      resource: 'CPU limit',
+      evidence: `${node.profile.name} was throttled in ${node.share} of the scheduler's periods.`,
+      advice: `Raise or remove ${setting}. The load generator counts against it too.`,
+    }
+  );
+};
+
+const OUTLIER_ADVICE = {
+  drives: ['slow drive', 'Check its temperature, wear and PCIe link, and whether anything else uses it.'],
+  nodes: ['slow node', 'Compare its other workloads, CPU frequency and NIC with those of the other nodes.'],
+  links: ['slow link', 'Check the cables, switch ports and MTU between these nodes.'],
+} as const;
+
+/** A part that is an outlier in this measurement and in the whole run. A slow drive makes its node look slow, and a node its links. */
+const outlier: Rule = (measurement, { ranking }) => {
+  const own = rankParts([measurement]);
+  const [node, drive, link] = (['nodes', 'drives', 'links'] as const).map((kind): Ranked | undefined =>
+    own[kind].find(({ name, isOutlier }) => isOutlier && ranking[kind].some((part) => part.name === name && part.isOutlier)),
+  );
+  const isDrive = drive !== undefined && (node === undefined || (drive.nodes.includes(node.name) && drive.slowdown >= node.slowdown));
+  const part = isDrive ? drive : (node ?? link);
+  if (part === undefined) return undefined;
+  const [resource, advice] = OUTLIER_ADVICE[isDrive ? 'drives' : part === node ? 'nodes' : 'links'];
+  return { resource, evidence: `${part.name} took ${part.slowdown.toFixed(1)} times as long as the others.`, advice };
+};
+
+const network: Rule = (measurement) => {
+  const seconds = secondsOf(measurement);
+  const node = busiest(measurement, ({ profile, usage }) => usage.nicBytes / seconds / (profile.nic?.bytesPerSecond ?? Infinity));
+  const nic = node?.profile.nic;
+  if (node === undefined || nic === undefined) return undefined;
+  const isRelayed = measurement.transport === 'http' && (measurement.workload === 'large' || measurement.workload === 'checkpoint');
+  return {
+    resource: 'network',
+    evidence: `${nic.name} of ${node.profile.name} carried ${node.share} of its ${formatSize(nic.bytesPerSecond)}/s.`,
+    advice: `${isRelayed ? 'Use direct transfers or RDMA, which do not relay bytes between nodes; or add' : 'Add'} nodes or faster NICs.`,
+  };
+};
+
+const machineCpu: Rule = (measurement) => {
+  const node = busiest(measurement, ({ usage }) => usage.machineBusyShare);
+  if (node === undefined) return undefined;
+  const neighbors = measurement.nodes.filter(({ profile }) => profile.machine === node.profile.machine);
+  const cpus = (cpuSecondsOf: (node: NodeResult) => number): string => (sumOf(neighbors, cpuSecondsOf) / secondsOf(measurement)).toFixed(1);
+  return {
+    resource: 'CPU',
+    evidence:
+      `The machine of ${node.profile.name} was ${node.share} busy: storage used ${cpus(({ usage }) => usage.cpuSeconds)} CPUs, ` +
+      `and generating the load ${cpus(({ load }) => load.cpuSeconds)}.`,
+    advice: neighbors.length > 1 ? 'Give each node a machine of its own.' : 'Stop other workloads, or add CPUs or nodes.',
+  };
+};
+
+const dataPlane: Rule = (measurement, { platform }) => {
+  const node = busiest(measurement, ({ profile, usage }) => usage.cpuSeconds / secondsOf(measurement) / profile.cores);
+  return (
+    node && {
+      resource: 'data plane threads',
+      evidence: `${node.profile.name} kept its ${count(node.profile.cores, 'data plane thread')} ${node.share} busy.`,
+      advice: `Raise ${platform === 'kubernetes' ? 'spec.io.cores and the CPU request' : 'io.cores'}.`,
+    }
+  );
+};
+
+function moreLoad({ workload }: Measurement, { plan }: Context): string {
+  if (workload === 'small') return 'Raise --threads, or the memory limit if the sweep ended below 1,024 connections.';
+  return plan.shortOfMemory === undefined
+    ? 'Raise --concurrency.'
+    : `Give ${plan.shortOfMemory} more memory, which limits the concurrency of the load generator.`;
+}
+
+const generator: Rule = (measurement, context) => {
+  const node = busiest(measurement, ({ load, threads }) => load.cpuSeconds / secondsOf(measurement) / threads);
+  return (
+    node && {
+      resource: 'load generator',
+      evidence: `The load generator on ${node.profile.name} kept its ${count(node.threads, 'thread')} ${node.share} busy, so the cluster may be faster.`,
+      advice: moreLoad(measurement, context),
+    }
+  );
+};
+
+const drives: Rule = (measurement) => {
+  const all = measurement.nodes.flatMap(({ usage }) => usage.drives);
+  const [seconds, operations] = [sumOf(all, (drive) => drive.seconds), sumOf(all, (drive) => drive.operations)];
+  if (seconds < DRIVE_TIME_SHARE * secondsOf(measurement) * measurement.streams * measurement.nodes.length) return undefined;
+  const depth = seconds / secondsOf(measurement) / all.length;
+  return {
+    resource: 'drives',
+    evidence: `Requests mostly waited for drives, which took ${((seconds / operations) * 1000).toFixed(2)} ms for an operation at a queue depth of ${depth.toFixed(1)}.`,
+    advice: `${measurement.workload === 'small' ? 'Add' : 'If a higher --concurrency gains nothing, add'} drives or use faster ones. 'openlake bench drive' measures one alone.`,
+  };
+};
+
+const RULES: readonly Rule[] = [errors, cpuLimit, outlier, network, machineCpu, dataPlane, generator, drives];
+
+export function limitOf(measurement: Measurement, context: Context): Limit {
+  for (const rule of RULES) {
+    const limit = rule(measurement, context);
+    if (limit !== undefined) return limit;
+  }
+  return {
+    resource: 'concurrency',
+    evidence: `No measured resource was saturated with ${count(measurement.streams, 'request')} in flight on each node.`,
+    advice: `${moreLoad(measurement, context)} If that gains nothing, check the switches and RDMA NICs, which are not observed.`,
+  };
+}

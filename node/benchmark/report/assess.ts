@@ -1,0 +1,115 @@
+/** Turns the measurements of a benchmark into its report, which is also its JSON. Pure. */
+import { count } from '../../text/count.ts';
+import type { Profile } from '../contract.ts';
+import { type Limit, limitOf, type Platform, percent } from '../limits.ts';
+import { highest, type Measurement, nodeBytesPerSecond, secondsOf, sumOf, type Totals, totalsOf } from '../measurement.ts';
+import type { Absent } from '../members.ts';
+import type { Plan } from '../plan.ts';
+import { type Ranking, rankParts } from '../slowest.ts';
+import { bestWithinTarget } from '../sweep.ts';
+import { type Skipped, TITLES } from '../workloads.ts';
+
+/** A cluster of 256 nodes has 65,280 links. */
+const RANKED_PARTS = 16;
+/** Of the measured time. */
+const LATE_SHARE = 0.1;
+
+export type Row = Totals & {
+  readonly limit: Limit;
+  /** The throughput of each node's load generator, and the CPUs that the storage node used. */
+  readonly nodes: readonly { readonly name: string; readonly bytesPerSecond: number; readonly cpus: number }[];
+};
+
+export type Report = {
+  readonly cluster: string;
+  readonly startedAt: string;
+  readonly tls: boolean;
+  readonly nodes: readonly (Pick<Profile, 'name' | 'version' | 'cpus' | 'cores' | 'ioEngine' | 'nic'> & { readonly drives: number })[];
+  /** The fastest step of small reads with a p99 of at most 1 ms. Null if there is none. */
+  readonly iopsAtP99Of1Ms: number | null;
+  /** For small reads, the step with the highest rate. */
+  readonly rows: readonly Row[];
+  /** All steps of small reads. */
+  readonly sweep: readonly Totals[];
+  readonly slowest: Ranking;
+  readonly skipped: readonly Skipped[];
+  readonly warnings: readonly string[];
+};
+
+export type Observed = {
+  readonly platform: Platform;
+  readonly startedMs: number;
+  readonly profiles: readonly Profile[];
+  readonly absent: readonly Absent[];
+  readonly plan: Pick<Plan, 'shortOfMemory'>;
+  readonly measurements: readonly Measurement[];
+  readonly skipped: readonly Skipped[];
+};
+
+/** What makes the results differ from those of the same cluster in good health. */
+export function clusterWarnings({ profiles, absent }: Pick<Observed, 'profiles' | 'absent'>): string[] {
+  const unhealthy = profiles.flatMap(({ drives }) => drives.filter(({ isHealthy }) => !isHealthy)).length;
+  const machines = new Set(profiles.map(({ machine }) => machine)).size;
+  const polling = profiles.filter(({ ioEngine }) => ioEngine === 'poll').length;
+  return [
+    ...absent.map(({ name, reason }) => `${name} takes no part: ${reason}`),
+    ...(unhealthy > 0 ? [`Failed or healing: ${count(unhealthy, 'drive')}.`] : []),
+    ...(profiles.some(({ isRebalancing }) => isRebalancing) ? ['Objects are moving between pools.'] : []),
+    ...(machines < profiles.length ? [`${profiles.length} nodes share the CPUs of ${count(machines, 'machine')}.`] : []),
+    ...(polling > 0 ? [`The I/O engine of ${count(polling, 'node')} is poll, which costs more CPU time than io_uring.`] : []),
+  ];
+}
+
+function measurementWarnings(measurement: Measurement): string[] {
+  const { workload, transport, nodes } = measurement;
+  const late = highest(nodes, ({ load }) => load.lateMs);
+  const drives = nodes.flatMap(({ usage }) => usage.drives);
+  const hitShare = sumOf(drives, ({ cacheHits }) => cacheHits) / sumOf(drives, ({ cacheHits, cacheMisses }) => cacheHits + cacheMisses);
+  return [
+    ...(late !== undefined && late.load.lateMs > LATE_SHARE * 1000 * secondsOf(measurement)
+      ? [`${late.profile.name} began ${TITLES[workload]} over ${transport} ${Math.round(late.load.lateMs)} ms late.`]
+      : []),
+    ...(workload === 'small' && hitShare >= 0.5
+      ? [`The nodes' memory served ${percent(hitShare)} of the small reads. To measure the drives, raise --objects.`]
+      : []),
+  ];
+}
+
+export function assess(observed: Observed): Report {
+  const { platform, plan, profiles, measurements } = observed;
+  const small = measurements.filter(({ workload }) => workload === 'small');
+  // A step with errors must show, however slow it was.
+  const peak = highest(small, (step) => (totalsOf(step).errors > 0 ? Infinity : totalsOf(step).objectsPerSecond));
+  const shown = measurements.filter((measurement) => measurement.workload !== 'small' || measurement === peak);
+  const ranking = rankParts(shown);
+  const sweep = small.map(totalsOf).toSorted((left, right) => left.concurrency - right.concurrency);
+  const rowOf = (measurement: Measurement): Row => ({
+    ...totalsOf(measurement),
+    limit: limitOf(measurement, { platform, plan, ranking }),
+    nodes: measurement.nodes.map((node) => ({
+      name: node.profile.name,
+      bytesPerSecond: nodeBytesPerSecond(measurement, node),
+      cpus: node.usage.cpuSeconds / secondsOf(measurement),
+    })),
+  });
+  return {
+    cluster: profiles[0]?.cluster ?? '',
+    startedAt: new Date(observed.startedMs).toISOString(),
+    tls: profiles.every(({ certificateDigest }) => certificateDigest !== undefined),
+    nodes: profiles.map(({ name, version, cpus, cores, ioEngine, nic, drives }) => ({
+      name,
+      version,
+      cpus,
+      cores,
+      ioEngine,
+      drives: drives.length,
+      ...(nic && { nic }),
+    })),
+    iopsAtP99Of1Ms: bestWithinTarget(sweep)?.objectsPerSecond ?? null,
+    rows: shown.map(rowOf),
+    sweep,
+    slowest: { nodes: ranking.nodes, drives: ranking.drives.slice(0, RANKED_PARTS), links: ranking.links.slice(0, RANKED_PARTS) },
+    skipped: observed.skipped,
+    warnings: [...clusterWarnings(observed), ...shown.flatMap(measurementWarnings)],
+  };
+}

@@ -1,0 +1,65 @@
+/** What Linux reports about this node's machine and container. Other systems report less. */
+import { readFileSync } from 'node:fs';
+import os from 'node:os';
+import type { Profile } from '../benchmark/contract.ts';
+
+/** Empty if the file cannot be read. */
+function read(file: string): string {
+  try {
+    return readFileSync(file, 'utf8').trim();
+  } catch {
+    return '';
+  }
+}
+
+/** Containers on one kernel have the same boot ID. */
+export function machineId(): string {
+  return read('/proc/sys/kernel/random/boot_id') || os.hostname();
+}
+
+/** That of this process's cgroup. Without one, the kernel reports 0 or a huge number. */
+export function memoryLimitBytes(): number | undefined {
+  const bytes = process.constrainedMemory() ?? 0;
+  return bytes > 0 && bytes < os.totalmem() ? bytes : undefined;
+}
+
+/** Undefined for loopback and for interfaces that report no speed. */
+export function nicOf(address: string): Profile['nic'] {
+  const [name] = Object.entries(os.networkInterfaces()).find(([, own]) => own?.some((entry) => entry.address === address)) ?? [];
+  const megabits = Number(read(`/sys/class/net/${name}/speed`));
+  // A veth reports 10 Gbit/s, whatever it carries. Only a bond or a VLAN has a real speed without a device.
+  const isReal =
+    read(`/sys/class/net/${name}/device/uevent`) !== '' || /^DEVTYPE=(bond|vlan)$/m.test(read(`/sys/class/net/${name}/uevent`));
+  return name !== undefined && isReal && megabits > 0 ? { name, bytesPerSecond: (megabits * 1e6) / 8 } : undefined;
+}
+
+export type MachineCounters = Readonly<
+  Record<'busyMs' | 'idleMs' | 'periods' | 'throttledPeriods' | 'receivedBytes' | 'sentBytes', number>
+>;
+
+/** In a container, its cgroup may be mounted as the root. */
+function cpuStatistics(): string {
+  const groups = read('/proc/self/cgroup');
+  const [, version1] = /^\d+:(?:[^:]*,)?cpu(?:,[^:]*)?:(.*)$/m.exec(groups) ?? [];
+  const [, version2 = ''] = /^0::(.*)$/m.exec(groups) ?? [];
+  const root = version1 === undefined ? '/sys/fs/cgroup' : '/sys/fs/cgroup/cpu';
+  return read(`${root}${version1 ?? version2}/cpu.stat`) || read(`${root}/cpu.stat`);
+}
+
+export function machineCounters(nic: string | undefined): MachineCounters {
+  const times = os.cpus().map((cpu) => cpu.times);
+  const idleMs = times.reduce((sum, { idle }) => sum + idle, 0);
+  const statistics = cpuStatistics();
+  const statistic = (name: string): number => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(statistics)?.[1] ?? 0);
+  const bytes = (direction: string): number => Number(read(`/sys/class/net/${nic}/statistics/${direction}_bytes`));
+  // Node.js omits the time of software interrupts, which is most of the network's. The fields are in hundredths of a second.
+  const [, softInterrupts = 0] = /^cpu(?: +\d+){6} +(\d+)/.exec(read('/proc/stat')) ?? [];
+  return {
+    busyMs: times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, Number(softInterrupts) * 10),
+    idleMs,
+    periods: statistic('nr_periods'),
+    throttledPeriods: statistic('nr_throttled'),
+    receivedBytes: bytes('rx'),
+    sentBytes: bytes('tx'),
+  };
+}
