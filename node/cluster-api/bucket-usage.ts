@@ -71,7 +71,7 @@ export class BucketUsages {
     if (named === undefined || bucket === undefined) return { buckets, isComplete };
     const inBucket = { ...terms, resource: policies[0] };
     const details = await this.#details(bucket, inBucket, usable.length > 0);
-    return { buckets: [{ ...bucket, ...details, folders: foldersIn(named, inBucket) }], isComplete };
+    return { buckets: [{ ...bucket, ...details, folders: await foldersIn(named, inBucket) }], isComplete };
   }
 
   async #rows(named: string | undefined): Promise<readonly BucketRow[]> {

@@ -168,7 +168,7 @@ export type BucketUsage = {
   /** Only if the request names the bucket: its versioning, and the subresources that are configured, such as `lifecycle` or `policy`. */
   readonly versioning?: 'Off' | 'Enabled' | 'Suspended';
   readonly settings?: readonly string[];
-  /** Likewise: folders that the caller's policies name, and that the caller may list or write to. */
+  /** Likewise: folders that policies grant to the caller by name, and that the caller may list or write to. */
   readonly folders?: readonly string[];
 };
 

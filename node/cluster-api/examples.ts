@@ -8,6 +8,8 @@ import type { PermissionQuery } from './contract.ts';
 const MAX_EXAMPLES = 32;
 /** What a wildcard is replaced with. */
 const SOME_NAME = 'x';
+const TAG = 's3:RequestObjectTag/';
+const TAG_KEYS = 's3:RequestObjectTagKeys';
 const TOKEN = /\$\{([^},]*)(?:,\s*'([^']*)')?[^}]*\}|[*?]|./gs;
 
 type Caller = Pick<AccessTerms, 'principal' | 'contextEntries'>;
@@ -37,7 +39,7 @@ function exampleOf(written: string, { contextEntries }: Caller): Example {
  * Without the statements about other users and roles, and first those whose conditions name the caller. A bucket policy can have a
  * statement for each of more users than there are examples.
  */
-function concerning(statements: string, { principal }: Caller): string {
+export function statementsFor(statements: string, { principal }: Caller): readonly string[] {
   const own = principal.toLowerCase();
   const name = own.split(' ').at(-1);
   const isForOthers = (statement: string): boolean => {
@@ -47,12 +49,12 @@ function concerning(statements: string, { principal }: Caller): string {
   const namesCaller = (statement: string): boolean =>
     escapedLines.values(statement, 'is').some((value) => value.toLowerCase().split('/').at(-1) === name);
   const all = statements.split(/^(?=(?:allow|deny)\n)/m).filter((statement) => !isForOthers(statement));
-  return [...all.filter(namesCaller), ...all.filter((statement) => !namesCaller(statement))].join('');
+  return [...all.filter(namesCaller), ...all.filter((statement) => !namesCaller(statement))];
 }
 
 /** One for each resource of these encoded statements. NotResource counts as `*`, and as its patterns, which a Deny leaves open. */
 export function resourceExamples(statements: string, caller: Caller): readonly Example[] {
-  const own = concerning(statements, caller);
+  const own = statementsFor(statements, caller).join('');
   const excepted = escapedLines.values(own, 'resource-not');
   const others = excepted.length === 0 ? [] : ['*', ...excepted];
   return [...escapedLines.values(own, 'resource'), ...others].map((resource) =>
@@ -62,9 +64,23 @@ export function resourceExamples(statements: string, caller: Caller): readonly E
 
 /** One for each value that these encoded statements compare a condition key with. */
 export function conditionExamples(statements: string, key: string, caller: Caller): readonly Example[] {
-  return [...concerning(statements, caller).matchAll(/^if \S+ (.+)\n((?:is .*\n)+)/gm)]
+  return [
+    ...statementsFor(statements, caller)
+      .join('')
+      .matchAll(/^if \S+ (.+)\n((?:is .*\n)+)/gm),
+  ]
     .flatMap(([, name = '', lines = '']) => (name.toLowerCase() === key.toLowerCase() ? escapedLines.values(lines, 'is') : []))
     .map((value) => exampleOf(value, caller));
+}
+
+/** For each statement with conditions on a request's tags, the condition keys of tags that it names. */
+function tagExamples(statements: string, caller: Caller): readonly Readonly<Record<string, string>>[] {
+  return statementsFor(statements, caller).flatMap((statement) => {
+    const named = [...statement.matchAll(/^if \S+ s3:RequestObjectTag\/(.+)$/gim)].map(([, key = '']) => key);
+    const keys = [...conditionExamples(statement, TAG_KEYS, caller).map(({ text }) => text), ...named];
+    const tags = some(keys).map((key) => [TAG + key, conditionExamples(statement, TAG + key, caller)[0]?.text ?? SOME_NAME] as const);
+    return keys[0] === undefined ? [] : [{ ...Object.fromEntries(tags), [TAG_KEYS]: keys[0] }];
+  });
 }
 
 /** The requests to try for a question with `hasWildcards`. */
@@ -81,5 +97,7 @@ export function instancesOf(query: PermissionQuery, statements: string, caller: 
         context: { ...context, [key]: value },
       })),
     );
-  return [...ofResource, ...ofContext].slice(0, MAX_EXAMPLES);
+  const ofTags =
+    `${TAG}*` in context ? tagExamples(statements, caller).map((tags) => ({ action, resource, context: { ...context, ...tags } })) : [];
+  return [...ofResource, ...ofContext, ...ofTags].slice(0, MAX_EXAMPLES);
 }

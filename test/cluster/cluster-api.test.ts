@@ -303,6 +303,26 @@ test('a user finds their folder in a bucket policy for many, behind NotResource,
   }
 });
 
+test("folders come from groups, roles and session policies, and no statement reveals another's", async () => {
+  const listing = (prefix: string) => allow('s3:ListBucket', s3Arn('secret'), { Condition: { StringLike: { 's3:prefix': prefix } } });
+  const member = await createUser('member');
+  await succeeded(iam(root, 'CreateGroup', { GroupName: 'lab' }));
+  await succeeded(iam(root, 'PutGroupPolicy', { GroupName: 'lab', PolicyName: 'lab', PolicyDocument: policyOf(listing('lab/*')) }));
+  await succeeded(iam(root, 'AddUserToGroup', { GroupName: 'lab', UserName: 'member' }));
+  const session = keysOf(await succeeded(sts(member, 'GetSessionToken')));
+  const narrowed = keysOf(await succeeded(sts(alice, 'AssumeRole', { ...assume, Policy: policyOf(listing('job/*')) })));
+  // This user may write to every folder below.
+  const hidden = { ...allow('s3:GetObject', s3Arn('secret/audit/*')), Effect: 'Deny' };
+  const uploader = await createUser('uploader', allow('s3:PutObject', s3Arn('secret/*')), hidden);
+  const statements = [
+    { ...hidden, Resource: s3Arn('secret/merger/*'), Principal: '*' },
+    allow('s3:PutObject', s3Arn('secret/layoffs/*'), onlyFor('boss')),
+  ];
+  await succeeded(send(root, 'PUT /secret?policy', bodyOf(...statements)));
+  const seen = await Promise.all([member, session, narrowed, uploader].map(async (keys) => (await named(keys, 'secret'))?.folders));
+  assert.deepEqual(seen, [['lab/'], ['lab/'], ['job/'], []]);
+});
+
 test('a question with wildcards is allowed if a request for some name is', async () => {
   const keys = await createUser(
     'delegate',
