@@ -30,6 +30,26 @@ const latinFonts = {
 
 const pathOf = (file) => `/assets/${basename(file.path)}`;
 
+/** PDF.js, and what it loads on demand: decoders for scans, the encodings of CJK fonts, and the two fonts that systems lack. */
+function pdfLibrary() {
+  const place = join(root, 'node_modules/pdfjs-dist');
+  const { version } = JSON.parse(readFileSync(join(place, 'package.json'), 'utf8'));
+  const filesOf = (pattern) =>
+    ['wasm', 'cmaps', 'standard_fonts']
+      .flatMap((part) => readdirSync(join(place, part)).map((name) => `${part}/${name}`))
+      .filter((path) => pattern.test(path));
+  const sources = [
+    ...['pdf', 'pdf.worker'].map((name) => [`${name}.js`, `legacy/build/${name}.min.mjs`]),
+    ...filesOf(/_nowasm_fallback\.js$|\.bcmap$|Foxit(Symbol|Dingbats)/).map((path) => [path, path]),
+  ];
+  return {
+    files: sources.map(([path, source]) => [`/assets/pdfjs-${version}/${path}`, readFileSync(join(place, source))]),
+    notices: filesOf(/LICENSE(.*(JBIG2|OPENJPEG|FOXIT))?$/).map(
+      (path) => `pdfjs-dist ${version}, ${path}\n\n${readFileSync(join(place, path), 'utf8').trim()}`,
+    ),
+  };
+}
+
 function hashOf(sources) {
   const hash = createHash('sha256');
   for (const source of sources) hash.update(`\0${source}\0`).update(existsSync(join(root, source)) ? readFileSync(join(root, source)) : '');
@@ -46,7 +66,7 @@ function isCurrent() {
 }
 
 /** The license of every package that has code in the bundle. */
-function licenseNotices(inputs) {
+function licenseNotices(inputs, others) {
   const packages = new Set(inputs.flatMap((input) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(input)?.[0] ?? []));
   const notices = [...packages]
     .toSorted((one, other) => one.localeCompare(other, 'en'))
@@ -55,7 +75,7 @@ function licenseNotices(inputs) {
       const files = readdirSync(join(root, place)).filter((file) => /^(licen[sc]e|notice)/i.test(file));
       return [`${name} ${version} (${license})`, ...files.map((file) => readFileSync(join(root, place, file), 'utf8').trim())].join('\n\n');
     });
-  return ['The OpenLake console contains the following software.', ...notices].join(`\n\n${'-'.repeat(80)}\n\n`);
+  return ['The OpenLake console contains the following software.', ...notices, ...others].join(`\n\n${'-'.repeat(80)}\n\n`);
 }
 
 async function buildBundle() {
@@ -82,7 +102,12 @@ async function buildBundle() {
   const inputs = Object.keys(metafile.inputs).filter((input) => existsSync(join(root, input)));
   const sources = [...SETTINGS, ...inputs.filter((input) => !input.includes('node_modules/'))];
   const [script, style, icon] = ['.js', '.css', '.svg'].map((type) => pathOf(outputFiles.find(({ path }) => extname(path) === type)));
-  const contents = [...outputFiles.map((file) => [pathOf(file), file.contents]), ['/licenses.txt', licenseNotices(inputs)]];
+  const pdf = pdfLibrary();
+  const contents = [
+    ...outputFiles.map((file) => [pathOf(file), file.contents]),
+    ...pdf.files,
+    ['/licenses.txt', licenseNotices(inputs, pdf.notices)],
+  ];
   const gzipped = Object.fromEntries(contents.map(([path, content]) => [path, gzipSync(content, { level: 9 }).toString('base64')]));
   mkdirSync(dirname(output), { recursive: true });
   const draft = `${output}.${process.pid}`;

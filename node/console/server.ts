@@ -123,7 +123,9 @@ async function sendFile(bundle: Bundle, request: FastifyRequest, reply: FastifyR
   const content = own ?? bundle.gzipped.get(counterpartOf(path, bundle) ?? '');
   if (content === undefined) throw new Refusal(404, 'This release of the console has no such file. Reload the page.');
   reply.type(CONTENT_TYPES[extname(path)] ?? 'application/octet-stream').header('vary', 'accept-encoding');
-  // Their names contain a hash of their content.
+  // A worker has the policy of its script. That of PDF.js may import its image decoders, and connect nowhere.
+  if (path.endsWith('.worker.js')) reply.header('content-security-policy', `${HEADERS['content-security-policy']}; script-src 'self'`);
+  // Their names contain a hash of their content, or their library's version.
   if (own !== undefined && path.startsWith('/assets/')) reply.header('cache-control', 'public, max-age=31536000, immutable');
   if (!/\bgzip\b(?!;\s*q=0(\.0*)?\s*(,|$))/.test(request.headers['accept-encoding'] ?? '')) return await promisify(gunzip)(content);
   reply.header('content-encoding', 'gzip');

@@ -57,7 +57,7 @@ export function contentSecurityPolicy(page: URL, { s3Url, s3Port, fallbackUrls }
   const own = isLoopback(page.hostname) ? `http://${page.hostname}:*` : `${page.protocol}//${page.hostname}:${s3Port}`;
   const origins = [s3Url ?? own, ...fallbackUrls];
   // The policy's grammar has no IPv6 literals, so only the port can be restricted for them.
-  const sources = new Set(origins.map((origin) => origin.replace(/\[.*\]/, '*')));
+  const sources = [...new Set(origins.map((origin) => origin.replace(/\[.*\]/, '*')))].join(' ');
   return [
     "default-src 'none'",
     "script-src 'self'",
@@ -65,7 +65,8 @@ export function contentSecurityPolicy(page: URL, { s3Url, s3Port, fallbackUrls }
     `script-src-elem 'self' ${INLINE_SCRIPT_SOURCE}`,
     "font-src 'self'",
     "img-src 'self' data: blob:",
-    `connect-src 'self' ${[...sources].join(' ')}`,
+    `media-src ${sources}`,
+    `connect-src 'self' ${sources}`,
     "base-uri 'none'",
     "form-action 'none'",
     "frame-ancestors 'none'",

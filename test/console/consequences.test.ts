@@ -5,9 +5,11 @@ import { CreateGroupCommand, CreatePolicyCommand, ListAccessKeysCommand, UpdateA
 import {
   CreateBucketCommand,
   DeleteObjectsCommand,
+  GetObjectTaggingCommand,
   ListObjectsV2Command,
   PutBucketVersioningCommand,
   PutObjectCommand,
+  PutObjectTaggingCommand,
 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { eventually } from '../support/wait.ts';
@@ -34,6 +36,22 @@ async function remove(Bucket: string, keys: readonly string[]): Promise<void> {
 
 async function keysOf(Bucket: string): Promise<(string | undefined)[]> {
   return ((await rig().s3.send(new ListObjectsV2Command({ Bucket }))).Contents ?? []).map(({ Key }) => Key);
+}
+
+async function tagsOf(Bucket: string, Key: string, VersionId?: string): Promise<string[]> {
+  const { TagSet = [] } = await rig().s3.send(new GetObjectTaggingCommand({ Bucket, Key, VersionId }));
+  return TagSet.map((tag) => `${tag.Key}=${tag.Value}`).toSorted();
+}
+
+async function addTag(page: Page, key: string, value: string): Promise<void> {
+  await button(page, 'Add tag').click();
+  await page.getByRole('textbox', { name: 'Key' }).last().fill(key);
+  await page.getByRole('textbox', { name: 'Value' }).last().fill(value);
+}
+
+async function saveTags(page: Page): Promise<void> {
+  await button(page, 'Save').click();
+  await button(page, 'Save').waitFor({ state: 'detached' });
 }
 
 test('a deleted folder looks deleted, and is restored as a whole', needsChromium, async () => {
@@ -86,6 +104,8 @@ test('each row offers what its key allows, and no dialog promises a restore that
   await page.getByLabel('Select own.csv').check();
   assert.equal(await page.getByLabel('Select mine/').count(), 1);
   assert.equal((await page.getByLabel('Select other.txt').count()) + (await button(page, 'New folder').count()), 0);
+  assert.equal(await page.getByRole('button', { name: 'Download' }).count(), 0);
+  await page.getByRole('navigation', { name: 'Your folders' }).getByRole('link', { name: 'mine/' }).waitFor();
   await button(page, 'Delete selected').click();
   await page.getByText('You may not restore it').waitFor();
 });
@@ -178,6 +198,11 @@ test('an object that the console cannot read is not offered for download', needs
       .count(),
     0,
   );
+  // Tags need no key.
+  await page.getByRole('tab', { name: 'Tags' }).click();
+  await addTag(page, 'kind', 'sealed');
+  await saveTags(page);
+  assert.deepEqual(await tagsOf('opaque', 'a'), ['kind=sealed']);
 });
 
 test('a delegate is offered only the groups and policies that they may grant', needsChromium, async () => {
@@ -214,4 +239,67 @@ test('setting an expiry does not reactivate a key that was revoked meanwhile', n
   await button(tab.page, 'Save').click();
   await tab.page.getByRole('dialog').waitFor({ state: 'detached' });
   assert.equal((await iam.send(new ListAccessKeysCommand({ UserName }))).AccessKeyMetadata?.[0]?.Status, 'Inactive');
+});
+
+test('tags are checked as they are typed, and saved to the version that they were meant for', needsChromium, async () => {
+  const [{ s3 }, Bucket, Key] = [rig(), 'tagged', 'a'];
+  await fillVersioned(Bucket, []);
+  const Tagging = Array.from({ length: 9 }, (_, index) => `k${index}=v`).join('&');
+  const { VersionId: old } = await s3.send(new PutObjectCommand({ Bucket, Key, Body: 'old', Tagging }));
+  await using tab = await rig().signIn(`/buckets/${Bucket}?key=a`);
+  const { page } = tab;
+  await page.getByRole('tab', { name: 'Tags' }).click();
+  await addTag(page, 'k1', 'a&b');
+  for (const text of ['Another tag has this key', 'It has the character "&"', 'At most 10 tags']) await page.getByText(text).waitFor();
+  assert.ok((await button(page, 'Save').isDisabled()) && (await button(page, 'Add tag').isDisabled()));
+  await assertAccessible(page);
+  await button(page, 'Remove tag 10').click();
+  await addTag(page, 'é 😀', 'a+b=c');
+  // The new version has the same tags.
+  await s3.send(new PutObjectCommand({ Bucket, Key, Body: 'new', Tagging }));
+  await button(page, 'Save').click();
+  await page.getByText('or replaced the object').waitFor();
+
+  await page.getByRole('tab', { name: 'Versions' }).click();
+  await button(page, `Tags of version ${old}`).click();
+  await addTag(page, 'é 😀', 'a+b=c');
+  await saveTags(page);
+  assert.deepEqual([(await tagsOf(Bucket, Key, old)).at(-1), (await tagsOf(Bucket, Key)).length], ['é 😀=a+b=c', 9]);
+});
+
+test('tags need only their own permissions, also with conditions', needsChromium, async () => {
+  const Bucket = 'labels';
+  await fillVersioned(Bucket, ['open', 'fixed', 'blind']);
+  await rig().s3.send(new PutObjectTaggingCommand({ Bucket, Key: 'fixed', Tagging: { TagSet: [{ Key: 'split', Value: 'test' }] } }));
+  const arns = (...keys: string[]): string[] => keys.map((key) => `arn:aws:s3:::${Bucket}/${key}`);
+  const keys = await rig().createUser('labeler', [
+    { Action: 's3:GetObjectTagging', Resource: arns('open', 'fixed') },
+    {
+      Action: 's3:PutObjectTagging',
+      Resource: arns('open', 'blind'),
+      Condition: { StringEquals: { 's3:RequestObjectTag/split': 'train' } },
+    },
+    { Action: 's3:DeleteObjectTagging', Resource: arns('open') },
+  ]);
+  await using tab = await rig().signIn('/buckets', keys);
+  const { page } = tab;
+  const openTags = async (key: string): Promise<void> => {
+    await page.goto(`${rig().url}/buckets/${Bucket}?key=${key}`);
+    await page.getByRole('tab', { name: 'Tags' }).click();
+  };
+  await openTags('open');
+  await addTag(page, 'split', 'other');
+  tab.expectErrors(/status of 403/);
+  await button(page, 'Save').click();
+  await page.getByText('not authorized to perform: s3:PutObjectTagging').waitFor();
+  await page.getByRole('textbox', { name: 'Value' }).fill('train');
+  await saveTags(page);
+  assert.deepEqual(await tagsOf(Bucket, 'open'), ['split=train']);
+  await button(page, 'Remove tag 1').click();
+  await saveTags(page);
+  assert.deepEqual(await tagsOf(Bucket, 'open'), []);
+  await openTags('fixed');
+  assert.equal(await page.getByRole('textbox', { name: 'Value' }).isEditable(), false);
+  await openTags('blind');
+  await page.getByText('tags that you cannot see').waitFor();
 });

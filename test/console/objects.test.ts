@@ -18,7 +18,9 @@ import {
 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
 import { eventually } from '../support/wait.ts';
+import { testArchives } from './archives.ts';
 import { assertAccessible, button, needsChromium, sharedConsole } from './browser.ts';
+import { testPreviews } from './previews.ts';
 import { png } from './sample-data.ts';
 
 const rig = sharedConsole();
@@ -195,10 +197,10 @@ test('a user who may only read one prefix goes to it, and is offered no changes'
   await page.getByText('aws s3 ls s3://teams/red/').waitFor();
   assert.doesNotMatch(await page.getByRole('tabpanel').innerText(), /hello/);
   await page.getByRole('tab', { name: 'Objects' }).click();
+  await page.getByLabel('Select all').check();
   const drawer = await openObject(page, 'plan.txt');
   await drawer.getByText('the plan').waitFor();
   assert.equal(await page.getByRole('button', { name: /Upload|New folder|Delete/, includeHidden: true }).count(), 0);
-  assert.equal(await page.getByRole('checkbox', { includeHidden: true }).count(), 0);
 });
 
 test('markup in names, contents, metadata and tags stays text', needsChromium, async () => {
@@ -223,7 +225,9 @@ test('markup in names, contents, metadata and tags stays text', needsChromium, a
   const drawer = await openObject(page, markup);
   await drawer.getByText(html, { exact: true }).waitFor();
   await drawer.getByRole('tab', { name: 'Details' }).click();
-  for (const text of [`<b>${markup}`, 'javascript:alert']) await drawer.getByText(text, { exact: true }).waitFor();
+  await drawer.getByText(`<b>${markup}`, { exact: true }).waitFor();
+  await drawer.getByRole('tab', { name: 'Tags' }).click();
+  assert.equal(await drawer.getByLabel('Value').inputValue(), 'javascript:alert');
   assert.equal(await page.locator('img').count(), 0);
   await close(drawer);
   const image = await openObject(page, 'image.svg');
@@ -386,3 +390,6 @@ test('neither a new folder nor an outdated Undelete destroys an object', needsCh
   await page.getByText('This folder already exists').waitFor();
   assert.equal(String(await contentsOf(Bucket, 'data/')), 'contents');
 });
+
+testPreviews(rig);
+testArchives(rig);

@@ -1,9 +1,12 @@
 /** The pure parts of the console's object browser: keys, parts, JSON and safetensors. */
 import assert from 'node:assert/strict';
+import { posix, win32 } from 'node:path';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { archivePaths } from '../../../node/console/app/objects/archive-paths.ts';
 import { attachmentOf, decodeKey, fileNameOf, fitsInXml, foldersOf, keyProblem } from '../../../node/console/app/objects/keys.ts';
 import type { Entry } from '../../../node/console/app/objects/listing.ts';
+import { sortEntries } from '../../../node/console/app/objects/order.ts';
 import { mapConcurrently, partsOf } from '../../../node/console/app/objects/parts.ts';
 import { prettyJson } from '../../../node/console/app/objects/pretty-json.ts';
 import { hidingMarkers } from '../../../node/console/app/objects/removal.ts';
@@ -92,4 +95,34 @@ test('a safetensors header is read, and a malformed or huge one is refused', asy
   await assert.rejects(read('{"w":null}', 0), /needs a dtype/);
   await assert.rejects(read('[]', 0), /not a JSON object/);
   await assert.rejects(read('{', 0), /not JSON/);
+});
+
+test('any keys get distinct paths inside the folder of their archive, on Linux and Windows', () => {
+  const piece = fc.constantFrom('/', '/', '..', '.', ' ', '\\', 'C:', 'a', 'A', '_', ' (2)', '\0', 'é'.repeat(130));
+  fc.assert(
+    fc.property(fc.uniqueArray(fc.string({ unit: piece, maxLength: 5 }), { maxLength: 30, size: 'max' }), (names) => {
+      const paths = archivePaths(names.map((name) => ({ name, isFolder: false })));
+      for (const path of paths) {
+        assert.ok(posix.resolve('/out', path) === `/out/${path}` && win32.resolve('D:\\out', path).startsWith('D:\\out\\'), path);
+        assert.ok(
+          path.split('/').every((name) => Buffer.byteLength(name) <= 255),
+          path,
+        );
+        assert.equal(paths.filter((other) => `${other}/`.toLowerCase().startsWith(`${path}/`.toLowerCase())).length, 1, path);
+      }
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test('what has no size comes last in both directions, and equal sizes stay in the order of their names', () => {
+  const entries = Object.entries({ d: 9, 'a/': undefined, c: 10, b: 9, e: 0 }).map(
+    ([key, sizeBytes]): Entry => ({ kind: sizeBytes === undefined ? 'folder' : 'object', key, sizeBytes, isLatest: true }),
+  );
+  const sorted = (['size', '-size', '-name'] as const).map((order) =>
+    sortEntries(entries, order)
+      .map(({ key }) => key)
+      .join(' '),
+  );
+  assert.deepEqual(sorted, ['e b d c a/', 'c b d e a/', 'a/ e d c b']);
 });

@@ -1,9 +1,9 @@
 /** All buckets that the user can see. Filter and order apply to all of them, and the table shows one page. */
 
-import { Anchor, Button, Group, Pagination, Stack, Table, Text, TextInput, UnstyledButton } from '@mantine/core';
+import { Anchor, Button, Group, Pagination, Stack, Table, Text, TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
-import { ArrowDown, ArrowUp, Database, Search } from 'lucide-react';
+import { Database, Search } from 'lucide-react';
 import { type JSX, useMemo, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
@@ -11,6 +11,7 @@ import { useConsole } from '../session/context.ts';
 import { openDialog } from '../ui/dialogs.tsx';
 import { countOf, formatBytes, formatCount, formatTime } from '../ui/format.ts';
 import { Page, Section } from '../ui/page.tsx';
+import { SortHeading } from '../ui/sort-heading.tsx';
 import { EmptyState, ErrorAlert, Loading } from '../ui/states.tsx';
 import { readLocation } from '../ui/typed-paths.ts';
 import { UserText } from '../ui/user-text.tsx';
@@ -144,13 +145,12 @@ function BucketTable({ buckets }: { readonly buckets: readonly BucketUsage[] }):
 function Heading(props: { readonly column: Column; readonly order: Order; readonly onOrder: (order: Order) => void }): JSX.Element {
   const { column, order, onOrder } = props;
   const isActive = order.column === column;
-  const [direction, Arrow] = order.isDescending ? (['descending', ArrowDown] as const) : (['ascending', ArrowUp] as const);
+  const direction = order.isDescending ? 'descending' : 'ascending';
+  const sort = (): void => onOrder({ column, isDescending: isActive ? !order.isDescending : column !== NAME });
   return (
-    <Table.Th {...column.cell} aria-sort={isActive ? direction : undefined}>
-      <UnstyledButton fz="xs" fw={500} onClick={() => onOrder({ column, isDescending: isActive ? !order.isDescending : column !== NAME })}>
-        {column.label} {isActive && <Arrow size={11} aria-hidden />}
-      </UnstyledButton>
-    </Table.Th>
+    <SortHeading {...column.cell} direction={isActive ? direction : 'none'} onSort={sort}>
+      {column.label}
+    </SortHeading>
   );
 }
 

@@ -9,7 +9,7 @@ import { contentsOf, deleteObjects, deleteVersions, hidingMarkers, type Pages, u
 const MAX_COUNTED = 10_000;
 
 /** `mayRestore`: the user may list versions and delete their markers. */
-type Scope = { readonly bucket: string; readonly traits: Traits; readonly hasVersions: boolean; readonly mayRestore: boolean };
+export type Scope = { readonly bucket: string; readonly traits: Traits; readonly hasVersions: boolean; readonly mayRestore: boolean };
 type Action = UseMutationResult<void, Error, readonly Entry[]>;
 
 function consequenceOf({ traits: { versioning, isCache, hasObjectLock }, hasVersions, mayRestore }: Scope): string {

@@ -1,7 +1,7 @@
 /** Moving between folders, searching in one, and creating one. */
 
 import { PutObjectCommand } from '@aws-sdk/client-s3';
-import { Button, Group, Stack, TextInput } from '@mantine/core';
+import { Button, type ButtonProps, Group, Stack, TextInput } from '@mantine/core';
 import { useDebouncedCallback } from '@mantine/hooks';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { FolderPlus, Search } from 'lucide-react';
@@ -66,6 +66,22 @@ export function SearchField({ place }: { readonly place: Place }): JSX.Element {
   );
 }
 
+export function OwnFolders({
+  place,
+  folders,
+  ...look
+}: { readonly place: Place; readonly folders: readonly string[] } & ButtonProps): JSX.Element {
+  return (
+    <Group component="nav" aria-label="Your folders" justify="inherit" gap="xs">
+      {folders.map((own) => (
+        <Button key={own} {...look} component={Link} to={linkToFolder({ ...place, hasVersions: false }, own)} maw="80vw">
+          <UserText isTruncated>{own}</UserText>
+        </Button>
+      ))}
+    </Group>
+  );
+}
+
 /** For a user whose policy allows listing only some prefixes. */
 export function GoToFolder({ bucket, place, folders }: Props & { readonly folders: readonly string[] }): JSX.Element {
   const navigate = useNavigate();
@@ -79,12 +95,8 @@ export function GoToFolder({ bucket, place, folders }: Props & { readonly folder
       }}
     >
       {folders.length > 0 && (
-        <Group component="nav" aria-label="Your folders" justify="center" gap="xs" mb="sm">
-          {folders.map((own) => (
-            <Button key={own} component={Link} to={linkToFolder({ ...place, hasVersions: false }, own)} maw="80vw">
-              <UserText isTruncated>{own}</UserText>
-            </Button>
-          ))}
+        <Group justify="center" mb="sm">
+          <OwnFolders place={place} folders={folders} />
         </Group>
       )}
       <Group gap="xs" wrap="nowrap" justify="center" align="flex-start">

@@ -1,7 +1,7 @@
-/** The objects of a bucket, by folder. It lists one page at a time, so the size of the bucket does not matter. */
+/** The objects of a bucket, by folder. Unless it sorts, it lists one page at a time, so the size of the bucket does not matter. */
 import { ActionIcon, Anchor, Button, Group, Stack, Switch, Text, Tooltip } from '@mantine/core';
-import { useInfiniteQuery, useQueryClient } from '@tanstack/react-query';
-import { FolderOpen, Lock, RefreshCw, SearchX, Trash2, Undo2 } from 'lucide-react';
+import { useQueryClient } from '@tanstack/react-query';
+import { ArrowDownUp, FolderOpen, Lock, RefreshCw, SearchX } from 'lucide-react';
 import { type JSX, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
 import { useConsole } from '../session/context.ts';
@@ -9,19 +9,18 @@ import { bucketArn, objectArn, usePermissions } from '../session/permissions.ts'
 import { countOf, formatCount } from '../ui/format.ts';
 import { Section } from '../ui/page.tsx';
 import { EmptyState, ErrorAlert, explainPath, Loading } from '../ui/states.tsx';
-import { useDeletion, useRestoration } from './deletion.tsx';
-import { FolderPath, GoToFolder, NewFolderButton, SearchField } from './folder-controls.tsx';
-import { listRows } from './folder-rows.ts';
-import { FIRST_PAGE, refreshListings, type Traits } from './listing.ts';
+import { FolderPath, GoToFolder, NewFolderButton, OwnFolders, SearchField } from './folder-controls.tsx';
+import { MAX_SORTED, PAGE_SIZE, useFolderRows } from './folder-rows.ts';
+import { refreshListings, type Traits } from './listing.ts';
 import { ObjectDrawer } from './object-drawer.tsx';
 import { ObjectTable } from './object-table.tsx';
+import { LISTED_ORDER } from './order.ts';
 import { linkTo, type Place, usePlace } from './place.ts';
+import { SelectionBar } from './selection-bar.tsx';
 import { DropZone, UploadButtons, useUploader } from './upload-controls.tsx';
 import './objects.css';
 
-const PAGE_SIZE = 100;
-
-/** `folders`: those that the user's policies name. */
+/** `folders`: those that policies grant to the user by name. */
 type Props = { readonly bucket: string; readonly traits: Traits; readonly folders: readonly string[] };
 
 export function ObjectBrowser({ bucket, traits, folders }: Props): JSX.Element {
@@ -70,7 +69,7 @@ export function ObjectBrowser({ bucket, traits, folders }: Props): JSX.Element {
             </Group>
           </Stack>
           <Folder
-            key={bucket + linkTo({ ...place, key: '' }).search}
+            key={bucket + linkTo({ ...place, key: '', order: LISTED_ORDER }).search}
             bucket={bucket}
             traits={traits}
             folders={folders}
@@ -97,20 +96,11 @@ function Folder({ bucket, traits, folders, place, mayPut, mayRestore }: FolderPr
     list: { action, resource: bucketArn(bucket), context },
     listObjects: { action: 's3:ListBucket', resource: bucketArn(bucket), context },
   });
-  const reader = { api, mayListObjects: may.listObjects };
-  const pages = useInfiniteQuery({
-    queryKey: ['objects', listing],
-    enabled: may.list,
-    gcTime: 0,
-    initialPageParam: FIRST_PAGE,
-    queryFn: ({ pageParam }) => listRows(reader, listing, pageParam),
-    getNextPageParam: ({ next }) => next,
-  });
+  const reader = { api, openFolder: place.prefix, mayList: may.list, mayListObjects: may.listObjects };
+  const { rows, error, listedCount, totalCount, isTooLarge, loadMore, isLoadingMore } = useFolderRows(reader, listing, place.order);
   const [selectedKeys, select] = useState<ReadonlySet<string>>(new Set());
-  const deletion = useDeletion({ bucket, traits, hasVersions, mayRestore }, () => select(new Set()));
-  const restoration = useRestoration({ bucket, traits }, () => select(new Set()));
+  const others = folders.filter((folder) => folder !== place.prefix);
   if (!may.isPending && !may.list) {
-    const others = folders.filter((folder) => folder !== place.prefix);
     const choices = <GoToFolder bucket={bucket} place={place} folders={others} />;
     return (
       <EmptyState icon={others.length > 0 ? FolderOpen : Lock} title="You may not list this folder" action={choices}>
@@ -124,61 +114,70 @@ function Folder({ bucket, traits, folders, place, mayPut, mayRestore }: FolderPr
       </EmptyState>
     );
   }
-  if (pages.isPending) return <Loading />;
-  const listed = (pages.data?.pages ?? []).flatMap((page) => page.rows);
-  // The object that marks a folder is shown only if it has contents.
-  const entries = listed.filter(({ key, sizeBytes = 0 }) => key !== place.prefix || !key.endsWith('/') || sizeBytes > 0);
-  const selected = entries.filter(({ key, mayDelete }) => mayDelete && selectedKeys.has(key));
-  if (entries.length === 0 && pages.isSuccess && !pages.hasNextPage) return <EmptyFolder place={place} mayPut={mayPut} />;
+  if (may.isPending) return <Loading />;
+  const isEmpty = rows?.length === 0 && error === null && loadMore === undefined;
+  const shown = rows ?? [];
   return (
     <>
-      {pages.isError && (
-        <Stack px="md" pb="sm">
-          <ErrorAlert error={pages.error} title="The objects could not be listed" />
-        </Stack>
-      )}
-      {entries.length > 0 && <ObjectTable entries={entries} place={place} selected={selectedKeys} select={select} />}
-      <Group justify="space-between" gap="xs" className="object-footer">
-        <Text size="sm" c="dimmed">
-          {pages.hasNextPage && 'First '}
-          {countOf(entries.length, 'item')}
-        </Text>
-        {pages.hasNextPage && (
-          <Button variant="default" size="xs" loading={pages.isFetchingNextPage} onClick={() => void pages.fetchNextPage()}>
-            Load more
-          </Button>
-        )}
-      </Group>
-      {selected.length > 0 && (
-        <Group gap="xs" justify="center" w="max-content" maw="94vw" className="selection-bar">
-          <Text size="sm" fw={500} px={6}>
-            {formatCount(selected.length)} selected
+      {place.prefix === '' && others.length > 0 && (
+        <Group gap="xs" px="md" pb="sm">
+          <Text size="sm" c="dimmed">
+            Your folders
           </Text>
-          <Button variant="default" size="xs" onClick={() => select(new Set())}>
-            Clear
-          </Button>
-          {hasVersions && selected.some(({ kind }) => kind !== 'object') && (
-            <Button
-              size="xs"
-              leftSection={<Undo2 size={14} aria-hidden />}
-              loading={restoration.isPending}
-              onClick={() => restoration.mutate(selected)}
-            >
-              Restore
-            </Button>
-          )}
-          <Button
-            color="red.9"
-            size="xs"
-            leftSection={<Trash2 size={14} aria-hidden />}
-            loading={deletion.isPending}
-            onClick={() => deletion.mutate(selected)}
-          >
-            {hasVersions ? 'Delete all versions' : 'Delete selected'}
-          </Button>
+          <OwnFolders place={place} folders={others} variant="default" size="compact-sm" />
         </Group>
       )}
+      {error !== null && (
+        <Stack px="md" pb="sm">
+          <ErrorAlert error={error} title="The objects could not be listed" />
+        </Stack>
+      )}
+      {isEmpty ? (
+        <EmptyFolder place={place} mayPut={mayPut} />
+      ) : (
+        <ObjectTable entries={shown} place={place} selected={selectedKeys} select={select} />
+      )}
+      {isTooLarge && <TooLargeToSort place={place} />}
+      {rows === undefined && error === null && !isTooLarge && <Loading />}
+      {(listedCount !== undefined || (rows !== undefined && !isEmpty)) && (
+        <Group justify="space-between" gap="xs" className="object-footer">
+          <Text size="sm" c="dimmed">
+            {listedCount === undefined
+              ? countText(shown.length, totalCount, loadMore !== undefined)
+              : `Listing the whole folder to sort it: ${countOf(listedCount, 'item')} so far`}
+          </Text>
+          {loadMore !== undefined && (
+            <Button variant="default" size="xs" loading={isLoadingMore} onClick={loadMore}>
+              Load more
+            </Button>
+          )}
+        </Group>
+      )}
+      <SelectionBar
+        scope={{ bucket, traits, hasVersions, mayRestore }}
+        prefix={place.prefix}
+        selected={shown.filter(({ key }) => selectedKeys.has(key))}
+        clear={() => select(new Set())}
+      />
     </>
+  );
+}
+
+function countText(count: number, totalCount: number | undefined, hasMore: boolean): string {
+  if (!hasMore) return countOf(count, 'item');
+  return totalCount === undefined ? `First ${countOf(count, 'item')}` : `First ${formatCount(count)} of ${countOf(totalCount, 'item')}`;
+}
+
+function TooLargeToSort({ place }: { readonly place: Place }): JSX.Element {
+  const byName = (
+    <Button variant="default" component={Link} to={linkTo({ ...place, order: LISTED_ORDER })} replace>
+      List by name
+    </Button>
+  );
+  return (
+    <EmptyState icon={ArrowDownUp} title="This folder is too large to sort" action={byName}>
+      It has more than {countOf(MAX_SORTED, place.hasVersions ? 'version' : 'item')}. Search by prefix to sort a part of it.
+    </EmptyState>
   );
 }
 

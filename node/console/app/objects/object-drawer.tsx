@@ -1,5 +1,5 @@
-/** One object: its preview, details and versions, and what the user may do with it. */
-import { GetObjectTaggingCommand, HeadObjectCommand, type HeadObjectCommandOutput } from '@aws-sdk/client-s3';
+/** One object: its preview, details, tags and versions, and what the user may do with it. */
+import { HeadObjectCommand, type HeadObjectCommandOutput } from '@aws-sdk/client-s3';
 import { Button, Drawer, Group, Stack, Tabs, Text } from '@mantine/core';
 import { useModals } from '@mantine/modals';
 import { useQuery } from '@tanstack/react-query';
@@ -19,6 +19,7 @@ import type { Traits } from './listing.ts';
 import { linkTo, type Place } from './place.ts';
 import { Preview } from './preview.tsx';
 import { openShareDialog } from './share.tsx';
+import { ObjectTags } from './tags.tsx';
 import { download, type ObjectName } from './transfers.ts';
 import { useVersions, Versions } from './versions.tsx';
 
@@ -59,7 +60,7 @@ function ObjectPanel({ name, traits, close }: PanelProps): JSX.Element {
   const resource = objectArn(bucket, key);
   const may = usePermissions({
     get: { action: 's3:GetObject', resource },
-    getTags: { action: 's3:GetObjectTagging', resource },
+    getVersionTags: { action: 's3:GetObjectVersionTagging', resource },
     getVersion: { action: 's3:GetObjectVersion', resource },
     put: { action: 's3:PutObject', resource },
     delete: { action: 's3:DeleteObject', resource },
@@ -84,9 +85,9 @@ function ObjectPanel({ name, traits, close }: PanelProps): JSX.Element {
   // A link would fail in the same way.
   const mayDownload = may.get && ![400, 403].includes(statusOf(head.error) ?? 0);
   if (isPending) return <Loading />;
+  const deleted = <EmptyState icon={FileX} title={latest === undefined ? 'This object does not exist' : 'This object is deleted'} />;
   const whenRead = (content: (object: HeadObjectCommandOutput) => JSX.Element): JSX.Element => {
-    if (isDeleted)
-      return <EmptyState icon={FileX} title={latest === undefined ? 'This object does not exist' : 'This object is deleted'} />;
+    if (isDeleted) return deleted;
     if (!may.get) return <EmptyState icon={Lock} title="You may not read this object" />;
     if (head.isError) return <ErrorAlert error={describeFailedHead(head.error, isCache)} />;
     return head.data === undefined ? <Loading /> : content(head.data);
@@ -129,6 +130,7 @@ function ObjectPanel({ name, traits, close }: PanelProps): JSX.Element {
         <Tabs.List mb="md">
           <Tabs.Tab value="preview">Preview</Tabs.Tab>
           <Tabs.Tab value="details">Details</Tabs.Tab>
+          <Tabs.Tab value="tags">Tags</Tabs.Tab>
           {hasVersions && <Tabs.Tab value="versions">Versions</Tabs.Tab>}
         </Tabs.List>
         <Tabs.Panel value="preview">
@@ -138,9 +140,10 @@ function ObjectPanel({ name, traits, close }: PanelProps): JSX.Element {
         </Tabs.Panel>
         <Tabs.Panel value="details">
           {whenRead((object) => (
-            <Details name={name} head={object} mayGetTags={may.getTags} />
+            <Details head={object} />
           ))}
         </Tabs.Panel>
+        <Tabs.Panel value="tags">{isDeleted ? deleted : <ObjectTags name={name} />}</Tabs.Panel>
         {hasVersions && (
           <Tabs.Panel value="versions">
             <Versions name={name} versioning={versioning} versions={versions} may={may} />
@@ -164,22 +167,7 @@ function describeFailedHead(error: Error, isCache: boolean): string {
   return status === undefined ? error.message : `The request failed with status ${status}.`;
 }
 
-function Details({
-  name,
-  head,
-  mayGetTags,
-}: {
-  readonly name: ObjectName;
-  readonly head: HeadObjectCommandOutput;
-  readonly mayGetTags: boolean;
-}): JSX.Element {
-  const { s3 } = useConsole().api;
-  const tags = useQuery({
-    queryKey: ['object', name, head.VersionId, 'tags'],
-    enabled: mayGetTags,
-    gcTime: 0,
-    queryFn: () => s3.send(new GetObjectTaggingCommand({ Bucket: name.bucket, Key: name.key })),
-  });
+function Details({ head }: { readonly head: HeadObjectCommandOutput }): JSX.Element {
   const { ContentLength: size = 0, ServerSideEncryption: encryption, ObjectLockRetainUntilDate: retainUntil } = head;
   return (
     <Stack gap="lg">
@@ -203,8 +191,6 @@ function Details({
         ]}
       />
       <Facts title="Metadata" facts={Object.entries(head.Metadata ?? {})} />
-      <Facts title="Tags" facts={(tags.data?.TagSet ?? []).map(({ Key = '', Value = '' }) => [Key, Value])} />
-      <ErrorAlert error={tags.error} title="The tags could not be read" />
     </Stack>
   );
 }

@@ -1,12 +1,14 @@
 /** The rows of a folder. */
-import { Checkbox, Table } from '@mantine/core';
+import { Checkbox, Table, type TableThProps } from '@mantine/core';
 import { File, FileX, Folder } from 'lucide-react';
 import { type Dispatch, type JSX, memo, type SetStateAction, useDeferredValue } from 'react';
-import { Link } from 'react-router';
+import { Link, useNavigate } from 'react-router';
 import { StatusBadge } from '../ui/badges.tsx';
 import { formatBytes, formatTime } from '../ui/format.ts';
+import { SortHeading } from '../ui/sort-heading.tsx';
 import { UserText } from '../ui/user-text.tsx';
 import type { FolderRow } from './folder-rows.ts';
+import { type Column, nextOrder } from './order.ts';
 import { linkTo, linkToFolder, type Place } from './place.ts';
 
 const ICONS = { folder: Folder, object: File, 'delete-marker': FileX } as const;
@@ -29,8 +31,23 @@ type RowProps = {
   readonly select: Select | undefined;
 };
 
+const isSelectable = ({ mayDelete, mayDownload }: FolderRow): boolean => mayDelete || mayDownload;
+
+type HeadingProps = { readonly column: Column; readonly place: Place; readonly children: string } & TableThProps;
+
+function Heading({ column, place, children, ...cell }: HeadingProps): JSX.Element {
+  const navigate = useNavigate();
+  const direction = place.order === column ? 'ascending' : place.order === `-${column}` ? 'descending' : 'none';
+  const sort = (): void => void navigate(linkTo({ ...place, order: nextOrder(place.order, column) }), { replace: true });
+  return (
+    <SortHeading {...cell} direction={direction} onSort={sort}>
+      {children}
+    </SortHeading>
+  );
+}
+
 export function ObjectTable({ entries, place, selected, select }: Props): JSX.Element {
-  const selectable = entries.filter(({ mayDelete }) => mayDelete);
+  const selectable = entries.filter(isSelectable);
   const count = selectable.filter(({ key }) => selected.has(key)).length;
   const isComplete = useDeferredValue(true, false);
   return (
@@ -48,13 +65,15 @@ export function ObjectTable({ entries, place, selected, select }: Props): JSX.El
               />
             </Table.Th>
           )}
-          <Table.Th>Name</Table.Th>
-          <Table.Th w={104} ta="right">
+          <Heading column="name" place={place}>
+            Name
+          </Heading>
+          <Heading column="size" place={place} w={104} ta="right">
             Size
-          </Table.Th>
-          <Table.Th w={210} visibleFrom="sm">
+          </Heading>
+          <Heading column="modified" place={place} w={210} visibleFrom="sm">
             Modified
-          </Table.Th>
+          </Heading>
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
@@ -74,14 +93,14 @@ export function ObjectTable({ entries, place, selected, select }: Props): JSX.El
 }
 
 const Row = memo(({ entry, name, target, isSelected, select }: RowProps): JSX.Element => {
-  const { kind, key, sizeBytes, modified, isDeleted, mayDelete } = entry;
+  const { kind, key, sizeBytes, modified, isDeleted } = entry;
   const Icon = ICONS[kind];
   const toggle = (): void => select?.((keys) => keys.symmetricDifference(new Set([key])));
   return (
     <Table.Tr data-selected={isSelected || undefined}>
       {select !== undefined && (
         <Table.Td pr={0}>
-          {mayDelete && <Checkbox size="xs" aria-label={`Select ${name}`} checked={isSelected} onChange={toggle} />}
+          {isSelectable(entry) && <Checkbox size="xs" aria-label={`Select ${name}`} checked={isSelected} onChange={toggle} />}
         </Table.Td>
       )}
       <Table.Td>

@@ -1,4 +1,4 @@
-/** Shows an object's contents without running them: markup is text, and an image's type never comes from the object. */
+/** Shows an object's contents without running them: markup is text, and only the types that are listed here reach a decoder. */
 import { GetObjectCommand, type HeadObjectCommandOutput, type S3Client } from '@aws-sdk/client-s3';
 import { Stack, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
@@ -8,6 +8,9 @@ import { useConsole } from '../session/context.ts';
 import { formatBytes } from '../ui/format.ts';
 import { EmptyState, ErrorAlert, Loading } from '../ui/states.tsx';
 import { extensionOf } from './keys.ts';
+import { MediaPreview } from './media-preview.tsx';
+import type { PdfSource } from './pdf-document.ts';
+import { PdfPreview } from './pdf-preview.tsx';
 import { prettyJson } from './pretty-json.ts';
 import { readSafetensors, type Safetensors } from './safetensors.ts';
 import { Tensors } from './tensors.tsx';
@@ -16,17 +19,34 @@ import type { ObjectName } from './transfers.ts';
 const MAX_TEXT_BYTES = 256 * 1024;
 const MAX_IMAGE_BYTES = 20 * 1024 ** 2;
 const MAX_SVG_BYTES = 2 * 1024 ** 2;
+/** PDF.js reserves this much memory, and reads all of a document whose index is damaged. */
+const MAX_PDF_BYTES = 512 * 1024 ** 2;
+const PDF = 'application/pdf';
 const SVG = 'image/svg+xml';
-const IMAGE_TYPES: ReadonlyMap<string, string> = new Map([
+/** By extension. */
+const TYPES: ReadonlyMap<string, string> = new Map([
   ...['png', 'jpeg', 'gif', 'webp', 'avif', 'bmp'].map((extension) => [extension, `image/${extension}`] as const),
   ['jpg', 'image/jpeg'],
   ['svg', SVG],
+  ...['wav', 'flac', 'ogg', 'aac'].map((extension) => [extension, `audio/${extension}`] as const),
+  ['mp3', 'audio/mpeg'],
+  ['m4a', 'audio/mp4'],
+  ['opus', 'audio/ogg'],
+  ['weba', 'audio/webm'],
+  ['mp4', 'video/mp4'],
+  ['m4v', 'video/mp4'],
+  ['webm', 'video/webm'],
+  ['mov', 'video/quicktime'],
+  ['mkv', 'video/x-matroska'],
+  ['pdf', PDF],
 ]);
 
 type Contents =
   | { readonly kind: 'none'; readonly reason: string }
   | { readonly kind: 'text'; readonly text: string; readonly isPartial: boolean }
   | { readonly kind: 'image'; readonly image: Blob }
+  | { readonly kind: 'media'; readonly type: string }
+  | { readonly kind: 'pdf'; readonly source: PdfSource }
   | { readonly kind: 'tensors'; readonly file: Safetensors };
 
 async function readContents(
@@ -48,14 +68,19 @@ async function readContents(
   };
   const [extension, declaredType = ''] = [extensionOf(key), head.ContentType?.split(';')[0]?.trim().toLowerCase()];
   if (extension === 'safetensors') return { kind: 'tensors', file: await readSafetensors(size, read) };
-  const type = IMAGE_TYPES.get(extension) ?? [...IMAGE_TYPES.values()].find((known) => known === declaredType);
+  const type = TYPES.get(extension) ?? [...TYPES.values()].find((known) => known === declaredType);
+  if (type === PDF) {
+    if (size > MAX_PDF_BYTES) return { kind: 'none', reason: `The document is larger than ${formatBytes(MAX_PDF_BYTES)}.` };
+    return { kind: 'pdf', source: { size, read } };
+  }
+  if (type !== undefined && !type.startsWith('image/')) return { kind: 'media', type };
   if (type !== undefined) {
     const limit = type === SVG ? MAX_SVG_BYTES : MAX_IMAGE_BYTES;
     if (size > limit) return { kind: 'none', reason: `The image is larger than ${formatBytes(limit)}.` };
     return { kind: 'image', image: new Blob([await read(0, size)], { type }) };
   }
   const bytes = await read(0, Math.min(size, MAX_TEXT_BYTES));
-  if (bytes.includes(0)) return { kind: 'none', reason: 'The object is not text, an image or a safetensors file.' };
+  if (bytes.includes(0)) return { kind: 'none', reason: 'The object is not text, an image, audio, video, a PDF or a safetensors file.' };
   const isPartial = size > MAX_TEXT_BYTES;
   // As a stream, the decoder drops a character that the range cut in two.
   const text = new TextDecoder().decode(bytes, { stream: isPartial });
@@ -78,6 +103,8 @@ export function Preview({ name, head }: { readonly name: ObjectName; readonly he
       </EmptyState>
     );
   if (data.kind === 'image') return <ImagePreview key={head.ETag} image={data.image} />;
+  if (data.kind === 'media') return <MediaPreview key={head.ETag} name={name} type={data.type} />;
+  if (data.kind === 'pdf') return <PdfPreview key={head.ETag} source={data.source} />;
   if (data.kind === 'tensors') return <Tensors file={data.file} />;
   return (
     <Stack gap="xs">

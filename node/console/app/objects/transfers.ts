@@ -6,9 +6,11 @@ import {
   CopyObjectCommand,
   CreateMultipartUploadCommand,
   type CreateMultipartUploadCommandInput,
+  type DeleteObjectTaggingCommand,
   GetObjectTaggingCommand,
   HeadObjectCommand,
   PutObjectCommand,
+  type PutObjectTaggingCommand,
   type S3Client,
   UploadPartCommand,
   UploadPartCopyCommand,
@@ -61,7 +63,7 @@ function rethrowIfRepeated(cause: Error & { readonly $metadata?: { readonly atte
   throw new UncertainOutcome(`${problem} An earlier attempt may have stored this one.`, { cause });
 }
 
-type Write = PutObjectCommand | CompleteMultipartUploadCommand;
+type Write = PutObjectCommand | CompleteMultipartUploadCommand | PutObjectTaggingCommand | DeleteObjectTaggingCommand;
 
 /** A cache bucket acknowledges a write that it does not store, and tells so only in a header, which the SDK drops. */
 export function requireStored<Command extends Write>(command: Command): Command {

@@ -1,8 +1,8 @@
-/** The versions of one object, to download, restore and delete. */
+/** The versions of one object, to download, tag, restore and delete. */
 import { DeleteObjectCommand } from '@aws-sdk/client-s3';
 import { ActionIcon, Button, Group, Stack, Text } from '@mantine/core';
 import { type InfiniteData, type UseInfiniteQueryResult, useInfiniteQuery, useMutation, useQueryClient } from '@tanstack/react-query';
-import { Download, Trash2 } from 'lucide-react';
+import { Download, Tags, Trash2 } from 'lucide-react';
 import type { JSX } from 'react';
 import { useConsole } from '../session/context.ts';
 import type { Permissions } from '../session/permissions.ts';
@@ -21,6 +21,7 @@ import {
   type Versioning,
 } from './listing.ts';
 import { hidingMarkers } from './removal.ts';
+import { openVersionTags } from './tags.tsx';
 import { download, type ObjectName, restoreVersion } from './transfers.ts';
 
 const PAGE_SIZE = 50;
@@ -49,7 +50,7 @@ type Props = {
   readonly name: ObjectName;
   readonly versioning: Versioning;
   readonly versions: VersionPages;
-  readonly may: Permissions<'getVersion' | 'put' | 'deleteVersion'>;
+  readonly may: Permissions<'getVersion' | 'getVersionTags' | 'put' | 'deleteVersion'>;
 };
 
 export function Versions({ name, versioning, versions, may }: Props): JSX.Element {
@@ -139,6 +140,14 @@ export function Versions({ name, versioning, versions, may }: Props): JSX.Elemen
             {entry.kind === 'object' && may.getVersion && (
               <ActionIcon aria-label={`Download version ${entry.versionId}`} onClick={() => download(api, name, entry.versionId)}>
                 <Download size={15} aria-hidden />
+              </ActionIcon>
+            )}
+            {entry.kind === 'object' && may.getVersionTags && (
+              <ActionIcon
+                aria-label={`Tags of version ${entry.versionId}`}
+                onClick={() => openVersionTags(name, entry.versionId ?? 'null')}
+              >
+                <Tags size={15} aria-hidden />
               </ActionIcon>
             )}
             {may.deleteVersion && (

@@ -14,12 +14,13 @@ import { Button, Group, Text } from '@mantine/core';
 import { Plus } from 'lucide-react';
 import type { JSX } from 'react';
 import { readInteger } from '../../../../text/number.ts';
+import { fieldsEditor, type Rows, rowsEditor, rowsOf } from '../../forms/editors.tsx';
+import { checked, isChecked, linesOf, type Values } from '../../forms/fields.tsx';
+import type { EditorContext } from '../../forms/stored-form.tsx';
 import { PolicyEditor } from '../../policy/policy-editor.tsx';
 import { useConsole } from '../../session/context.ts';
 import { bucketArn, objectArn, usePermissions } from '../../session/permissions.ts';
-import { checked, isChecked, linesOf, type Values } from '../fields.tsx';
-import { fieldsEditor, type Rows, rowsEditor, rowsOf } from './editors.tsx';
-import { defineSetting, type EditorContext } from './setting.tsx';
+import { defineSetting } from './setting.tsx';
 
 const BLOCKS = [
   ['BlockPublicPolicy', 'Refuse new public policies'],
@@ -50,7 +51,12 @@ export const publicAccess = defineSetting<Values>({
 });
 
 /** The draft is null without a policy. */
-function PolicyField({ bucket: { name }, value, onChange, isReadOnly }: EditorContext<string | null>): JSX.Element {
+function PolicyField({
+  owner: { name },
+  value,
+  onChange,
+  isReadOnly,
+}: EditorContext<string | null, { readonly name: string }>): JSX.Element {
   const { account } = useConsole().session.identity;
   const may = usePermissions({ remove: { action: 's3:DeleteBucketPolicy', resource: bucketArn(name) } });
   const Principal = { AWS: `arn:aws:iam::${account}:user/NAME` };

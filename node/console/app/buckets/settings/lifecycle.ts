@@ -6,11 +6,11 @@ import {
   PutBucketLifecycleConfigurationCommand,
   type TransitionDefaultMinimumObjectSize,
 } from '@aws-sdk/client-s3';
+import { type Row, type Rows, rowsEditor, rowsOf } from '../../forms/editors.tsx';
+import { checked, type Field, isChecked, type Values } from '../../forms/fields.tsx';
 import { formatBytes } from '../../ui/format.ts';
 import { prefixProblem, spaceProblem } from '../../ui/typed-paths.ts';
-import { checked, type Field, isChecked, type Values } from '../fields.tsx';
 import { COUNT, DAYS } from '../quantities.ts';
-import { type Row, type Rows, rowsEditor, rowsOf } from './editors.tsx';
 import { defineSetting } from './setting.tsx';
 
 type Draft = { readonly rows: Rows<LifecycleRule>; readonly transitionMinimum?: TransitionDefaultMinimumObjectSize | undefined };

@@ -3,9 +3,9 @@
 import { uriEncode } from '../../../../text/escape.ts';
 import { buildXml, type XmlContent } from '../../../../xml/writer.ts';
 import type { Api } from '../../api/api.ts';
-import type { Field, Values } from '../fields.tsx';
+import { fieldsEditor } from '../../forms/editors.tsx';
+import type { Field, Values } from '../../forms/fields.tsx';
 import { CACHE_AGE, CACHE_SIZE, COUNT, SIZE } from '../quantities.ts';
-import { fieldsEditor } from './editors.tsx';
 import { defineSetting } from './setting.tsx';
 
 const target = (bucket: string, subresource: string) => ({ path: `/${uriEncode(bucket)}`, query: [[subresource, '']] as const });

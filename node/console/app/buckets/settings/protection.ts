@@ -9,9 +9,9 @@ import {
   PutObjectLockConfigurationCommand,
 } from '@aws-sdk/client-s3';
 import type { Api } from '../../api/api.ts';
-import { checked, type Field, isChecked, type Values } from '../fields.tsx';
+import { fieldsEditor } from '../../forms/editors.tsx';
+import { checked, type Field, isChecked, type Values } from '../../forms/fields.tsx';
 import { COUNT } from '../quantities.ts';
-import { fieldsEditor } from './editors.tsx';
 import { defineSetting } from './setting.tsx';
 
 export async function writeVersioning(api: Api, Bucket: string, Status: 'Enabled' | 'Suspended'): Promise<void> {
@@ -24,7 +24,7 @@ export const versioning = defineSetting<Values>({
   getAction: 's3:GetBucketVersioning',
   putAction: 's3:PutBucketVersioning',
   onlyFor: 'durable',
-  editor: fieldsEditor([{ name: 'status', label: 'Status' }], (field, { stored, bucket }) => {
+  editor: fieldsEditor([{ name: 'status', label: 'Status' }], (field, { stored, owner: bucket }) => {
     if (bucket.settings?.includes('object-lock'))
       return { ...field, options: { Enabled: 'Enabled' }, description: 'Object Lock requires versioning.' };
     return {
@@ -61,7 +61,7 @@ export const objectLock = defineSetting<Values>({
   putAction: 's3:PutBucketObjectLockConfiguration',
   onlyFor: 'durable',
   absent: { subresource: 'object-lock', draft: { status: 'Off', mode: '', period: '', unit: 'days' } },
-  editor: fieldsEditor(LOCK_FIELDS, (field, { stored, bucket }) => {
+  editor: fieldsEditor(LOCK_FIELDS, (field, { stored, owner: bucket }) => {
     if (field.name !== 'status') return field;
     if (stored['status'] === 'Enabled') return { ...field, options: { Enabled: 'Enabled' } };
     return (bucket.versioning ?? 'Enabled') === 'Enabled'

@@ -1,7 +1,7 @@
 /** The tags of a bucket. */
 import { DeleteBucketTaggingCommand, GetBucketTaggingCommand, PutBucketTaggingCommand, type Tag } from '@aws-sdk/client-s3';
-import { spaceProblem } from '../../ui/typed-paths.ts';
-import { type Rows, rowsEditor, rowsOf } from './editors.tsx';
+import type { Rows } from '../../forms/editors.tsx';
+import { rowsOfTags, tagsEditor, tagsOfRows } from '../../forms/tag-rows.ts';
 import { defineSetting } from './setting.tsx';
 
 export const tags = defineSetting<Rows<Tag>>({
@@ -10,18 +10,10 @@ export const tags = defineSetting<Rows<Tag>>({
   getAction: 's3:GetBucketTagging',
   putAction: 's3:PutBucketTagging',
   absent: { subresource: 'tagging', draft: [] },
-  editor: rowsEditor({
-    noun: 'tag',
-    fields: [
-      { name: 'key', label: 'Key', isRequired: true, isLiteral: true, problem: spaceProblem },
-      { name: 'value', label: 'Value', isLiteral: true, problem: spaceProblem },
-    ],
-  }),
-  read: async ({ s3 }, Bucket) =>
-    rowsOf((await s3.send(new GetBucketTaggingCommand({ Bucket }))).TagSet, ({ Key, Value }) => ({ key: Key, value: Value })),
+  editor: tagsEditor('bucket'),
+  read: async ({ s3 }, Bucket) => rowsOfTags((await s3.send(new GetBucketTaggingCommand({ Bucket }))).TagSet),
   write: ({ s3 }, Bucket, rows) => {
     if (rows.length === 0) return s3.send(new DeleteBucketTaggingCommand({ Bucket }));
-    const TagSet = rows.map(({ values: { key, value = '' } }) => ({ Key: key, Value: value }));
-    return s3.send(new PutBucketTaggingCommand({ Bucket, Tagging: { TagSet } }));
+    return s3.send(new PutBucketTaggingCommand({ Bucket, Tagging: { TagSet: tagsOfRows(rows) } }));
   },
 });

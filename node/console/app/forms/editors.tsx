@@ -1,12 +1,15 @@
 /** The two shapes of a setting: one set of fields, or a list of rows that each have the same fields. */
 import { ActionIcon, Button, Group, Stack, Text } from '@mantine/core';
 import { Plus, X } from 'lucide-react';
-import { UserText } from '../../ui/user-text.tsx';
-import { areValid, type Field, Fields, lookSame, type Values } from '../fields.tsx';
-import type { Editor, EditorContext } from './setting.tsx';
+import { UserText } from '../ui/user-text.tsx';
+import { areValid, type Field, Fields, lookSame, type Values } from './fields.tsx';
+import type { Editor, EditorContext } from './stored-form.tsx';
 
-/** `adapt` can restrict the choices by the bucket's state. */
-export function fieldsEditor(fields: readonly Field[], adapt?: (field: Field, context: EditorContext<Values>) => Field): Editor<Values> {
+/** `adapt` can restrict the choices by the state of the setting's owner. */
+export function fieldsEditor<Owner>(
+  fields: readonly Field[],
+  adapt?: (field: Field, context: EditorContext<Values, Owner>) => Field,
+): Editor<Values, Owner> {
   return {
     isValid: (values) => areValid(fields, values),
     render: (context) => (
@@ -31,28 +34,32 @@ type RowsOptions<Item> = {
   readonly noun: string;
   readonly fields: readonly Field[];
   readonly initial?: Values;
+  readonly maxRows?: number;
+  /** The name of a field that must differ between rows. */
+  readonly uniqueField?: string;
   /** Describes the parts without a field. */
   readonly note?: (original: Item) => string;
 };
 
-export function rowsEditor<Item>({ noun, fields, initial = {}, note }: RowsOptions<Item>): Editor<Rows<Item>> {
-  // What the cluster has stored stays valid, also if the form would refuse it as a likely slip.
-  const fieldsOf = ({ values, stored }: Row<Item>): readonly Field[] =>
-    fields.map((field) => (stored?.[field.name] === values[field.name] ? { ...field, problem: () => undefined } : field));
+export function rowsEditor<Item>(options: RowsOptions<Item>): Editor<Rows<Item>> {
+  const { noun, fields, initial = {}, maxRows = Infinity, uniqueField, note } = options;
+  const fieldsOf = ({ id, values, stored }: Row<Item>, rows: Rows<Item>): readonly Field[] =>
+    fields.map((field) => {
+      const { name, label } = field;
+      // What the cluster has stored stays valid, also if the form would refuse it as a likely slip.
+      if (stored?.[name] === values[name]) return { ...field, problem: () => undefined };
+      const isTaken = name === uniqueField && rows.some((other) => other.id !== id && other.values[name] === values[name]);
+      return isTaken ? { ...field, problem: () => `Another ${noun} has this ${label.toLowerCase()}.` } : field;
+    });
   return {
-    isValid: (rows) => rows.every((row) => areValid(fieldsOf(row), row.values)),
+    isValid: (rows) => rows.every((row) => areValid(fieldsOf(row, rows), row.values)),
     render: ({ value: rows, onChange, isReadOnly }) => (
       <Stack gap="xs">
         {rows.map((row, index) => (
-          <div
-            key={row.id}
-            role="group"
-            aria-label={`${noun} ${index + 1}`}
-            className={fields.length > 2 ? 'bucket-setting-row' : undefined}
-          >
+          <div key={row.id} role="group" aria-label={`${noun} ${index + 1}`} className={fields.length > 2 ? 'form-row' : undefined}>
             <Group gap="xs" wrap="nowrap" align="flex-start">
               <Fields
-                fields={fieldsOf(row)}
+                fields={fieldsOf(row, rows)}
                 value={row.values}
                 isReadOnly={isReadOnly}
                 onChange={(values) => onChange(rows.with(index, { ...row, values }))}
@@ -75,11 +82,17 @@ export function rowsEditor<Item>({ noun, fields, initial = {}, note }: RowsOptio
             <Button
               variant="default"
               size="xs"
+              disabled={rows.length >= maxRows}
               leftSection={<Plus size={14} aria-hidden />}
               onClick={() => onChange([...rows, { id: (rows.at(-1)?.id ?? -1) + 1, values: initial }])}
             >
               Add {noun}
             </Button>
+          )}
+          {!isReadOnly && rows.length >= maxRows && (
+            <Text size="sm" c="dimmed">
+              At most {maxRows} {noun}s are allowed.
+            </Text>
           )}
           {rows.length === 0 && (
             <Text size="sm" c="dimmed">

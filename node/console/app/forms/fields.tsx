@@ -1,7 +1,7 @@
 /** Forms that are described as lists of fields. Every value is text, as typed. */
 import { Checkbox, NativeSelect, Textarea, TextInput, type TextInputProps } from '@mantine/core';
 import type { JSX } from 'react';
-import './buckets.css';
+import './forms.css';
 
 export type Values = Readonly<Partial<Record<string, string>>>;
 
@@ -46,7 +46,7 @@ export function areValid(fields: readonly Field[], values: Values): boolean {
 
 export function Fields({ fields, value, onChange, isReadOnly }: EditorProps<Values> & { readonly fields: readonly Field[] }): JSX.Element {
   return (
-    <div className="bucket-fields">
+    <div className="form-fields">
       {shown(fields, value).map((field) => (
         <FieldInput
           key={field.name}
