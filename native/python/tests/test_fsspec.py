@@ -93,3 +93,13 @@ def test_a_move_deletes_only_what_it_has_copied(bucket):
     fs.mv(f"openlake://{bucket}/d/k", f"{bucket}/d/")
     fs.mv(f"{bucket}/d", f"{bucket}/d/old", recursive=True, maxdepth=1)
     assert fs.cat(fs.find(bucket)) == {f"{bucket}/d/old/j": b"j", f"{bucket}/d/old/k": b"k", f"{bucket}/d/deep/l": b"l"}
+
+
+def test_a_path_that_exists_is_not_a_pattern(bucket, tmp_path):
+    fs = fsspec.filesystem("openlake")
+    fs.pipe({f"{bucket}/run[1]/a": b"literal", f"{bucket}/run1/a": b"other"})
+    fs.get(f"{bucket}/run[1]/a", tmp_path / "a")
+    fs.copy(f"{bucket}/run[1]/a", f"{bucket}/copy")
+    assert (tmp_path / "a").read_bytes() == fs.cat(f"{bucket}/copy") == fs.cat(f"{bucket}/run[1]/a") == b"literal"
+    fs.rm(f"{bucket}/run[1]", recursive=True)
+    assert fs.find(bucket) == [f"{bucket}/copy", f"{bucket}/run1/a"]

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import errno
+import glob
 import io
 import os
+from collections.abc import Callable
 from typing import Any
 
 from fsspec import AbstractFileSystem
@@ -127,6 +129,28 @@ class OpenLakeFileSystem(AbstractFileSystem):
         if not entries and self.isfile(root):
             entries[root] = self.info(root)
         return {name: entries[name] for name in sorted(entries)} if detail else sorted(entries)
+
+    def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any) -> list[str]:
+        """A path that exists is not a pattern: removing `run[1]` must not remove `run1`."""
+        paths = [path] if isinstance(path, str | os.PathLike) else list(path)
+        literal = {each for each in paths if not options.get("assume_literal") and glob.has_magic(os.fspath(each)) and self.exists(each)}
+        found = super().expand_path(list(literal), recursive, maxdepth, **options | {"assume_literal": True}) if literal else []
+        if (others := [each for each in paths if each not in literal]) or not literal:
+            found += super().expand_path(others, recursive, maxdepth, **options)
+        return sorted(set(found))
+
+    def _with_literal_source(self, source: Any, target: Any, is_directory: Callable[[Any], bool]) -> tuple[Any, Any]:
+        """The base class takes the target for a directory if the source looks like a pattern, but not if both are lists."""
+        if not (isinstance(source, str) and glob.has_magic(source) and isinstance(target, str | os.PathLike) and self.isfile(source)):
+            return source, target
+        is_into = os.fspath(target).endswith("/") or is_directory(target)
+        return [source], [os.path.join(target, os.path.basename(source)) if is_into else os.fspath(target)]
+
+    def copy(self, path1: Any, path2: Any, *arguments: Any, **options: Any) -> None:
+        super().copy(*self._with_literal_source(path1, path2, self.isdir), *arguments, **options)
+
+    def get(self, rpath: Any, lpath: Any, *arguments: Any, **options: Any) -> None:
+        super().get(*self._with_literal_source(rpath, lpath, os.path.isdir), *arguments, **options)
 
     def _open(self, path: Any, mode: str = "rb", autocommit: bool = True, **_: Any) -> io.BufferedIOBase:
         name = self._name(path)

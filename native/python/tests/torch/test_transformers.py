@@ -61,8 +61,9 @@ def test_a_model_keeps_its_code_and_a_tokenizer_its_text_files(client, prefix, t
     client.put_from(f"{prefix}configuration_custom.py", CUSTOM_CONFIG.encode())
     client.put_from(f"{prefix}config.json", b'{"model_type": "custom", "auto_map": {"AutoConfig": "configuration_custom.CustomConfig"}}')
     assert type(from_pretrained(AutoConfig, prefix, trust_remote_code=True)).__name__ == "CustomConfig"
-    for name in ("config.json", "tokenizer_config.json", "vocab.json", "merges.txt"):
-        client.upload_file(MODEL / name, f"{prefix}plain/{name}")
+    vocabulary_and_merges = AutoTokenizer.from_pretrained(MODEL).backend_tokenizer.model.save(str(tmp_path))
+    for path in [MODEL / "config.json", MODEL / "tokenizer_config.json", *vocabulary_and_merges]:
+        client.upload_file(path, f"{prefix}plain/{Path(path).name}")
     assert from_pretrained(AutoTokenizer, prefix, subfolder="plain")("walrus") == AutoTokenizer.from_pretrained(MODEL)("walrus")
 
 
