@@ -208,7 +208,8 @@ function systemTests(): readonly Defined[] {
     ...files(withNodes('drive', 'root', 'rust tests', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
     ...files(withNodes('drive', 'root', 'rust tests', 'block devices', 'virtual machine'), virtualMachines),
     ...files(withNodes('conformance', 'conformance suite'), /^test\/conformance\//),
-    ...files(withNodes('clients', 's3 clients'), /^test\/clients\//),
+    ...files(withNodes('clients', 's3 clients'), /^test\/clients\/(?!mount\.)/),
+    ...files(withNodes('clients', 'root', 'mounts'), /^test\/clients\/mount\./),
     ...files(withNodes('rdma', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
     ...files(withNodes('package', 'npm cache'), /^test\/package\//),
     ...files({ stage: 'release' }, /^test\/release\/options\./),
@@ -220,7 +221,7 @@ function systemTests(): readonly Defined[] {
       withNodes('verbs', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
       /^test\/rdma\/machine\//,
     ),
-    ...files(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\//, allClients).map((job) => ({
+    ...files(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\/(?!mount\.)/, allClients).map((job) => ({
       ...job,
       name: `${job.name} with all clients`,
     })),

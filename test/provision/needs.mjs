@@ -39,7 +39,7 @@ export const NEEDS = {
   'rust tests': withCargo(script('rust-tests.mjs')),
   'data plane': withCargo('node native/build.mjs'),
   console: { commands: ['node node/console/build.mjs'] },
-  chromium: { packages: { chromium: 'chromium' } },
+  chromium: { packages: { chromium: 'chromium', unzip: 'unzip' } },
   'arm target': {
     whyNot: () => whyNoCommand('rustup'),
     packages: { 'qemu-aarch64-static': 'qemu-user-static' },
@@ -60,6 +60,7 @@ export const NEEDS = {
     packages: { s3fs: 's3fs', javac: 'default-jdk-headless', mvn: 'maven' },
     commands: [script('s3-clients.mjs all')],
   },
+  mounts: { packages: { rclone: 'rclone', s3fs: 's3fs', fusermount3: 'fuse3', pgrep: 'procps', python3: 'python3' } },
   'npm cache': { commands: [script('npm-cache.mjs')] },
   vault: { whyNot: () => whyNoCommand('micromamba'), commands: [script('vault.mjs')] },
   dex: { ...withGo('openid-provider.mjs'), whyNot: () => (dex === undefined ? whyNoGo() : undefined) },
