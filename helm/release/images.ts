@@ -15,7 +15,21 @@ export function buildImage(workspace: Workspace, name: ImageName, buildArguments
   const tag = imageTag(name, version);
   const given = [`REVISION=${revision}`, ...buildArguments].flatMap((argument) => ['--build-arg', argument]);
   // Only Docker's format has HEALTHCHECK. The archive loses it, and Kubernetes does not use it.
-  run(workspace, 'buildah', 'build', '--format', 'docker', '--force-rm', '--tag', tag, ...given, '--file', `Dockerfile.${name}`, '.');
+  run(
+    workspace,
+    'buildah',
+    'build',
+    '--format',
+    'docker',
+    '--layers=false',
+    '--force-rm',
+    '--tag',
+    tag,
+    ...given,
+    '--file',
+    `Dockerfile.${name}`,
+    '.',
+  );
   // A colon would end the path in the destination, so the path is relative.
   run({ ...workspace, source: files }, 'buildah', 'push', '--quiet', tag, `oci-archive:openlake-${name}-${version}.oci.tar:${tag}`);
 }

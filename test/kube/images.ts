@@ -60,7 +60,19 @@ function buildRelease(options: readonly string[]): void {
 }
 
 function buildFromSource(options: readonly string[]): void {
-  buildah('build', '--format', 'docker', '--force-rm', '--tag', SOURCE_IMAGE, ...options, '--file', join(root, 'Dockerfile.node'), root);
+  buildah(
+    'build',
+    '--format',
+    'docker',
+    '--layers=false',
+    '--force-rm',
+    '--tag',
+    SOURCE_IMAGE,
+    ...options,
+    '--file',
+    join(root, 'Dockerfile.node'),
+    root,
+  );
 }
 
 /** Mounts the root filesystem of an image of the release, or of the node image from source. */

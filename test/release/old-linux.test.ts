@@ -14,15 +14,15 @@ import { oldLinux } from '../provision/release-tools.mjs';
 const ENTER = `
 root=$1 disk=$2 conda=$3 release=$4 npm=$5; shift 5
 mount -t tmpfs tmpfs "$root" && cd "$root"
-mkdir -p lib64 usr proc sys dev tmp release npm home etc ".$conda"
+mkdir -p bin lib64 usr proc sys dev tmp release npm home etc ".$conda"
 mount --bind -o ro "$conda" ".$conda"
 mount --bind -o ro "$conda/x86_64-conda-linux-gnu/sysroot/lib64" lib64
 mount --bind -o ro "$release" release
 mount --bind "$npm" npm
 mount --bind "$disk" home
 mount -t proc proc proc && mount --rbind /dev dev && mount --rbind /sys sys
-ln -s "$conda/bin" bin && ln -s "$conda/bin" usr/bin
-exec chroot . /bin/env -i HOME=/home PATH=/home/bin:/home/venv/bin:/bin AWS_EC2_METADATA_DISABLED=true \\
+ln -s "$conda/bin/bash" bin/sh && ln -s "$conda/bin" usr/bin
+exec chroot . /usr/bin/env -i HOME=/home PATH="/home/bin:/home/venv/bin:$conda/bin:/bin" AWS_EC2_METADATA_DISABLED=true \\
   npm_config_prefix=/home npm_config_cache=/npm npm_config_offline=true npm_config_audit=false "$@"
 `;
 
