@@ -24,6 +24,8 @@ export type Limit = {
     | 'load generator'
     | 'drives'
     | 'concurrency';
+  /** The slow drive, node or link. */
+  readonly part?: string;
   readonly evidence: string;
   readonly advice: string;
 };
@@ -74,18 +76,27 @@ const OUTLIER_ADVICE = {
   links: ['slow link', 'Check the cables, switch ports and MTU between these nodes.'],
 } as const;
 
-/** A part that is an outlier in this measurement and in the whole run. A slow drive makes its node look slow, and a node its links. */
-const outlier: Rule = (measurement, { ranking }) => {
-  const own = rankParts([measurement]);
-  const [node, drive, link] = (['nodes', 'drives', 'links'] as const).map((kind): Ranked | undefined =>
-    own[kind].find(({ name, isOutlier }) => isOutlier && ranking[kind].some((part) => part.name === name && part.isOutlier)),
+/** The slowest part that is an outlier in one measurement and in the whole run. */
+function outlier(kind: keyof Ranking, own: Ranking, { ranking }: Context): Ranked | undefined {
+  return own[kind].find(({ name, isOutlier }) => isOutlier && ranking[kind].some((part) => part.name === name && part.isOutlier));
+}
+
+function slowPart(kind: keyof Ranking, part: Ranked | undefined): Limit | undefined {
+  const [resource, advice] = OUTLIER_ADVICE[kind];
+  return (
+    part && { resource, part: part.name, evidence: `${part.name} took ${part.slowdown.toFixed(1)} times as long as the others.`, advice }
   );
+}
+
+/** A slow drive makes its node look slow, but less so. */
+const slowNodeOrDrive: Rule = (measurement, context) => {
+  const own = rankParts([measurement]);
+  const [node, drive] = [outlier('nodes', own, context), outlier('drives', own, context)];
   const isDrive = drive !== undefined && (node === undefined || (drive.nodes.includes(node.name) && drive.slowdown >= node.slowdown));
-  const part = isDrive ? drive : (node ?? link);
-  if (part === undefined) return undefined;
-  const [resource, advice] = OUTLIER_ADVICE[isDrive ? 'drives' : part === node ? 'nodes' : 'links'];
-  return { resource, evidence: `${part.name} took ${part.slowdown.toFixed(1)} times as long as the others.`, advice };
+  return isDrive ? slowPart('drives', drive) : slowPart('nodes', node);
 };
+
+const slowLink: Rule = (measurement, context) => slowPart('links', outlier('links', rankParts([measurement]), context));
 
 const network: Rule = (measurement) => {
   const seconds = secondsOf(measurement);
@@ -155,7 +166,8 @@ const drives: Rule = (measurement) => {
   };
 };
 
-const RULES: readonly Rule[] = [errors, cpuLimit, outlier, network, machineCpu, dataPlane, generator, drives];
+/** Round trips include the waits of a saturated node, so they blame a link only if no node is. */
+const RULES: readonly Rule[] = [errors, cpuLimit, slowNodeOrDrive, network, machineCpu, dataPlane, slowLink, generator, drives];
 
 export function limitOf(measurement: Measurement, context: Context): Limit {
   for (const rule of RULES) {

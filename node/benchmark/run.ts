@@ -8,6 +8,8 @@ import { BenchmarkError } from './plan.ts';
 const POLL_MS = 200;
 /** Time for a step to reach every node, and for its load generator to find the cluster, besides the round trips. */
 const LEAD_MS = 500;
+/** It must also load libfabric, and open and test its devices. */
+const RDMA_LEAD_MS = 3000;
 /** Each connection needs only one endpoint, and the others' share of the load comes from other nodes. */
 const MAX_ENDPOINTS = 32;
 
@@ -64,7 +66,8 @@ export class Run {
     // Each node begins with its successor, so that every node gets as many connections as it opens.
     const targetsOf = (index: number): typeof profiles =>
       [...profiles.slice(index + 1), ...profiles.slice(0, index + 1)].slice(0, MAX_ENDPOINTS);
-    const startMs = clock.nowMs() + LEAD_MS + 2 * Math.max(...this.#members.map(({ roundTripMs }) => roundTripMs));
+    const leadMs = shared.transport === 'http' || shared.transport === 'direct' ? LEAD_MS : RDMA_LEAD_MS;
+    const startMs = clock.nowMs() + leadMs + 2 * Math.max(...this.#members.map(({ roundTripMs }) => roundTripMs));
     await this.#onAll((member, index) => {
       const own = { objects: objects(member), threads: threads(member), startMs: startMs + member.clockOffsetMs };
       const endpoints = targetsOf(index).map(({ endpoint }) => endpoint);

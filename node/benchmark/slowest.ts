@@ -4,10 +4,12 @@
  * In each measurement, a time is divided by the median of the others' times. The slowdown is the geometric mean of these ratios over all
  * measurements, so that one noisy step decides little.
  */
-import { highest, type Measurement, type NodeResult, nodeBytesPerSecond, sumOf } from './measurement.ts';
+import { highest, type Measurement, nodeBytesPerSecond, sumOf } from './measurement.ts';
 
 /** Equal hardware under equal load stays well below this. */
 const OUTLIER_SLOWDOWN = 2;
+/** Round trips vary more, and there are many more links of which one can be unlucky. */
+const LINK_OUTLIER_SLOWDOWN = 4;
 /** The mean of fewer operations says little about a drive. */
 const LEAST_OPERATIONS = 10;
 
@@ -37,9 +39,9 @@ function ratios(times: readonly Timed[]): Timed[] {
   return sorted.map((timed, index) => ({ ...timed, value: timed.value / (sorted[index <= middle ? middle + 1 : middle]?.value ?? 1) }));
 }
 
-/** In a direct transfer, nodes hardly talk to each other, so their round trips are those of an earlier step. */
+/** Unless they relay bytes, nodes hardly talk to each other, so their round trips are those of an earlier step. */
 function roundTrips({ transport, nodes }: Measurement): Timed[] {
-  if (transport === 'direct') return [];
+  if (transport !== 'http') return [];
   const names = new Map(nodes.map(({ profile }) => [profile.id, profile.name]));
   return nodes.flatMap(({ profile, usage }) =>
     usage.peers.flatMap(({ id, roundTripUs }) => {
@@ -49,52 +51,66 @@ function roundTrips({ transport, nodes }: Measurement): Timed[] {
   );
 }
 
-/** The largest of three ratios: how long a node's own load took, how long it took to serve the others' load, and to answer its peers. */
-function nodeRatios(measurement: Measurement): Timed[] {
-  const { nodes } = measurement;
-  const served = Map.groupBy(
-    nodes.flatMap(({ load, targets }) => load.served.map(({ index, meanUs }) => ({ id: targets[index], meanUs }))),
-    ({ id }) => id,
-  );
-  const answered = Map.groupBy(roundTrips(measurement), (link) => link.nodes[1]);
-  const signals: readonly ((node: NodeResult) => number)[] = [
-    // A node that completed nothing must not drop out.
-    (node) => 1 / nodeBytesPerSecond(measurement, { ...node, load: { ...node.load, requests: node.load.requests || 0.1 } }),
-    ({ profile }) => median((served.get(profile.id) ?? []).map(({ meanUs }) => meanUs)),
-    ({ profile }) => median((answered.get(profile.name) ?? []).map(({ value }) => value)),
-  ];
-  const all = signals.flatMap((timeOf) =>
-    ratios(nodes.map((node) => ({ name: node.profile.name, nodes: [node.profile.name], value: timeOf(node) }))),
-  );
-  return [...Map.groupBy(all, ({ name }) => name).values()].flatMap((own) => highest(own, ({ value }) => value) ?? []);
+/** How long each node's own load took for a byte. A node that completed nothing must not drop out. */
+function ownLoadTimes(measurement: Measurement): Timed[] {
+  return measurement.nodes.map((node) => ({
+    name: node.profile.name,
+    nodes: [node.profile.name],
+    value: 1 / nodeBytesPerSecond(measurement, { ...node, load: { ...node.load, requests: node.load.requests || 0.1 } }),
+  }));
 }
 
-function driveRatios({ nodes }: Measurement): Timed[] {
-  return ratios(
-    nodes.flatMap(({ profile, usage }) =>
-      usage.drives
-        .filter(({ operations }) => operations >= LEAST_OPERATIONS)
-        .map(({ index, operations, seconds }) => ({
-          name: `${profile.name} drive ${index} (${profile.drives.find((drive) => drive.index === index)?.path})`,
-          nodes: [profile.name],
-          value: seconds / operations,
-        })),
+/** For each node, the median of the times that others have observed of it. */
+function observedTimes(observations: readonly { readonly name: string | undefined; readonly value: number }[]): Timed[] {
+  return [...Map.groupBy(observations, ({ name }) => name)].flatMap(([name, own]) =>
+    name === undefined ? [] : [{ name, nodes: [name], value: median(own.map(({ value }) => value)) }],
+  );
+}
+
+function servingTimes({ nodes }: Measurement): Timed[] {
+  const names = new Map(nodes.map(({ profile }) => [profile.id, profile.name]));
+  return observedTimes(
+    nodes.flatMap(({ load, targets }) =>
+      load.served.map(({ index, meanUs }) => ({ name: names.get(targets[index] ?? -1), value: meanUs })),
     ),
   );
 }
 
-function rank(all: readonly Timed[]): Ranked[] {
-  const ranked = [...Map.groupBy(all, ({ name }) => name)].map(([name, own]) => {
-    const slowdown = Math.exp(sumOf(own, ({ value }) => Math.log(value)) / own.length);
-    return { name, nodes: own[0]?.nodes ?? [], slowdown, isOutlier: slowdown >= OUTLIER_SLOWDOWN };
-  });
-  return ranked.toSorted((left, right) => right.slowdown - left.slowdown);
+function answerTimes(measurement: Measurement): Timed[] {
+  return observedTimes(roundTrips(measurement).map(({ nodes, value }) => ({ name: nodes[1], value })));
+}
+
+function driveTimes({ nodes }: Measurement): Timed[] {
+  return nodes.flatMap(({ profile, usage }) =>
+    usage.drives
+      .filter(({ operations }) => operations >= LEAST_OPERATIONS)
+      .map(({ index, operations, seconds }) => ({
+        name: `${profile.name} drive ${index} (${profile.drives.find((drive) => drive.index === index)?.path})`,
+        nodes: [profile.name],
+        value: seconds / operations,
+      })),
+  );
 }
 
 export function rankParts(measurements: readonly Measurement[]): Ranking {
+  const slowdowns = (timesOf: (measurement: Measurement) => readonly Timed[]): Timed[] => {
+    const all = measurements.flatMap((measurement) => ratios(timesOf(measurement)));
+    return [...Map.groupBy(all, ({ name }) => name)].map(([name, own]) => ({
+      name,
+      nodes: own[0]?.nodes ?? [],
+      value: Math.exp(sumOf(own, ({ value }) => Math.log(value)) / own.length),
+    }));
+  };
+  const rank = (parts: readonly Timed[], outlierSlowdown: number): Ranked[] =>
+    parts
+      .toSorted((left, right) => right.value - left.value)
+      .map(({ name, nodes, value }) => ({ name, nodes, slowdown: value, isOutlier: value >= outlierSlowdown }));
+  // A node is as slow as the worst of its three times shows.
+  const byNode = Map.groupBy([ownLoadTimes, servingTimes, answerTimes].flatMap(slowdowns), ({ name }) => name);
+  const nodes = [...byNode.values()].flatMap((own) => highest(own, ({ value }) => value) ?? []);
   return {
-    nodes: rank(measurements.flatMap(nodeRatios)),
-    drives: rank(measurements.flatMap(driveRatios)),
-    links: rank(measurements.flatMap((measurement) => ratios(roundTrips(measurement)))),
+    nodes: rank(nodes, OUTLIER_SLOWDOWN),
+    drives: rank(slowdowns(driveTimes), OUTLIER_SLOWDOWN),
+    links: rank(slowdowns(roundTrips), LINK_OUTLIER_SLOWDOWN),
   };
 }

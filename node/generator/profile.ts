@@ -4,13 +4,13 @@ import { statfsSync, statSync } from 'node:fs';
 import os from 'node:os';
 import { counterOf } from '../admin/heal.ts';
 import type { NodeState } from '../admin/node-state.ts';
-import { isNic } from '../admin/routes/views.ts';
 import { driveHealth } from '../admin/sets.ts';
 import { type DriveProfile, PROTOCOL, type Profile } from '../benchmark/contract.ts';
 import { joinEndpoint, splitEndpoint } from '../config/check.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { DriveStatus } from '../engine/addon.ts';
 import { wallMs } from '../engine/clock.ts';
+import { readNics } from '../rdma/ports.ts';
 import { firstCertificate } from '../tls/peer-certificates.ts';
 import { machineId, memoryLimitBytes, nicOf } from './machine.ts';
 
@@ -60,6 +60,12 @@ function driveProfile({ sets, drives }: NodeConfig, drive: DriveStatus): DrivePr
   };
 }
 
+/** The data plane's status cannot tell: it loads libfabric only for the first request that needs it. */
+function rdmaObstacle({ network }: NodeConfig): Pick<Profile, 'withoutRdma'> {
+  if (network?.rdma === 'off') return { withoutRdma: 'RDMA is turned off' };
+  return readNics().length === 0 ? { withoutRdma: 'it has no RDMA NIC with an IPv4 address' } : {};
+}
+
 export async function ownProfile(state: NodeState): Promise<Profile> {
   const [config, status, tls, limitBytes] = [state.config(), await state.status(), state.s3Tls(), memoryLimitBytes()];
   const nic = nicOf(config.node.address);
@@ -78,7 +84,7 @@ export async function ownProfile(state: NodeState): Promise<Profile> {
     maxConnections: config.limits.max_connections,
     generatorMemoryBytes: generatorMemoryBytes(config, 'planned'),
     ...(limitBytes !== undefined && { memoryLimitBytes: limitBytes }),
-    ...(!status.rdma.devices.some(isNic) && { withoutRdma: status.rdma.loaded ? 'it has no RDMA NIC' : status.rdma.reason }),
+    ...rdmaObstacle(config),
     ...(nic && { nic }),
     isRebalancing: config.moves !== undefined,
     drives: status.drives.map((drive) => driveProfile(config, drive)),

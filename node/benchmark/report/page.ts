@@ -37,8 +37,8 @@ p { margin: 4px 0; } .dim { color: var(--dim); }
 .card strong { display: block; font-size: 22px; line-height: 1.3; } .parts strong { font-size: 16px; }
 figcaption { margin-bottom: 8px; font-weight: 600; }
 table { width: 100%; border-collapse: collapse; font-variant-numeric: tabular-nums; }
-th, td { padding: 6px 10px; text-align: left; } td, thead th { white-space: nowrap; }
-thead th { color: var(--dim); font-weight: 500; } .scroll tbody tr { border-top: 1px solid var(--line); }
+th, td { padding: 6px 10px; text-align: left; } td { white-space: nowrap; }
+thead th { overflow-wrap: normal; vertical-align: bottom; color: var(--dim); font-weight: 500; } .scroll tbody tr { border-top: 1px solid var(--line); }
 .bars th { width: 42%; padding-left: 0; font-weight: 400; } .bars td:last-child { padding-right: 0; text-align: right; }
 .track { width: 45%; } .bar { height: 14px; min-width: 2px; border-radius: 3px; background: var(--main); } .marked { background: var(--alert); }
 svg text { fill: var(--dim); font-size: 12px; } .grid { stroke: var(--line); } .target { stroke: var(--dim); stroke-dasharray: 5 4; }

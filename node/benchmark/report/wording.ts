@@ -77,7 +77,7 @@ export function slowestHeadlines({ slowest }: Report): Headline[] {
 
 /** Rows with the same limit and advice share an entry, with the evidence of the first. */
 export function limitEntries({ rows }: Report): { readonly title: string; readonly evidence: string; readonly advice: string }[] {
-  return [...Map.groupBy(rows, ({ limit }) => `${limit.resource} ${limit.advice}`).values()].flatMap((same) =>
+  return [...Map.groupBy(rows, ({ limit }) => `${limit.resource} ${limit.part} ${limit.advice}`).values()].flatMap((same) =>
     same.slice(0, 1).map(({ limit }) => ({ ...limit, title: `${limit.resource}: ${same.map(titleOf).join(', ')}` })),
   );
 }
