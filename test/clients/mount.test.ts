@@ -17,12 +17,15 @@ import {
   PutObjectCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
+import type { V1Pod } from '@kubernetes/client-node';
+import { parse } from 'yaml';
 import { root } from '../architecture/sources.ts';
 import { CertificateAuthority, P256, placeCertificate } from '../certificates.ts';
 import { openlake, runProgram, startClusterIn } from '../cluster/cluster.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { commandsOf } from '../nodes/page.ts';
 import { eventually } from '../support/wait.ts';
+import { MOUNT_POD } from './mount-pod.ts';
 
 const SCALE = Number(process.env['OPENLAKE_MOUNT_SCALE'] ?? 1);
 const [SAMPLES, SAMPLE_BYTES, MODEL_MIB] = [100 * SCALE, 65_536, 32 * SCALE];
@@ -62,15 +65,15 @@ const listed = async (Bucket: string, Prefix: string) => (await s3.send(new List
 
 const setUp = commandsOf(PAGE, 'Set up a host');
 /** In a shell that has the page's variables. */
-const tried = (script: string) =>
+const tried = (script: string, env: Readonly<Record<string, string>>) =>
   runProgram('bash', {
     args: ['--norc', '-euc', [...setUp.filter((line) => /^(export|unset) /.test(line)), script].join('\n')],
     cwd: home,
-    env: { ...cluster.env, HOME: home, XDG_CONFIG_HOME: '', XDG_CACHE_HOME: '' },
+    env: { ...cluster.env, HOME: home, XDG_CONFIG_HOME: '', XDG_CACHE_HOME: '', ...env },
   });
 
-async function run(script: string): Promise<string> {
-  const { code, stdout, stderr } = await tried(script);
+async function run(script: string, env: Readonly<Record<string, string>> = {}): Promise<string> {
+  const { code, stdout, stderr } = await tried(script, env);
   assert.equal(code, 0, `${script}\n${stderr}`);
   return stdout.trim();
 }
@@ -127,9 +130,10 @@ const Statement = Object.entries(denials).map(([Action, key]) => ({
 }));
 await s3.send(new PutBucketPolicyCommand({ Bucket: 'results', Policy: JSON.stringify({ Version: '2012-10-17', Statement }) }));
 
+const atDefaults = (command: string): string => command.replace(/(--daemon|"\$LAKE).*?("?)$/, '$1$2');
+
 for (const tool of ['rclone', 's3fs']) {
   const commandIn = (title: string): string => commandsOf(PAGE, title).find((line) => line.startsWith(tool)) ?? assert.fail(title);
-  const atDefaults = (command: string): string => command.replace(/(--daemon|"\$LAKE).*?("?)$/, '$1$2');
   const [results, own] = [commandIn('Write files'), `mnt/results/${tool}`];
 
   describe(tool, NO_FUSE, () => {
@@ -165,8 +169,8 @@ for (const tool of ['rclone', 's3fs']) {
       const [key, other] = [`${tool}/shared`, `mnt/other/${tool}`];
       await put('results', key, 'one\n');
       await run('mkdir -p mnt/other');
-      await using _ = await mount(results);
-      await using __ = await mount(results.replace('mnt/results', 'mnt/other'));
+      await using mounts = new AsyncDisposableStack();
+      for (const place of ['mnt/results', 'mnt/other']) mounts.use(await mount(results.replace('mnt/results', place)));
       await run(`flock ${own}/shared flock --nonblock ${other}/shared true`);
       // A new process would close the file, which uploads it, so this process is the writer.
       await using unclosed = await open(join(home, own, 'unclosed'), 'w');
@@ -182,6 +186,19 @@ for (const tool of ['rclone', 's3fs']) {
       for (const [index, file] of files.entries()) await file.write(`${index}\n`);
       for (const file of files) await file.close();
       assert.equal(String(await stored(key)), 'one\n1\n');
+    });
+
+    test("the pod's sidecar serves another user, recovers from a crash, and unmounts when it is stopped", async () => {
+      const { spec } = parse(MOUNT_POD) as V1Pod;
+      const sidecar = spec?.initContainers?.[0];
+      const [script = '', forS3fs = ''] = [sidecar?.args?.[0], ...commandsOf(PAGE, 'In a pod')];
+      const env = {
+        SIDECAR: tool === 'rclone' ? script : script.replace(/exec rclone.*/s, () => forS3fs),
+        PROBE: sidecar?.startupProbe?.exec?.command?.at(-1) ?? '',
+        JOB: spec?.containers[0]?.command?.join(' ') ?? '',
+        RCLONE_CONFIG: '/dev/null',
+      };
+      assert.match(await run(`unshare --mount sh ${join(import.meta.dirname, 'jobs/mount_sidecar.sh')}`, env), /train:\n000000\n/);
     });
 
     test("another client's change is not seen at once", async () => {

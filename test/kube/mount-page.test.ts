@@ -1,14 +1,15 @@
 /** The API server's view of the pod of docs/operating/mount.md. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { createNamespace, root, sharedControlPlane } from './shared.ts';
+import { MOUNT_POD } from '../clients/mount-pod.ts';
+import { createNamespace, sharedControlPlane } from './shared.ts';
 
 test('the pod that mounts a bucket is valid, and needs a privileged namespace', async () => {
   const plane = await sharedControlPlane();
   const file = join(plane.folder, 'mount-pod.yaml');
-  writeFileSync(file, /```yaml\n(.*?)```/s.exec(readFileSync(join(root, 'docs/operating/mount.md'), 'utf8'))?.[1] ?? '');
+  writeFileSync(file, MOUNT_POD);
   const create = async (level: 'privileged' | 'baseline') => {
     const namespace = await createNamespace(plane, level);
     // A controller may have created it already.
