@@ -252,7 +252,6 @@ test("a form does not overwrite another client's change", needsChromium, async (
 test('a tag with HTML is refused, and stays text', needsChromium, async () => {
   await rootClient().createBucket({ Bucket: 'tagged' });
   await using tab = await rig().signIn('/buckets/tagged/settings');
-  tab.expectErrors(/400.*tagging/);
   const tags = setting(tab.page, 'Tags');
   await button(tags, 'Add tag').click();
   await textbox(tags, 'Key').fill('note ');
@@ -260,8 +259,7 @@ test('a tag with HTML is refused, and stays text', needsChromium, async () => {
   assert.ok(await button(tags, 'Save').isDisabled());
   await textbox(tags, 'Key').fill('note');
   await textbox(tags, 'Value').fill(HTML);
-  await button(tags, 'Save').click();
-  await tags.getByText('The TagValue you have provided is invalid').waitFor();
+  await tags.getByText('It has the character "<"').waitFor();
   assert.equal(await tags.locator('img').count(), 0);
   await textbox(tags, 'Value').fill('plain');
   await save(tags);

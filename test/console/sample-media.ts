@@ -8,9 +8,10 @@ type PdfOptions = {
   readonly unusedBytes?: number;
 };
 
+const stream = (text: string, entries = ''): string => `<< ${entries} /Length ${text.length} >>\nstream\n${text}\nendstream`;
+
 /** Each page has its text above a blue rectangle, and a black square in the CCITT encoding of scanners at its origin. */
 export function pdf(pages: readonly string[], { script = '', unusedBytes = 0 }: PdfOptions = {}): Buffer {
-  const stream = (text: string, entries = ''): string => `<< ${entries} /Length ${text.length} >>\nstream\n${text}\nendstream`;
   const scan = '/Subtype /Image /Width 8 /Height 8 /BitsPerComponent 1 /ColorSpace /DeviceGray /Filter /CCITTFaxDecode';
   const resources = '<< /Font << /F << /Type /Font /Subtype /Type1 /BaseFont /Helvetica >> >> /XObject << /Scan 3 0 R >> >>';
   const objects = [

@@ -56,7 +56,7 @@ export function rowsEditor<Item>(options: RowsOptions<Item>): Editor<Rows<Item>>
     render: ({ value: rows, onChange, isReadOnly }) => (
       <Stack gap="xs">
         {rows.map((row, index) => (
-          <div key={row.id} role="group" aria-label={`${noun} ${index + 1}`} className={fields.length > 2 ? 'form-row' : undefined}>
+          <div key={row.id} role="group" aria-label={`${noun} ${index + 1}`} className={fields.length > 2 ? 'form-row' : 'form-pair'}>
             <Group gap="xs" wrap="nowrap" align="flex-start">
               <Fields
                 fields={fieldsOf(row, rows)}

@@ -2,7 +2,7 @@
 import { Alert, Button, Group, Progress, Stack, Text } from '@mantine/core';
 import { useThrottledState } from '@mantine/hooks';
 import { useQueryClient } from '@tanstack/react-query';
-import { type JSX, useEffect, useState } from 'react';
+import { type JSX, useEffect, useEffectEvent, useState } from 'react';
 import { useConsole } from '../session/context.ts';
 import { notifySuccess, openDialog } from '../ui/dialogs.tsx';
 import { countOf, formatBytes, formatCount } from '../ui/format.ts';
@@ -37,26 +37,27 @@ function ArchiveProgress({ selection, close }: { readonly selection: Selection; 
   const [members, setMembers] = useState<readonly Member[]>();
   const [writtenBytes, setWrittenBytes] = useThrottledState(0, RENDER_MS);
   const [outcome, setOutcome] = useState<{ readonly error?: unknown }>();
-  // biome-ignore lint/correctness/useExhaustiveDependencies: one dialog downloads once.
-  useEffect(() => {
-    const closed = new AbortController();
-    const control = { s3, bucket: selection.bucket, signal: closed.signal };
-    const run = async (): Promise<void> => {
+  const run = useEffectEvent(async (signal: AbortSignal): Promise<void> => {
+    const control = { s3, bucket: selection.bucket, signal };
+    try {
       const listed = await listMembers(control, selection);
       setMembers(listed);
       const archive = await buildArchive(control, listed, setWrittenBytes);
-      closed.signal.throwIfAborted();
+      signal.throwIfAborted();
       save(archive, selection);
       if (listed.some(({ isRenamed }) => isRenamed)) return setOutcome({});
       notifySuccess(`Downloaded ${describe(listed)}.`);
       close();
-    };
-    run().catch((error: unknown) => {
-      if (closed.signal.aborted) return;
+    } catch (error) {
+      if (signal.aborted) return;
       setOutcome({ error });
       // An object may have changed, and the next attempt needs its new ETag.
       void refreshListings(queries);
-    });
+    }
+  });
+  useEffect(() => {
+    const closed = new AbortController();
+    void run(closed.signal);
     return () => closed.abort();
   }, []);
   return (

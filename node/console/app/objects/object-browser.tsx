@@ -101,18 +101,7 @@ function Folder({ bucket, traits, folders, place, mayPut, mayRestore }: FolderPr
   const [selectedKeys, select] = useState<ReadonlySet<string>>(new Set());
   const others = folders.filter((folder) => folder !== place.prefix);
   if (!may.isPending && !may.list) {
-    const choices = <GoToFolder bucket={bucket} place={place} folders={others} />;
-    return (
-      <EmptyState icon={others.length > 0 ? FolderOpen : Lock} title="You may not list this folder" action={choices}>
-        {mayPut && 'You may upload to it. '}
-        {others.length > 0
-          ? 'Open one of your folders, or enter a path.'
-          : 'If you have access to a folder in this bucket, enter its path.'}{' '}
-        <Anchor component={Link} to={explainPath(action, objectArn(bucket, listing.prefix))} inherit underline="always">
-          Why is this denied?
-        </Anchor>
-      </EmptyState>
-    );
+    return <NotListable bucket={bucket} place={place} folders={others} mayPut={mayPut} action={action} />;
   }
   if (may.isPending) return <Loading />;
   const isEmpty = rows?.length === 0 && error === null && loadMore === undefined;
@@ -160,6 +149,28 @@ function Folder({ bucket, traits, folders, place, mayPut, mayRestore }: FolderPr
         clear={() => select(new Set())}
       />
     </>
+  );
+}
+
+function NotListable({
+  bucket,
+  place,
+  folders,
+  mayPut,
+  action,
+}: Omit<FolderProps, 'traits' | 'mayRestore'> & { readonly action: string }): JSX.Element {
+  const choices = <GoToFolder bucket={bucket} place={place} folders={folders} />;
+  const [icon, title, text] =
+    folders.length > 0
+      ? [FolderOpen, 'Open one of your folders', 'You may not list this one.']
+      : [Lock, 'You may not list this folder', 'If you have access to a folder in this bucket, enter its path.'];
+  return (
+    <EmptyState icon={icon} title={title} action={choices}>
+      {text} {mayPut && 'You may upload here. '}
+      <Anchor component={Link} to={explainPath(action, objectArn(bucket, place.prefix + place.search))} inherit underline="always">
+        Why is this denied?
+      </Anchor>
+    </EmptyState>
   );
 }
 

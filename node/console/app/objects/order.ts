@@ -17,10 +17,11 @@ export function nextOrder(order: Order, column: Column): Order {
   return order === first ? second : first;
 }
 
+const byName = (one: Entry, other: Entry): number => Number(one.key > other.key) - Number(one.key < other.key);
+
 /** Folders and delete markers lack values, and come last in either direction. Equal values stay in the order of their names. */
 export function sortEntries<One extends Entry>(entries: readonly One[], order: Order): One[] {
   const sign = order.startsWith('-') ? -1 : 1;
-  const byName = (one: Entry, other: Entry): number => Number(one.key > other.key) - Number(one.key < other.key);
   if (order.endsWith('name')) {
     return entries.toSorted((one, other) => Number(other.kind === 'folder') - Number(one.kind === 'folder') || sign * byName(one, other));
   }
