@@ -39,9 +39,9 @@ function ratios(times: readonly Timed[]): Timed[] {
   return sorted.map((timed, index) => ({ ...timed, value: timed.value / (sorted[index <= middle ? middle + 1 : middle]?.value ?? 1) }));
 }
 
-/** Unless they relay bytes, nodes hardly talk to each other, so their round trips are those of an earlier step. */
-function roundTrips({ transport, nodes }: Measurement): Timed[] {
-  if (transport !== 'http') return [];
+/** Unless they relay bytes, nodes hardly talk to each other, so their round trips are stale. A checkpoint has only one sample of them. */
+function roundTrips({ workload, transport, nodes }: Measurement): Timed[] {
+  if (transport !== 'http' || workload === 'checkpoint') return [];
   const names = new Map(nodes.map(({ profile }) => [profile.id, profile.name]));
   return nodes.flatMap(({ profile, usage }) =>
     usage.peers.flatMap(({ id, roundTripUs }) => {

@@ -38,20 +38,16 @@ class TunnelAgent extends http.Agent {
       (error: unknown) => (done as (error: unknown) => void)(error),
     );
   }
-
-  // The defaults of these two call methods that only sockets have.
-  override keepSocketAlive(): boolean {
-    return true;
-  }
-
-  override reuseSocket(): void {}
 }
+
+/** An agent calls these on a connection that it keeps, and only sockets have them. */
+const SOCKET_METHODS = Object.fromEntries(['setKeepAlive', 'setTimeout', 'ref', 'unref'].map((name) => [name, () => undefined]));
 
 async function connect(access: Access, pod: ObservedPod, tls: AdminTls | undefined): Promise<Duplex> {
   const { name, adminPort } = pod;
   const tunnel = await openTunnel(access, name, adminPort);
   if (tunnel.errored !== null) throw tunnel.errored;
-  if (tls === undefined) return tunnel;
+  if (tls === undefined) return Object.assign(tunnel, SOCKET_METHODS);
   try {
     const secured = await connectPinned({ address: name, port: adminPort, timeoutMs: HANDSHAKE_TIMEOUT_MS, tunnel }, tls);
     if (secured !== undefined) return secured.once('close', () => tunnel.destroy());

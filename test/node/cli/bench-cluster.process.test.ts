@@ -98,7 +98,7 @@ describe('a local cluster', () => {
     // Its uploads stay incomplete while a second command runs.
     await eventually(async () => {
       using client = rawClient(cluster.env);
-      return String((await client.send('GET', `/${(await buckets()).at(-1)}?uploads=`)).body).includes('<Upload>');
+      return String((await client.send('GET', `/${(await buckets()).at(-1)}`, { query: 'uploads=' })).body).includes('<Upload>');
     });
     for (const pid of generators().trim().split(' ')) process.kill(Number(pid), 'SIGSTOP');
     const second = await openlake([...words('second'), ...LITTLE]);
