@@ -57,6 +57,8 @@ function ArchiveProgress({ selection, close }: { readonly selection: Selection; 
   });
   useEffect(() => {
     const closed = new AbortController();
+    // It sets state only after a response.
+    // oxlint-disable-next-line react/set-state-in-effect
     void run(closed.signal);
     return () => closed.abort();
   }, []);
