@@ -1,0 +1,50 @@
+/** Clients without retries behind a load balancer, which takes a node out of service before it restarts. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { rawClient } from '../cluster/signed-request.ts';
+
+const BUCKET = '/under-load';
+/** Inline in the record, and staged. */
+const SIZES_BYTES = [4096, 600_000];
+
+export type NodeLoad = {
+  /** Resolves after the request in flight, with the number of writes. Throws the first failure. */
+  readonly end: () => Promise<number>;
+};
+
+export async function createLoadBucket(env: Readonly<Record<string, string>>): Promise<void> {
+  using client = rawClient(env);
+  assert.equal((await client.send('PUT', BUCKET)).status, 200);
+}
+
+/** Overwrites and reads keys of its own through one node. `written` holds their bodies, also those from before a restart. */
+export function loadNode(env: Readonly<Record<string, string>>, name: string, written: Map<string, Buffer>): NodeLoad {
+  const state = { isEnding: false, writes: 0 };
+  const work = async (): Promise<void> => {
+    using client = rawClient(env);
+    do {
+      for (const sizeBytes of SIZES_BYTES) {
+        const path = `${BUCKET}/${name}-${sizeBytes}`;
+        const expected = written.get(path);
+        if (expected !== undefined) {
+          const { status, body } = await client.send('GET', path);
+          assert.ok(status === 200 && body.equals(expected), `GET ${path}: ${status} ${body.subarray(0, 400).toString()}`);
+        }
+        const body = randomBytes(sizeBytes);
+        const reply = await client.send('PUT', path, { body });
+        assert.equal(reply.status, 200, `PUT ${path}: ${reply.body.toString()}`);
+        written.set(path, body);
+        state.writes += 1;
+      }
+    } while (!state.isEnding);
+  };
+  const over = work();
+  over.catch(() => undefined);
+  return {
+    end: async () => {
+      state.isEnding = true;
+      await over;
+      return state.writes;
+    },
+  };
+}
