@@ -85,6 +85,8 @@ async function publish(report: Report, { folder, json }: { readonly folder: stri
   const text = JSON.stringify(report, null, 2);
   // A pipe takes only so much at once, and the process exits soon after.
   await new Promise((resolve) => process.stdout.write(`${printable(json ? text : `\n${reportText(report)}\n`)}\n`, resolve));
+  // A refused run with the same directory may have removed it.
+  mkdirSync(folder, { recursive: true });
   writeFileSync(path.join(folder, 'report.json'), `${text}\n`);
   writeFileSync(path.join(folder, 'report.html'), reportPage(report));
   say(`Wrote ${path.join(folder, 'report.html')} and report.json`);

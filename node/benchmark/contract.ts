@@ -83,6 +83,8 @@ export type DriveProfile = {
   readonly usedBytes: number;
   /** The bytes that it stores for each byte of an average object. */
   readonly share: number;
+  /** On how many drives of its set one request works at once. */
+  readonly shards?: { readonly read: number; readonly written: number };
   /** Of a directory. Drives on one machine share a filesystem if its `device` is the same. */
   readonly filesystem?: { readonly device: number; readonly freeBytes: number };
 };

@@ -125,6 +125,21 @@ const machineCpu: Rule = (measurement) => {
   };
 };
 
+/** A cpuset may leave a node only some CPUs of an idle machine. */
+const ownCpus: Rule = (measurement, { platform }) => {
+  const node = busiest(
+    measurement,
+    ({ profile, usage, load }) => (usage.cpuSeconds + load.cpuSeconds) / secondsOf(measurement) / profile.cpus,
+  );
+  return (
+    node && {
+      resource: 'CPU',
+      evidence: `${node.profile.name} and its load generator kept their ${count(node.profile.cpus, 'CPU')} ${node.share} busy.`,
+      advice: `Give ${platform === 'kubernetes' ? 'the pods' : 'the service'} more CPUs.`,
+    }
+  );
+};
+
 const dataPlane: Rule = (measurement, { platform }) => {
   const node = busiest(measurement, ({ profile, usage }) => usage.cpuSeconds / secondsOf(measurement) / profile.cores);
   return (
@@ -157,7 +172,9 @@ const generator: Rule = (measurement, context) => {
 const drives: Rule = (measurement) => {
   const all = measurement.nodes.flatMap(({ usage }) => usage.drives);
   const [seconds, operations] = [sumOf(all, (drive) => drive.seconds), sumOf(all, (drive) => drive.operations)];
-  if (seconds < DRIVE_TIME_SHARE * secondsOf(measurement) * measurement.streams * measurement.nodes.length) return undefined;
+  const kind = measurement.workload === 'checkpoint' ? 'written' : 'read';
+  const fanOut = Math.max(1, ...measurement.nodes.flatMap(({ profile }) => profile.drives.map(({ shards }) => shards?.[kind] ?? 1)));
+  if (seconds / fanOut < DRIVE_TIME_SHARE * secondsOf(measurement) * measurement.streams * measurement.nodes.length) return undefined;
   const depth = seconds / secondsOf(measurement) / all.length;
   return {
     resource: 'drives',
@@ -167,7 +184,7 @@ const drives: Rule = (measurement) => {
 };
 
 /** Round trips include the waits of a saturated node, so they blame a link only if no node is. */
-const RULES: readonly Rule[] = [errors, cpuLimit, slowNodeOrDrive, network, machineCpu, dataPlane, slowLink, generator, drives];
+const RULES: readonly Rule[] = [errors, cpuLimit, slowNodeOrDrive, network, machineCpu, ownCpus, dataPlane, slowLink, generator, drives];
 
 export function limitOf(measurement: Measurement, context: Context): Limit {
   for (const rule of RULES) {

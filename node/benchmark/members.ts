@@ -7,6 +7,7 @@ import { BenchmarkError } from './plan.ts';
 /** A call may wait for a process to start on a machine that is overloaded. */
 const CALL_TIMEOUT_MS = 60_000;
 const PROFILE_TIMEOUT_MS = 10_000;
+const PROBES = 4;
 const ATTEMPTS = 3;
 const RETRY_PAUSE_MS = 500;
 
@@ -64,10 +65,14 @@ async function find(channel: Channel, clock: Clock): Promise<Found> {
     const info = parseJson((await ask('/v1/info')).text);
     return { incompatible: `${channel.label} (${isObject(info) && typeof info['version'] === 'string' ? info['version'] : 'older'})` };
   }
-  // The first request has opened the connection, so the second shows the round trip.
-  const sentMs = clock.nowMs();
-  const reply = first.status === 200 ? await ask(BENCH_ROUTE) : first;
-  const roundTripMs = clock.nowMs() - sentMs;
+  // The first request has opened the connection. The fastest of the next ones shows the round trip, and bounds the error of the clock.
+  let [reply, sentMs, roundTripMs] = [first, 0, Infinity];
+  for (let probe = 0; probe < PROBES && reply.status === 200; probe += 1) {
+    const beganMs = clock.nowMs();
+    const next = await ask(BENCH_ROUTE);
+    const tookMs = clock.nowMs() - beganMs;
+    if (next.status !== 200 || tookMs < roundTripMs) [reply, sentMs, roundTripMs] = [next, beganMs, tookMs];
+  }
   const profile = reply.status === 200 ? (parseJson(reply.text) as Profile | undefined) : undefined;
   if (profile === undefined) return { name: channel.label, reason: problemOf(reply) };
   if (profile.protocol !== PROTOCOL) return { incompatible: `${channel.label} (${profile.version})` };

@@ -91,7 +91,12 @@ function memoryAdvice({ name, generatorMemoryBytes, memoryLimitBytes }: Profile,
 export function planBenchmark(options: BenchmarkOptions, profiles: readonly Profile[]): Plan {
   const machines = Map.groupBy(profiles, ({ machine }) => machine);
   const cpusOf = ({ cpus, machine }: Profile): number => Math.floor(cpus / (machines.get(machine)?.length ?? 1));
-  const [tightest] = profiles.toSorted((left, right) => left.generatorMemoryBytes - right.generatorMemoryBytes);
+  // Nodes without limits of their own have each counted the same available memory.
+  const sharing = (node: Profile): Profile =>
+    node.memoryLimitBytes === undefined
+      ? { ...node, generatorMemoryBytes: node.generatorMemoryBytes / (machines.get(node.machine)?.length ?? 1) }
+      : node;
+  const [tightest] = profiles.map(sharing).toSorted((left, right) => left.generatorMemoryBytes - right.generatorMemoryBytes);
   if (tightest === undefined) throw new BenchmarkError('no node is ready');
   const neededBytes = GENERATOR.baseBytes + (options.concurrency ?? 1) * GENERATOR.streamBytes;
   if (neededBytes > tightest.generatorMemoryBytes)

@@ -84,8 +84,10 @@ export class Run {
         Math.min(1, timeShare),
         sumOf(states, ({ written }) => written),
       );
+      // A failure over http ends the run, so the others' writes need not finish.
+      if (shared.transport === 'http' && states.some(({ phase }) => phase === 'failed')) break;
     } while (states.length === 0 || states.some(({ phase }) => phase === 'running'));
-    const failed = states.findIndex(({ phase }) => phase !== 'done');
+    const failed = states.findIndex(({ phase }) => phase !== 'done' && phase !== 'running');
     if (failed >= 0) {
       const Failure = states[failed]?.phase === 'failed' ? StepError : BenchmarkError;
       throw new Failure(`${profiles[failed]?.name}: ${states[failed]?.problem || 'it has ended the run, because this command was silent'}`);

@@ -11,7 +11,7 @@ import { nextConcurrency } from './sweep.ts';
 
 const MAX_WARM_UP_MS = 1000;
 /** A transport that fell back to HTTP for more of its bytes was not measured. */
-const MAX_FALLBACK_SHARE = 0.1;
+export const MAX_FALLBACK_SHARE = 0.1;
 
 export const TITLES: Readonly<Record<Workload, string>> = {
   small: 'small reads',

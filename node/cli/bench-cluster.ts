@@ -5,7 +5,7 @@ import { benchmarkCluster } from '../benchmark/command.ts';
 import type { Channel } from '../benchmark/members.ts';
 import { BENCHMARK_HELP, BENCHMARK_OPTIONS, readBenchmarkOptions } from '../benchmark/options.ts';
 import { keepAliveAgents } from '../client/http-request.ts';
-import { pause, wallMs } from '../engine/clock.ts';
+import { every, pause, wallMs } from '../engine/clock.ts';
 import { printable } from '../text/escape.ts';
 import { messageOf } from '../text/message-of.ts';
 import { asUsage } from './run-command.ts';
@@ -25,6 +25,17 @@ ${BENCHMARK_HELP}
 
 Exit codes: 0 success, 1 a request, a node or the cleanup failed, or the cluster lacks space or memory, 2 usage error.`;
 
+/** The `openlake` command cannot pass on a SIGKILL, after which this process would keep the load running. */
+function endWithCommand(): void {
+  const parent = process.ppid;
+  if (process.env['OPENLAKE_COMMAND_PID'] !== String(parent)) return;
+  const watch = every(1000, () => {
+    if (process.ppid === parent) return;
+    watch[Symbol.dispose]();
+    process.kill(process.pid, 'SIGTERM');
+  });
+}
+
 /** Runs the command with the arguments after `bench cluster`; returns the exit code. `openlake` has replaced `--data` by `--config`. */
 export async function benchCluster(words: readonly string[]): Promise<number> {
   if (words.includes('--help') || words.includes('-h')) {
@@ -35,6 +46,7 @@ export async function benchCluster(words: readonly string[]): Promise<number> {
   const { values } = asUsage(() => parseArgs({ args: [...words], options: known }));
   const options = asUsage(() => readBenchmarkOptions(values));
   const { config } = await loadRunningConfig(values.config);
+  endWithCommand();
   const agents = keepAliveAgents(IDLE_CONNECTION_MS);
   const channels = config.nodes.map(
     (member): Channel => ({

@@ -48,15 +48,14 @@ function cpuStatistics(): string {
 
 export function machineCounters(nic: string | undefined): MachineCounters {
   const times = os.cpus().map((cpu) => cpu.times);
-  const idleMs = times.reduce((sum, { idle }) => sum + idle, 0);
   const statistics = cpuStatistics();
   const statistic = (name: string): number => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(statistics)?.[1] ?? 0);
   const bytes = (direction: string): number => Number(read(`/sys/class/net/${nic}/statistics/${direction}_bytes`));
-  // Node.js omits the time of software interrupts, which is most of the network's. The fields are in hundredths of a second.
-  const [, softInterrupts = 0] = /^cpu(?: +\d+){6} +(\d+)/.exec(read('/proc/stat')) ?? [];
+  // Node.js omits I/O wait, which is idle time, and software interrupts, which are most of the network's. Both are in units of 10 ms.
+  const [, ioWait = 0, softInterrupts = 0] = /^cpu(?: +\d+){4} +(\d+) +\d+ +(\d+)/.exec(read('/proc/stat')) ?? [];
   return {
     busyMs: times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, Number(softInterrupts) * 10),
-    idleMs,
+    idleMs: times.reduce((sum, { idle }) => sum + idle, Number(ioWait) * 10),
     periods: statistic('nr_periods'),
     throttledPeriods: statistic('nr_throttled'),
     receivedBytes: bytes('rx'),

@@ -15,7 +15,7 @@ import { firstCertificate } from '../tls/peer-certificates.ts';
 import { machineId, memoryLimitBytes, nicOf } from './machine.ts';
 
 /** The control plane and the kernel's socket buffers, which a memory limit covers besides the data plane's budget. */
-const RUNTIME_BYTES = 256 * 2 ** 20;
+const RUNTIME_BYTES = 512 * 2 ** 20;
 /** Of the machine's available memory: what a benchmark plans with, and what a generator may use, since that amount changes. */
 const FREE_SHARES = { planned: 1 / 4, allowed: 1 / 2 } as const;
 
@@ -25,7 +25,9 @@ const FREE_SHARES = { planned: 1 / 4, allowed: 1 / 2 } as const;
  */
 export function generatorMemoryBytes({ io }: NodeConfig, purpose: keyof typeof FREE_SHARES): number {
   const withinLimit = (memoryLimitBytes() ?? Infinity) - io.memory_bytes - RUNTIME_BYTES;
-  return Math.floor(Math.min(withinLimit, os.freemem() * FREE_SHARES[purpose]));
+  // macOS counts only unused pages as free, and keeps few of them.
+  const availableBytes = process.platform === 'linux' ? os.freemem() : os.totalmem() / 2;
+  return Math.floor(Math.min(withinLimit, availableBytes * FREE_SHARES[purpose]));
 }
 
 /** The address and port at which other nodes reach this node's S3 API. */
@@ -56,6 +58,7 @@ function driveProfile({ sets, drives }: NodeConfig, drive: DriveStatus): DrivePr
     capacityBytes: counterOf(drive, 'capacity_bytes'),
     usedBytes: counterOf(drive, 'used_bytes'),
     share: set === undefined ? 0 : set.weight / weights / set.data,
+    ...(set && { shards: { read: set.data, written: set.slots.length } }),
     ...(state !== 'Failed' && filesystemOf(drives[drive.index]?.path)),
   };
 }

@@ -81,7 +81,8 @@ function passOn(name: string, target: { readonly program: string; readonly summa
 /** Runs a program in the foreground, passes signals to it, and returns its exit code. */
 function runProgram(program: string, args: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [program, ...args], { stdio: 'inherit' });
+    const env = { ...process.env, OPENLAKE_COMMAND_PID: String(process.pid) };
+    const child = spawn(process.execPath, [program, ...args], { stdio: 'inherit', env });
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => child.kill(signal));
     child.once('error', reject);
     child.once('exit', (code, signal) => resolve(code ?? (signal === null ? 1 : 128)));

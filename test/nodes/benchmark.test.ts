@@ -13,8 +13,8 @@ import { isWhole, sharedLake } from './lake.ts';
 import { CGROUP } from './node-files.ts';
 
 const IS_VERSION_2 = existsSync('/sys/fs/cgroup/cgroup.controllers');
-/** `io.memory` of the trial cluster plus 512 MiB: the least that docs/operating/sizing.md allows. */
-const MEMORY_LIMIT_BYTES = 2 ** 30;
+/** `io.memory` of the trial cluster and the 512 MiB of docs/operating/sizing.md, plus 256 MiB for the load generator. */
+const MEMORY_LIMIT_BYTES = 1280 * 2 ** 20;
 
 const RULES = [
   { apiGroups: ['openlake.dev'], resources: ['openlakeclusters'], verbs: ['get', 'list'] },

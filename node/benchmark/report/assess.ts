@@ -2,12 +2,12 @@
 import { count } from '../../text/count.ts';
 import type { Profile } from '../contract.ts';
 import { type Limit, limitOf, type Platform, percent } from '../limits.ts';
-import { highest, type Measurement, nodeBytesPerSecond, secondsOf, sumOf, type Totals, totalsOf } from '../measurement.ts';
+import { highest, isSmall, type Measurement, nodeBytesPerSecond, secondsOf, sumOf, type Totals, totalsOf } from '../measurement.ts';
 import type { Absent } from '../members.ts';
 import type { Plan } from '../plan.ts';
 import { type Ranking, rankParts } from '../slowest.ts';
 import { bestWithinTarget } from '../sweep.ts';
-import { type Skipped, TITLES } from '../workloads.ts';
+import { MAX_FALLBACK_SHARE, type Skipped, TITLES } from '../workloads.ts';
 
 /** A cluster of 256 nodes has 65,280 links. */
 const RANKED_PARTS = 16;
@@ -69,8 +69,11 @@ function measurementWarnings(measurement: Measurement): string[] {
     ...(late !== undefined && late.load.lateMs > LATE_SHARE * 1000 * secondsOf(measurement)
       ? [`${late.profile.name} began ${TITLES[workload]} over ${transport} ${Math.round(late.load.lateMs)} ms late.`]
       : []),
-    ...(workload === 'small' && hitShare >= 0.5
-      ? [`The nodes' memory served ${percent(hitShare)} of the small reads. To measure the drives, raise --objects.`]
+    ...nodes
+      .filter(({ load }) => transport !== 'http' && load.fallbackShare > MAX_FALLBACK_SHARE)
+      .map(({ profile, load }) => `${profile.name} fell back from ${transport} to http in ${TITLES[workload]}: ${load.fallbackReason}`),
+    ...(isSmall(workload) && hitShare >= 0.5
+      ? [`The nodes' memory served ${percent(hitShare)} of the ${TITLES[workload]}. To measure the drives, raise --objects.`]
       : []),
   ];
 }

@@ -99,3 +99,27 @@ test('names and messages stay text on the page', () => {
   assert.doesNotMatch(page, /<script|https?:/);
   assert.ok(page.includes('<h1>Benchmark of &#34;&#39;&#62;&#60;script&#62;alert(1)&#60;/script&#62;&#38;lt;$&#38;</h1>'));
 });
+
+test('the shards of one request wait for their drives in parallel', () => {
+  const wide = profiles().map((node) => ({
+    ...node,
+    drives: node.drives.map((drive) => ({ ...drive, shards: { read: 8, written: 12 } })),
+  }));
+  assert.equal(reportOf(measurement(() => ({ usage: { drives: driveTaking(3) } }), {}, wide)).rows[0]?.limit.resource, 'concurrency');
+});
+
+test('a cpuset limits a node on an idle machine', () => {
+  const limit = reportOf(
+    measurement(
+      () => ({ usage: { cpuSeconds: 3.9 } }),
+      {},
+      profiles(() => ({ cpus: 4 })),
+    ),
+  ).rows[0]?.limit;
+  assert.match(`${limit?.resource} ${limit?.evidence}`, /^CPU .* their 4 CPUs/);
+});
+
+test('a single node that falls back to http is named', () => {
+  const { warnings } = reportOf(measurement(on(2, { load: { fallbackShare: 0.3, fallbackReason: 'no route' } }), { transport: 'direct' }));
+  assert.deepEqual(warnings, ['n2 fell back from direct to http in large reads: no route']);
+});

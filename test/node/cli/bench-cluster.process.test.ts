@@ -108,14 +108,19 @@ describe('a local cluster', () => {
     assert.deepEqual([await buckets(), generators(), existsSync(join(cluster.dataFolder, 'stopped'))], [['mine'], '', false], log());
   });
 
-  test('the nodes stop their load and remove the bucket if the command is killed', async () => {
-    const { child } = await start('large reads over http', ...LITTLE, '--workloads', 'large', '--duration', '1h');
-    process.kill(-(child.pid ?? Number.NaN), 'SIGKILL');
-    // A stopped generator costs the other tests no CPU time, and still has to be ended.
-    for (const pid of generators().trim().split(' ')) process.kill(Number(pid), 'SIGSTOP');
-    assert.equal((await buckets()).length, 2);
-    await eventually(async () => generators() === '' && (await buckets()).length === 1);
-  });
+  for (const [what, sign] of [
+    ['all its processes are', -1],
+    ['only its first process is', 1],
+  ] as const) {
+    test(`the nodes stop their load and remove the bucket if ${what} killed`, async () => {
+      const { child } = await start('large reads over http', ...LITTLE, '--workloads', 'large', '--duration', '1h');
+      // A stopped generator costs the other tests no CPU time, and still has to be ended.
+      for (const pid of generators().trim().split(' ')) process.kill(Number(pid), 'SIGSTOP');
+      assert.equal((await buckets()).length, 2);
+      process.kill(sign * (child.pid ?? Number.NaN), 'SIGKILL');
+      await eventually(async () => generators() === '' && (await buckets()).length === 1);
+    });
+  }
 
   test('measures without a node that is down, and says what that changes', async () => {
     await cluster.stopNode('p0-0');
