@@ -1,6 +1,6 @@
 /** What `openlake bench cluster` and `kubectl openlake bench` do once they can reach the nodes: run, show progress, write the report. */
 import { randomBytes } from 'node:crypto';
-import { accessSync, constants, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, mkdirSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { count } from '../text/count.ts';
@@ -48,10 +48,18 @@ function showProgress(): Progress {
   };
 }
 
+/** Returns whether it is new. The option `recursive` loops forever where a filesystem refuses with ENOENT, as /proc does. */
+function makeFolder(folder: string): boolean {
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return false;
+  makeFolder(path.dirname(folder));
+  mkdirSync(folder);
+  return true;
+}
+
 /** Before the run, so that its results are not lost. Returns a function that removes the directory if it is new. */
 function prepareFolder(folder: string): () => void {
   try {
-    const isNew = mkdirSync(folder, { recursive: true }) !== undefined;
+    const isNew = makeFolder(path.resolve(folder));
     accessSync(folder, constants.W_OK);
     return () => (isNew ? rmdirSync(folder) : undefined);
   } catch (error) {

@@ -62,7 +62,8 @@ async function find(channel: Channel, clock: Clock): Promise<Found> {
   const ask = (route: string): Promise<Reply> => channel.send({ route, timeoutMs: PROFILE_TIMEOUT_MS });
   const first = await ask(BENCH_ROUTE);
   if (first.status === 404) {
-    const info = parseJson((await ask('/v1/info')).text);
+    // Of the routes that tell the version, only this one accepts a proof in 0.2.0.
+    const info = parseJson((await ask('/report')).text);
     return { incompatible: `${channel.label} (${isObject(info) && typeof info['version'] === 'string' ? info['version'] : 'older'})` };
   }
   // The first request has opened the connection. The fastest of the next ones shows the round trip, and bounds the error of the clock.

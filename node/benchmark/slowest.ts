@@ -92,6 +92,11 @@ function driveTimes({ nodes }: Measurement): Timed[] {
   );
 }
 
+const rank = (parts: readonly Timed[], outlierSlowdown: number): Ranked[] =>
+  parts
+    .toSorted((left, right) => right.value - left.value)
+    .map(({ name, nodes, value }) => ({ name, nodes, slowdown: value, isOutlier: value >= outlierSlowdown }));
+
 export function rankParts(measurements: readonly Measurement[]): Ranking {
   const slowdowns = (timesOf: (measurement: Measurement) => readonly Timed[]): Timed[] => {
     const all = measurements.flatMap((measurement) => ratios(timesOf(measurement)));
@@ -101,10 +106,6 @@ export function rankParts(measurements: readonly Measurement[]): Ranking {
       value: Math.exp(sumOf(own, ({ value }) => Math.log(value)) / own.length),
     }));
   };
-  const rank = (parts: readonly Timed[], outlierSlowdown: number): Ranked[] =>
-    parts
-      .toSorted((left, right) => right.value - left.value)
-      .map(({ name, nodes, value }) => ({ name, nodes, slowdown: value, isOutlier: value >= outlierSlowdown }));
   // A node is as slow as the worst of its three times shows.
   const byNode = Map.groupBy([ownLoadTimes, servingTimes, answerTimes].flatMap(slowdowns), ({ name }) => name);
   const nodes = [...byNode.values()].flatMap((own) => highest(own, ({ value }) => value) ?? []);

@@ -45,7 +45,10 @@ export async function benchCluster(words: readonly string[]): Promise<number> {
   const known = { ...BENCHMARK_OPTIONS, config: { type: 'string', default: '/etc/openlake/node.toml' } } as const;
   const { values } = asUsage(() => parseArgs({ args: [...words], options: known }));
   const options = asUsage(() => readBenchmarkOptions(values));
-  const { config } = await loadRunningConfig(values.config);
+  const { config } = await loadRunningConfig(values.config).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT' && error.code !== 'EACCES') throw error;
+    throw new Error(`${error.message}: expected a host's file that you can read (--config), or a local cluster (--data)`);
+  });
   endWithCommand();
   const agents = keepAliveAgents(IDLE_CONNECTION_MS);
   const channels = config.nodes.map(

@@ -112,6 +112,6 @@ async function main(): Promise<number> {
   return errors === 0 && report.violations === 0 ? 0 : 1;
 }
 
-await runCommand('bench', async () => {
+await runCommand(process.argv[2] === 'cluster' ? 'bench cluster' : 'bench', async () => {
   process.exitCode = await main();
 });

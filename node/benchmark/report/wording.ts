@@ -63,15 +63,16 @@ export function iopsHeadline({ iopsAtP99Of1Ms, sweep }: Report): Headline | unde
   return quickest && { label, value: 'not reached', detail };
 }
 
-export function slowestHeadlines({ slowest }: Report): Headline[] {
-  const headline = (label: string, [part]: readonly Ranked[]): Headline => {
-    if (part === undefined) return { label, value: 'unknown', detail: 'too few were used to compare them' };
-    return {
-      label,
-      value: part.name,
-      detail: `${part.slowdown.toFixed(1)} times as slow as the others${part.isOutlier ? '' : ', which is no outlier'}`,
-    };
+const headline = (label: string, [part]: readonly Ranked[]): Headline => {
+  if (part === undefined) return { label, value: 'unknown', detail: 'too few were used to compare them' };
+  return {
+    label,
+    value: part.name,
+    detail: `${part.slowdown.toFixed(1)} times as slow as the others${part.isOutlier ? '' : ', which is no outlier'}`,
   };
+};
+
+export function slowestHeadlines({ slowest }: Report): Headline[] {
   return [headline('Slowest node', slowest.nodes), headline('Slowest drive', slowest.drives), headline('Slowest link', slowest.links)];
 }
 

@@ -12,9 +12,10 @@ const on =
   (id) =>
     id === slow ? change : {};
 
+const p99With = (slowRequests: number): number | undefined =>
+  reportOf(measurement((id) => ({ load: { latencies: id === 0 ? [[9000, slowRequests]] : [[200, 330]] } }))).rows[0]?.p99Us;
+
 test('percentiles are those of all requests, not an average over nodes', () => {
-  const p99With = (slowRequests: number): number | undefined =>
-    reportOf(measurement((id) => ({ load: { latencies: id === 0 ? [[9000, slowRequests]] : [[200, 330]] } }))).rows[0]?.p99Us;
   assert.deepEqual([p99With(10), p99With(11)], [200, 9000]);
 });
 
@@ -25,9 +26,10 @@ test('a checkpoint takes as long as its slowest node, and a batch counts its obj
   assert.equal(batch?.objectsPerSecond, 400 * 256);
 });
 
+const step = (streams: number, requests: number, p99Us: number, errors = 0) =>
+  measurement(() => ({ load: { requests, errors, latencies: [[p99Us, requests]] } }), { workload: 'small', streams });
+
 test('IOPS at 1 ms are those of the fastest step within it, and the row shows the peak', () => {
-  const step = (streams: number, requests: number, p99Us: number, errors = 0) =>
-    measurement(() => ({ load: { requests, errors, latencies: [[p99Us, requests]] } }), { workload: 'small', streams });
   const report = reportOf(step(1, 1e4, 150), step(64, 3e5, 990), step(256, 4e5, 3000));
   assert.deepEqual([report.iopsAtP99Of1Ms, report.rows.map(({ objectsPerSecond }) => objectsPerSecond)], [1.2e6, [1.6e6]]);
   assert.match(reportText(report), /IOPS at a p99 of 1 ms: +1,200,000 \(p99 990 us, 64 in flight/);

@@ -32,8 +32,9 @@ test('lists take commas, spaces, repeats and common names, and errors name optio
     assert.throws(() => readBenchmarkOptions(values), message);
 });
 
+const nearlyFull = (id: number): Partial<Profile> => withDrive({ usedBytes: (id === 2 ? 80 : 0) * GIB });
+
 test('default amounts shrink so that the fullest drive stays below 85%, and asked ones are refused', () => {
-  const nearlyFull = (id: number): Partial<Profile> => withDrive({ usedBytes: (id === 2 ? 80 : 0) * GIB });
   const { parts, objects, transports } = plan({}, nearlyFull);
   const onDriveBytes = 4 * 0.5 * (parts * LARGE_BYTES * (1 + transports.length) + objects * 4096);
   assert.ok(onDriveBytes > GIB && onDriveBytes < 5 * GIB, String(onDriveBytes));
@@ -52,8 +53,9 @@ test('drives that share a filesystem share its free space', () => {
   assert.throws(() => plan(values, () => ({ ...drives, machine: 'one' })), /only 4\.0 GiB fit before .* half of the free space/);
 });
 
+const sparing = (bytes: number) => (id: number) => (id === 1 ? { generatorMemoryBytes: bytes, memoryLimitBytes: GIB } : {});
+
 test('the load fits the memory that the tightest node can spare', () => {
-  const sparing = (bytes: number) => (id: number) => (id === 1 ? { generatorMemoryBytes: bytes, memoryLimitBytes: GIB } : {});
   const spareBytes = GENERATOR.baseBytes + 3.5 * GENERATOR.streamBytes;
   const { streams, shortOfMemory, maxConnections } = plan({}, sparing(spareBytes));
   assert.deepEqual([streams, shortOfMemory, plan({}).streams, plan({}).maxConnections], [3, 'n1', 32, 1024]);
@@ -71,12 +73,13 @@ test('RDMA is measured only if every node has it', () => {
   assert.deepEqual([transports, skipped], [['http', 'direct'], [{ transport: 'verbs', reason: 'n3: it has no RDMA NIC' }]]);
 });
 
+const channel = (label: string, reply: (route: string) => Reply): Channel => ({ label, send: async ({ route }) => reply(route) });
+
 test('a node that is down is left out, a wrong clock is compensated, and an older release is refused', async () => {
   const clock = { nowMs: () => 1000, pause: async () => undefined };
-  const channel = (label: string, reply: (route: string) => Reply): Channel => ({ label, send: async ({ route }) => reply(route) });
   const ahead = channel('ahead', () => ({ status: 200, text: JSON.stringify({ ...profiles()[0], wallMs: 4000 }) }));
   const down = channel('down', () => ({ status: 0, text: 'connect ECONNREFUSED' }));
-  const old = channel('old', (route) => (route === '/v1/info' ? { status: 200, text: '{"version":"0.2.0"}' } : { status: 404, text: '' }));
+  const old = channel('old', (route) => (route === '/report' ? { status: 200, text: '{"version":"0.2.0"}' } : { status: 404, text: '' }));
   const { members, absent } = await findMembers([ahead, down], clock);
   assert.deepEqual(
     [members.map(({ clockOffsetMs }) => clockOffsetMs), absent],

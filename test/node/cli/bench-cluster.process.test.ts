@@ -22,9 +22,9 @@ const rowsOf = ({ rows }: Report): string[] => rows.map(({ workload, transport }
 
 /** Lets a process run for a tenth of the time. */
 function slowDown(pid: number): AsyncDisposable {
-  let isWanted = true;
+  const ended = new AbortController();
   const cycles = (async () => {
-    while (isWanted) {
+    while (!ended.signal.aborted) {
       process.kill(pid, 'SIGSTOP');
       await sleep(180);
       process.kill(pid, 'SIGCONT');
@@ -33,7 +33,7 @@ function slowDown(pid: number): AsyncDisposable {
   })();
   return {
     [Symbol.asyncDispose]: () => {
-      isWanted = false;
+      ended.abort();
       return cycles;
     },
   };
@@ -67,7 +67,8 @@ describe('a local cluster', () => {
   after(() => cluster?.[Symbol.asyncDispose]());
 
   test('names the node that is slowed down, writes all reports, and leaves nothing behind', async () => {
-    await using _slow = slowDown(pids[2] ?? Number.NaN);
+    await using stack = new AsyncDisposableStack();
+    stack.use(slowDown(pids[2] ?? Number.NaN));
     const { code, stdout, stderr } = await openlake([
       ...words('slow'),
       ...LITTLE,
