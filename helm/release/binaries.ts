@@ -1,5 +1,5 @@
 /** Compiles the data plane and the Python wheel. Zig links both for an old glibc, whatever this machine has. */
-import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { run, type Workspace } from './workspace.ts';
@@ -30,9 +30,10 @@ const cargoOptions = (target: string): readonly string[] => ['--release', '--loc
 export function buildDataPlane(workspace: Workspace): string {
   const target = join(workspace.cache, 'data-plane');
   const addon = ['--manifest-path', 'native/addon/Cargo.toml', '--target', `${RUST_TARGET}.${GLIBC}`];
-  run(workspace, 'cargo-zigbuild', 'zigbuild', ...addon, ...cargoOptions(target));
+  // Zig would strip the function names, which profilers need, together with the debug information.
+  run(workspace, 'cargo-zigbuild', 'rustc', ...addon, ...cargoOptions(target), '--', '-C', 'strip=none');
   const path = 'native/release.node';
-  copyFileSync(join(target, RUST_TARGET, 'release', 'libopenlake_addon.so'), join(workspace.source, path));
+  run(workspace, 'strip', '--strip-debug', '-o', path, join(target, RUST_TARGET, 'release', 'libopenlake_addon.so'));
   return path;
 }
 

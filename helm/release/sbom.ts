@@ -42,10 +42,12 @@ export function renderSbom({ version, revision }: Workspace, artifacts: readonly
         ...own,
         hashes: [{ alg: 'SHA-256', content: sha256 }],
       })),
-      ...distinct(artifacts.flatMap(({ components }) => components)).map(({ license, texts: _, ...component }) => ({
+      ...distinct(artifacts.flatMap(({ components }) => components)).map(({ license, ...component }) => ({
         'bom-ref': component.purl,
         type: 'library',
-        ...component,
+        name: component.name,
+        version: component.version,
+        purl: component.purl,
         ...(license === undefined ? {} : { licenses: [{ expression: license }] }),
       })),
     ],

@@ -36,13 +36,14 @@ type Sbom = {
   readonly dependencies: readonly { readonly ref: string; readonly dependsOn: readonly string[] }[];
 };
 
+const described = (name: string): string => name.replace(version, 'VERSION').replace(/-cp\d+-abi3-manylinux_2_28_\w+/, '-*');
+
 test('every file has a checksum, and a row in the README', async () => {
   const names = readdirSync(folder).filter((name) => name !== 'SHA256SUMS');
   assert.deepEqual(
     (await shell('sha256sum --check SHA256SUMS')).trim().split('\n').toSorted(),
     names.map((name) => `${name}: OK`).toSorted(),
   );
-  const described = (name: string): string => name.replace(version, 'VERSION').replace(/-cp\d+-abi3-manylinux_2_28_\w+/, '-*');
   assert.deepEqual(
     names.filter((name) => name !== 'README.md' && !read('README.md').includes(`\`${described(name)}\``)),
     [],
