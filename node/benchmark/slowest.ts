@@ -4,7 +4,7 @@
  * In each measurement, a time is divided by the median of the others' times. The slowdown is the geometric mean of these ratios over all
  * measurements, so that one noisy step decides little.
  */
-import { highest, type Measurement, nodeBytesPerSecond, sumOf } from './measurement.ts';
+import { highest, isSmall, type Measurement, nodeBytesPerSecond, sumOf } from './measurement.ts';
 
 /** Equal hardware under equal load stays well below this. */
 const OUTLIER_SLOWDOWN = 2;
@@ -76,7 +76,9 @@ function servingTimes({ nodes }: Measurement): Timed[] {
   );
 }
 
+/** Round trips of large reads vary tenfold between equal nodes, with what happens to be queued. */
 function answerTimes(measurement: Measurement): Timed[] {
+  if (!isSmall(measurement.workload)) return [];
   return observedTimes(roundTrips(measurement).map(({ nodes, value }) => ({ name: nodes[1], value })));
 }
 

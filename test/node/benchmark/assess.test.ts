@@ -59,7 +59,6 @@ const LIMITS: readonly (readonly [resource: string, change: Change, words: RegEx
   ['CPU limit', on(2, { usage: { throttledShare: 0.9 } }), /n2 was throttled in 90%.*spec\.pod\.resources\.limits\.cpu/],
   ['slow node', on(2, { load: { requests: 25 } }), /n2 took 4\.0 times/],
   ['slow node', on(2, { load: { requests: 0 } }), /n2 took/],
-  ['slow node', (id) => ({ usage: { peers: peersOf(id, (peer) => (peer === 3 ? 500 : 100)) } }), /n3 took 5\.0 times/],
   [
     'slow node',
     () => ({ load: { served: [0, 1, 2, 3].map((index) => ({ index, requests: 9, meanUs: index === 1 ? 900 : 300 })) } }),
@@ -81,6 +80,14 @@ for (const [resource, change, words] of LIMITS) {
     assert.match(`${limit?.evidence} ${limit?.advice}`, words);
   });
 }
+
+test('a node that answers its peers slowly is named by small reads, whose round trips vary little', () => {
+  const slowest = (['small', 'large'] as const).map((workload) => {
+    const measured = measurement((id) => ({ usage: { peers: peersOf(id, (peer) => (peer === 3 ? 500 : 100)) } }), { workload });
+    return reportOf(measured).slowest.nodes.find(({ isOutlier }) => isOutlier)?.name;
+  });
+  assert.deepEqual(slowest, ['n3', undefined]);
+});
 
 test('one noisy step makes no outlier', () => {
   const report = reportOf(measurement(on(2, { load: { requests: 40 } })), measurement(), measurement());
