@@ -9,8 +9,6 @@ jobs:
   release:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    env:
-      GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -18,7 +16,12 @@ jobs:
       - uses: ./.github/actions/toolchains
       - name: Check that the tag names the version
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
-      - name: Sign in to the registry
-        run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
-      - run: npm run release -- --out "$RUNNER_TEMP/release" --push "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.' "$RUNNER_TEMP"/release/*
+      # The build runs the scripts of dependencies, so it gets no token.
+      - run: npm run release -- --out "$RUNNER_TEMP/release"
+      - name: Publish
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          sh "$RUNNER_TEMP/release/push.sh" "ghcr.io/$GITHUB_REPOSITORY"
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.' "$RUNNER_TEMP"/release/*
