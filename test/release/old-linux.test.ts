@@ -22,8 +22,8 @@ mount --bind "$npm" npm
 mount --bind "$disk" home
 mount -t proc proc proc && mount --rbind /dev dev && mount --rbind /sys sys
 ln -s "$conda/bin/bash" bin/sh && ln -s "$conda/bin" usr/bin
-exec chroot . /usr/bin/env -i HOME=/home PATH="/home/bin:/home/venv/bin:$conda/bin:/bin" AWS_EC2_METADATA_DISABLED=true \\
-  npm_config_prefix=/home npm_config_cache=/npm npm_config_offline=true npm_config_audit=false "$@"
+exec chroot . /usr/bin/env -i HOME=/home PATH="/home/venv/bin:$conda/bin:/bin" AWS_EC2_METADATA_DISABLED=true \\
+  npm_config_cache=/npm npm_config_offline=true npm_config_audit=false "$@"
 `;
 
 const CLIENT = `
@@ -36,11 +36,11 @@ print("same" if client.get("s3://first/object") == body else "different", "on", 
 const SESSION = `
 cd /home
 command -v cc gcc cargo rustc && exit 1
-npm install --global /release/openlake-${version}.tgz
-python -m venv --system-site-packages venv
-pip install --no-index /release/openlake_client-${version}-*.whl
-openlake up --detach
-trap 'openlake down' EXIT
+npm install --prefix . /release/openlake-${version}.tgz
+python -m venv --system-site-packages --without-pip venv
+python -m pip install --no-index /release/openlake_client-${version}-*.whl
+npx --no-install openlake up --detach
+trap 'npx --no-install openlake down' EXIT
 . .openlake/env
 npx --no-install openlake local stop-node p0-2 --signal KILL
 python -c '${CLIENT}'
