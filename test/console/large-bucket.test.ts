@@ -75,9 +75,12 @@ test('sorting covers all pages of a folder, and lists them once', needsChromium,
   assert.equal(listings, 10);
 
   await button(page, 'Modified').click();
+  await button(page, 'Load more').click();
+  await page.getByText('First 200 of').waitFor();
   await put(7777, 16);
   await button(page, 'Refresh').click();
   await firstRow(7777);
+  assert.equal(await page.locator('tbody a').count(), 200);
   await page.reload();
   await firstRow(7777);
 });

@@ -1,6 +1,6 @@
 /** The rows of a folder, a page at a time and in any order, with what the user may do with each. */
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
-import { useMemo, useState } from 'react';
+import { useEffect, useMemo, useRef, useState } from 'react';
 import type { Api } from '../api/api.ts';
 import { areAllowed, objectArn } from '../session/permissions.ts';
 import { type Cursor, type Entry, FIRST_PAGE, type Listing, listPage, liveFolders } from './listing.ts';
@@ -95,7 +95,7 @@ export function useFolderRows(reader: Reader, listing: Listing, order: Order): F
     return { items: sorted.slice(end - PAGE_SIZE, end), next: end < sorted.length ? { token: String(end) } : undefined };
   };
   const pages = useInfiniteQuery({
-    queryKey: isSorted ? ['sorted-objects', listing, order, whole.dataUpdatedAt] : ['objects', listing],
+    queryKey: isSorted ? ['sorted-objects', listing, order] : ['objects', listing],
     enabled: reader.mayList && (!isSorted || sorted !== undefined),
     gcTime: 0,
     initialPageParam: FIRST_PAGE,
@@ -104,13 +104,18 @@ export function useFolderRows(reader: Reader, listing: Listing, order: Order): F
       return { rows: await withPermissions(reader.api, listing, items), next };
     },
     getNextPageParam: ({ next }) => next,
-    // Rows stay during a refresh, but never under the heading of another order.
-    placeholderData: (previous, query) => (sorted !== undefined && query?.queryKey[2] === order ? previous : undefined),
   });
+  // Unlike a new query, this keeps all pages that are shown, and so the selection.
+  const { refetch } = pages;
+  const cutFrom = useRef(whole.data);
+  useEffect(() => {
+    if (cutFrom.current && whole.data && cutFrom.current !== whole.data) void refetch();
+    cutFrom.current = whole.data;
+  }, [whole.data, refetch]);
   return {
     rows: pages.data?.pages.flatMap((page) => page.rows),
     error: whole.error ?? pages.error,
-    listedCount: whole.isLoading ? listedCount : undefined,
+    listedCount: whole.isFetching ? listedCount : undefined,
     totalCount: sorted?.length,
     isTooLarge: whole.data === null,
     loadMore: pages.hasNextPage ? () => void pages.fetchNextPage() : undefined,

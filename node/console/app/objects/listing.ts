@@ -1,6 +1,6 @@
 /** Listings of objects and of versions, in one form. */
 import { ListObjectsV2Command, ListObjectVersionsCommand, type S3Client } from '@aws-sdk/client-s3';
-import type { QueryClient } from '@tanstack/react-query';
+import type { InvalidateOptions, QueryClient } from '@tanstack/react-query';
 import { decodeKey } from './keys.ts';
 
 /** `Unknown`: the user may not read the bucket's versioning. */
@@ -122,7 +122,7 @@ export async function collect(pages: AsyncIterable<readonly Entry[]>, limit: num
 }
 
 /** Reloads listings and the sizes of buckets after a change. */
-export async function refreshListings(queries: QueryClient): Promise<void> {
+export async function refreshListings(queries: QueryClient, options?: InvalidateOptions): Promise<void> {
   void queries.invalidateQueries({ queryKey: ['buckets'] });
-  await queries.invalidateQueries({ queryKey: ['objects'] });
+  await queries.invalidateQueries({ queryKey: ['objects'] }, options);
 }

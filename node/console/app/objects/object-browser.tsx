@@ -99,6 +99,12 @@ function Folder({ bucket, traits, folders, place, mayPut, mayRestore }: FolderPr
   const reader = { api, openFolder: place.prefix, mayList: may.list, mayListObjects: may.listObjects };
   const { rows, error, listedCount, totalCount, isTooLarge, loadMore, isLoadingMore } = useFolderRows(reader, listing, place.order);
   const [selectedKeys, select] = useState<ReadonlySet<string>>(new Set());
+  // Another order may hide selected rows, which "Load more" would bring back into a deletion.
+  const [selectedOrder, setSelectedOrder] = useState(place.order);
+  if (selectedOrder !== place.order) {
+    setSelectedOrder(place.order);
+    select(new Set());
+  }
   const others = folders.filter((folder) => folder !== place.prefix);
   if (!may.isPending && !may.list) {
     return <NotListable bucket={bucket} place={place} folders={others} mayPut={mayPut} action={action} />;

@@ -23,7 +23,8 @@ export function UploadTray(): JSX.Element | null {
   const { done = [], failed = [], exists = [] } = groups;
   const isBusy = uploads.some(isActive);
   const lastId = uploads.at(-1)?.id;
-  const refresh = useThrottledCallback(() => void refreshListings(queries), REFRESH_MS);
+  // Listing a large folder to sort it may take longer than the interval.
+  const refresh = useThrottledCallback(() => void refreshListings(queries, { cancelRefetch: false }), REFRESH_MS);
   useEffect(() => {
     if (lastId === undefined || done.length === 0) return;
     if (isBusy) refresh();
