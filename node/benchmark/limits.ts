@@ -88,12 +88,15 @@ function slowPart(kind: keyof Ranking, part: Ranked | undefined): Limit | undefi
   );
 }
 
-/** A slow drive makes its node look slow, but less so. */
+/** A slow drive makes its node look slow, and a node without CPU time its drives. The cause is the slower one over the whole run. */
 const slowNodeOrDrive: Rule = (measurement, context) => {
   const own = rankParts([measurement]);
   const [node, drive] = [outlier('nodes', own, context), outlier('drives', own, context)];
-  const isDrive = drive !== undefined && (node === undefined || (drive.nodes.includes(node.name) && drive.slowdown >= node.slowdown));
-  return isDrive ? slowPart('drives', drive) : slowPart('nodes', node);
+  if (drive === undefined || (node !== undefined && !drive.nodes.includes(node.name))) return slowPart('nodes', node);
+  const overall = (kind: keyof Ranking, name: string | undefined) => context.ranking[kind].find((part) => part.name === name);
+  const owner = overall('nodes', drive.nodes[0]);
+  const isNode = (owner?.slowdown ?? 0) > (overall('drives', drive.name)?.slowdown ?? 0);
+  return isNode ? slowPart('nodes', node ?? owner) : slowPart('drives', drive);
 };
 
 const slowLink: Rule = (measurement, context) => slowPart('links', outlier('links', rankParts([measurement]), context));

@@ -132,3 +132,12 @@ test('a single node that falls back to http is named', () => {
   const { warnings } = reportOf(measurement(on(2, { load: { fallbackShare: 0.3, fallbackReason: 'no route' } }), { transport: 'direct' }));
   assert.deepEqual(warnings, ['n2 fell back from direct to http in large reads: no route']);
 });
+
+test('a node that is slower than its drive in other rows is the cause in all', () => {
+  const [starved, writing] = [on(2, { load: { requests: 1 } }), on(2, { load: { requests: 80 }, usage: { drives: driveTaking(0.8) } })];
+  const { rows } = reportOf(measurement(starved), measurement(writing, { workload: 'checkpoint' }));
+  assert.deepEqual(
+    rows.map(({ limit }) => `${limit.resource} ${limit.part}`),
+    ['slow node n2', 'slow node n2'],
+  );
+});
