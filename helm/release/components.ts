@@ -1,5 +1,5 @@
 /** The software of others in a release, with its license texts: crates, npm packages, Node.js and Debian packages. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { RUST_TARGET } from './binaries.ts';
@@ -53,6 +53,8 @@ export function crates(workspace: Workspace, library: 'addon' | 'python'): reado
   );
   const linked = new Set(tree.split('\n').map((line) => line.split(' ', 2).join(' ')));
   const [, rust = ''] = outputOf(workspace, 'rustc', '--version').split(' ');
+  const rustLicense = join(outputOf(workspace, 'rustc', '--print', 'sysroot').trim(), 'share/doc/rust/licenses/Apache-2.0.txt');
+  const rustTexts = existsSync(rustLicense) ? [readFileSync(rustLicense, 'utf8').trim()] : [];
   return [
     ...(JSON.parse(metadata) as { readonly packages: readonly Crate[] }).packages
       .filter(({ name, version, source }) => source !== null && linked.has(`${name} v${version}`))
@@ -64,7 +66,7 @@ export function crates(workspace: Workspace, library: 'addon' | 'python'): reado
         license: license?.replaceAll(/ *\/ */g, ' OR '),
         texts: licenseTexts(dirname(manifest_path)),
       })),
-    { name: 'rust-std', version: rust, purl: `pkg:generic/rust-std@${rust}`, license: 'MIT OR Apache-2.0', texts: [] },
+    { name: 'rust-std', version: rust, purl: `pkg:generic/rust-std@${rust}`, license: 'MIT OR Apache-2.0', texts: rustTexts },
   ];
 }
 
@@ -109,7 +111,7 @@ export function runtimePackages({ source }: Workspace): readonly Component[] {
   return lockedPackages(source, ({ dev }) => dev !== true);
 }
 
-/** Dockerfile.node records in status.d the packages from which it copies single files. */
+/** The Dockerfiles record in status.d the packages from which they copy files. Copyright files refer to the licenses of base-files. */
 const DEBIAN_PACKAGES = `
 . /etc/os-release
 cat /var/lib/dpkg/status /var/lib/dpkg/status.d/* 2>/dev/null |
@@ -117,6 +119,7 @@ cat /var/lib/dpkg/status /var/lib/dpkg/status.d/* 2>/dev/null |
   while read -r name rest; do
     printf '\\0%s\\n' "$ID $VERSION_ID $name $rest"
     cat "/app/licenses/$name" 2>/dev/null || cat "/usr/share/doc/$name/copyright" 2>/dev/null || true
+    if [ "$name" = base-files ]; then find /usr/share/common-licenses -type f | sort | xargs -r cat; fi
   done`;
 
 const NODE = 'node --print process.versions.node; cat /app/licenses/node 2>/dev/null || true';
