@@ -178,7 +178,7 @@ const onRealNodes = (path: string, ...more: readonly string[]): readonly string[
 /** Tests that start storage nodes. */
 function systemTests(): readonly Defined[] {
   const nodes = {
-    ...withNodes('nodes', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'npm cache', 'images', 'kubelet'),
+    ...withNodes('nodes', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'npm cache', 'mounts', 'images', 'kubelet'),
     usesAllCores: true,
   };
   // Some files install the operator themselves. The others share one cluster.
