@@ -10,6 +10,8 @@ const SATURATED_SHARE = 0.85;
 const THROTTLED_SHARE = 0.25;
 /** Of the time that requests took. */
 const DRIVE_TIME_SHARE = 0.5;
+/** More than one noisy row makes of a healthy node. */
+const UNEXPLAINED_SLOWDOWN = 4;
 
 export type Limit = {
   readonly resource:
@@ -33,7 +35,12 @@ export type Limit = {
 export type Platform = 'kubernetes' | 'hosts';
 
 /** `ranking` is that of the whole run. */
-export type Context = { readonly platform: Platform; readonly plan: Pick<Plan, 'shortOfMemory'>; readonly ranking: Ranking };
+export type Context = {
+  readonly platform: Platform;
+  readonly plan: Pick<Plan, 'shortOfMemory'>;
+  readonly ranking: Ranking;
+  readonly rowRankings: readonly Ranking[];
+};
 
 type Rule = (measurement: Measurement, context: Context) => Limit | undefined;
 
@@ -71,7 +78,7 @@ const cpuLimit: Rule = (measurement, { platform }) => {
 };
 
 const OUTLIER_ADVICE = {
-  drives: ['slow drive', 'Check its temperature, wear and PCIe link, and whether anything else uses it.'],
+  drives: ['slow drive', 'Check its temperature, wear and PCIe link, whether anything else uses it, and that its node has CPU time.'],
   nodes: ['slow node', 'Compare its other workloads, CPU frequency and NIC with those of the other nodes.'],
   links: ['slow link', 'Check the cables, switch ports and MTU between these nodes.'],
 } as const;
@@ -88,15 +95,16 @@ function slowPart(kind: keyof Ranking, part: Ranked | undefined): Limit | undefi
   );
 }
 
-/** A slow drive makes its node look slow, and a node without CPU time its drives. The cause is the slower one over the whole run. */
+/** A slow drive makes its node look slow, and a node without CPU time its drives. Only such a node is also slow while its drive is not. */
 const slowNodeOrDrive: Rule = (measurement, context) => {
   const own = rankParts([measurement]);
   const [node, drive] = [outlier('nodes', own, context), outlier('drives', own, context)];
   if (drive === undefined || (node !== undefined && !drive.nodes.includes(node.name))) return slowPart('nodes', node);
-  const overall = (kind: keyof Ranking, name: string | undefined) => context.ranking[kind].find((part) => part.name === name);
-  const owner = overall('nodes', drive.nodes[0]);
-  const isNode = (owner?.slowdown ?? 0) > (overall('drives', drive.name)?.slowdown ?? 0);
-  return isNode ? slowPart('nodes', node ?? owner) : slowPart('drives', drive);
+  const owner = context.rowRankings
+    .filter(({ drives }) => !drives.some(({ name, isOutlier }) => name === drive.name && isOutlier))
+    .flatMap(({ nodes }) => nodes)
+    .find(({ name, slowdown }) => drive.nodes.includes(name) && slowdown >= UNEXPLAINED_SLOWDOWN);
+  return owner === undefined ? slowPart('drives', drive) : slowPart('nodes', node ?? owner);
 };
 
 const slowLink: Rule = (measurement, context) => slowPart('links', outlier('links', rankParts([measurement]), context));

@@ -85,10 +85,11 @@ export function assess(observed: Observed): Report {
   const peak = highest(small, (step) => (totalsOf(step).errors > 0 ? Infinity : totalsOf(step).objectsPerSecond));
   const shown = measurements.filter((measurement) => measurement.workload !== 'small' || measurement === peak);
   const ranking = rankParts(shown);
+  const rowRankings = shown.map((measurement) => rankParts([measurement]));
   const sweep = small.map(totalsOf).toSorted((left, right) => left.concurrency - right.concurrency);
   const rowOf = (measurement: Measurement): Row => ({
     ...totalsOf(measurement),
-    limit: limitOf(measurement, { platform, plan, ranking }),
+    limit: limitOf(measurement, { platform, plan, ranking, rowRankings }),
     nodes: measurement.nodes.map((node) => ({
       name: node.profile.name,
       bytesPerSecond: nodeBytesPerSecond(measurement, node),

@@ -133,8 +133,11 @@ test('a single node that falls back to http is named', () => {
   assert.deepEqual(warnings, ['n2 fell back from direct to http in large reads: no route']);
 });
 
-test('a node that is slower than its drive in other rows is the cause in all', () => {
-  const [starved, writing] = [on(2, { load: { requests: 1 } }), on(2, { load: { requests: 80 }, usage: { drives: driveTaking(0.8) } })];
+test('a node that is also slow without its drive is the cause in all rows', () => {
+  const [starved, writing] = [
+    on(2, { load: { requests: 4 }, usage: { drives: [] } }),
+    on(2, { load: { requests: 80 }, usage: { drives: driveTaking(0.8) } }),
+  ];
   const { rows } = reportOf(measurement(starved), measurement(writing, { workload: 'checkpoint' }));
   assert.deepEqual(
     rows.map(({ limit }) => `${limit.resource} ${limit.part}`),
