@@ -3,7 +3,7 @@ import { count } from '../text/count.ts';
 import { formatSize } from '../text/size.ts';
 import { highest, type Measurement, type NodeResult, secondsOf, sumOf } from './measurement.ts';
 import type { Plan } from './plan.ts';
-import { type Ranked, type Ranking, rankParts } from './slowest.ts';
+import type { Ranked, Ranking } from './slowest.ts';
 
 /** A resource is saturated from this share on. */
 const SATURATED_SHARE = 0.85;
@@ -40,6 +40,8 @@ export type Context = {
   readonly plan: Pick<Plan, 'shortOfMemory'>;
   readonly ranking: Ranking;
   readonly rowRankings: readonly Ranking[];
+  /** That of the measurement, which is one of `rowRankings`. */
+  readonly ownRanking: Ranking;
 };
 
 type Rule = (measurement: Measurement, context: Context) => Limit | undefined;
@@ -84,8 +86,8 @@ const OUTLIER_ADVICE = {
 } as const;
 
 /** The slowest part that is an outlier in one measurement and in the whole run. */
-function outlier(kind: keyof Ranking, own: Ranking, { ranking }: Context): Ranked | undefined {
-  return own[kind].find(({ name, isOutlier }) => isOutlier && ranking[kind].some((part) => part.name === name && part.isOutlier));
+function outlier(kind: keyof Ranking, { ranking, ownRanking }: Context): Ranked | undefined {
+  return ownRanking[kind].find(({ name, isOutlier }) => isOutlier && ranking[kind].some((part) => part.name === name && part.isOutlier));
 }
 
 function slowPart(kind: keyof Ranking, part: Ranked | undefined): Limit | undefined {
@@ -96,9 +98,8 @@ function slowPart(kind: keyof Ranking, part: Ranked | undefined): Limit | undefi
 }
 
 /** A slow drive makes its node look slow, and a node without CPU time its drives. Only such a node is also slow while its drive is not. */
-const slowNodeOrDrive: Rule = (measurement, context) => {
-  const own = rankParts([measurement]);
-  const [node, drive] = [outlier('nodes', own, context), outlier('drives', own, context)];
+const slowNodeOrDrive: Rule = (_, context) => {
+  const [node, drive] = [outlier('nodes', context), outlier('drives', context)];
   if (drive === undefined || (node !== undefined && !drive.nodes.includes(node.name))) return slowPart('nodes', node);
   const owner = context.rowRankings
     .filter(({ drives }) => !drives.some(({ name, isOutlier }) => name === drive.name && isOutlier))
@@ -107,7 +108,7 @@ const slowNodeOrDrive: Rule = (measurement, context) => {
   return owner === undefined ? slowPart('drives', drive) : slowPart('nodes', node ?? owner);
 };
 
-const slowLink: Rule = (measurement, context) => slowPart('links', outlier('links', rankParts([measurement]), context));
+const slowLink: Rule = (_, context) => slowPart('links', outlier('links', context));
 
 const network: Rule = (measurement) => {
   const seconds = secondsOf(measurement);

@@ -85,11 +85,12 @@ export function assess(observed: Observed): Report {
   const peak = highest(small, (step) => (totalsOf(step).errors > 0 ? Infinity : totalsOf(step).objectsPerSecond));
   const shown = measurements.filter((measurement) => measurement.workload !== 'small' || measurement === peak);
   const ranking = rankParts(shown);
-  const rowRankings = shown.map((measurement) => rankParts([measurement]));
+  const ranked = shown.map((measurement) => [measurement, rankParts([measurement])] as const);
+  const rowRankings = ranked.map(([, ownRanking]) => ownRanking);
   const sweep = small.map(totalsOf).toSorted((left, right) => left.concurrency - right.concurrency);
-  const rowOf = (measurement: Measurement): Row => ({
+  const rowOf = ([measurement, ownRanking]: readonly [Measurement, Ranking]): Row => ({
     ...totalsOf(measurement),
-    limit: limitOf(measurement, { platform, plan, ranking, rowRankings }),
+    limit: limitOf(measurement, { platform, plan, ranking, rowRankings, ownRanking }),
     nodes: measurement.nodes.map((node) => ({
       name: node.profile.name,
       bytesPerSecond: nodeBytesPerSecond(measurement, node),
@@ -110,7 +111,7 @@ export function assess(observed: Observed): Report {
       ...(nic && { nic }),
     })),
     iopsAtP99Of1Ms: bestWithinTarget(sweep)?.objectsPerSecond ?? null,
-    rows: shown.map(rowOf),
+    rows: ranked.map(rowOf),
     sweep,
     slowest: { nodes: ranking.nodes, drives: ranking.drives.slice(0, RANKED_PARTS), links: ranking.links.slice(0, RANKED_PARTS) },
     skipped: observed.skipped,

@@ -31,8 +31,8 @@ class _File:
     name: str | None
 
 
-def _is_url(place: str) -> bool:
-    return place.startswith("s3://")
+def is_url(place: object) -> bool:
+    return isinstance(place, str) and place.startswith("s3://")
 
 
 def _walk(folder: str, ancestors: frozenset[str] = frozenset()) -> Iterator[tuple[str, int]]:
@@ -51,9 +51,9 @@ def _walk(folder: str, ancestors: frozenset[str] = frozenset()) -> Iterator[tupl
 
 
 def _find(client: Client, source: str, target: str) -> list[_File]:
-    is_into_folder = target.endswith("/") or (target.count("/") == 2 if _is_url(target) else os.path.isdir(target))
+    is_into_folder = target.endswith("/") or (target.count("/") == 2 if is_url(target) else os.path.isdir(target))
     name = os.path.basename(source) if is_into_folder else None
-    if not _is_url(source):
+    if not is_url(source):
         if not os.path.isdir(source):
             return [_File(source, os.path.getsize(source), name)]
         return [_File(path, size, os.path.relpath(path, source)) for path, size in _walk(source)]
@@ -100,7 +100,7 @@ def _download(client: Client, file: _File, path: str, advance: Callable[[int], o
 def _has_copy(client: Client, source: str, url: str) -> bool:
     engine = client._engine()
     try:
-        if not _is_url(source):
+        if not is_url(source):
             return has_same_content(engine, url, source)
         (original, expected), (copy, found) = (stat_with_checksum(engine, each) for each in (source, url))
     except (FileNotFoundError, PermissionError):
@@ -112,7 +112,7 @@ def _has_copy(client: Client, source: str, url: str) -> bool:
 def _upload(client: Client, file: _File, url: str, advance: Callable[[int], object]) -> bool:
     if _has_copy(client, file.source, url):
         return False
-    if _is_url(file.source):
+    if is_url(file.source):
         copy_object(client._engine, file.source, url, advance)
     else:
         client.upload_file(file.source, url, progress=advance)
@@ -128,7 +128,7 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
 
         def copy_one(file: _File) -> bool | Exception:
             try:
-                if _is_url(target):
+                if is_url(target):
                     is_copied = _upload(client, file, target if file.name is None else f"{target.removesuffix('/')}/{file.name}", advance)
                 else:
                     is_copied = _download(client, file, target if file.name is None else local_path(target, file.name), advance)
@@ -158,7 +158,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> int:
     places = (arguments.source, arguments.target)
-    if not any(map(_is_url, places)) or any("://" in place and not _is_url(place) or not place for place in places):
+    if not any(map(is_url, places)) or any("://" in place and not is_url(place) or not place for place in places):
         parser.error(f"source is {places[0]!r} and target is {places[1]!r}, expected s3://BUCKET/... and a local path, or two such URLs")
     # Kubernetes stops a container with SIGTERM, which must remove partial files and abort uploads too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))

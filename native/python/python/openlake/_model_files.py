@@ -17,10 +17,6 @@ _SUBFOLDER = re.compile(r"(additional_chat_templates|\d+_\w+|\w*tokenizer\w*)/")
 _MAX_BYTES = 256 << 20
 
 
-def is_url(place: object) -> bool:
-    return isinstance(place, str) and place.startswith("s3://")
-
-
 def model_prefix(url: str) -> str:
     if not isinstance(url, str) or not re.match("s3://[^/]", url):
         raise ValueError(f"url is {url!r}: expected a string s3://BUCKET/PREFIX")

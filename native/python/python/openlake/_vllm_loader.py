@@ -16,7 +16,8 @@ from vllm.model_executor.model_loader.ep_weight_filter import should_skip_weight
 from vllm.model_executor.models.utils import is_pp_missing_parameter
 
 from ._client import Client
-from ._model_files import LOAD_FORMAT, is_url, mirror_model, model_prefix, take_stream_options
+from ._copy import is_url
+from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options
 from .torch import iter_tensors
 
 # In `model_loader_extra_config`, which reaches the workers: the prefix that each local folder stands for.

@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from ._client import Client
-from ._model_files import LOAD_FORMAT, is_url, mirror_model, model_prefix, take_stream_options
+from ._copy import is_url
+from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options
 
 # Workers inherit it: the prefix that each local folder stands for, and the options of the stream. Without it, the loader has no hook.
 _VARIABLE = "OPENLAKE_SGLANG_MODELS"
