@@ -412,6 +412,7 @@ export type EngineStatus = {
   readonly spares: readonly SpareStatus[];
   /** Absent if the drives of this node know no cache bucket. */
   readonly caches?: readonly NodeCache[] | undefined;
+  readonly linkedBuckets?: readonly NodeLink[] | undefined;
   readonly peers: readonly PeerStatus[];
   readonly port: PortStatus;
   /** Of the sets that this node leads. */
@@ -731,6 +732,8 @@ export type RawCompletion = {
   readonly storageClass?: string | undefined;
   readonly status?: EngineStatus | undefined;
   readonly usage?: Usage | undefined;
+  readonly links?: readonly LinkReport[] | undefined;
+  readonly step?: RawStep | undefined;
 };
 
 /** The condition of CompleteMultipartUpload or a deletion: at most one of the first four fields. */
@@ -1069,6 +1072,12 @@ export type NativeEngine = {
   createCacheBucket(call: number, bucket: string, cache: RawCache): void;
   /** Replaces the limits of a cache bucket. */
   resizeCache(call: number, bucket: string, cache: RawCache): void;
+  /** Links a bucket, or changes the options of its link. */
+  linkBucket(call: number, bucket: string, link: RawLink): void;
+  /** The link of one bucket, or those of all, with their status. A bucket without a link has no entry. */
+  readLinks(call: number, bucket?: string | undefined | null): void;
+  /** Works on an operation for a few seconds. */
+  linkStep(call: number, bucket: string, request: RawStepRequest): void;
   /** Deletes a bucket. */
   deleteBucket(call: number, bucket: string): void;
   /** A page of buckets. */
@@ -1142,4 +1151,109 @@ export type NativeModule = {
   verifyDrive(path: string): Promise<DriveVerification>;
   /** Erases what is at a path; a drive only if `confirmed` is its ID. Resolves with what was there. */
   wipePlace(path: string, confirmed?: string | undefined | null): Promise<DrivePlace>;
+};
+
+/** The link of a bucket to a prefix of a remote bucket. */
+export type RawLink = {
+  readonly remote: string;
+  readonly bucket: string;
+  /** Empty, or ends in a slash. */
+  readonly prefix: string;
+  readonly mode: 'Backup' | 'ReadOnly' | 'WriteBack';
+  /** Only for `Backup`. `WriteBack` always does. */
+  readonly mirrorsDeletes: boolean;
+  /** 0: no limit. */
+  readonly maxBytes: number;
+  /** 0: no limit. */
+  readonly maxPendingBytes: number;
+  /** 0: only on request. */
+  readonly syncIntervalSeconds: number;
+  /** Suffixes of keys. */
+  readonly uploadLast: readonly string[];
+  /** Prefixes that are never evicted. */
+  readonly pins: readonly string[];
+};
+
+/** A key that cannot be uploaded. */
+export type StuckKey = {
+  readonly key: string;
+  readonly reason: string;
+};
+
+/** The state of a link in the whole cluster. */
+export type LinkStatus = {
+  readonly state: 'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking';
+  /** Empty unless something is wrong. */
+  readonly reason: string;
+  readonly pendingObjects: number;
+  readonly pendingDeletes: number;
+  readonly pendingBytes: number;
+  /** All writes before this time have reached the remote. 0: not known of any time yet. */
+  readonly syncedThroughMs: number;
+  /** The age of that recovery point, or of the link. 0 if nothing is pending. */
+  readonly lagSeconds: number;
+  /** Whether the first import is complete. */
+  readonly isImported: boolean;
+  /** What the last periodic import has listed at the remote; during the first one, so far. */
+  readonly remoteObjects: number;
+  readonly remoteBytes: number;
+  /** When that import began. 0: none has ended. */
+  readonly importedMs: number;
+  readonly stuckCount: number;
+  /** The first ten. */
+  readonly stuckKeys: readonly StuckKey[];
+};
+
+/** What nodes have counted for a link since they started. */
+export type LinkCounters = {
+  /** GETs that needed no remote, and those that did. */
+  readonly hits: number;
+  readonly misses: number;
+  readonly evictions: number;
+  readonly uploadedObjects: number;
+  readonly uploadedBytes: number;
+  readonly downloadedBytes: number;
+  /** Requests to the remote, by outcome. A 404 or a 412 counts as succeeded. */
+  readonly succeededRequests: number;
+  readonly throttledRequests: number;
+  readonly failedRequests: number;
+};
+
+/** A linked bucket. */
+export type LinkReport = {
+  readonly name: string;
+  readonly link: RawLink;
+  readonly status: LinkStatus;
+  /** The sum over the nodes that answer. Only if one bucket was asked for. */
+  readonly counters?: LinkCounters | undefined;
+};
+
+/** A linked bucket on this node. */
+export type NodeLink = {
+  readonly bucket: string;
+  readonly counters: LinkCounters;
+  /** Only on the link's leader. */
+  readonly status?: LinkStatus | undefined;
+};
+
+/** One step of an operation on a linked bucket. */
+export type RawStepRequest = {
+  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  /** Only for `sync`, `warm` and `evict`. */
+  readonly prefix: string;
+  /** That of the previous step. */
+  readonly token?: string | undefined;
+  /** Only for `unlink`. */
+  readonly isForced: boolean;
+};
+
+/** The progress of an operation after a step. */
+export type RawStep = {
+  /** For the next step; URL-safe. Absent: the operation is complete. */
+  readonly token?: string | undefined;
+  /** The operation of which this step was a part: `warm` begins with a `sync`. */
+  readonly phase: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  /** All steps of the phase so far. Not for `flush`, whose progress is the link's status. */
+  readonly objects: number;
+  readonly bytes: number;
 };

@@ -1,0 +1,130 @@
+//! The operations on a remote bucket. They are traits, so that the simulation can replace the network.
+//!
+//! Each call sends at most one request that can have an effect: callers retry. Dropping a call closes its connection.
+
+use crate::error::RemoteError;
+use bytes::Bytes;
+use futures_util::future::LocalBoxFuture;
+use std::ops::Range;
+use std::rc::Rc;
+use std::time::Duration;
+
+pub type Call<'a, T> = LocalBoxFuture<'a, Result<T, RemoteError>>;
+
+/// In which directions objects travel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Mode {
+    Backup,
+    ReadOnly,
+    WriteBack,
+}
+
+impl Mode {
+    pub const ALL: [Mode; 3] = [Mode::Backup, Mode::ReadOnly, Mode::WriteBack];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Mode::Backup => "Backup",
+            Mode::ReadOnly => "ReadOnly",
+            Mode::WriteBack => "WriteBack",
+        }
+    }
+    pub fn named(name: &str) -> Option<Mode> {
+        Mode::ALL.into_iter().find(|mode| mode.name() == name)
+    }
+    /// Whether local writes reach the remote.
+    pub fn uploads(self) -> bool {
+        self != Mode::ReadOnly
+    }
+    /// Whether remote objects appear in the bucket.
+    pub fn imports(self) -> bool {
+        self != Mode::Backup
+    }
+}
+
+/// What a link points to.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Target {
+    /// The name under which the administrator has declared the remote.
+    pub remote: String,
+    pub bucket: String,
+    /// Empty, or ends in a slash.
+    pub prefix: String,
+    pub mode: Mode,
+}
+
+/// One core's access to the declared remotes.
+pub trait Remotes {
+    /// The remote side of the local bucket with this name. It is cached for seconds, so callers open it for each piece of work.
+    fn open<'a>(&'a self, bucket: &'a str, target: &'a Target) -> Call<'a, Rc<dyn RemoteBucket>>;
+}
+
+/// An object's attributes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemoteObject {
+    /// Of the whole object, also in the response to a range.
+    pub size: u64,
+    /// Opaque, and without quotes.
+    pub etag: String,
+    pub last_modified_ms: u64,
+    /// In lower case: `content-type`, `content-encoding`, `content-disposition`, `content-language`, `cache-control`, `expires` and
+    /// `x-amz-meta-*`. Listings have none.
+    pub headers: Vec<(String, String)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Listed {
+    pub key: String,
+    pub object: RemoteObject,
+}
+
+/// Objects in strictly ascending byte order. A truncated page has at least one.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ListedPage {
+    pub objects: Vec<Listed>,
+    pub is_truncated: bool,
+}
+
+/// A body in pieces.
+pub trait Content {
+    /// `None` only after all bytes.
+    fn next(&mut self) -> Call<'_, Option<Bytes>>;
+}
+
+/// A response whose body has exactly the requested bytes.
+pub struct Download {
+    pub object: RemoteObject,
+    pub content: Box<dyn Content>,
+}
+
+/// The body of a request. An error of `content` ends the request, and is returned as it is.
+pub struct Payload<'a> {
+    pub length: u64,
+    pub md5: [u8; 16],
+    pub content: &'a mut dyn Content,
+}
+
+/// A prefix of a remote bucket. Keys are relative to it.
+pub trait RemoteBucket {
+    /// A request fails if it makes no progress for this long, and the remote refuses one that arrives later than this after it was signed.
+    fn timeout(&self) -> Duration;
+    /// The most concurrent uploads of a link, and the most downloads of a warm-up.
+    fn max_requests(&self) -> usize;
+    fn head<'a>(&'a self, key: &'a str) -> Call<'a, RemoteObject>;
+    /// Reads a range, or the whole object. `Changed` unless the object has the ETag.
+    fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download>;
+    /// At most `limit` of the keys that begin with `prefix` and follow `after`. The empty key is omitted.
+    fn list<'a>(&'a self, prefix: &'a str, after: &'a str, limit: usize) -> Call<'a, ListedPage>;
+    /// Returns the ETag.
+    fn put<'a>(&'a self, key: &'a str, headers: &'a [(String, String)], payload: Payload<'a>) -> Call<'a, String>;
+    /// Also succeeds if there is no such key.
+    fn delete<'a>(&'a self, key: &'a str) -> Call<'a, ()>;
+    /// Returns the upload ID.
+    fn create_upload<'a>(&'a self, key: &'a str, headers: &'a [(String, String)]) -> Call<'a, String>;
+    /// Returns the ETag.
+    fn put_part<'a>(&'a self, key: &'a str, upload: &'a str, number: u16, payload: Payload<'a>) -> Call<'a, String>;
+    /// `etags`: those of the parts from number 1 on. Returns the object's.
+    fn complete_upload<'a>(&'a self, key: &'a str, upload: &'a str, etags: &'a [String]) -> Call<'a, String>;
+    /// Also succeeds if there is no such upload.
+    fn abort_upload<'a>(&'a self, key: &'a str, upload: &'a str) -> Call<'a, ()>;
+}
