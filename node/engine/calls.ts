@@ -51,3 +51,9 @@ export class Calls {
     this.#waiting.clear();
   }
 }
+
+/** A field that a successful call of this kind always has. */
+export function present<T>(value: T | undefined, field: string): T {
+  if (value === undefined) throw new Error(`The data plane ended a call without its ${field}`);
+  return value;
+}

@@ -5,7 +5,8 @@
  * rejects with EngineError. Bucket names and keys are passed as they are; nothing here validates names.
  */
 import type { NativeEngine, RawCache, RawCompletion, RawCondition, RawHead, RawQuery, Usage } from './addon.ts';
-import type { Calls } from './calls.ts';
+import { type Calls, present } from './calls.ts';
+import { type LinkPrimitives, linkPrimitives } from './links.ts';
 import { type ChecksumKind, checksumKindHeaders, type ListPage, readChecksumKind, readListPage } from './list-page.ts';
 import { Semaphore } from './semaphore.ts';
 import { readVersionPage, type VersionPage } from './version-page.ts';
@@ -116,7 +117,7 @@ export type Condition =
   /** The object's ETag, without quotes. No object differs from any. */
   | { readonly kind: 'matches' | 'differs'; readonly etag: string };
 
-export type Primitives = {
+export type Primitives = LinkPrimitives & {
   /** The newest protocol version that every node understands (protocol.md, "Cluster version"). */
   clusterVersion(): Promise<number>;
   listObjects(query: ListQuery): Promise<ListPage>;
@@ -214,6 +215,7 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
   const pages = new Semaphore(CONCURRENT_PAGES);
   const page = (start: (id: number) => void): ReturnType<Calls['run']> => pages.run(() => calls.run(start));
   return {
+    ...linkPrimitives(native, calls),
     async listObjects(query) {
       const end = await page((id) => native.listObjects(id, rawQuery(query)));
       return readListPage(present(end.page, 'page'));
@@ -371,10 +373,4 @@ function readDeletion({ deleted }: RawCompletion): Deletion {
 /** Pairs up alternating names and values. */
 function pairsOf(flat: readonly string[]): (readonly [string, string])[] {
   return flat.flatMap((name, index) => (index % 2 === 0 ? [[name, flat[index + 1] ?? ''] as const] : []));
-}
-
-/** A field that a successful call of this kind always has. */
-function present<T>(value: T | undefined, field: string): T {
-  if (value === undefined) throw new Error(`The data plane ended a call without its ${field}`);
-  return value;
 }

@@ -2,7 +2,7 @@
  * The engine's primitives over a map in memory: what the documents of S3 operations are tested against, and the model that
  * the real engine's lists are compared with.
  */
-import type { CacheCounters, RawCache } from '../../../node/engine/addon.ts';
+import type { CacheCounters, LinkCounters, LinkStatus, RawCache, RawLink } from '../../../node/engine/addon.ts';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { ChecksumKind, ListRow } from '../../../node/engine/list-page.ts';
 import type {
@@ -44,6 +44,10 @@ export type MemoryBucket = {
   cache?: RawCache | undefined;
   readonly counters?: Partial<CacheCounters>;
   readonly unavailableDrives?: number;
+  /** It is only noted: nothing is transferred. */
+  link?: RawLink | undefined;
+  linkStatus?: Partial<LinkStatus>;
+  readonly linkCounters?: Partial<LinkCounters>;
 };
 
 type UploadName = { readonly id: string; readonly key: string };
@@ -85,6 +89,17 @@ function checkCondition(condition: Condition | undefined, found: { readonly etag
 export function cacheCounters(counters: Partial<CacheCounters> = {}): CacheCounters {
   const reads = { hits: 0, misses: 0, lookupHits: 0, lookupMisses: 0, memoryHits: 0, readBytes: 0 };
   return { objects: 0, bytes: 0, ...reads, evictions: 0, evictionAgeSeconds: 0, declined: 0, writtenBytes: 0, ...counters };
+}
+
+export function linkStatus(status: Partial<LinkStatus> = {}): LinkStatus {
+  const pending = { pendingObjects: 0, pendingDeletes: 0, pendingBytes: 0, syncedThroughMs: 0, lagSeconds: 0 };
+  const imported = { isImported: true, remoteObjects: 0, remoteBytes: 0, importedMs: 0 };
+  return { state: 'Synced', reason: '', ...pending, ...imported, stuckCount: 0, stuckKeys: [], ...status };
+}
+
+export function linkCounters(counters: Partial<LinkCounters> = {}): LinkCounters {
+  const requests = { succeededRequests: 0, throttledRequests: 0, failedRequests: 0 };
+  return { hits: 0, misses: 0, evictions: 0, uploadedObjects: 0, uploadedBytes: 0, downloadedBytes: 0, ...requests, ...counters };
 }
 
 export function emptyBucket(): MemoryBucket {
@@ -185,6 +200,26 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     async resizeCache(bucket, cache) {
       if (find(bucket).cache === undefined) throw new EngineError('InvalidBucketState', 'The bucket is not a cache bucket.');
       find(bucket).cache = cache;
+    },
+    async linkBucket(bucket, link) {
+      find(bucket).link = link;
+    },
+    async readLinks(bucket) {
+      const wanted = bucket === undefined ? [...buckets] : [[bucket, find(bucket)] as const];
+      return wanted.flatMap(([name, { link, ...own }]) => {
+        const counters = bucket === undefined ? undefined : linkCounters(own.linkCounters);
+        return link === undefined ? [] : [{ name, link, status: linkStatus(own.linkStatus), counters }];
+      });
+    },
+    /** A step takes one object, and its token is the number of objects so far. */
+    async linkStep(bucket, { operation, prefix, token = '0' }) {
+      const found = find(bucket);
+      if (found.link === undefined) throw new EngineError('InvalidBucketState', 'The bucket is not linked.');
+      const objects = [...found.objects].filter(([key]) => key.startsWith(prefix)).map(([, object]) => object);
+      const done = objects.slice(0, Number(token) + 1);
+      const isComplete = done.length === objects.length;
+      if (isComplete && operation === 'unlink') found.link = undefined;
+      return { token: isComplete ? undefined : String(done.length), phase: operation, objects: done.length, bytes: sizeOf(done) };
     },
     clusterVersion: async () => 3,
     async deleteBucket(bucket) {
