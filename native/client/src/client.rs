@@ -13,7 +13,7 @@ use crate::session::Session;
 use crate::stats::Stats;
 use crate::transports::unavailable;
 use crate::write::Existing;
-use crate::{many, rdma, read, write};
+use crate::{link, many, rdma, read, write};
 use openlake_arena::{Buffer, BufferMut, Gpu};
 use std::sync::Arc;
 
@@ -192,6 +192,12 @@ impl Client {
     pub fn list_page(&self, call: &Call<'_>, url_prefix: &str, listing: Listing<'_>) -> Result<Page> {
         let prefix = Location::of_prefix(url_prefix)?;
         self.run(call, prefix, |session| list_page(session, call, prefix, listing))
+    }
+
+    /// One step of the operation with this subresource on a linked bucket. Returns the response's document.
+    pub fn link_step(&self, call: &Call<'_>, url_prefix: &str, subresource: &str, token: Option<&str>) -> Result<String> {
+        let prefix = Location::of_prefix(url_prefix)?;
+        self.run(call, prefix, |session| link::step(session, call, prefix, subresource, token))
     }
 
     /// With `keep_errors`, an object that cannot be read fails only its own result.

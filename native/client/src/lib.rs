@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! client                         the public operations
+//!   link                         the steps of operations on linked buckets
 //!   read, write, many, list      split an operation into requests
 //!     download, upload           move the bytes of one range or part: the place where a transport is chosen
 //!       direct                   reads and writes shards at their holders
@@ -34,6 +35,7 @@ mod download;
 mod error;
 mod head;
 mod holders;
+mod link;
 mod list;
 mod many;
 mod nodes;

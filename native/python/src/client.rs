@@ -277,6 +277,10 @@ impl Client {
         run(py, &watch, 0, |call| self.client.delete(call, url))
     }
 
+    fn link_step(&self, py: Python<'_>, watch: Py<PyAny>, url_prefix: &str, subresource: &str, token: Option<&str>) -> PyResult<String> {
+        run(py, &watch, 0, |call| self.client.link_step(call, url_prefix, subresource, token))
+    }
+
     fn probe(&self, py: Python<'_>, ordinal: Option<u32>) -> PyResult<()> {
         let gpu = ordinal.map(|ordinal| open_gpu(py, ordinal)).transpose()?;
         py.detach(|| self.client.probe(gpu)).map_err(|error| raise(py, &error))
