@@ -23,7 +23,7 @@ export function renderOwnPart({ node, listen, drives }: Pick<NodeConfig, 'node' 
 /** What all nodes of a cluster share. */
 export function renderSharedPart(config: Omit<NodeConfig, 'node' | 'listen' | 'drives'>): string {
   const { cluster, layout, s3, secrets, peer_tls, s3_tls, encryption, io, network, limits, log, credentials, nodes, sets } = config;
-  const { moves, rebalance } = config;
+  const { moves, rebalance, remotes } = config;
   return [
     renderTables({
       cluster,
@@ -42,6 +42,7 @@ export function renderSharedPart(config: Omit<NodeConfig, 'node' | 'listen' | 'd
       moves,
       rebalance,
       console: config.console,
+      remotes,
     }),
     ...sets.map(renderSet),
   ].join('\n');

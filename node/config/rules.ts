@@ -4,6 +4,7 @@ import { layoutHash } from '../layout/hash.ts';
 import { type Problem, splitEndpoint, Unshown } from './check.ts';
 import { layoutOf } from './layout-record.ts';
 import { MASTER_KEY_ID_TEXT, readMasterKey } from './master-keys.ts';
+import { remotesAreComplete } from './remotes.ts';
 import type { NodeConfig } from './schema.ts';
 
 type Rule = (config: NodeConfig) => Problem[];
@@ -21,6 +22,7 @@ const rules: readonly Rule[] = [
   credentialsAreDistinct,
   masterKeysAreKeys,
   vaultIsEnteredOneWay,
+  remotesAreComplete,
   peerNameIsAName,
   websitesHaveTheirOwnDomains,
   consolePortIsItsOwn,

@@ -19,6 +19,7 @@ import {
   MAX_SET_SIZE,
   MINIMUM_CAPACITY_BYTES,
 } from './defaults.ts';
+import { MAX_REMOTES, Remote } from './remotes.ts';
 import { closed, Io, Limits, Log, live, Name, Network, S3 } from './settings.ts';
 
 const Hex32 = Type.String({ pattern: '^[0-9a-f]{32}$', expected: '32 lower-case hex digits' });
@@ -328,6 +329,7 @@ export const NodeConfigSchema = Type.Object(
     peer_tls: Type.Optional(PeerTls),
     s3_tls: Type.Optional(S3Tls),
     encryption: Type.Optional(Encryption),
+    remotes: Type.Optional(Type.Array(Remote, { maxItems: MAX_REMOTES })),
     credentials: Type.Array(Credential, { minItems: 1, maxItems: 16 }),
     drives: Type.Array(Drive, { minItems: 1, maxItems: 72 }),
     nodes: Type.Array(Member, { minItems: 1, maxItems: 256 }),

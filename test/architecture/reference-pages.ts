@@ -26,7 +26,7 @@ function withTable(page: string, heading: string, [head = [], ...rows]: readonly
 
 /** The doc comment of a key in the source of the schema `constant`, and the constant that its value names, if any. */
 function readKey(constant: string, key: string): { readonly comment: string | undefined; readonly value: string } {
-  const source = ['schema', 'settings', 'console'].map((name) => readSource(`node/config/${name}.ts`)).join('');
+  const source = ['schema', 'settings', 'console', 'remotes'].map((name) => readSource(`node/config/${name}.ts`)).join('');
   const block = new RegExp(`const ${constant} = Type\\.Object\\(.*?^\\);`, 'ms').exec(source)?.[0] ?? '';
   const entry = new RegExp(`(?:/\\*\\*((?:(?!\\*/).)*)\\*/\\n)?^ {4}${key}: (?:Type\\.(?:Optional|Array)\\()*(\\w*)`, 'ms').exec(block);
   return { comment: entry?.[1]?.replaceAll(/\n *\*?/g, '').trim(), value: entry?.[2] ?? '' };
@@ -38,7 +38,7 @@ function keyRows(path: string, constant: string, table: Schema): string[][] {
     if (comment === undefined) throw new Error(`${path}.${key} has no doc comment in node/config`);
     const description = comment.replaceAll('](docs/reference/', '](').replaceAll('](docs/', '](../');
     const row = [code(`${path}.${key}`), code(schema.default ?? schema.fallback), changeOf(`${path}.${key}`), description];
-    return [row, ...keyRows(`${path}.${key}`, value, schema)];
+    return [row, ...keyRows(`${path}.${key}`, value, key === 'allow' ? (schema.items ?? schema) : schema)];
   });
 }
 

@@ -147,8 +147,8 @@ function longForm(file: HostFile, wishes: HostWishes, record: HostRecord | undef
     peer: file.rpc_addr,
     admin: joinEndpoint(splitEndpoint(file.rpc_addr)?.address ?? '', self?.admin_port ?? 0),
   };
-  const { region, cluster: named, s3, encryption, network, limits, log, rebalance } = file;
-  const passed = { s3, encryption, network, limits, log, rebalance, console: file.console };
+  const { region, cluster: named, s3, encryption, network, limits, log, rebalance, remotes } = file;
+  const passed = { s3, encryption, network, limits, log, rebalance, remotes, console: file.console };
   return {
     cluster: { id: record?.cluster ?? clusterId(file), name: 'openlake', ...named, region, bootstrap: false },
     ...layoutKeysOf(layout),

@@ -111,6 +111,7 @@ export const HostFileSchema = Type.Object(
     secrets: Type.Optional(Type.Object({ peer_secrets: Passed, admin_token: Passed }, { ...closed, sensitive: true })),
     peer_tls: Passed,
     encryption: Type.Optional(Type.Object({ keys: Passed, kms: Passed }, { ...closed, sensitive: true })),
+    remotes: Type.Optional(Type.Unknown({ sensitive: true })),
     io: Passed,
     network: Passed,
     limits: Passed,
