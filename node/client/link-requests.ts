@@ -1,0 +1,143 @@
+/** The requests for linked buckets, and the loops that repeat them until an operation is complete. */
+import { type Link, type LinkOptions, readLinkOptions } from '../names/link-options.ts';
+import { uriEncode } from '../text/escape.ts';
+import { buildXml } from '../xml/writer.ts';
+import { AwsError, type AwsRequest, parseResponse } from './aws-client.ts';
+import { LINK_ROOT, linkElements, numberIn, type RemoteStatus, readLinkElements, readStatus } from './link-documents.ts';
+
+/** For an error response it rejects with AwsError, or with an Error whose cause is one. */
+export type Send = (request: AwsRequest) => Promise<{ readonly body: string }>;
+export type LinkedBucket = { readonly link: Link; readonly status: RemoteStatus };
+
+export type LinkOperation = {
+  readonly bucket: string;
+  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  readonly prefix?: string;
+  readonly isForced?: boolean;
+};
+
+/** `token`: for the next step; undefined once the operation is complete. Only a flush has a `status`. */
+export type LinkProgress = {
+  readonly token: string | undefined;
+  readonly phase: string;
+  readonly objects: number;
+  readonly bytes: number;
+  readonly status: RemoteStatus | undefined;
+};
+
+/** `onRetry` gets the failure of a request that will be repeated. `signal` ends the retries. */
+export type LinkSession = {
+  readonly send: Send;
+  readonly nowMs: () => number;
+  readonly sleep: (milliseconds: number) => Promise<void>;
+  readonly onRetry?: (error: unknown) => void;
+  readonly signal?: AbortSignal | undefined;
+};
+
+/** Long enough for a node to restart, or for another one to take over as the leader. */
+const RETRY_MS = 60_000;
+/** An endpoint that has never responded is more likely mistyped than restarting. */
+const FIRST_CONTACT_MS = 3000;
+const BLOCKED_MS = 30_000;
+const POLL_MS = 250;
+
+function responseOf(error: unknown): AwsError | undefined {
+  return [error, error instanceof Error && error.cause].find((one) => one instanceof AwsError);
+}
+
+export function putLinkRequest(bucket: string, options: LinkOptions): AwsRequest {
+  return { method: 'PUT', path: `/${bucket}`, query: 'remote', body: buildXml(LINK_ROOT, linkElements(options)) };
+}
+
+/** Undefined if the bucket is not linked. */
+export async function readLink(send: Send, bucket: string): Promise<LinkedBucket | undefined> {
+  const response = await send({ method: 'GET', path: `/${bucket}`, query: 'remote' }).catch((error: unknown) => {
+    if (responseOf(error)?.code !== 'NoSuchConfiguration') throw error;
+  });
+  const document = parseResponse(response?.body ?? '');
+  // An older release ignores the parameter, and lists the bucket.
+  if (document.name !== LINK_ROOT) return undefined;
+  return { link: readLinkOptions(readLinkElements(document)), status: readStatus(document.only('Status')) };
+}
+
+/** One step of an operation. `token`: that of the previous step. */
+export async function sendStep(send: Send, { bucket, operation, prefix, isForced }: LinkOperation, token?: string): Promise<LinkProgress> {
+  const parameters = Object.entries({ prefix, force: isForced === true ? 'true' : undefined, 'continuation-token': token });
+  const pairs = parameters.flatMap(([name, value = '']) => (value === '' ? [] : [`${name}=${uriEncode(value)}`]));
+  const [method, selector] = operation === 'unlink' ? ['DELETE', 'remote'] : ['POST', `remote-${operation}`];
+  const result = parseResponse((await send({ method, path: `/${bucket}`, query: [selector, ...pairs].join('&') })).body);
+  return {
+    token: result.only('IsTruncated').ownText() === 'true' ? result.only('NextContinuationToken').ownText() : undefined,
+    phase: result.text('Phase') ?? operation,
+    objects: numberIn(result, 'Objects'),
+    bytes: numberIn(result, 'Bytes'),
+    status: result.all('Status').map(readStatus)[0],
+  };
+}
+
+/** Repeats a request after a server's or a connection's failure, for a bounded time. `isFirst`: nothing has been received yet. */
+async function retrying<Result>(session: LinkSession, isFirst: boolean, request: (isRetry: boolean) => Promise<Result>): Promise<Result> {
+  let [failedMs, hasResponded] = [Number.POSITIVE_INFINITY, !isFirst];
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      return await request(attempt > 0);
+    } catch (error) {
+      const status = responseOf(error)?.status;
+      hasResponded ||= status !== undefined;
+      failedMs = Math.min(failedMs, session.nowMs());
+      const isOver = session.signal?.aborted === true || session.nowMs() - failedMs >= (hasResponded ? RETRY_MS : FIRST_CONTACT_MS);
+      if (isOver || ![undefined, 502, 503, 504].includes(status)) throw error;
+      session.onRetry?.(error);
+      await session.sleep(Math.min(POLL_MS * 2 ** attempt, 2000));
+    }
+  }
+}
+
+/** Returns a check that throws, with the reason, once the link has been in these states for too long. */
+function blockedBy(states: readonly string[], { nowMs }: LinkSession): (status: RemoteStatus | undefined) => void {
+  let sinceMs: number | undefined;
+  return (status) => {
+    sinceMs = states.includes(status?.state ?? '') ? (sinceMs ?? nowMs()) : undefined;
+    if (sinceMs !== undefined && nowMs() - sinceMs >= BLOCKED_MS) throw new Error(`the link is ${status?.state}: ${status?.reason}`);
+  };
+}
+
+/** Runs all steps, and returns the last. */
+export async function runOperation(
+  session: LinkSession,
+  operation: LinkOperation,
+  onProgress: (progress: LinkProgress) => void,
+): Promise<LinkProgress> {
+  const check = blockedBy(['Stuck', 'Denied', 'Suspended'], session);
+  const step = (previous?: LinkProgress): Promise<LinkProgress> =>
+    retrying(session, previous === undefined, (isRetry) =>
+      sendStep(session.send, operation, previous?.token).catch(async (error: unknown) => {
+        // The attempt whose response was lost may have been the last step.
+        const mayBeDone = isRetry && operation.operation === 'unlink' && responseOf(error)?.code === 'InvalidBucketState';
+        if (!mayBeDone || (await readLink(session.send, operation.bucket)) !== undefined) throw error;
+        return { phase: 'unlink', objects: 0, bytes: 0, status: undefined, ...previous, token: undefined };
+      }),
+    );
+  let progress = await step();
+  while (progress.token !== undefined) {
+    onProgress(progress);
+    check(progress.status);
+    // A flush only waits, and a step of a blocked link may return at once.
+    if (progress.status !== undefined && progress.status.reason !== '') await session.sleep(POLL_MS);
+    progress = await step(progress);
+  }
+  return progress;
+}
+
+/** Polls until the first import is complete. */
+export async function waitForImport(session: LinkSession, bucket: string, onProgress: (status: RemoteStatus) => void): Promise<void> {
+  const check = blockedBy(['Unavailable', 'Denied', 'Suspended'], session);
+  for (;;) {
+    const found = await retrying(session, false, () => readLink(session.send, bucket));
+    if (found === undefined) throw new Error(`bucket ${bucket} was unlinked during its import`);
+    if (found.status.imported) return;
+    onProgress(found.status);
+    check(found.status);
+    await session.sleep(POLL_MS);
+  }
+}
