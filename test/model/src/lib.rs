@@ -16,6 +16,8 @@ pub mod evaluate;
 pub mod explore;
 pub mod fencing;
 pub mod linearizability;
+pub mod linked_key;
+pub mod linked_order;
 pub mod lost_set;
 pub mod object_versioning;
 pub mod prepared;
