@@ -28,6 +28,11 @@ spec:
           type: string
           jsonPath: .status.bucketName
           description: Name of the S3 bucket.
+        - name: Remote
+          type: string
+          jsonPath: .status.remote.state
+          priority: 1
+          description: State of the link.
         - name: Cluster
           type: string
           jsonPath: .spec.clusterRef.name
@@ -97,7 +102,7 @@ spec:
                         - type: string
                       x-kubernetes-int-or-string: true
                       maxLength: 32
-                  description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle` and `etag`.
+                  description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle`, `etag` and `remote`.
                   required:
                     - maxBytes
                 versioning:
@@ -304,6 +309,78 @@ spec:
                     maxLength: 4096
                   maxProperties: 50
                   description: "Tags of the bucket. `{}`: none."
+                remote:
+                  type: object
+                  properties:
+                    name:
+                      type: string
+                      pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$
+                      maxLength: 63
+                      description: Name of an entry of the cluster's `spec.remotes`, whose `allow` must permit this link.
+                    bucket:
+                      type: string
+                      pattern: ^[A-Za-z0-9][-._A-Za-z0-9]{1,253}[A-Za-z0-9]$
+                      maxLength: 255
+                      description: Bucket at the remote.
+                    prefix:
+                      type: string
+                      maxLength: 512
+                      description: Folder in that bucket. Defaults to the whole bucket.
+                    mode:
+                      type: string
+                      enum:
+                        - Backup
+                        - ReadOnly
+                        - WriteBack
+                      description: "`Backup` uploads writes, `ReadOnly` serves remote objects, `WriteBack` does both. Can change only to `WriteBack`."
+                    deletes:
+                      type: string
+                      enum:
+                        - Keep
+                        - Mirror
+                      description: "Whether a `Backup` deletes at the remote too: `Keep` (the default) or `Mirror`. `WriteBack` always mirrors."
+                    maxBytes:
+                      description: Size above which objects that the remote has are evicted, such as `50Ti`. Not for `Backup`.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    maxPendingBytes:
+                      description: Size of the pending writes at which further writes get 503 SlowDown. Defaults to no limit.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    syncInterval:
+                      description: "How often changes at the remote are imported, such as `10m`, or in seconds. `0`: on request. Defaults to `1h`."
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    uploadLast:
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 255
+                      maxItems: 32
+                      description: "Suffixes of keys that are uploaded after all earlier writes. Defaults to `.metadata` and `_SUCCESS`. `[]`: none."
+                    pins:
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 512
+                      maxItems: 32
+                      description: Prefixes of keys that are never evicted.
+                  description: Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.
+                  required:
+                    - name
+                    - bucket
+                    - mode
                 deletionPolicy:
                   type: string
                   enum:
@@ -330,6 +407,12 @@ spec:
                   message: expected no lifecycle, which a cache bucket does not support
                 - rule: "!has(self.cache) || !has(self.etag)"
                   message: expected no etag, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.remote)"
+                  message: expected no remote, which a cache bucket does not support
+                - rule: "!has(self.remote) || self.remote.mode == 'Backup' || !has(self.versioning)"
+                  message: expected no versioning, which a link supports only in the mode Backup
+                - rule: "!has(self.remote) || self.remote.mode == 'Backup' || !has(self.objectLock)"
+                  message: expected no objectLock, which a link supports only in the mode Backup
             status:
               type: object
               properties:
@@ -378,6 +461,54 @@ spec:
                   type: string
                   maxLength: 300
                   description: S3 endpoint of the cluster.
+                remote:
+                  type: object
+                  properties:
+                    target:
+                      type: string
+                      maxLength: 1024
+                      description: What the bucket is linked to, as `REMOTE/BUCKET/PREFIX`.
+                    state:
+                      type: string
+                      maxLength: 32
+                      description: "`Synced`, `Syncing`, `Importing`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`."
+                    reason:
+                      type: string
+                      maxLength: 1024
+                      description: What is wrong, if anything.
+                    pendingObjects:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Objects that have not reached the remote.
+                    pendingDeletes:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Deletes that have not reached the remote.
+                    pendingBytes:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Size of the pending objects.
+                    syncedThrough:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                      description: "The recovery point: all earlier writes have reached the remote."
+                    lastUpdateTime:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                      description: When these values last changed.
+                  description: The link that this resource manages.
+                  required:
+                    - target
+                    - state
+                    - pendingObjects
+                    - pendingDeletes
+                    - pendingBytes
+                    - lastUpdateTime
                 settings:
                   type: object
                   additionalProperties:

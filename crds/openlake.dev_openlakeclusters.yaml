@@ -834,6 +834,129 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)"
                       message: expected kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault
+                remotes:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$
+                        maxLength: 63
+                        description: Name by which links refer to the remote.
+                      provider:
+                        type: string
+                        enum:
+                          - AWS
+                          - GCS
+                          - R2
+                          - Other
+                        default: Other
+                        description: "`AWS`, `GCS` (with HMAC keys), `R2`, or `Other` for any S3-compatible service."
+                      endpoint:
+                        type: string
+                        pattern: ^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?/?$
+                        maxLength: 280
+                        description: URL of the service. Optional for `AWS` and `GCS`.
+                      region:
+                        type: string
+                        pattern: ^[A-Za-z0-9][-_A-Za-z0-9]{0,62}$
+                        maxLength: 63
+                        description: Region that requests are signed for. Defaults to `auto` for `GCS` and `R2`, otherwise to `us-east-1`.
+                      credentials:
+                        type: object
+                        properties:
+                          secretRef:
+                            type: object
+                            properties:
+                              name:
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                            description: Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.
+                            required:
+                              - name
+                          roleArn:
+                            type: string
+                            pattern: ^arn:[!-~]+$
+                            maxLength: 2048
+                            description: Role that nodes assume with their ServiceAccount's token, whose audience is `sts.amazonaws.com`.
+                          anonymous:
+                            type: boolean
+                            description: If `true`, requests are not signed, as for a public dataset.
+                      caSecretRef:
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                          key:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            default: ca.crt
+                        description: Secret with the CA bundle of the service, if it uses a private CA.
+                        required:
+                          - name
+                      timeoutSeconds:
+                        type: integer
+                        minimum: 1
+                        maximum: 600
+                        description: Timeout for a request that makes no progress. Defaults to 30.
+                      maxRequests:
+                        type: integer
+                        minimum: 1
+                        maximum: 4096
+                        description: Maximum number of concurrent transfers of a link. Defaults to 256.
+                      allow:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            namespace:
+                              type: string
+                              pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$
+                              maxLength: 63
+                              description: Namespace whose buckets may be linked.
+                            bucket:
+                              type: string
+                              pattern: ^[A-Za-z0-9][-._A-Za-z0-9]{1,253}[A-Za-z0-9]$
+                              maxLength: 255
+                              description: Bucket at the remote.
+                            prefix:
+                              type: string
+                              maxLength: 1024
+                              description: Folder that a link must be in. Defaults to the whole bucket.
+                            modes:
+                              type: array
+                              items:
+                                type: string
+                                enum:
+                                  - Backup
+                                  - ReadOnly
+                                  - WriteBack
+                              minItems: 1
+                              maxItems: 3
+                              description: Allowed modes of a link. Defaults to all three.
+                          required:
+                            - namespace
+                            - bucket
+                        maxItems: 1024
+                        description: What the buckets of namespaces, including the cluster's own, may be linked to. Removing a rule suspends its links.
+                    required:
+                      - name
+                      - credentials
+                    x-kubernetes-validations:
+                      - rule: has(self.endpoint) || self.provider in ['AWS', 'GCS']
+                        message: expected an endpoint, which only the providers AWS and GCS can omit
+                      - rule: "[has(self.credentials.secretRef), has(self.credentials.roleArn), has(self.credentials.anonymous) && self.credentials.anonymous].exists_one(given, given)"
+                        message: "expected credentials with exactly one of secretRef, roleArn and anonymous: true"
+                  maxItems: 64
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  description: S3 services that buckets can be linked to. Changes take effect without a restart.
                 service:
                   type: object
                   properties:

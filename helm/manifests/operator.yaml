@@ -88,6 +88,11 @@ spec:
           type: string
           jsonPath: .status.bucketName
           description: Name of the S3 bucket.
+        - name: Remote
+          type: string
+          jsonPath: .status.remote.state
+          priority: 1
+          description: State of the link.
         - name: Cluster
           type: string
           jsonPath: .spec.clusterRef.name
@@ -157,7 +162,7 @@ spec:
                         - type: string
                       x-kubernetes-int-or-string: true
                       maxLength: 32
-                  description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle` and `etag`.
+                  description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle`, `etag` and `remote`.
                   required:
                     - maxBytes
                 versioning:
@@ -364,6 +369,78 @@ spec:
                     maxLength: 4096
                   maxProperties: 50
                   description: "Tags of the bucket. `{}`: none."
+                remote:
+                  type: object
+                  properties:
+                    name:
+                      type: string
+                      pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$
+                      maxLength: 63
+                      description: Name of an entry of the cluster's `spec.remotes`, whose `allow` must permit this link.
+                    bucket:
+                      type: string
+                      pattern: ^[A-Za-z0-9][-._A-Za-z0-9]{1,253}[A-Za-z0-9]$
+                      maxLength: 255
+                      description: Bucket at the remote.
+                    prefix:
+                      type: string
+                      maxLength: 512
+                      description: Folder in that bucket. Defaults to the whole bucket.
+                    mode:
+                      type: string
+                      enum:
+                        - Backup
+                        - ReadOnly
+                        - WriteBack
+                      description: "`Backup` uploads writes, `ReadOnly` serves remote objects, `WriteBack` does both. Can change only to `WriteBack`."
+                    deletes:
+                      type: string
+                      enum:
+                        - Keep
+                        - Mirror
+                      description: "Whether a `Backup` deletes at the remote too: `Keep` (the default) or `Mirror`. `WriteBack` always mirrors."
+                    maxBytes:
+                      description: Size above which objects that the remote has are evicted, such as `50Ti`. Not for `Backup`.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    maxPendingBytes:
+                      description: Size of the pending writes at which further writes get 503 SlowDown. Defaults to no limit.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    syncInterval:
+                      description: "How often changes at the remote are imported, such as `10m`, or in seconds. `0`: on request. Defaults to `1h`."
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    uploadLast:
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 255
+                      maxItems: 32
+                      description: "Suffixes of keys that are uploaded after all earlier writes. Defaults to `.metadata` and `_SUCCESS`. `[]`: none."
+                    pins:
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 512
+                      maxItems: 32
+                      description: Prefixes of keys that are never evicted.
+                  description: Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.
+                  required:
+                    - name
+                    - bucket
+                    - mode
                 deletionPolicy:
                   type: string
                   enum:
@@ -390,6 +467,12 @@ spec:
                   message: expected no lifecycle, which a cache bucket does not support
                 - rule: "!has(self.cache) || !has(self.etag)"
                   message: expected no etag, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.remote)"
+                  message: expected no remote, which a cache bucket does not support
+                - rule: "!has(self.remote) || self.remote.mode == 'Backup' || !has(self.versioning)"
+                  message: expected no versioning, which a link supports only in the mode Backup
+                - rule: "!has(self.remote) || self.remote.mode == 'Backup' || !has(self.objectLock)"
+                  message: expected no objectLock, which a link supports only in the mode Backup
             status:
               type: object
               properties:
@@ -438,6 +521,54 @@ spec:
                   type: string
                   maxLength: 300
                   description: S3 endpoint of the cluster.
+                remote:
+                  type: object
+                  properties:
+                    target:
+                      type: string
+                      maxLength: 1024
+                      description: What the bucket is linked to, as `REMOTE/BUCKET/PREFIX`.
+                    state:
+                      type: string
+                      maxLength: 32
+                      description: "`Synced`, `Syncing`, `Importing`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`."
+                    reason:
+                      type: string
+                      maxLength: 1024
+                      description: What is wrong, if anything.
+                    pendingObjects:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Objects that have not reached the remote.
+                    pendingDeletes:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Deletes that have not reached the remote.
+                    pendingBytes:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Size of the pending objects.
+                    syncedThrough:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                      description: "The recovery point: all earlier writes have reached the remote."
+                    lastUpdateTime:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                      description: When these values last changed.
+                  description: The link that this resource manages.
+                  required:
+                    - target
+                    - state
+                    - pendingObjects
+                    - pendingDeletes
+                    - pendingBytes
+                    - lastUpdateTime
                 settings:
                   type: object
                   additionalProperties:
@@ -1290,6 +1421,129 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)"
                       message: expected kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault
+                remotes:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$
+                        maxLength: 63
+                        description: Name by which links refer to the remote.
+                      provider:
+                        type: string
+                        enum:
+                          - AWS
+                          - GCS
+                          - R2
+                          - Other
+                        default: Other
+                        description: "`AWS`, `GCS` (with HMAC keys), `R2`, or `Other` for any S3-compatible service."
+                      endpoint:
+                        type: string
+                        pattern: ^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?/?$
+                        maxLength: 280
+                        description: URL of the service. Optional for `AWS` and `GCS`.
+                      region:
+                        type: string
+                        pattern: ^[A-Za-z0-9][-_A-Za-z0-9]{0,62}$
+                        maxLength: 63
+                        description: Region that requests are signed for. Defaults to `auto` for `GCS` and `R2`, otherwise to `us-east-1`.
+                      credentials:
+                        type: object
+                        properties:
+                          secretRef:
+                            type: object
+                            properties:
+                              name:
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                            description: Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.
+                            required:
+                              - name
+                          roleArn:
+                            type: string
+                            pattern: ^arn:[!-~]+$
+                            maxLength: 2048
+                            description: Role that nodes assume with their ServiceAccount's token, whose audience is `sts.amazonaws.com`.
+                          anonymous:
+                            type: boolean
+                            description: If `true`, requests are not signed, as for a public dataset.
+                      caSecretRef:
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                          key:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            default: ca.crt
+                        description: Secret with the CA bundle of the service, if it uses a private CA.
+                        required:
+                          - name
+                      timeoutSeconds:
+                        type: integer
+                        minimum: 1
+                        maximum: 600
+                        description: Timeout for a request that makes no progress. Defaults to 30.
+                      maxRequests:
+                        type: integer
+                        minimum: 1
+                        maximum: 4096
+                        description: Maximum number of concurrent transfers of a link. Defaults to 256.
+                      allow:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            namespace:
+                              type: string
+                              pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$
+                              maxLength: 63
+                              description: Namespace whose buckets may be linked.
+                            bucket:
+                              type: string
+                              pattern: ^[A-Za-z0-9][-._A-Za-z0-9]{1,253}[A-Za-z0-9]$
+                              maxLength: 255
+                              description: Bucket at the remote.
+                            prefix:
+                              type: string
+                              maxLength: 1024
+                              description: Folder that a link must be in. Defaults to the whole bucket.
+                            modes:
+                              type: array
+                              items:
+                                type: string
+                                enum:
+                                  - Backup
+                                  - ReadOnly
+                                  - WriteBack
+                              minItems: 1
+                              maxItems: 3
+                              description: Allowed modes of a link. Defaults to all three.
+                          required:
+                            - namespace
+                            - bucket
+                        maxItems: 1024
+                        description: What the buckets of namespaces, including the cluster's own, may be linked to. Removing a rule suspends its links.
+                    required:
+                      - name
+                      - credentials
+                    x-kubernetes-validations:
+                      - rule: has(self.endpoint) || self.provider in ['AWS', 'GCS']
+                        message: expected an endpoint, which only the providers AWS and GCS can omit
+                      - rule: "[has(self.credentials.secretRef), has(self.credentials.roleArn), has(self.credentials.anonymous) && self.credentials.anonymous].exists_one(given, given)"
+                        message: "expected credentials with exactly one of secretRef, roleArn and anonymous: true"
+                  maxItems: 64
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  description: S3 services that buckets can be linked to. Changes take effect without a restart.
                 service:
                   type: object
                   properties:

@@ -1,11 +1,12 @@
 /** Validation of an OpenLakeBucket beyond its schema. It mirrors the cluster's checks, so that a file can be validated offline. */
 import type { Problem } from '../../node/config/check.ts';
 import { bucketNameProblem } from '../../node/names/bucket-name.ts';
+import { type Link, LinkOptionError, readLinkOptions } from '../../node/names/link-options.ts';
 import { CACHE_AGE_FORMS, CACHE_SIZE_FORMS, readCacheAge, readCacheSize } from '../../node/text/cache-limits.ts';
 import { parseJson } from '../../node/text/json.ts';
 import { readSize, SIZE_FORMS } from '../../node/text/size.ts';
 import { readDateTime } from '../../node/text/time.ts';
-import { type BucketSpec, NOT_FOR_CACHES } from './bucket.ts';
+import { type BucketSpec, type LinkSpec, NOT_FOR_CACHES, ONLY_FOR_BACKUPS } from './bucket.ts';
 
 type LifecycleRule = NonNullable<BucketSpec['lifecycle']>[number];
 
@@ -24,6 +25,7 @@ export function checkBucketRules(name: string, spec: BucketSpec): readonly Probl
     }),
     ...unless(readSize(quota?.maxBytes ?? 0) !== undefined, { path: 'spec.quota.maxBytes', value: quota?.maxBytes, expected: SIZE_FORMS }),
     ...checkCache(spec),
+    ...checkLinkSpec(spec),
     ...checkLock(spec),
     ...lifecycle.flatMap((rule, index) => checkLifecycleRule(rule, `spec.lifecycle[${index}]`)),
     ...cors.flatMap(({ allowedMethods: value }, index) =>
@@ -54,6 +56,26 @@ export function checkCache(spec: BucketSpec): readonly Problem[] {
       }),
     ),
   ];
+}
+
+/** Throws LinkOptionError. */
+export function linkOf({ name, ...options }: LinkSpec): Link {
+  return readLinkOptions({ remote: name, ...options });
+}
+
+export function checkLinkSpec(spec: BucketSpec): readonly Problem[] {
+  const { remote } = spec;
+  if (remote === undefined) return [];
+  try {
+    linkOf(remote);
+  } catch (error) {
+    if (!(error instanceof LinkOptionError)) throw error;
+    return [{ path: `spec.remote.${error.option}`, value: error.value, expected: error.expected }];
+  }
+  const expected = `none, as only a link in the mode Backup supports it, and spec.remote.mode is ${remote.mode}`;
+  return ONLY_FOR_BACKUPS.flatMap((field) =>
+    unless(remote.mode === 'Backup' || spec[field] === undefined, { path: `spec.${field}`, value: spec[field], expected }),
+  );
 }
 
 function checkLock({ objectLock: value, versioning }: BucketSpec): readonly Problem[] {

@@ -1,9 +1,11 @@
 /** The OpenLakeBucket resource: a bucket and the settings that the operator manages on it. */
 
 import { Type } from 'typebox';
+import { LINK_MODES } from '../../node/config/remotes.ts';
 import { GROUP } from './cluster.ts';
 import { Strings } from './pod.ts';
 import { SIZE_PATTERN } from './quantity.ts';
+import { RemoteBucket, RemoteName } from './remotes.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
 
 export const BUCKET_KIND = 'OpenLakeBucket';
@@ -23,7 +25,10 @@ const Bytes = (minimum: number, description: string) =>
   });
 
 /** The fields that a cache bucket cannot have. */
-export const NOT_FOR_CACHES = ['versioning', 'objectLock', 'quota', 'lifecycle', 'etag'] as const;
+export const NOT_FOR_CACHES = ['versioning', 'objectLock', 'quota', 'lifecycle', 'etag', 'remote'] as const;
+
+/** The fields that a linked bucket can have only in the mode Backup. */
+export const ONLY_FOR_BACKUPS = ['versioning', 'objectLock'] as const;
 
 /** The fields of S3's lifecycle API, in camelCase. */
 const LifecycleRule = Type.Object(
@@ -98,6 +103,43 @@ const CorsRule = Type.Object(
   closed,
 );
 
+const Link = Type.Object(
+  {
+    name: RemoteName("Name of an entry of the cluster's `spec.remotes`, whose `allow` must permit this link."),
+    bucket: RemoteBucket('Bucket at the remote.'),
+    prefix: Type.Optional(Type.String({ maxLength: 512, description: 'Folder in that bucket. Defaults to the whole bucket.' })),
+    mode: Type.Enum(LINK_MODES, {
+      description: '`Backup` uploads writes, `ReadOnly` serves remote objects, `WriteBack` does both. Can change only to `WriteBack`.',
+    }),
+    deletes: Type.Optional(
+      Type.Enum(['Keep', 'Mirror'], {
+        description: 'Whether a `Backup` deletes at the remote too: `Keep` (the default) or `Mirror`. `WriteBack` always mirrors.',
+      }),
+    ),
+    maxBytes: Type.Optional(Bytes(0, 'Size above which objects that the remote has are evicted, such as `50Ti`. Not for `Backup`.')),
+    maxPendingBytes: Type.Optional(Bytes(0, 'Size of the pending writes at which further writes get 503 SlowDown. Defaults to no limit.')),
+    syncInterval: Type.Optional(
+      Type.Unsafe<string | number>({
+        anyOf: [{ type: 'integer' }, { type: 'string', maxLength: 32 }],
+        expected: 'a duration such as 10m or 1h30m, or a number of seconds',
+        description: 'How often changes at the remote are imported, such as `10m`, or in seconds. `0`: on request. Defaults to `1h`.',
+      }),
+    ),
+    uploadLast: Type.Optional(
+      Type.Array(Type.String({ minLength: 1, maxLength: 255 }), {
+        maxItems: 32,
+        description: 'Suffixes of keys that are uploaded after all earlier writes. Defaults to `.metadata` and `_SUCCESS`. `[]`: none.',
+      }),
+    ),
+    pins: Type.Optional(
+      Type.Array(Type.String({ minLength: 1, maxLength: 512 }), { maxItems: 32, description: 'Prefixes of keys that are never evicted.' }),
+    ),
+  },
+  { ...closed, description: 'Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.' },
+);
+
+export type LinkSpec = Type.Static<typeof Link>;
+
 export const BucketSpecSchema = Type.Object(
   {
     clusterRef: ClusterReference,
@@ -125,7 +167,7 @@ export const BucketSpecSchema = Type.Object(
           ...closed,
           description:
             'Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. ' +
-            'Excludes `versioning`, `objectLock`, `quota`, `lifecycle` and `etag`.',
+            'Excludes `versioning`, `objectLock`, `quota`, `lifecycle`, `etag` and `remote`.',
         },
       ),
     ),
@@ -171,6 +213,7 @@ export const BucketSpecSchema = Type.Object(
     policy: Type.Optional(PolicyDocument('Bucket policy in the IAM policy language, as a JSON string or as YAML. `{}`: no policy.')),
     cors: Type.Optional(Type.Array(CorsRule, { maxItems: 100, description: 'Cross-origin resource sharing (CORS) rules. `[]`: none.' })),
     tags: Type.Optional(Strings(50, 'Tags of the bucket. `{}`: none.')),
+    remote: Type.Optional(Link),
     deletionPolicy: Type.Enum(['Retain', 'Delete'], {
       default: 'Retain',
       description: '`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it.',
@@ -181,10 +224,33 @@ export const BucketSpecSchema = Type.Object(
 
 export type BucketSpec = Type.Static<typeof BucketSpecSchema>;
 
+const count = (description: string) => Type.Integer({ minimum: 0, format: 'int64', description });
+const time = (description: string) => Type.String({ maxLength: 40, format: 'date-time', description });
+
+const LinkStatus = Type.Object(
+  {
+    target: Type.String({ maxLength: 1024, description: 'What the bucket is linked to, as `REMOTE/BUCKET/PREFIX`.' }),
+    state: Type.String({
+      maxLength: 32,
+      description: '`Synced`, `Syncing`, `Importing`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`.',
+    }),
+    reason: Type.Optional(Type.String({ maxLength: 1024, description: 'What is wrong, if anything.' })),
+    pendingObjects: count('Objects that have not reached the remote.'),
+    pendingDeletes: count('Deletes that have not reached the remote.'),
+    pendingBytes: count('Size of the pending objects.'),
+    syncedThrough: Type.Optional(time('The recovery point: all earlier writes have reached the remote.')),
+    lastUpdateTime: time('When these values last changed.'),
+  },
+  { description: 'The link that this resource manages.' },
+);
+
+export type LinkStatus = Type.Static<typeof LinkStatus>;
+
 export const BucketStatusSchema = Type.Object({
   ...tenantStatus,
   bucketName: Type.Optional(Type.String({ maxLength: 63 })),
   endpoint: Type.Optional(Type.String({ maxLength: 300, description: 'S3 endpoint of the cluster.' })),
+  remote: Type.Optional(LinkStatus),
   settings: Type.Optional(
     Type.Unsafe<Readonly<Record<string, string>>>({
       type: 'object',

@@ -13,6 +13,7 @@ import { PodSettings } from './pod.ts';
 import { Pool } from './pool.ts';
 import { SIZE_PATTERN } from './quantity.ts';
 import { Rebalance } from './rebalance.ts';
+import { Remotes } from './remotes.ts';
 import { Replacement } from './replacement.ts';
 import { Network, Service } from './service.ts';
 import { StatusSchema } from './status.ts';
@@ -234,6 +235,7 @@ export const SpecSchema = Type.Object(
       { ...closed, default: {} },
     ),
     encryption: Encryption,
+    remotes: Type.Optional(Remotes),
     service: Service,
     console: Console,
     pod: PodSettings,

@@ -7,10 +7,11 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
-import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_FOR_CACHES } from './bucket.ts';
+import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_FOR_CACHES, ONLY_FOR_BACKUPS } from './bucket.ts';
 import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './cluster.ts';
 import { consoleRules, consoleSpecRules } from './console-rules.ts';
 import { referencePage } from './reference-page.ts';
+import { remoteRules } from './remotes.ts';
 import {
   drivesRules,
   encryptionRules,
@@ -49,6 +50,7 @@ const rulePlaces: readonly { readonly at: readonly string[]; readonly rules: rea
   { at: ['service'], rules: serviceRules },
   { at: ['console'], rules: consoleRules },
   { at: ['encryption'], rules: encryptionRules },
+  { at: ['remotes', '[]'], rules: remoteRules },
   { at: ['pod'], rules: podRules },
   { at: ['tls', 'peer'], rules: peerTlsRules },
   { at: ['tls', 's3'], rules: s3TlsRules },
@@ -72,10 +74,10 @@ const printerColumns = [
   MESSAGE,
 ];
 
-/** Columns of a bucket or user; `own` is the one in which they differ. */
-const tenantColumns = (own: Json): readonly Json[] => [
+/** Columns of a bucket or user; `own` are those in which they differ. */
+const tenantColumns = (...own: readonly Json[]): readonly Json[] => [
   { name: 'Ready', type: 'string', jsonPath: READY('status'), description: 'Whether the spec is applied.' },
-  own,
+  ...own,
   { name: 'Cluster', type: 'string', jsonPath: '.spec.clusterRef.name', description: 'Name of the OpenLakeCluster.' },
   { name: 'Reason', type: 'string', jsonPath: READY('reason'), description: 'Reason of condition Ready. InForce means applied.' },
   AGE,
@@ -123,13 +125,20 @@ function buildBucketCrd(): Json {
       rule: `!has(self.cache) || !has(self.${field})`,
       message: `expected no ${field}, which a cache bucket does not support`,
     })),
+    ...ONLY_FOR_BACKUPS.map((field) => ({
+      rule: `!has(self.remote) || self.remote.mode == 'Backup' || !has(self.${field})`,
+      message: `expected no ${field}, which a link supports only in the mode Backup`,
+    })),
   ];
   return definition({
     kind: BUCKET_KIND,
     version: TENANT_VERSION,
     plural: BUCKET_PLURAL,
     shortName: 'olb',
-    columns: tenantColumns({ name: 'Bucket', type: 'string', jsonPath: '.status.bucketName', description: 'Name of the S3 bucket.' }),
+    columns: tenantColumns(
+      { name: 'Bucket', type: 'string', jsonPath: '.status.bucketName', description: 'Name of the S3 bucket.' },
+      { name: 'Remote', type: 'string', jsonPath: '.status.remote.state', priority: 1, description: 'State of the link.' },
+    ),
     description: 'An S3 bucket in an OpenLakeCluster, with its settings.',
     metadata: { type: 'object' },
     spec,

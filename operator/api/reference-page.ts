@@ -2,6 +2,7 @@
 import { BucketSpecSchema } from './bucket.ts';
 import { SpecSchema } from './cluster.ts';
 import { Pool } from './pool.ts';
+import { Remote } from './remotes.ts';
 import { UserSpecSchema } from './user.ts';
 
 type Schema = {
@@ -16,6 +17,7 @@ export function referencePage(page: string): string {
   const tables = new Map([
     ['spec', fieldTable(SpecSchema as Schema)],
     ['spec.pools', fieldTable(Pool as Schema)],
+    ['spec.remotes', fieldTable(Remote as Schema, true)],
     ['OpenLakeBucket', fieldTable(BucketSpecSchema as Schema, true)],
     ['OpenLakeUser', fieldTable(UserSpecSchema as Schema, true)],
   ]);

@@ -6,6 +6,7 @@
 import { check, type Problem } from '../../node/config/check.ts';
 import { ClusterSchema, type OpenLakeCluster } from './cluster.ts';
 import { consoleRules, consoleSpecRules } from './console-rules.ts';
+import { remoteRules } from './remotes.ts';
 import {
   drivesRules,
   encryptionRules,
@@ -60,6 +61,7 @@ function checkRules(cluster: OpenLakeCluster): Problem[] {
     ...apply(consoleRules, { self: cluster.spec.console, path: 'spec.console' }),
     ...apply(consoleSpecRules, { self: cluster.spec, path: 'spec' }),
     ...apply(encryptionRules, { self: cluster.spec.encryption, path: 'spec.encryption' }),
+    ...(cluster.spec.remotes ?? []).flatMap((remote, index) => apply(remoteRules, { self: remote, path: `spec.remotes[${index}]` })),
     ...apply(podRules, { self: pod, path: 'spec.pod' }),
     ...apply(peerTlsRules, { self: tls.peer, path: 'spec.tls.peer' }),
     ...apply(s3TlsRules, { self: tls.s3, path: 'spec.tls.s3' }),
@@ -85,6 +87,7 @@ function uniqueEntries(cluster: OpenLakeCluster): Problem[] {
     { path: 'spec.pools', field: '.name', entries: pools.map((pool) => pool.name) },
     ...pools.map((pool, index) => ({ path: `spec.pools[${index}].nodes.names`, field: '', entries: pool.nodes.names ?? [] })),
     { path: 'spec.transport.rdma.resources', field: '', entries: cluster.spec.transport.rdma.resources ?? [] },
+    { path: 'spec.remotes', field: '.name', entries: (cluster.spec.remotes ?? []).map(({ name }) => name) },
     { path: 'spec.replacement.members', field: '.id', entries: (cluster.spec.replacement?.members ?? []).map(({ id }) => id) },
   ];
   return lists.flatMap(({ path, field, entries }) =>

@@ -7,7 +7,7 @@ import { lockHolder } from '../local/directory/lock.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { readState } from '../local/directory/state-file.ts';
 import { explainSystemError } from '../local/local-error.ts';
-import { readOtherDocuments } from '../local/resource/other-documents.ts';
+import { joinDocuments, readOtherDocuments } from '../local/resource/other-documents.ts';
 import { readDocument } from '../local/resource/read-resource.ts';
 import { checkStart } from '../local/start/check-start.ts';
 import { runCluster } from '../local/supervisor.ts';
@@ -26,7 +26,8 @@ Runs an OpenLakeCluster resource as local processes: the same pods that Kubernet
 later starts reuse it. Ctrl-C stops the cluster.
 
 To expand or shrink the cluster, append a pool to the file or set \`decommission: true\` on one, and run this command again. If the
-cluster is running, the command applies the changes to spec.pools and spec.rebalance, and returns. Other changes need a restart.
+cluster is running, the command applies the changes to spec.pools, spec.rebalance and spec.remotes, and returns. Other changes need
+a restart. The Secrets of spec.remotes are further documents of the file; DIR keeps them for later starts.
 
   -f, --file FILE  the resource as YAML (default: the one stored in DIR, or crds/examples/minimal.yaml); - reads standard input
   --data DIR       the data directory (default: .openlake)
@@ -49,7 +50,7 @@ cluster is running, the command applies the changes to spec.pools and spec.rebal
       print(await applyResource(paths, source));
       return 0;
     }
-    const { buckets, notes } = readOtherDocuments(source);
+    const { buckets, secrets, notes } = readOtherDocuments(source);
     for (const note of notes) print(`note: ${note}`);
     const start = {
       buckets,
@@ -65,7 +66,7 @@ cluster is running, the command applies the changes to spec.pools and spec.rebal
         const resource = source === undefined ? [] : ['--file', '-', '--named', source.name];
         await runInBackground(paths, {
           command: [process.execPath, main, 'up', '--background', '--data', paths.root, ...resource],
-          input: source === undefined ? '' : JSON.stringify({ kind: 'List', items: [source.document, ...buckets] }),
+          input: source === undefined ? '' : JSON.stringify(joinDocuments(source, { buckets, secrets })),
           check: () => checkStart(paths, start),
           print,
         });

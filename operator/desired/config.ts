@@ -17,6 +17,7 @@ import {
 import { joinParts, SHARED_FILE } from '../../node/config/file.ts';
 import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
 import { layoutKeysOf } from '../../node/config/layout-record.ts';
+import type { RemoteConfig } from '../../node/config/remotes.ts';
 import { renderLaterKeys, renderOwnPart, renderSharedPart } from '../../node/config/render.ts';
 import type { DriveConfig, KmsConfig, NodeConfig } from '../../node/config/schema.ts';
 import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
@@ -41,6 +42,7 @@ export type ClusterSecrets = {
   readonly masterKeys?: readonly string[] | undefined;
   /** If absent, SSE-KMS is refused. */
   readonly kms?: KmsConfig | undefined;
+  readonly remotes?: readonly RemoteConfig[] | undefined;
   /** The console's OIDC client secret. If the resource references one and it is absent, OIDC sign-in is disabled. */
   readonly consoleSecret?: string | undefined;
   /** If absent, links between nodes are authenticated, but not encrypted. */
@@ -138,6 +140,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     ...(input.secrets.peerTls === undefined ? {} : { peer_tls: peerTlsTable(input.secrets.peerTls) }),
     ...(input.secrets.s3Tls === undefined ? {} : { s3_tls: s3TlsTable(input.secrets.s3Tls) }),
     ...encryptionTable(input.secrets),
+    ...(input.secrets.remotes?.length ? { remotes: [...input.secrets.remotes] } : {}),
     credentials: input.secrets.credentials.map(({ accessKey, secretKey }) => ({ access_key: accessKey, secret_key: secretKey })),
     nodes: input.members.map((peer) => {
       const { id, address, nodeName } = peer;

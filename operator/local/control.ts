@@ -2,7 +2,7 @@
  * The control API of a running supervisor, over HTTP on its own loopback port: stops, starts or replaces one node, or applies a resource.
  *
  *     POST /v1/pods/NAME/stop?signal=SIGKILL      POST /v1/pods/NAME/start      POST /v1/pods/NAME/replace?by=NEW[&poweredOff]
- *     POST /v1/resource?name=FILE, with the resource as JSON
+ *     POST /v1/resource?name=FILE, with the resource, or a List of it and other documents, as JSON
  *     Authorization: Bearer ADMIN_TOKEN
  */
 

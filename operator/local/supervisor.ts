@@ -20,7 +20,6 @@ import { LocalError } from './local-error.ts';
 import type { LocalPod } from './pods/pod.ts';
 import { type PodEvent, SupervisedPod } from './pods/supervised-pod.ts';
 import { readyText } from './ready-text.ts';
-import type { ResourceSource } from './resource/read-resource.ts';
 import { checkStart } from './start/check-start.ts';
 import { type PreparedCluster, type PrepareOptions, prepareCluster } from './start/prepare-cluster.ts';
 import { type Replacement, replaceMember } from './start/replace-member.ts';
@@ -265,8 +264,7 @@ class Supervisor {
   }
 
   async #carryOut(order: ControlOrder): Promise<ControlReply> {
-    if (order.kind === 'apply')
-      return await this.#inTurn(async () => this.#apply({ name: order.name, document: order.document })).catch(refuse);
+    if (order.kind === 'apply') return await this.#inTurn(async () => this.#apply(order)).catch(refuse);
     const pod = this.#pods.find((candidate) => candidate.pod.name === order.name);
     if (pod === undefined) {
       return {
@@ -285,7 +283,7 @@ class Supervisor {
     return { status: 200, message: `node ${order.name} is ${order.kind === 'start' ? 'starting' : 'stopped'}` };
   }
 
-  #apply(source: ResourceSource): ControlReply {
+  #apply(source: Extract<ControlOrder, { kind: 'apply' }>): ControlReply {
     const cluster = acceptResource(source, { state: this.#state, paths: this.#paths, prepared: this.#prepared });
     this.#switchTo({ ...this.#state, cluster });
     return { status: 200, message: `the running cluster applies ${source.name}; \`openlake status\` shows the progress` };

@@ -18,14 +18,14 @@ type SharedPart = {
   readonly credentials?: readonly { readonly access_key: string; readonly secret_key: string }[];
   readonly peer_tls?: Parameters<typeof readPeerTlsSettings>[0];
 };
-type LaterPart = Pick<NodeConfig, 'encryption'> & { readonly s3_tls?: Parameters<typeof readS3TlsSettings>[0] };
+type LaterPart = Pick<NodeConfig, 'encryption' | 'remotes'> & { readonly s3_tls?: Parameters<typeof readS3TlsSettings>[0] };
 
 /** The secrets in a configuration; undefined if one is missing. They are in the part that all nodes share. */
 export function readAppliedSecrets(files: Readonly<Record<string, string>>): Snapshot['applied'] {
   const { secrets, credentials, peer_tls } = readPart<SharedPart>(files[SHARED_FILE]);
   if (secrets?.peer_secrets === undefined || secrets.admin_token === undefined || credentials === undefined) return undefined;
-  // 0.1.0 supports neither of these tables, so they are among the later keys.
-  const { encryption, s3_tls } = readPart<LaterPart>(files[LATER_FILE]);
+  // 0.1.0 supports none of these tables, so they are among the later keys.
+  const { encryption, remotes, s3_tls } = readPart<LaterPart>(files[LATER_FILE]);
   const masterKeys = encryption?.keys;
   const peerTls = peer_tls === undefined ? undefined : readPeerTlsSettings(peer_tls, files);
   const s3Tls = s3_tls === undefined ? undefined : readS3TlsSettings(s3_tls, files);
@@ -34,6 +34,7 @@ export function readAppliedSecrets(files: Readonly<Record<string, string>>): Sna
     adminToken: secrets.admin_token,
     credentials: credentials.map(({ access_key: accessKey, secret_key: secretKey }) => ({ accessKey, secretKey })),
     ...(masterKeys === undefined ? {} : { masterKeys }),
+    ...(remotes === undefined ? {} : { remotes }),
     ...(peerTls === undefined ? {} : { peerTls }),
     ...(s3Tls === undefined ? {} : { s3Tls }),
     ...(peer_tls !== undefined && peerTls === undefined ? { peerTlsLost: true } : {}),

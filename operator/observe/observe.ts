@@ -8,6 +8,7 @@ import type { KubernetesObject, V1DaemonSet, V1Secret } from '@kubernetes/client
 import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
 import { CLUSTER_ID_LABEL, MASTER_KEY_LABEL, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
+import { type RemoteSpec, secretsOfRemotes } from '../api/remotes.ts';
 import type { ClusterStatus, MemberStatus } from '../api/status.ts';
 import { configSecretName, consoleName, identitySecretName, rootSecretName } from '../desired/names.ts';
 import { s3SecretName } from '../desired/s3-tls-mode.ts';
@@ -112,6 +113,7 @@ function observeCluster(raw: RawCluster): ObservedCluster {
 /** The part of a spec that names Secrets. It was not validated yet. */
 type WrittenSpec = {
   readonly adopt?: string;
+  readonly remotes?: readonly Partial<RemoteSpec>[];
   readonly console?: { readonly oidc?: { readonly clientSecretRef?: { readonly name?: string } } };
   readonly encryption?: {
     readonly kms?: { readonly tokenSecretRef?: { readonly name?: string }; readonly caSecretRef?: { readonly name?: string } };
@@ -126,7 +128,7 @@ type WrittenSpec = {
 /** The Secrets that the resource references, those that the operator generates, and the identity of a cluster to adopt. */
 function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): ObservedSecret[] {
   const spec = cluster.spec as WrittenSpec | undefined;
-  const names = new Set([identitySecretName(cluster), rootSecretName(cluster), s3SecretName(cluster)]);
+  const names = new Set([identitySecretName(cluster), rootSecretName(cluster), s3SecretName(cluster), ...secretsOfRemotes(spec?.remotes)]);
   const { secretRef, caSecretRef } = spec?.tls?.peer ?? {};
   const roots = (spec?.credentials?.root ?? []).map((entry) => entry.secretRef);
   const { tokenSecretRef, caSecretRef: kmsCaSecretRef } = spec?.encryption?.kms ?? {};

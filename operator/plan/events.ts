@@ -10,6 +10,7 @@ const WARNINGS = [
   ['MembershipStable', 'False'],
   ['CredentialsValid', 'False'],
   ['CertificatesValid', 'False'],
+  ['RemotesValid', 'False'],
   ['UpgradeSafe', 'False'],
   ['Stalled', 'True'],
   ['Degraded', 'True'],

@@ -111,6 +111,7 @@ function findConditions(input: StatusInput, members: readonly MemberStatus[]): R
     ConfigApplied: findings.ConfigApplied ?? yes('ConfigInForce'),
     UpgradeSafe: findings.UpgradeSafe ?? upgradeSafety(input),
     Rebalancing: findings.Rebalancing ?? lastRebalancing(input),
+    RemotesValid: findings.RemotesValid ?? yes('RemotesUsable'),
   };
 }
 

@@ -19,8 +19,11 @@ export type StorageAccess = {
   readonly nowMs: () => number;
 };
 
+/** `mayWaitForRemote`: after a slow failure no other node is tried, because it would wait for the same remote. */
+type StorageRequest = AwsRequest & { readonly mayWaitForRemote?: boolean };
+
 /** Both return the response body, and throw AwsError or NoAnswer. */
-export type StorageClient = { readonly s3: (request: AwsRequest) => Promise<string>; readonly iam: IamCall };
+export type StorageClient = { readonly s3: (request: StorageRequest) => Promise<string>; readonly iam: IamCall };
 
 /** No node responded. Whether the request was executed is unknown. */
 export class NoAnswer extends Error {
@@ -34,10 +37,12 @@ export class NoAnswer extends Error {
 const TIMEOUT_MS = 20_000;
 /** How many nodes are tried. More than one is rarely down at a time. */
 const TRIES = 3;
+const SLOW_MS = 2_000;
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
 
 export function createStorageClient(access: StorageAccess): StorageClient {
-  const send = async (request: AwsRequest): Promise<string> => {
+  const send = async (request: StorageRequest): Promise<string> => {
+    const startedMs = access.nowMs();
     let last: unknown = new Error('the cluster has none');
     for (const node of access.nodes.slice(0, TRIES)) {
       try {
@@ -45,6 +50,7 @@ export function createStorageClient(access: StorageAccess): StorageClient {
       } catch (error) {
         if (error instanceof AwsError && error.status !== 503) throw error;
         last = error;
+        if (request.mayWaitForRemote === true && access.nowMs() - startedMs > SLOW_MS) break;
       }
     }
     throw last instanceof AwsError ? last : new NoAnswer(last);

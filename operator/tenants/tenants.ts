@@ -40,7 +40,7 @@ export type TenantOptions = PassContext & {
   readonly isLeader: () => boolean;
 };
 
-type RawBucket = KubernetesObject & { readonly spec: BucketSpec };
+type RawBucket = KubernetesObject & { readonly spec: BucketSpec; readonly status?: BucketStatus };
 const LONGEST_RETRY_MS = 60_000;
 /** How often the users of a cluster are swept, and how long a sweep waits for further changes. */
 const SWEEP_PERIOD_MS = 300_000;
@@ -80,7 +80,7 @@ export function startTenants(options: TenantOptions): Tenants {
   const bucketPass: PassOf<BucketSpec, BucketStatus> = {
     resource: resources.buckets,
     schema: BucketSchema,
-    kind: bucketKind({ findRival }),
+    kind: bucketKind({ findRival, nowMs: options.nowMs }),
   };
   const findBucket = (namespace: string, name: string): { readonly name: string; readonly spec: BucketSpec } | undefined => {
     const found = buckets.get(namespace)?.get(name);
@@ -119,7 +119,7 @@ export function startTenants(options: TenantOptions): Tenants {
         namespace,
         onError,
         onChange: (change) => {
-          if (change.after !== undefined) add(resources.buckets, change.after);
+          if (change.after !== undefined && !isLinkReport(change)) add(resources.buckets, change.after);
           // Users may name it.
           if (affectsUsers(change)) addUsers(namespace);
         },
@@ -221,6 +221,15 @@ function secretsOf(users: readonly RawUser[]): readonly { readonly namespace: st
 /** Sorts resources by creation time. */
 function ageKey({ metadata }: KubernetesObject): string {
   return `${new Date(metadata?.creationTimestamp ?? 0).toISOString()} ${metadata?.uid}`;
+}
+
+/** Whether only the status of a linked bucket changed. Its numbers differ in every pass, so each would cause the next. */
+function isLinkReport({ before, after }: Change<RawBucket>): boolean {
+  const restOf = (bucket: RawBucket | undefined): string => {
+    const { uid, annotations, deletionTimestamp } = bucket?.metadata ?? {};
+    return hashOf([bucket?.spec, uid, annotations, deletionTimestamp]);
+  };
+  return (after?.spec.remote ?? after?.status?.remote) !== undefined && restOf(before) === restOf(after);
 }
 
 /** Whether a change affects users: the bucket's spec, its readiness, or its existence. */

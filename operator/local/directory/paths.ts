@@ -3,7 +3,7 @@
  *
  *     DIR/env             credentials and endpoint for S3 clients, to be sourced (0600)
  *     DIR/secrets.json    cluster id, peer secret, admin token, root keys; generated once (0600)
- *     DIR/secrets/NAME/   created by the user: replaces the Secret NAME that the resource references, with a file for each key
+ *     DIR/secrets/NAME/   the Secret NAME that the resource references, with a file for each key; by the user, or from the resource's file
  *     DIR/state.json      what stays between starts: resource, members, layout; and the processes that run
  *     DIR/supervisor.pid  lock: one supervisor per directory
  *     DIR/supervisor.log  what the supervisor prints when it runs in the background

@@ -3,11 +3,12 @@
  *
  * Each configuration has the cluster's ID, secrets, nodes and erasure sets, so nothing that determines data placement is guessed.
  */
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { joinEndpoint } from '../../../node/config/check.ts';
 import { layoutOf } from '../../../node/config/layout-record.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
+import type { RemoteConfig } from '../../../node/config/remotes.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { GROUP, KIND, VERSION } from '../../api/cluster.ts';
 import type { MemberStatus } from '../../api/status.ts';
@@ -61,7 +62,7 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
   });
   const offsets = newest.nodes.map((node) => node.s3_port - (newest.nodes[0]?.s3_port ?? 0));
   const portOffsets = Object.fromEntries(members.map(({ nodeName }, index) => [nodeName, offsets[index] ?? 0]));
-  const secrets = foldersOf(path.dirname(paths.secret('any')));
+  const secrets = foldersOf(path.dirname(paths.secret('any'))).filter((name) => existsSync(path.join(paths.secret(name), 'tls.crt')));
   const cluster = validateCluster(describeCluster(newest, { members, configs, secrets }));
   if (cluster.kind === 'invalid') return undefined;
   const layout = encodeLayout(layoutOf(newest));
@@ -136,9 +137,15 @@ function describeCluster(
       io: { engine: ENGINES[config.io.engine], memory: `${Math.floor(config.io.memory_bytes / 2 ** 20)}Mi`, ...io },
       network: { s3Port: own?.s3_port, peerPort: own?.peer_port, adminPort: own?.admin_port, ...network },
       tls: { ...(peer_tls === undefined ? {} : { peer }), ...(s3_tls === undefined ? {} : { s3 }) },
+      ...(config.remotes && { remotes: config.remotes.map(describeRemote) }),
       ...otherSections,
     },
   };
+}
+
+/** The name of its Secret is unknown. As there is none of this name, the next start keeps the nodes' settings, and logs that. */
+function describeRemote({ name, provider, endpoint, allow }: RemoteConfig): unknown {
+  return { name, provider, endpoint, allow, credentials: { secretRef: { name: `${name}.unknown` } } };
 }
 
 /** All valid configurations in the directory, newest layout first, except those that replaced and decommissioned nodes have left. */

@@ -9,13 +9,17 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { possibleCodings } from '../../desired/layout.ts';
 import { describePools } from '../../plan/pools/states.ts';
+import type { ObservedSecret } from '../../plan/snapshot.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import { LocalError } from '../local-error.ts';
 import { localDriveNames } from './localize.ts';
+import { allowLinks, readOtherDocuments } from './other-documents.ts';
 import { describeProblems, type ResourceSource, readResource } from './read-resource.ts';
 
 export type ChosenResource = {
   readonly cluster: OpenLakeCluster;
+  /** Those in the given file; absent without one. */
+  readonly secrets?: readonly ObservedSecret[];
   /** What the user should know about the choice. */
   readonly notes: readonly string[];
 };
@@ -28,11 +32,12 @@ export function chooseResource(previous: LocalState | undefined, given: Resource
     const notes = ['the most recent resource never became ready, so the previous one is used; pass it with --file to try again'];
     return { cluster: previous.lastReady, notes };
   }
-  const cluster = readResource(given);
-  if (previous === undefined) return { cluster, notes: [] };
+  const { buckets, secrets } = readOtherDocuments(given);
+  const cluster = allowLinks(readResource(given), buckets);
+  if (previous === undefined) return { cluster, secrets, notes: [] };
   const problems = [...checkName(cluster, previous), ...checkChanges(given, { cluster, previous })];
   if (problems.length > 0) throw new LocalError(refusal(given, { problems, previous }));
-  return { cluster, notes: noteKept(cluster, previous) };
+  return { cluster, secrets, notes: noteKept(cluster, previous) };
 }
 
 function checkName(cluster: OpenLakeCluster, previous: LocalState): Problem[] {

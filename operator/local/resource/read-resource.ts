@@ -35,12 +35,17 @@ export function readDocument(file: string): ResourceSource {
     throw new LocalError(`Cannot read ${name}: ${messageOf(error)}`);
   }
   try {
-    const documents = readYamlDocuments(text).flatMap(itemsOf);
-    const chosen = chooseDocument(documents);
-    return { name, document: chosen.value, others: documents.filter((document) => document !== chosen) };
+    return sourceOf(name, readYamlDocuments(text));
   } catch (error) {
     throw new LocalError(`Cannot use ${name}: expected YAML with one ${KIND}: ${messageOf(error)}`);
   }
+}
+
+/** Throws unless exactly one of the documents, or of the items of lists among them, can be the resource. */
+export function sourceOf(name: string, listed: readonly YamlDocument[]): ResourceSource {
+  const documents = listed.flatMap(itemsOf);
+  const chosen = chooseDocument(documents);
+  return { name, document: chosen.value, others: documents.filter((document) => document !== chosen) };
 }
 
 /** The resource in a document, with defaults filled in. Throws LocalError with all problems. */

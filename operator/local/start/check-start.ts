@@ -2,12 +2,14 @@
 import { existsSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import type { RemoteConfig } from '../../../node/config/remotes.ts';
 import { messageOf } from '../../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { withPlacedPools } from '../../desired/layout.ts';
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../../desired/s3-tls.ts';
 import { generateSecrets } from '../../observe/generate-secrets.ts';
+import type { ObservedSecret } from '../../plan/snapshot.ts';
 import { type Reservation, reserveAddresses } from '../addresses.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import { type DataPaths, OWN_NAMES } from '../directory/paths.ts';
@@ -25,6 +27,7 @@ import type { ResourceSource } from '../resource/read-resource.ts';
 import { checkAddedPools } from './added-pools.ts';
 import { nodeNames, planLocally } from './local-plan.ts';
 import { readPeerTls } from './peer-tls.ts';
+import { readRemotes } from './remotes.ts';
 import { applyReplacements } from './replace-member.ts';
 import { readS3Tls } from './s3-tls.ts';
 import { refuseReturnedSets } from './stopped-sets.ts';
@@ -45,6 +48,8 @@ export type CheckedStart = {
   readonly names: readonly string[];
   readonly peerTls: PeerTlsSettings | undefined;
   readonly s3Tls: S3TlsSettings | undefined;
+  readonly remotes: readonly RemoteConfig[];
+  readonly givenSecrets: readonly ObservedSecret[] | undefined;
   readonly driveBytes: number | undefined;
   readonly notes: readonly string[];
 };
@@ -68,9 +73,11 @@ export async function checkStart(paths: DataPaths, options: StartOptions): Promi
   const certificates = { paths, memberIds, nowMs: Date.now(), note: (line: string) => repairs.push(line) };
   const peerTls = readPeerTls(cluster, certificates);
   const s3Tls = readS3Tls(cluster, certificates);
+  const { remotes, notes: unusable } = readRemotes(cluster, { paths, given: chosen.secrets });
+  repairs.push(...unusable);
   const share = previous === undefined ? shareDisk(paths.root, driveFolders(cluster, { names, paths })) : undefined;
   const driveBytes = share?.driveBytes ?? previous?.driveBytes;
-  const checked = { previous, resource: chosen.cluster, cluster, names, peerTls, s3Tls, driveBytes };
+  const checked = { previous, resource: chosen.cluster, cluster, names, peerTls, s3Tls, remotes, givenSecrets: chosen.secrets, driveBytes };
   const known = readSecrets(paths, (line) => repairs.push(line));
   if (known === undefined && previous !== undefined) {
     throw new LocalError(
@@ -133,11 +140,11 @@ function tryPlan(
   checked: Omit<CheckedStart, 'notes'>,
   from: { readonly paths: DataPaths; readonly options: StartOptions; readonly secrets: LocalSecrets },
 ): void {
-  const { cluster, names, peerTls, s3Tls, previous } = checked;
+  const { cluster, names, peerTls, s3Tls, remotes, previous } = checked;
   const { paths, options } = from;
   const addresses = names.map((_, index) => `127.0.0.${index + 1}`);
   const recorded = { members: previous?.members ?? [], layout: previous?.layout, bootstrapped: previous?.bootstrapped ?? false };
-  const secrets = { ...from.secrets, peerTls, s3Tls };
+  const secrets = { ...from.secrets, peerTls, s3Tls, remotes };
   const { children } = planLocally({ cluster, secrets, names, addresses, recorded });
   try {
     const host = {

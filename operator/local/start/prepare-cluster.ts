@@ -21,7 +21,9 @@ import { endProcesses, type ProcessIdentity } from '../process/identity.ts';
 import { localize } from '../resource/localize.ts';
 import { type CheckedStart, checkStart, reserve, type StartOptions } from './check-start.ts';
 import { type LocalPlan, planLocally } from './local-plan.ts';
+import { readRemotes } from './remotes.ts';
 import { caFile } from './s3-tls.ts';
+import { writeSecretFolders } from './secret-folders.ts';
 
 export type PrepareOptions = StartOptions & { readonly print: (line: string) => void };
 
@@ -33,7 +35,7 @@ export type PreparedCluster = {
   readonly consoleUrl: string | undefined;
   readonly pods: readonly LocalPod[];
   readonly state: LocalState;
-  /** The cluster as it was started, with the pools and the rebalance settings of another resource. */
+  /** The cluster as it was started, with the pools, the rebalance settings and the remotes of another resource. */
   readonly localized: (resource: OpenLakeCluster) => OpenLakeCluster;
   /** Writes the configurations and DIR/env again for a changed state, and returns its pods. */
   readonly reconfigure: (state: LocalState) => readonly LocalPod[];
@@ -51,11 +53,12 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
   const portOffsets = offsets.some(([, offset]) => offset !== 0) ? Object.fromEntries(offsets) : undefined;
   const firstNode = (port: number): string => joinEndpoint(placements[0]?.address ?? '', port + (placements[0]?.portOffset ?? 0));
   const secrets = { ...ensureSecrets(paths, cluster.spec.encryption.masterKey), peerTls: checked.peerTls, s3Tls: checked.s3Tls };
+  writeSecretFolders(paths, checked.givenSecrets);
 
   const bootstrapped = previous?.bootstrapped ?? false;
   const first = planLocally({
     cluster,
-    secrets,
+    secrets: { ...secrets, remotes: checked.remotes },
     names,
     addresses: placements.map(({ address }) => address),
     portOffsets,
@@ -91,13 +94,16 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
   writeState(paths, state);
   // `io` stays, although it follows from the number of nodes: a change would need a restart.
   const localized = (resource: OpenLakeCluster): OpenLakeCluster => {
-    const { pools, rebalance = {} } = localize(resource, { cores: os.availableParallelism(), memoryBytes: os.totalmem() }).cluster.spec;
-    return { ...cluster, spec: { ...cluster.spec, pools, rebalance } };
+    const machine = { cores: os.availableParallelism(), memoryBytes: os.totalmem() };
+    const { pools, rebalance = {}, remotes = [] } = localize(resource, machine).cluster.spec;
+    return { ...cluster, spec: { ...cluster.spec, pools, rebalance, remotes } };
   };
   const reconfigure = (now: LocalState): LocalPod[] => {
     const { members, portOffsets: offsetsNow } = now;
     const nodes = { names: members.map(({ nodeName }) => nodeName), addresses: members.map(({ address }) => address) };
-    const plan = planLocally({ cluster: localized(now.cluster), secrets, ...nodes, portOffsets: offsetsNow, recorded: now });
+    const local = localized(now.cluster);
+    const { remotes } = readRemotes(local, { paths });
+    const plan = planLocally({ cluster: local, secrets: { ...secrets, remotes }, ...nodes, portOffsets: offsetsNow, recorded: now });
     const port = cluster.spec.network.s3Port + (offsetsNow?.[nodes.names[0] ?? ''] ?? 0);
     writeEnv(paths, {
       ...env,

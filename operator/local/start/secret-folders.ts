@@ -1,8 +1,9 @@
 /** Directories that replace Secrets in a local cluster: DIR/secrets/NAME, with a file for each key. */
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { readTextLossily } from '../../../node/text/text-file.ts';
 import type { ObservedSecret } from '../../plan/snapshot.ts';
+import { replaceFile } from '../directory/files.ts';
 import type { DataPaths } from '../directory/paths.ts';
 
 /** The size limit of a Secret. */
@@ -14,6 +15,17 @@ export function readSecretFolders(paths: DataPaths, names: readonly string[]): O
     const data = readFolder(paths.secret(name));
     return data === undefined ? [] : [{ name, labels: {}, data }];
   });
+}
+
+/** Stores the Secrets of a resource's file, so that a start without that file finds them. */
+export function writeSecretFolders(paths: DataPaths, secrets: readonly ObservedSecret[] = []): void {
+  for (const { name, data } of secrets) {
+    const folder = paths.secret(name);
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    for (const [key, text] of Object.entries(data)) replaceFile(path.join(folder, key), { text, mode: 0o600 });
+    // An old session token would invalidate new keys. Other files may be the user's own, such as the key of a certificate.
+    if (!('AWS_SESSION_TOKEN' in data)) rmSync(path.join(folder, 'AWS_SESSION_TOKEN'), { force: true });
+  }
 }
 
 /** Describes their location, for error messages. */

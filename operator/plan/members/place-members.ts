@@ -150,7 +150,7 @@ function planChildren(
   { snapshot, status }: Draft,
   input: ClusterInput & { readonly known: Recorded; readonly devices: RdmaDevices },
 ): ClusterPlan {
-  const { resource, identity, credentials, kms, consoleSecret, peerTls, s3Tls, masterKeys, known, devices } = input;
+  const { resource, identity, credentials, kms, remotes, consoleSecret, peerTls, s3Tls, masterKeys, known, devices } = input;
   const { peerSecrets, adminToken } = identity;
   return planCluster({
     cluster: resource,
@@ -158,7 +158,7 @@ function planChildren(
     sets: status.sets,
     platform: snapshot.platform,
     templates: lastTemplates(resource, snapshot),
-    secrets: { peerSecrets, adminToken, credentials, kms, consoleSecret, peerTls, s3Tls, masterKeys },
+    secrets: { peerSecrets, adminToken, credentials, kms, remotes, consoleSecret, peerTls, s3Tls, masterKeys },
     hasUnnamedGuard: snapshot.children.some(({ kind, name }) => kind === 'Deployment' && name === guardName(resource, undefined)),
     rdmaResources: devices.asked,
     omittedResources: devices.leftOut,

@@ -1,5 +1,5 @@
 /**
- * The step that loads a cluster's identity, root credentials, KMS settings and OIDC client secret.
+ * The step that loads a cluster's identity, root credentials, KMS settings, remotes and OIDC client secret.
  *
  * Missing Secrets are created in one pass and used in the next, after they were read back: the API server is the source of truth.
  */
@@ -11,12 +11,15 @@ import { findConsoleSecret } from './console-secret.ts';
 import { planCredentials } from './credentials.ts';
 import { type Identity, identitySecret, planIdentity } from './identity.ts';
 import { planKms } from './kms.ts';
+import { describeUnusable, planRemotes } from './remotes.ts';
 
-export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets, 'credentials' | 'kms' | 'consoleSecret'>;
+export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets, 'credentials' | 'kms' | 'remotes' | 'consoleSecret'>;
 
 /** The secrets; undefined while one of them has to be created or corrected first. */
 export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecrets | undefined {
   const { snapshot, actions, findings } = draft;
+  const { remotes, problems } = planRemotes(resource, { secrets: snapshot.secrets, applied: snapshot.applied?.remotes ?? [] });
+  if (problems.length > 0) findings.RemotesValid = no('RemoteUnusable', problems.map(describeUnusable).join('; '));
   const identity = planIdentity(snapshot, resource.spec.adopt);
   const credentials = planCredentials(resource, snapshot);
   if (identity.kind === 'blocked') {
@@ -44,5 +47,5 @@ export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecre
     return undefined;
   }
   const consoleSecret = findConsoleSecret(draft, resource);
-  return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms, consoleSecret };
+  return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms, remotes, consoleSecret };
 }

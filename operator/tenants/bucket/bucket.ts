@@ -19,6 +19,7 @@ import { revokeBucket } from '../user/revoke-bucket.ts';
 import { applySettings } from './apply-settings.ts';
 import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
 import { isCacheBucket } from './cache.ts';
+import { applyLink, type LinkPass, releaseLink } from './link.ts';
 import { restrictSettings } from './restrict-settings.ts';
 
 type Bucket = Tenant<BucketSpec, BucketStatus>;
@@ -30,46 +31,59 @@ export function bucketNameOf(bucket: { readonly name: string; readonly spec: Pic
 export type BucketContext = {
   /** The name of an older resource in the namespace that manages the same bucket. */
   readonly findRival: (bucket: Bucket) => string | undefined;
+  readonly nowMs: () => number;
 };
 
-export const bucketKind = ({ findRival }: BucketContext): TenantKind<BucketSpec, BucketStatus> => ({
-  finalizer: `${GROUP}/bucket`,
-  needsCleanup: ({ deletionPolicy }) => deletionPolicy === 'Delete',
-  apply: async (bucket, cluster) => {
-    const rival = findRival(bucket);
-    if (rival === undefined) return await applyBucket(bucket, cluster);
-    const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
-    return { ready: no('NameTaken', message), isStalled: true, status: {} };
-  },
-  remove: async (bucket, cluster) => {
-    const storage = storageFor(bucket, cluster);
-    const name = bucketNameOf(bucket);
-    const owner = await findOwner(storage, name);
-    const isOurs = owner.kind === 'present' && owner.namespace === bucket.namespace && findRival(bucket) === undefined;
-    if (!isOurs) return { waitsFor: undefined, events: [] };
-    try {
-      await storage.s3({ method: 'DELETE', path: `/${name}` });
-    } catch (error) {
-      // To wait would keep the namespace from being deleted.
-      if (error instanceof AwsError && error.code === 'AccessDenied' && !cluster.isHome)
-        return {
-          waitsFor: undefined,
-          events: [{ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} is retained: ${error.message}` }],
-        };
-      if (!(error instanceof AwsError) || error.code !== 'BucketNotEmpty') throw error;
-      const message =
-        `bucket ${name} is not empty: delete its objects, noncurrent versions and incomplete multipart uploads, ` +
-        'or set spec.deletionPolicy to Retain to keep the bucket';
-      return { waitsFor: no('BucketNotEmpty', message), events: [] };
-    }
-    return { waitsFor: undefined, events: [{ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` }] };
-  },
-  abandon: () => [],
-});
+export function bucketKind({ findRival, nowMs }: BucketContext): TenantKind<BucketSpec, BucketStatus> {
+  const tokens = new Map<string, string>();
+  const passOf = (bucket: Bucket, cluster: FoundCluster): LinkPass => ({
+    bucket,
+    name: bucketNameOf(bucket),
+    storage: storageFor(bucket, cluster),
+    nowMs: nowMs(),
+    tokens,
+  });
+  return {
+    finalizer: `${GROUP}/bucket`,
+    needsCleanup: ({ deletionPolicy }) => deletionPolicy === 'Delete',
+    apply: async (bucket, cluster) => {
+      const rival = findRival(bucket);
+      if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster);
+      const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
+      return { ready: no('NameTaken', message), isStalled: true, status: {} };
+    },
+    remove: async (bucket, cluster) => {
+      const pass = passOf(bucket, cluster);
+      const { name, storage } = pass;
+      const owner = await findOwner(storage, name);
+      const isOurs = owner.kind === 'present' && owner.namespace === bucket.namespace && findRival(bucket) === undefined;
+      if (!isOurs) return { waitsFor: undefined, events: [] };
+      try {
+        await storage.s3({ method: 'DELETE', path: `/${name}` });
+      } catch (error) {
+        // To wait would keep the namespace from being deleted.
+        if (error instanceof AwsError && error.code === 'AccessDenied' && !cluster.isHome)
+          return {
+            waitsFor: undefined,
+            events: [{ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} is retained: ${error.message}` }],
+          };
+        if (!(error instanceof AwsError) || !['BucketNotEmpty', 'InvalidBucketState'].includes(error.code)) throw error;
+        const linked = await releaseLink(pass);
+        if (linked !== undefined) return { waitsFor: linked, events: [] };
+        const message =
+          `bucket ${name} is not empty: delete its objects, noncurrent versions and incomplete multipart uploads, ` +
+          'or set spec.deletionPolicy to Retain to keep the bucket';
+        return { waitsFor: no('BucketNotEmpty', message), events: [] };
+      }
+      return { waitsFor: undefined, events: [{ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` }] };
+    },
+    abandon: () => [],
+  };
+}
 
-async function applyBucket(bucket: Bucket, cluster: FoundCluster): Promise<Outcome<BucketStatus>> {
+async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outcome<BucketStatus>> {
   const { storage, endpoint } = cluster;
-  const name = bucketNameOf(bucket);
+  const { bucket, name, storage: asNamespace } = pass;
   const { settings = {} } = bucket.status;
   const owner = await findOwner(storage, name);
   // Other settings can be corrected after the creation, but the limits of a cache are part of it.
@@ -80,25 +94,33 @@ async function applyBucket(bucket: Bucket, cluster: FoundCluster): Promise<Outco
   if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint } };
 
   const { wanted, denied, repair } = await restrictSettings(storage, { name, spec: bucket.spec }, cluster.deniesComplianceLock === true);
-  const asNamespace = storageFor(bucket, cluster);
+  // An unlink comes first, as the link may exclude versioning. A new link comes last, so that nothing is fetched before encryption is on.
+  const unlinked = bucket.spec.remote === undefined ? await applyLink(pass) : undefined;
   // First, as a new policy that is refused leaves the old one in place.
   const repaired = await applySettings(asNamespace, { name, wanted: repair, marks: {} });
   const { marks, restored, refused: rejected } = await applySettings(asNamespace, { name, wanted, marks: settings });
+  const link = unlinked ?? (await applyLink(pass));
   // What an administrator's own policy grants is their decision.
   const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ message }) => !message.includes(SET_BY_ADMINISTRATOR));
   const refused = [...denied, ...rejected, ...unrepaired];
   // The status keeps recording that the resource applied a setting, even while a change of it is rejected.
   const kept = Object.entries(settings).filter(([field]) => refused.some((refusal) => refusal.field === field));
+  const messages = [...refused.map(({ field, message }) => `spec.${field}: ${message}`), ...(link.waitsFor ? [link.waitsFor.message] : [])];
   const ready =
-    refused.length === 0
-      ? yes('InForce', `bucket ${name} matches the spec`)
-      : no('SettingRefused', refused.map(({ field, message }) => `spec.${field}: ${message}`).join('; '));
+    refused.length > 0 ? no('SettingRefused', messages.join('; ')) : (link.waitsFor ?? yes('InForce', `bucket ${name} matches the spec`));
   return {
     ready,
-    isStalled: refused.length > 0,
-    status: { bucketName: name, endpoint, settings: { ...Object.fromEntries(kept), ...marks } },
+    isStalled: refused.length > 0 || link.isStalled === true,
+    requeueAfterMs: link.requeueAfterMs,
+    status: {
+      bucketName: name,
+      endpoint,
+      settings: { ...Object.fromEntries(kept), ...marks },
+      ...(link.status && { remote: link.status }),
+    },
     events: [
       ...(owner.kind === 'absent' ? [{ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` } as const] : []),
+      ...link.events,
       ...restored.map(
         (field) =>
           ({

@@ -30,7 +30,7 @@ function operatorOver(buckets: Map<string, MemoryBucket>, { version = 3, isHome 
   const pass = async (spec: Partial<BucketSpec>) => {
     const bucket = { namespace: 'team', name: 'blocks', uid: '', resourceVersion: '', finalizers: [], spec: { ...BASE, ...spec }, status };
     const cluster = { storage, isHome, endpoint: 'http://lake', region: 'us-east-1', caBundle: undefined };
-    const outcome = await bucketKind({ findRival: () => undefined }).apply(bucket, cluster);
+    const outcome = await bucketKind({ findRival: () => undefined, nowMs: () => 0 }).apply(bucket, cluster);
     status = outcome.status;
     return { ...outcome.ready, events: outcome.events?.map(({ reason }) => reason) };
   };

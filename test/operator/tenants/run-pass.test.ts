@@ -23,7 +23,7 @@ secret_key = "secret-secret-secret"
 const pass: PassOf<BucketSpec, BucketStatus> = {
   resource: resources.buckets,
   schema: BucketSchema,
-  kind: bucketKind({ findRival: () => undefined }),
+  kind: bucketKind({ findRival: () => undefined, nowMs: () => 0 }),
 };
 
 /** Runs a pass, and returns what it wrote to the API server. */

@@ -28,7 +28,7 @@ test('each document that is not a bucket of this cluster is named', () => {
   );
   assert.deepEqual([buckets.length, users.length], [1, 1]);
   assert.deepEqual(notes, [
-    'OpenlakeBucket data (line 2) is skipped: its kind is none of OpenLakeCluster, OpenLakeBucket and OpenLakeUser',
+    'OpenlakeBucket data (line 2) is skipped: its kind is none of OpenLakeCluster, OpenLakeBucket, OpenLakeUser and Secret',
     'OpenLakeBucket data (line 3) is skipped: its clusterRef names other, which is not the cluster of this file',
     'OpenLakeBucket data (line 4) is skipped: its clusterRef names test/lake, which is not the cluster of this file',
     "OpenLakeUser trainer (line 5) is skipped: on a local cluster, 'openlake user' creates users",

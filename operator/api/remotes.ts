@@ -1,0 +1,134 @@
+/** `spec.remotes`: the S3 services that buckets can be linked to, and who may link what. The resource never contains a key. */
+import { Type } from 'typebox';
+import {
+  DEFAULT_REMOTE_REQUESTS,
+  DEFAULT_REMOTE_TIMEOUT_MS,
+  LINK_MODES,
+  MAX_ALLOW_RULES,
+  MAX_REMOTES,
+  PROVIDERS,
+  REMOTE_BUCKET,
+  REMOTE_ENDPOINT,
+  REMOTE_NAME,
+  REMOTE_REGION,
+  ROLE_ARN,
+} from '../../node/config/remotes.ts';
+import { SecretField } from './encryption.ts';
+import type { Rule } from './rules.ts';
+
+const closed = { additionalProperties: false } as const;
+
+export const RemoteName = (description: string) => Type.String({ ...REMOTE_NAME, maxLength: 63, description });
+export const RemoteBucket = (description: string) => Type.String({ ...REMOTE_BUCKET, maxLength: 255, description });
+
+const Credentials = Type.Object(
+  {
+    secretRef: Type.Optional(
+      Type.Object(
+        { name: SecretField('', '').properties.name },
+        { ...closed, description: 'Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.' },
+      ),
+    ),
+    roleArn: Type.Optional(
+      Type.String({
+        // The API server allows no more than 1000 repetitions in a pattern.
+        pattern: '^arn:[!-~]+$',
+        maxLength: 2048,
+        expected: ROLE_ARN.expected,
+        description: "Role that nodes assume with their ServiceAccount's token, whose audience is `sts.amazonaws.com`.",
+      }),
+    ),
+    anonymous: Type.Optional(Type.Boolean({ description: 'If `true`, requests are not signed, as for a public dataset.' })),
+  },
+  closed,
+);
+
+const AllowRule = Type.Object(
+  {
+    namespace: Type.String({
+      pattern: REMOTE_NAME.pattern,
+      maxLength: 63,
+      expected: 'the name of a namespace',
+      description: 'Namespace whose buckets may be linked.',
+    }),
+    bucket: RemoteBucket('Bucket at the remote.'),
+    prefix: Type.Optional(Type.String({ maxLength: 1024, description: 'Folder that a link must be in. Defaults to the whole bucket.' })),
+    modes: Type.Optional(
+      Type.Array(Type.Enum(LINK_MODES), { minItems: 1, maxItems: 3, description: 'Allowed modes of a link. Defaults to all three.' }),
+    ),
+  },
+  closed,
+);
+
+export const Remote = Type.Object(
+  {
+    name: RemoteName('Name by which links refer to the remote.'),
+    provider: Type.Enum(PROVIDERS, {
+      default: 'Other',
+      description: '`AWS`, `GCS` (with HMAC keys), `R2`, or `Other` for any S3-compatible service.',
+    }),
+    endpoint: Type.Optional(Type.String({ ...REMOTE_ENDPOINT, description: 'URL of the service. Optional for `AWS` and `GCS`.' })),
+    region: Type.Optional(
+      Type.String({
+        ...REMOTE_REGION,
+        maxLength: 63,
+        description: 'Region that requests are signed for. Defaults to `auto` for `GCS` and `R2`, otherwise to `us-east-1`.',
+      }),
+    ),
+    credentials: Credentials,
+    caSecretRef: Type.Optional(SecretField('ca.crt', 'Secret with the CA bundle of the service, if it uses a private CA.')),
+    timeoutSeconds: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 600,
+        description: `Timeout for a request that makes no progress. Defaults to ${DEFAULT_REMOTE_TIMEOUT_MS / 1000}.`,
+      }),
+    ),
+    maxRequests: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 4096,
+        description: `Maximum number of concurrent transfers of a link. Defaults to ${DEFAULT_REMOTE_REQUESTS}.`,
+      }),
+    ),
+    allow: Type.Optional(
+      Type.Array(AllowRule, {
+        maxItems: MAX_ALLOW_RULES,
+        description: "What the buckets of namespaces, including the cluster's own, may be linked to. Removing a rule suspends its links.",
+      }),
+    ),
+  },
+  closed,
+);
+
+export type RemoteSpec = Type.Static<typeof Remote>;
+
+export const Remotes = Type.Array(Remote, {
+  maxItems: MAX_REMOTES,
+  'x-kubernetes-list-type': 'map',
+  'x-kubernetes-list-map-keys': ['name'],
+  description: 'S3 services that buckets can be linked to. Changes take effect without a restart.',
+});
+
+export const remoteRules: readonly Rule<RemoteSpec>[] = [
+  {
+    cel: "has(self.endpoint) || self.provider in ['AWS', 'GCS']",
+    expected: 'an endpoint, which only the providers AWS and GCS can omit',
+    broken: ({ endpoint, provider }) =>
+      endpoint !== undefined || provider === 'AWS' || provider === 'GCS' ? undefined : { field: 'endpoint', value: undefined },
+  },
+  {
+    cel:
+      '[has(self.credentials.secretRef), has(self.credentials.roleArn), has(self.credentials.anonymous) && self.credentials.anonymous]' +
+      '.exists_one(given, given)',
+    expected: 'credentials with exactly one of secretRef, roleArn and anonymous: true',
+    broken: ({ credentials }) =>
+      Object.values(credentials).filter((value) => value !== false).length === 1 ? undefined : { field: 'credentials', value: credentials },
+  },
+];
+
+/** The names of the Secrets that remotes refer to. They need not be validated yet. */
+export function secretsOfRemotes(remotes: readonly Partial<RemoteSpec>[] = []): string[] {
+  const names = remotes.flatMap(({ credentials, caSecretRef }) => [credentials?.secretRef?.name, caSecretRef?.name]);
+  return [...new Set(names)].filter((name) => name !== undefined);
+}

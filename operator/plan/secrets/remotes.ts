@@ -1,0 +1,88 @@
+/**
+ * The `[[remotes]]` of the nodes, with the keys and CA bundles from the Secrets that the resource references.
+ *
+ * One unusable remote must not stop restarts, replacements or other remotes, so it is only reported.
+ */
+import { check, describeProblem } from '../../../node/config/check.ts';
+import { REMOTE_KEY, Remote, type RemoteConfig, remotesAreComplete, SESSION_TOKEN } from '../../../node/config/remotes.ts';
+import { REMOTE_TOKEN_FILE, SERVICE_ACCOUNT_FOLDER } from '../../../node/runtime/service-account.ts';
+import { rewriteChain } from '../../../node/tls/peer-certificates.ts';
+import type { OpenLakeCluster } from '../../api/cluster.ts';
+import type { RemoteSpec } from '../../api/remotes.ts';
+import type { ObservedSecret } from '../snapshot.ts';
+
+export type RemotesPlan = {
+  readonly remotes: readonly RemoteConfig[];
+  /** One for each unusable remote. None shows a value of a Secret. */
+  readonly problems: readonly { readonly name: string; readonly message: string; readonly isKept: boolean }[];
+};
+
+type Sources = { readonly secrets: readonly ObservedSecret[]; readonly applied: readonly RemoteConfig[] };
+
+const KEYS = [
+  { from: 'AWS_ACCESS_KEY_ID', to: 'access_key', form: REMOTE_KEY },
+  { from: 'AWS_SECRET_ACCESS_KEY', to: 'secret_key', form: REMOTE_KEY },
+  { from: 'AWS_SESSION_TOKEN', to: 'session_token', form: SESSION_TOKEN },
+] as const;
+
+/**
+ * An unusable remote keeps its applied settings as a whole, so that the old keys never go to a new endpoint. Only `allow` follows the
+ * resource, because a withdrawn rule must take effect.
+ */
+export function planRemotes({ spec }: OpenLakeCluster, { secrets, applied }: Sources): RemotesPlan {
+  const problems: RemotesPlan['problems'][number][] = [];
+  const remotes = (spec.remotes ?? []).flatMap((remote): RemoteConfig[] => {
+    const { name, allow = [] } = remote;
+    const found = resolve(remote, secrets);
+    const settings = typeof found === 'string' ? applied.find((other) => other.name === name) : found;
+    if (typeof found === 'string') problems.push({ name, message: found, isKept: settings !== undefined });
+    return settings === undefined ? [] : [{ ...settings, allow }];
+  });
+  return { remotes, problems };
+}
+
+export function describeUnusable({ name, message, isKept }: RemotesPlan['problems'][number]): string {
+  return `remote ${name} ${isKept ? 'keeps its previous settings' : 'is not available'}: ${message}`;
+}
+
+/** The settings without `allow`, or what is wrong. */
+function resolve(remote: RemoteSpec, secrets: Sources['secrets']): RemoteConfig | string {
+  const { name, provider, endpoint, region, credentials, caSecretRef, timeoutSeconds, maxRequests } = remote;
+  const { secretRef, roleArn } = credentials;
+  const config: RemoteConfig = {
+    name,
+    provider,
+    ...(endpoint !== undefined && { endpoint }),
+    ...(region !== undefined && { region }),
+    ...(timeoutSeconds !== undefined && { timeout_ms: timeoutSeconds * 1000 }),
+    ...(maxRequests !== undefined && { max_requests: maxRequests }),
+    ...(roleArn !== undefined && { role_arn: roleArn, web_identity_token_file: `${SERVICE_ACCOUNT_FOLDER}/${REMOTE_TOKEN_FILE}` }),
+    ...(credentials.anonymous === true && { anonymous: true }),
+  };
+  const dataOf = (reference: { readonly name: string }): ObservedSecret['data'] | undefined =>
+    secrets.find((secret) => secret.name === reference.name)?.data;
+  const missing = [secretRef, caSecretRef].find((reference) => reference !== undefined && dataOf(reference) === undefined);
+  if (missing !== undefined) return `Secret ${missing.name} does not exist`;
+  for (const { from, to, form } of secretRef === undefined ? [] : KEYS) {
+    const value = (secretRef && dataOf(secretRef)?.[from]?.trim()) ?? '';
+    if (new RegExp(form.pattern).test(value)) config[to] = value;
+    else if (value !== '') return `Secret ${secretRef?.name}: key ${from} is not ${form.expected}`;
+    else if (to !== 'session_token') return `Secret ${secretRef?.name}: key ${from} is missing or empty`;
+  }
+  if (caSecretRef !== undefined) {
+    config.ca = readBundle(dataOf(caSecretRef)?.[caSecretRef.key] ?? '');
+    if (config.ca === '') return `Secret ${caSecretRef.name}: key ${caSecretRef.key} is missing, or not certificates in PEM`;
+  }
+  // A node rejects its entire configuration for one invalid remote, such as one with the port 99999.
+  const [problem] = [...check(Remote, config).problems, ...remotesAreComplete({ remotes: [config] })];
+  return problem === undefined ? config : describeProblem({ ...problem, path: problem.path.replace('remotes[0].', '') });
+}
+
+/** Empty if it has no certificate, or a damaged one. */
+function readBundle(text: string): string {
+  try {
+    return rewriteChain(text);
+  } catch {
+    return '';
+  }
+}

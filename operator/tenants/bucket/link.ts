@@ -1,0 +1,172 @@
+/**
+ * Reconciles `spec.remote`, the link of a bucket to a remote bucket.
+ *
+ * The operator ends only a link that the resource's status records, so one that an administrator made is left alone. A pass takes one step
+ * of an unlink, because all buckets and users share one worker.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { AwsError } from '../../../node/client/aws-client.ts';
+import {
+  type LinkedBucket,
+  type LinkOperation,
+  putLinkRequest,
+  readLink,
+  type Send,
+  sendStep,
+} from '../../../node/client/link-requests.ts';
+import { describeProblem } from '../../../node/config/check.ts';
+import { imports, optionsOf, targetOf } from '../../../node/names/link-options.ts';
+import { formatTimestamp } from '../../../node/text/time.ts';
+import type { BucketSpec, BucketStatus, LinkStatus } from '../../api/bucket.ts';
+import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
+import { type Finding, no } from '../../plan/conditions.ts';
+import { NoAnswer, type StorageClient } from '../storage-client.ts';
+import type { Tenant, TenantEvent } from '../tenant.ts';
+
+export type LinkPass = {
+  readonly bucket: Tenant<BucketSpec, BucketStatus>;
+  readonly name: string;
+  readonly storage: StorageClient;
+  readonly nowMs: number;
+  /** The continuation tokens of operations in progress. After a restart of the operator they begin again. */
+  readonly tokens: Map<string, string>;
+};
+
+export type LinkOutcome = {
+  readonly status: LinkStatus | undefined;
+  /** Why the bucket is not ready. */
+  readonly waitsFor?: Finding | undefined;
+  readonly isStalled?: boolean;
+  readonly events: readonly TenantEvent[];
+  readonly requeueAfterMs?: number | undefined;
+};
+
+/** How often the status of a link is read. Also the delay after a request that may have kept the worker for seconds. */
+const POLL_MS = 30_000;
+/** Nodes load a changed `spec.remotes` some seconds after the resource. */
+const REFUSED_MS = 5_000;
+/** The recovery point of an idle link advances all the time, which is not worth a write of the status. */
+const IDLE_UPDATE_MS = 300_000;
+const TROUBLED: readonly string[] = ['Stuck', 'Unavailable', 'Denied'];
+/** Older nodes take the request for a CreateBucket. */
+const TOO_OLD: readonly string[] = ['NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou'];
+
+/** Links, changes or unlinks. A failure is part of the outcome, so that the bucket's other settings are still applied. */
+export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
+  const { bucket, name } = pass;
+  const { spec, status } = bucket;
+  const problems = checkLinkSpec(spec).map(describeProblem).join('; ');
+  if (spec.remote === undefined && status.remote === undefined) return { status: undefined, events: [] };
+  let known = status.remote;
+  try {
+    const wanted = spec.remote === undefined || problems !== '' ? undefined : linkOf(spec.remote);
+    let found = await readLink(sender(pass), name);
+    const target = found && targetOf(found.link);
+    known = found && [status.remote?.target, wanted && targetOf(wanted)].includes(target) ? describeLink(found, pass) : undefined;
+    if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
+    if (wanted === undefined) return known === undefined ? { status: undefined, events: [] } : await unlink(known, pass);
+    if (found !== undefined && isDeepStrictEqual(found.link, wanted)) return judge(found, pass);
+    if (target !== undefined && target !== targetOf(wanted)) {
+      const remedy = known === undefined ? `ask an administrator to run 'openlake remote unlink ${name}'` : 'remove spec.remote first';
+      throw new AwsError({ status: 409, code: 'InvalidBucketState', message: `the bucket is linked to ${target}: ${remedy}` });
+    }
+    await sender(pass)(putLinkRequest(name, optionsOf(wanted)));
+    found = await readLink(sender(pass), name);
+    if (found === undefined) throw new AwsError({ status: 501, code: 'NotImplemented', message: 'the request had no effect' });
+    const message = `linked the bucket ${name} to ${targetOf(wanted)} as ${wanted.mode}`;
+    return { ...judge(found, pass), events: [{ type: 'Normal', reason: 'BucketLinked', message }] };
+  } catch (error) {
+    const [waitsFor, requeueAfterMs] = explain(error, spec);
+    return { status: known, waitsFor, isStalled: true, events: [], requeueAfterMs };
+  }
+}
+
+/**
+ * For a bucket that is to be deleted, and is not empty: what that waits for, unless the bucket is not linked. Its objects must not be
+ * deleted before then, because the link may repeat that at the remote. Stubs are dropped only once nothing is pending.
+ */
+export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> {
+  const { bucket, name } = pass;
+  const found = await readLink(sender(pass), name);
+  if (found === undefined) return undefined;
+  const { link, status } = found;
+  const waits = (why: string): Finding =>
+    no(
+      'BucketStillLinked',
+      `bucket ${name} is linked to ${targetOf(link)}, where deleting its objects may delete them too. ${why}. ` +
+        'To keep the bucket, set spec.deletionPolicy to Retain',
+    );
+  if (targetOf(link) !== bucket.status.remote?.target) return waits(`Ask an administrator to run 'openlake remote unlink ${name}'`);
+  const isBegun = status.state === 'Unlinking' && imports(link);
+  if (!isBegun && link.mode !== 'ReadOnly') {
+    const why = `It is unlinked once all writes have reached the remote${status.reason === '' ? '' : `; it is ${status.state}: ${status.reason}`}`;
+    // The counts may be seconds old, so only the flush proves it.
+    if (status.pendingObjects + status.pendingDeletes > 0 || !(await step(pass, { operation: 'flush' }))) return waits(why);
+  }
+  try {
+    return (await step(pass, { operation: 'unlink', isForced: imports(link) })) ? undefined : waits('It is being unlinked');
+  } catch (error) {
+    if (!(error instanceof AwsError) || error.status !== 409) throw error;
+    return waits(error.message.replace(/\.$/, ''));
+  }
+}
+
+async function unlink(status: LinkStatus, pass: LinkPass): Promise<LinkOutcome> {
+  const what = `the bucket ${pass.name} from ${status.target}`;
+  if (!(await step(pass, { operation: 'unlink' }))) return { status, waitsFor: no('Unlinking', `unlinking ${what}`), events: [] };
+  return { status: undefined, events: [{ type: 'Normal', reason: 'BucketUnlinked', message: `unlinked ${what}` }] };
+}
+
+/** Returns whether the operation is complete. */
+async function step(pass: LinkPass, operation: Omit<LinkOperation, 'bucket'>): Promise<boolean> {
+  const key = `${pass.bucket.uid} ${JSON.stringify(operation)}`;
+  const previous = pass.tokens.get(key);
+  pass.tokens.delete(key);
+  const { token } = await sendStep(sender(pass), { ...operation, bucket: pass.name }, previous);
+  if (token !== undefined) pass.tokens.set(key, token);
+  return token === undefined;
+}
+
+/** A remote that fails leaves the bucket ready, because hits and writes continue. */
+function judge(found: LinkedBucket, pass: LinkPass): LinkOutcome {
+  const { state, reason, imported } = found.status;
+  const status = describeLink(found, pass);
+  const message = `the link to ${status.target} is ${state}${reason === '' ? '' : `: ${reason}`}`;
+  const isNews = TROUBLED.includes(state) && pass.bucket.status.remote?.state !== state;
+  const outcome = { status, events: isNews ? [{ type: 'Warning', reason: 'RemoteFailing', message } as const] : [] };
+  if (state === 'Suspended') return { ...outcome, waitsFor: no('LinkSuspended', message), isStalled: true, requeueAfterMs: REFUSED_MS };
+  return { ...outcome, waitsFor: imports(found.link) && !imported ? no('Importing', message) : undefined, requeueAfterMs: POLL_MS };
+}
+
+function describeLink({ link, status }: LinkedBucket, { bucket, nowMs }: LinkPass): LinkStatus {
+  const { state, reason, pendingObjects, pendingDeletes, pendingBytes, syncedThrough } = status;
+  const values = {
+    target: targetOf(link),
+    state,
+    ...(reason !== '' && { reason: reason.slice(0, 1024) }),
+    pendingObjects,
+    pendingDeletes,
+    pendingBytes,
+  };
+  const previous = bucket.status.remote;
+  if (previous !== undefined) {
+    const { syncedThrough: wasThrough = null, lastUpdateTime, ...before } = previous;
+    const isRecent = wasThrough !== null && nowMs - Date.parse(lastUpdateTime) < IDLE_UPDATE_MS;
+    if (isDeepStrictEqual(values, before) && (isRecent || wasThrough === syncedThrough)) return previous;
+  }
+  return { ...values, ...(syncedThrough !== null && { syncedThrough }), lastUpdateTime: formatTimestamp(nowMs) };
+}
+
+/** The condition Ready, and when to try again. Rethrows what is no failure of the cluster. */
+function explain(error: unknown, { remote }: BucketSpec): [Finding, number] {
+  if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
+  if (remote === undefined) return [no('UnlinkRefused', `spec.remote was removed, but the bucket stays linked: ${error.message}`), POLL_MS];
+  if (error instanceof AwsError && TOO_OLD.includes(error.code))
+    return [no('NodesTooOld', `spec.remote: not all nodes of the cluster support linked buckets: ${error.message}`), POLL_MS];
+  if (error instanceof NoAnswer || error.status >= 500) return [no('RemoteUnavailable', `spec.remote: ${error.message}`), POLL_MS];
+  return [no('SettingRefused', `spec.remote: ${error.message}`), REFUSED_MS];
+}
+
+function sender({ storage }: LinkPass): Send {
+  return async (request) => ({ body: await storage.s3({ ...request, mayWaitForRemote: request.method !== 'GET' }) });
+}
