@@ -170,6 +170,9 @@ pub(crate) fn action_of(request: &Request<'_>) -> Option<&'static str> {
     }
     let has = |name: &str| request.query.get(name).is_some();
     let mut present = SUB_RESOURCES.iter().filter(|known| has(known.name));
+    if request.address.key.is_none() && request.method == "POST" {
+        return present.find_map(|known| known.bucket_post);
+    }
     if request.address.key.is_none() {
         let action = match (present.find_map(|known| known.bucket), request.method) {
             (Some([read, ..]), "GET") => read,

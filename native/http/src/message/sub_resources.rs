@@ -33,6 +33,8 @@ pub(crate) struct SubResource {
     pub log_name: Option<&'static str>,
     /// The actions for GET, PUT and DELETE on a bucket.
     pub bucket: Option<[&'static str; 3]>,
+    /// The action for POST on a bucket.
+    pub bucket_post: Option<&'static str>,
     /// By [`Method`], the actions on the current version of an object and on a specific version.
     object: [Option<[&'static str; 2]>; 4],
 }
@@ -44,6 +46,7 @@ const fn named(name: &'static str) -> SubResource {
         is_in_sigv2: false,
         log_name: None,
         bucket: None,
+        bucket_post: None,
         object: [None; 4],
     }
 }
@@ -69,6 +72,10 @@ impl SubResource {
     }
     const fn bucket_delete(mut self, delete: &'static str) -> Self {
         self.bucket.as_mut().expect("it follows `bucket`")[2] = delete;
+        self
+    }
+    const fn bucket_post(mut self, post: &'static str) -> Self {
+        self.bucket_post = Some(post);
         self
     }
     const fn object(mut self, method: Method, current: &'static str, version: &'static str) -> Self {
@@ -123,6 +130,11 @@ pub(crate) static SUB_RESOURCES: &[SubResource] = &[
     named("policyStatus").logged("POLICY_STATUS").bucket("s3:GetBucketPolicyStatus", ""),
     named("publicAccessBlock").logged("PUBLIC_ACCESS_BLOCK").bucket("s3:GetBucketPublicAccessBlock", "s3:PutBucketPublicAccessBlock"),
     named("quota").extension().bucket("s3:GetBucketQuota", "s3:PutBucketQuota"),
+    named("remote").extension().logged("REMOTE").bucket("s3:GetBucketRemote", "s3:PutBucketRemote").bucket_delete("s3:DeleteBucketRemote"),
+    named("remote-evict").extension().logged("REMOTE_EVICT").bucket_post("s3:EvictBucketRemote"),
+    named("remote-flush").extension().logged("REMOTE_FLUSH").bucket_post("s3:FlushBucketRemote"),
+    named("remote-sync").extension().logged("REMOTE_SYNC").bucket_post("s3:SyncBucketRemote"),
+    named("remote-warm").extension().logged("REMOTE_WARM").bucket_post("s3:WarmBucketRemote"),
     named("renameObject"),
     named("replication").sigv2().logged("REPLICATION").bucket("s3:GetReplicationConfiguration", "s3:PutReplicationConfiguration"),
     named("requestPayment").sigv2().logged("REQUEST_PAYMENT").bucket("s3:GetBucketRequestPayment", "s3:PutBucketRequestPayment")
