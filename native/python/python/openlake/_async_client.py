@@ -112,5 +112,11 @@ class AsyncClient:
     async def delete(self, url: str) -> None:
         await self._run(self.client.delete, url)
 
+    async def flush(self, url: str, timeout: float | None = None, progress: Progress | None = None) -> None:
+        await self._run(self.client.flush, url, timeout, progress)
+
+    async def warm(self, url: str, progress: Progress | None = None) -> None:
+        await self._run(self.client.warm, url, progress)
+
     def stats(self) -> dict[str, Any]:
         return self.client.stats()

@@ -9,6 +9,7 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Literal, overload
 
+from . import _links
 from ._buffers import Buffer, export, export_all
 from ._engine import Engine, KnownNodes, Progress
 from ._local_files import download_file, upload_file
@@ -210,6 +211,18 @@ class Client:
         """Deletes an object. It is not an error if there is none."""
         engine = self._engine()
         engine.native.delete(engine.start(), url)
+
+    def flush(self, url: str, timeout: float | None = None, progress: Progress | None = None) -> None:
+        """Waits until all earlier writes and deletes in the linked bucket of `url` have reached its remote, whatever their keys.
+
+        Raises TimeoutError after `timeout` seconds, and OpenLakeError if the link stays stuck, denied or suspended. Uploads continue in
+        both cases. `progress` is called with each decrease of the pending bytes.
+        """
+        _links.flush(self._engine, url, timeout, progress)
+
+    def warm(self, url: str, progress: Progress | None = None) -> None:
+        """Fetches the objects of a linked bucket whose URLs start with `url` from its remote. `progress` is called with byte increments."""
+        _links.warm(self._engine, url, progress)
 
     def stats(self) -> dict[str, Any]:
         """The counters of this process: bytes by transport, why other transports are unavailable, and requests by node."""

@@ -34,3 +34,7 @@ def invalid(message: str, code: str) -> ValueError:
 
 def failed(message: str, code: str) -> OpenLakeError:
     return OpenLakeError(f"{message} ({code})", code)
+
+
+def timed_out(message: str, code: str) -> TimeoutError:
+    return _with_code(TimeoutError(errno.ETIMEDOUT, f"{message} ({code})"), code)
