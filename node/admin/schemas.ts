@@ -208,6 +208,16 @@ export const RdmaView = Type.Object(
   closed,
 );
 
+/** A linked bucket, as its leader sees it. Not closed, because nodes validate it in the reports of newer ones. */
+export const LinkView = Type.Object({
+  bucket: Type.String(),
+  state: Type.String(),
+  lagSeconds: Type.Number(),
+  pendingObjects: Type.Number(),
+  pendingDeletes: Type.Number(),
+  pendingBytes: Type.Number(),
+});
+
 /** GET /v1/info: the node's identity, version and resources. */
 export const InfoView = Type.Object(
   {
@@ -224,6 +234,8 @@ export const InfoView = Type.Object(
     drives: Type.Array(DriveView),
     /** The paths that no slot uses, if any. `problem` is empty if the drive there can replace a failed one. */
     spares: Type.Optional(Type.Array(Type.Object({ path: Type.String(), problem: Type.String() }, closed))),
+    /** The linked buckets that the node leads, if any. */
+    links: Type.Optional(Type.Array(LinkView)),
     cluster: Type.Object({ id: Type.String(), name: Type.String(), bootstrapped: Type.Boolean() }, closed),
   },
   closed,
@@ -349,6 +361,7 @@ export type PeerView = Type.Static<typeof PeerView>;
 export type SetsView = Type.Static<typeof SetsView>;
 export type DriveView = Type.Static<typeof DriveView>;
 export type RdmaView = Type.Static<typeof RdmaView>;
+export type LinkView = Type.Static<typeof LinkView>;
 export type InfoView = Type.Static<typeof InfoView>;
 export type BucketView = Type.Static<typeof BucketView>;
 export type BucketsView = Type.Static<typeof BucketsView>;

@@ -11,6 +11,7 @@ import { LOCK_SETTING } from '../s3/settings/object-lock.ts';
 import { ACCESS_SETTING, parseAccess } from '../s3/settings/ownership.ts';
 import { PUBLIC_ACCESS_SETTING } from '../s3/settings/public-access-block.ts';
 import { accessTo, type BucketAccess, foldersIn } from './bucket-access.ts';
+import { visibleLinks } from './bucket-links.ts';
 import { BucketCache, policiesOf, settingOf } from './bucket-settings.ts';
 import { type BucketUsage, type ClusterApi, STATUS_ACTION } from './contract.ts';
 
@@ -52,21 +53,23 @@ export class BucketUsages {
     const withPolicies = rows.map(({ name }, index) => ({ name, policies: policies[index] }));
     const access = seesAll ? rows.map((): BucketAccess => 'list') : await accessTo(terms, withPolicies);
     const usable = rows.filter((_, index) => access[index] !== 'none');
-    const [usage, namespaces] = await Promise.all([
-      usable.length > 0 || seesNames ? unless(['NoSuchBucket'], this.#primitives.usage(named)) : undefined,
+    const seesAny = usable.length > 0 || seesNames;
+    const [usage, namespaces, reports] = await Promise.all([
+      seesAny ? unless(['NoSuchBucket'], this.#primitives.usage(named)) : undefined,
       this.#namespaces.of(usable),
+      seesAny && rows.length > 0 ? unless('any', this.#primitives.readLinks(named)) : [],
     ]);
+    const links = await visibleLinks(reports ?? [], { terms, rows, policies: this.#policies });
     const sizes = new Map(usage?.buckets.map((one) => [one.name, one]));
     const namespaceOf = new Map(usable.map(({ name }, index) => [name, namespaces[index]]));
     const buckets = rows.flatMap(({ name, createdMs }, index): BucketUsage[] => {
       if (access[index] === 'none' && !seesNames) return [];
       const stored = sizes.get(name);
       const namespace = namespaceOf.get(name) ?? null;
-      return [
-        { name, createdMs, isCache: stored?.cache !== undefined, usage: access[index] === 'list' ? viewOf(stored) : null, namespace },
-      ];
+      const [view, link] = [access[index] === 'list' ? viewOf(stored) : null, links.get(name)];
+      return [{ name, createdMs, isCache: stored?.cache !== undefined, usage: view, namespace, ...(link && { link }) }];
     });
-    const isComplete = !access.includes('list') || (usage?.missingSets ?? 0) === 0;
+    const isComplete = reports !== undefined && (!access.includes('list') || (usage?.missingSets ?? 0) === 0);
     const [bucket] = buckets;
     if (named === undefined || bucket === undefined) return { buckets, isComplete };
     const inBucket = { ...terms, resource: policies[0] };

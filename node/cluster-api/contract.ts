@@ -4,6 +4,8 @@ export const CLUSTER_API_VERSION = '2026-12-01';
 export const STATUS_ACTION = 'openlake:GetClusterStatus';
 /** The most pairs in one GetPermissions request. */
 export const MAX_PERMISSIONS = 100;
+/** A link with a larger lag is a problem, as for the alert OpenLakeLinkLagging. */
+export const MAX_LAG_SECONDS = 900;
 
 /** Healing: every drive serves, but some are not fully redundant yet. */
 export type HealthState = 'Healthy' | 'Healing' | 'Degraded' | 'ReadOnly' | 'Offline';
@@ -147,6 +149,36 @@ export type CacheUsage = {
   readonly unavailableDrives?: number;
 };
 
+export type LinkState = 'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking';
+
+export type BucketLink = {
+  readonly remote: string;
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly mode: 'Backup' | 'ReadOnly' | 'WriteBack';
+  readonly mirrorsDeletes: boolean;
+  readonly state: LinkState;
+  /** Empty unless something is wrong. */
+  readonly reason: string;
+  readonly pendingObjects: number;
+  readonly pendingDeletes: number;
+  readonly pendingBytes: number;
+  /** The recovery point; 0 if there is none yet. */
+  readonly syncedThroughMs: number;
+  /** 0 if nothing is pending. */
+  readonly lagSeconds: number;
+  /** What the last import has listed, and when it began. Until `isImported`, what the first one has listed so far. */
+  readonly isImported: boolean;
+  readonly remoteObjects: number;
+  readonly remoteBytes: number;
+  readonly importedMs: number;
+  readonly stuckCount: number;
+  /** The first ten. */
+  readonly stuckKeys: readonly { readonly key: string; readonly reason: string }[];
+  /** GETs since the nodes started. Only if the request names the bucket. */
+  readonly reads?: { readonly hits: number; readonly misses: number };
+};
+
 export type BucketUsage = {
   readonly name: string;
   readonly createdMs: number;
@@ -163,6 +195,8 @@ export type BucketUsage = {
     readonly maxBytes: number | null;
     readonly cache: CacheUsage | null;
   } | null;
+  /** Only if the bucket is linked, and the caller has s3:GetBucketRemote. */
+  readonly link?: BucketLink;
   /** The Kubernetes namespace whose OpenLakeBucket manages it. */
   readonly namespace: string | null;
   /** Only if the request names the bucket: its versioning, and the subresources that are configured, such as `lifecycle` or `policy`. */
@@ -194,7 +228,7 @@ export type ClusterApi = {
   readonly GetClusterStatus: { readonly input: Record<string, never>; readonly output: ClusterStatus };
   readonly ListBucketUsage: {
     readonly input: { readonly BucketName?: string };
-    /** `isComplete`: false if some erasure sets did not report, so that sizes are too low. */
+    /** `isComplete`: false if some erasure sets did not report, so that sizes are too low or links are missing. */
     readonly output: { readonly buckets: readonly BucketUsage[]; readonly isComplete: boolean };
   };
   readonly GetPermissions: {

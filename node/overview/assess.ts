@@ -5,6 +5,7 @@ import { summarizeRebalance } from '../layout/progress.ts';
 import type { Layout } from '../layout/succession.ts';
 import { writtenOffSets } from '../layout/write-off.ts';
 import { activitiesOf } from './activities.ts';
+import { bucketProblems } from './bucket-problems.ts';
 import { capacityOf } from './capacity.ts';
 import type { Facts } from './findings.ts';
 import { assessMembers } from './members.ts';
@@ -38,7 +39,7 @@ export function assess({ nowMs, site, layout, members: observations, traffic }: 
   );
   const facts: Facts = { nowMs, site, members, sets, rebalance: summarizeRebalance(layout, moves) };
   const tolerance = { writes: clusterTolerance(sets, 'writes'), reads: clusterTolerance(sets, 'reads') };
-  const problems = [...nodeProblems(facts), ...storageProblems(facts)];
+  const problems = [...nodeProblems(facts), ...storageProblems(facts), ...bucketProblems(facts)];
   return {
     timeMs: nowMs,
     ...verdictOf(facts, tolerance),

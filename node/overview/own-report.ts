@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { BucketNames } from '../admin/bucket-names.ts';
 import { counterOf } from '../admin/heal.ts';
+import { viewLinks } from '../admin/links.ts';
 import type { NodeState } from '../admin/node-state.ts';
 import { viewSet } from '../admin/rebalance.ts';
 import { isNic } from '../admin/routes/views.ts';
@@ -55,6 +56,7 @@ export function ownReport({ state, history, certificates, names }: Sources, stat
     lostPeers: history.lostPeers(nowMs),
     drives: config.drives.flatMap(viewDrive),
     rebalance: status?.rebalance.map((set) => viewSet(set, names)) ?? [],
+    links: viewLinks(status ?? {}),
     traffic: cursor === undefined ? [] : history.trafficAfter(cursor.run === RUN ? cursor.afterMs : -Infinity),
   };
 }

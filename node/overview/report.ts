@@ -1,6 +1,6 @@
 /** What a node tells the others about itself. Unknown keys are allowed, because the caller may be older. */
 import { Type } from 'typebox';
-import { RebalanceView, Redundancy } from '../admin/schemas.ts';
+import { LinkView, RebalanceView, Redundancy } from '../admin/schemas.ts';
 
 const TlsMode = Type.Enum(['off', 'offered', 'required']);
 const NumberOrNull = Type.Union([Type.Number(), Type.Null()]);
@@ -64,6 +64,8 @@ export const Report = Type.Object({
   /** Empty until its data plane runs. */
   drives: Type.Array(DriveReport),
   rebalance: RebalanceView.properties.sets,
+  /** The linked buckets that it leads. Older nodes omit it. */
+  links: Type.Optional(Type.Array(LinkView)),
   /** Those that the caller does not have yet. */
   traffic: Type.Array(Interval),
 });

@@ -1,5 +1,7 @@
 /** `openlake status`: shows processes, endpoints, drives and erasure sets of a local cluster. */
 import { count } from '../../node/text/count.ts';
+import { formatDuration } from '../../node/text/duration.ts';
+import { formatSize } from '../../node/text/size.ts';
 import { textTable } from '../../node/text/table.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { type DriveReport, localStatus, type NodeReport, type StatusReport } from '../local/status.ts';
@@ -13,7 +15,7 @@ export const status: Command = {
   help: `Usage: openlake status [--data DIR] [--json]
 
 Shows each node's process, endpoints, drives and restarts, and the health of each erasure set as the nodes report it.
-With several pools, also shows their states and the progress of rebalancing.
+With several pools, also shows their states and the progress of rebalancing. With linked buckets, their states and lag.
 A set is Offline if too few of its nodes run, else Unknown until two agree on its state. Exit code 1: the cluster is not running.
 
   Ready        every set accepts writes
@@ -71,9 +73,24 @@ function describe(report: StatusReport): string {
       ]),
     ]),
     ...(pools.length === 0 ? [] : ['', ...pools]),
+    ...linkLines(report.nodes),
     ...driveReasons(report.nodes),
     ...rdmaLines(report.nodes),
   ].join('\n');
+}
+
+function linkLines(nodes: readonly NodeReport[]): string[] {
+  // Two nodes may report a link while its leader changes.
+  const byBucket = new Map(nodes.flatMap(({ links = [] }) => links).map((link) => [link.bucket, link]));
+  const rows = [...byBucket.values()]
+    .toSorted((left, right) => left.bucket.localeCompare(right.bucket))
+    .map(({ bucket, state, lagSeconds, pendingObjects, pendingDeletes, pendingBytes }) => [
+      bucket,
+      state,
+      formatDuration(lagSeconds),
+      `${count(pendingObjects, 'object')} (${formatSize(pendingBytes)}), ${count(pendingDeletes, 'delete')}`,
+    ]);
+  return rows.length === 0 ? [] : ['', textTable([['LINKED BUCKET', 'STATE', 'LAG', 'PENDING'], ...rows])];
 }
 
 /** A line for each problem or risk of a drive. */

@@ -1,5 +1,5 @@
 /** The status of a local cluster: processes from the state file, drives and erasure sets from the nodes' admin API. */
-import type { DriveView, RdmaView } from '../../node/admin/schemas.ts';
+import type { DriveView, LinkView, RdmaView } from '../../node/admin/schemas.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
 import { drivesPerNode } from '../api/rules.ts';
@@ -51,6 +51,8 @@ export type NodeReport = {
   /** The devices for S3 over RDMA, or why it is unavailable. */
   readonly rdma: RdmaView | null;
   readonly drives: readonly DriveReport[];
+  /** The linked buckets that it leads, if any. */
+  readonly links?: readonly LinkView[];
   readonly log: string;
 };
 
@@ -170,6 +172,7 @@ async function nodeReport(
     engineReason: info.engine.reason,
     rdma: info.rdma ?? null,
     drives: info.drives.map(driveReport),
+    ...(info.links && { links: info.links }),
   };
 }
 

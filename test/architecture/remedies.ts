@@ -21,6 +21,7 @@ const writtenOff: Proof = ['test/kube/membership/write-off.test.ts', 'a lost set
 const podCorrected: Proof = ['test/kube/odd-orders.test.ts', 'an image that cannot be pulled'];
 const secretCorrected: Proof = ['test/kube/odd-orders.test.ts', 'then a wrong Secret: status names it, and recovers once it is fixed'];
 const slowLog: Proof = ['native/http/tests/server/slow.rs', 'a_slow_request_is_logged_with_its_latency_breakdown'];
+const linkResumes: Proof = ['test/console/links.test.ts', 'and arrive once the cause is gone'];
 const memoryRaised: Proof = { neverRun: 'raising io.memory under a load that exhausts it' };
 
 export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly Proof[]>>>> = {
@@ -80,6 +81,15 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`TargetFull`': [move('ends_once_a_pool_is_added'), move('a_move_to_a_full_target_ends_once_objects_are_deleted')],
     '`TargetDegraded`': [move('a_move_waits_while_its_target_lacks_a_slot'), move('a_move_waits_while_its_source_has_no_write_quorum')],
     '`Stuck`': [loss('a_stuck_move_ends_once_all_drives_answer_or_the_version_is_deleted')],
+  },
+  'A linked bucket lags': {
+    '`Unavailable`': [linkResumes],
+    '`Syncing`': [{ neverRun: 'raising the bandwidth to a remote' }],
+  },
+  'A link is blocked': {
+    '`Denied`': [linkResumes],
+    '`Suspended`': [linkResumes],
+    '`Stuck`': [['test/console/links.test.ts', 'the link recovers once it is deleted']],
   },
   'Healing is stalled': {
     'Too many other drives': [['native/simulation/tests/unrecoverable.rs', 'a_backfill_waits_for_other_drives_and_ends_when_they_return']],

@@ -8,12 +8,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import type { LinkStatus } from '../../node/engine/addon.ts';
 import { reasons } from '../../operator/api/reasons.ts';
 import { startFakeKube } from '../operator/fake-kube/fake-kube.ts';
 import { createResource, isDone, startOperator } from '../operator/main/running-operator.ts';
 import { eventually, waitForValue } from '../support/wait.ts';
 import { openlake, startCluster } from './cluster.ts';
 import { fourNodes } from './four-nodes.ts';
+import { startOneNodeRemote } from './one-node-remote.ts';
 import { rawClient } from './signed-request.ts';
 
 const files = join(import.meta.dirname, '../../helm/operator/files');
@@ -26,6 +28,9 @@ type Dashboard = { readonly panels: readonly { readonly queries: readonly { read
 const TARGET_LABELS = ['namespace', 'instance', 'openlake_cluster', 'node_name', 'exported_namespace'];
 /** Metrics of Prometheus itself, and those that only nodes with TLS have (peer-tls.test.ts, s3-tls.test.ts). */
 const ELSEWHERE = ['up', 'openlake_peer_certificate_not_after_seconds', 'openlake_s3_certificate_not_after_seconds'];
+
+/** A link exports only its current state. test/console/links.test.ts brings about these. */
+const LINK_FAULTS: readonly LinkStatus['state'][] = ['Denied', 'Suspended', 'Stuck'];
 
 type Exported = ReadonlyMap<string, ReadonlyMap<string, ReadonlySet<string>>>;
 
@@ -50,7 +55,8 @@ function findMissing(expr: string, exported: Exported): string[] {
     if (metric === undefined) return ELSEWHERE.includes(name) ? [] : [name];
     return [...matchers.matchAll(/(\w+)\s*(?:=~|!=|!~|=)\s*"([^"]*)"/g)].flatMap(([, label = '', values = '']) => {
       if (TARGET_LABELS.includes(label) || values.startsWith('$')) return [];
-      const known = label === 'reason' ? new Set(Object.keys(reasons)) : metric.get(label);
+      const seen = name === 'openlake_remote_state' && metric.has(label) ? new Set<string>(LINK_FAULTS) : metric.get(label);
+      const known = label === 'reason' ? new Set(Object.keys(reasons)) : seen;
       return values.split('|').flatMap((value) => (known?.has(value) === true ? [] : [`${name}{${label}="${value}"}`]));
     });
   });
@@ -73,10 +79,12 @@ async function operatorMetrics(): Promise<string> {
 }
 
 test('every metric and label that alerts and dashboard name is exported', async () => {
-  await using cluster = await startCluster();
+  await using remote = await startOneNodeRemote();
+  await using cluster = await startCluster(remote.declaredIn());
   const { nodes } = await cluster.waitRedundant();
-  // Nodes export the metrics of caches only for a cache bucket that is in use.
+  // Nodes export the metrics of caches only for a cache bucket that is in use, and those of remotes only for a linked bucket.
   assert.equal((await openlake(['bucket', 'blocks', '--cache', '64MiB'], cluster.env)).code, 0);
+  assert.equal((await openlake(['remote', 'link', 'saved', '--to', 'origin/corp', '--mode', 'WriteBack'], cluster.env)).code, 0);
   using client = rawClient(cluster.env);
   assert.equal((await client.send('PUT', '/blocks/key', { body: randomBytes(4096) })).status, 200);
   const ofOperator = await operatorMetrics();

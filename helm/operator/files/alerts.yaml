@@ -159,6 +159,24 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: rebalancing has been waiting for an hour"
           runbook_url: RUNBOOK_URL#rebalancing-is-stalled
+      - alert: OpenLakeLinkLagging
+        # Only a link's leader reports it. The range bridges the gap while another node takes over.
+        expr: max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_lag_seconds[5m])) > 900
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: bucket {{ $labels.bucket }} is {{ $value | humanizeDuration }} behind its remote"
+          runbook_url: RUNBOOK_URL#a-linked-bucket-lags
+      - alert: OpenLakeLinkBlocked
+        # Without the state, which may change while the same link is blocked. The range bridges a change of the leader.
+        expr: max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_state{state=~"Denied|Suspended|Stuck"}[5m])) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: the link of bucket {{ $labels.bucket }} is denied, suspended or stuck"
+          runbook_url: RUNBOOK_URL#a-link-is-blocked
       - alert: OpenLakeCertificateExpired
         # Older nodes report 0 if there is no certificate.
         expr: (openlake_peer_certificate_not_after_seconds > 0) < time()

@@ -155,6 +155,33 @@ panels:
           sum by (bucket) (rate(openlake_cache_eviction_age_seconds_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
             / sum by (bucket) (rate(openlake_cache_evictions_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: "{{bucket}}"
+  - title: Linked buckets, lag
+    unit: s
+    queries:
+      # Two nodes may report a link while its leader changes.
+      - expr: max by (bucket) (openlake_remote_lag_seconds{namespace="$namespace", openlake_cluster="$cluster"})
+        legend: "{{bucket}}"
+  - title: Linked buckets, pending writes
+    unit: bytes
+    queries:
+      - expr: max by (bucket) (openlake_remote_pending_bytes{namespace="$namespace", openlake_cluster="$cluster"})
+        legend: "{{bucket}}"
+  - title: Linked buckets, throughput
+    unit: Bps
+    queries:
+      - expr: sum by (bucket) (rate(openlake_remote_uploaded_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}} uploaded"
+      - expr: sum by (bucket) (rate(openlake_remote_downloaded_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}} fetched"
+  - title: Linked buckets, hits, misses and requests to the remote
+    unit: reqps
+    queries:
+      - expr: sum by (bucket) (rate(openlake_remote_hits_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}} hits"
+      - expr: sum by (bucket) (rate(openlake_remote_misses_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}} misses"
+      - expr: sum by (bucket, outcome) (rate(openlake_remote_requests_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}} {{outcome}}"
   - title: Data plane memory, fraction of budget
     unit: percentunit
     queries:

@@ -10,6 +10,7 @@ import { BucketNames } from '../bucket-names.ts';
 import { viewCache } from '../caches.ts';
 import { counterOf, hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
+import { viewLinks } from '../links.ts';
 import type { NodeState } from '../node-state.ts';
 import { viewRebalance } from '../rebalance.ts';
 import { RemainsQuery, viewRemains } from '../remains.ts';
@@ -46,6 +47,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
       const config = state.config();
       const status = await state.status();
       const recommended = recommendedMemoryBytes(config.drives);
+      const links = viewLinks(status);
       return {
         node: { id: config.node.id, name: config.node.name },
         version: state.version,
@@ -57,6 +59,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
         ready: state.readiness().ready,
         drives: viewDrives(state, status).filter(({ index }) => config.drives[index]?.spare !== true),
         ...(status.spares.length === 0 ? {} : { spares: [...status.spares] }),
+        ...(links.length > 0 && { links }),
         cluster: { id: config.cluster.id, name: config.cluster.name, bootstrapped: state.isBootstrapped() },
       };
     },

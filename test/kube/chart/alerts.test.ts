@@ -81,6 +81,12 @@ const healing = {
 const restarting = { [setsIn('degraded')]: steady(2), [condition('Reconciling', 'True', 'RollingRestart')]: steady(1) };
 const rolloutBlocked = `openlake_operator_rollout_blocked{${cluster}}`;
 
+const lag = (index: number): string => `openlake_remote_lag_seconds{${node(index)},bucket="checkpoints"}`;
+const linkIn = (state: string, index = 1): string => `openlake_remote_state{${node(index)},bucket="checkpoints",state="${state}"}`;
+/** The leader fails shortly before the end, and no node reports the link at one evaluation. */
+const untilFailure = (value: number): string => `${value}x${MINUTES - 7} stale`;
+const afterTakeover = (value: number): string => `_x${MINUTES - 3} ${value}x3`;
+
 /** Cases that differ from a healthy cluster, each with the alerts that must fire. */
 const cases: readonly { readonly name: string; readonly samples: Samples; readonly fires: readonly string[] }[] = [
   { name: 'a healthy cluster', samples: {}, fires: [] },
@@ -124,6 +130,24 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
   },
   { name: 'a move in progress', samples: { [condition('Rebalancing', 'True', 'Moving')]: steady(1) }, fires: [] },
   { name: 'a paused rebalance', samples: { [`openlake_rebalance_waiting{${node(1)},set="0",reason="Paused"}`]: steady(1) }, fires: [] },
+  {
+    name: 'a link that keeps up',
+    samples: { [lag(1)]: steady(600), [linkIn('Syncing')]: steady(1), [linkIn('Stuck')]: steady(0) },
+    fires: [],
+  },
+  {
+    name: 'a link that lags while its leader changes',
+    samples: { [lag(1)]: untilFailure(1200), [lag(2)]: afterTakeover(1200) },
+    fires: ['OpenLakeLinkLagging'],
+  },
+  { name: 'a link that has caught up', samples: { [lag(1)]: `1200x${MINUTES - 7} 0x6` }, fires: [] },
+  { name: 'a suspended link', samples: { [linkIn('Suspended')]: steady(1) }, fires: ['OpenLakeLinkBlocked'] },
+  {
+    name: 'a link that is stuck, and denied under its next leader',
+    samples: { [linkIn('Stuck')]: untilFailure(1), [linkIn('Denied', 2)]: afterTakeover(1) },
+    fires: ['OpenLakeLinkBlocked'],
+  },
+  { name: 'a link that is denied for a moment', samples: { [linkIn('Denied')]: `0x${MINUTES - 7} 1x1 0x4` }, fires: [] },
   {
     name: 'a replacement in progress',
     samples: { [condition('MembershipStable', 'False', 'ReplacementInProgress')]: steady(1) },

@@ -15,6 +15,7 @@ import { Page, Section } from '../ui/page.tsx';
 import { EmptyState, ErrorAlert, Loading } from '../ui/states.tsx';
 import { ConnectTab } from './connect-tab.tsx';
 import { CreateBucketButton } from './create-bucket.tsx';
+import { LinkSection } from './link-parts.tsx';
 import { SettingsTab } from './settings/settings-tab.tsx';
 import { bucketPath, bucketQuery, cacheText, isCache, REFRESH_MS, totalBytes, type Usage } from './usage.ts';
 import { BucketBadges, CacheNote, hiddenBytesText, IncompleteNote, LimitBar } from './usage-parts.tsx';
@@ -34,8 +35,14 @@ function describe(usage: Usage): string {
 }
 
 function traitsOf(bucket: BucketUsage): Traits {
-  const { versioning = 'Unknown', settings = [] } = bucket;
-  return { versioning, isCache: isCache(bucket), hasObjectLock: settings.includes('object-lock') };
+  const { versioning = 'Unknown', settings = [], link } = bucket;
+  return {
+    versioning,
+    isCache: isCache(bucket),
+    hasObjectLock: settings.includes('object-lock'),
+    isReadOnly: link?.mode === 'ReadOnly',
+    mirrorsDeletes: link?.mirrorsDeletes === true,
+  };
 }
 
 function Badges({ bucket }: { readonly bucket: BucketUsage }): JSX.Element {
@@ -93,6 +100,7 @@ export function BucketPage({ name, tab }: { readonly name: string; readonly tab:
       <ErrorAlert error={error} title="The usage could not be read" />
       {data?.isComplete === false && <IncompleteNote />}
       {isCache(bucket) && <CacheNote usage={usage} />}
+      {bucket.link !== undefined && <LinkSection link={bucket.link} />}
       <Tabs value={tab} activateTabWithKeyboard={false} onChange={openTab}>
         <Tabs.List aria-label="Bucket">
           <Tabs.Tab value="objects">Objects</Tabs.Tab>

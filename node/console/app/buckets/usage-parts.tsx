@@ -5,12 +5,13 @@ import type { JSX } from 'react';
 import type { BucketUsage } from '../../../cluster-api/contract.ts';
 import { KubernetesBadge, StatusBadge } from '../ui/badges.tsx';
 import { countOf, formatBytes, formatPercent } from '../ui/format.ts';
+import { LinkBadges } from './link-parts.tsx';
 import { isCache, tightestLimit, type Usage } from './usage.ts';
 
 const NEARLY_FULL_RATIO = 0.9;
 
 export function BucketBadges({ bucket }: { readonly bucket: BucketUsage }): JSX.Element {
-  const { usage, namespace } = bucket;
+  const { usage, namespace, link } = bucket;
   const isFull = usage?.cache === null && (tightestLimit(usage)?.ratio ?? 0) >= 1;
   return (
     <>
@@ -19,6 +20,7 @@ export function BucketBadges({ bucket }: { readonly bucket: BucketUsage }): JSX.
           <Zap size={12} aria-hidden /> Cache
         </StatusBadge>
       )}
+      {link !== undefined && <LinkBadges link={link} />}
       {isFull && <StatusBadge tone="critical">Quota reached</StatusBadge>}
       {namespace !== null && <KubernetesBadge kind="OpenLakeBucket" namespace={namespace} />}
     </>
@@ -65,7 +67,7 @@ export function LimitBar({ name, usage }: { readonly name: string; readonly usag
 export function IncompleteNote(): JSX.Element {
   return (
     <Alert color="yellow" role="status" icon={<TriangleAlert size={18} aria-hidden />}>
-      Some erasure sets did not report their usage. Sizes and object counts may be too low.
+      Some erasure sets did not report their usage. Sizes and object counts may be too low, and links may be missing.
     </Alert>
   );
 }

@@ -7,6 +7,7 @@ import { collect, type Entry, refreshListings, type Traits } from './listing.ts'
 import { contentsOf, deleteObjects, deleteVersions, hidingMarkers, type Pages, undelete } from './removal.ts';
 
 const MAX_COUNTED = 10_000;
+const MIRRORED = ' The objects are also deleted at the remote.';
 
 /** `mayRestore`: the user may list versions and delete their markers. */
 export type Scope = { readonly bucket: string; readonly traits: Traits; readonly hasVersions: boolean; readonly mayRestore: boolean };
@@ -58,7 +59,7 @@ export function useDeletion(scope: Scope, onDeleted: () => void): Action {
       confirmDeletion({
         title: `Delete ${isComplete ? countOf(counted.length, noun) : `more than ${countOf(MAX_COUNTED, noun)}`}?`,
         names: selected.map(({ key }) => key),
-        description: `${isSized ? size : ''}${consequenceOf(scope)}`,
+        description: `${isSized ? size : ''}${consequenceOf(scope)}${scope.traits.mirrorsDeletes ? MIRRORED : ''}`,
         ...(hasFolder || scope.hasVersions ? { typedConfirmation: 'delete' } : {}),
         run: run(() => (scope.hasVersions ? deleteVersions(target, list) : deleteObjects(target, list()))),
       });

@@ -7,7 +7,14 @@ import { decodeKey } from './keys.ts';
 export type Versioning = 'Off' | 'Enabled' | 'Suspended' | 'Unknown';
 
 /** What decides the consequences of a change in a bucket. `hasObjectLock` is false if the user may not know. */
-export type Traits = { readonly versioning: Versioning; readonly isCache: boolean; readonly hasObjectLock: boolean };
+export type Traits = {
+  readonly versioning: Versioning;
+  readonly isCache: boolean;
+  readonly hasObjectLock: boolean;
+  /** Of a linked bucket. Both are false if the user may not read the link. */
+  readonly isReadOnly: boolean;
+  readonly mirrorsDeletes: boolean;
+};
 
 export type Entry = {
   readonly kind: 'folder' | 'object' | 'delete-marker';

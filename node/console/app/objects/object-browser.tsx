@@ -37,15 +37,16 @@ export function ObjectBrowser({ bucket, traits, folders }: Props): JSX.Element {
     putFolder: { action: 's3:PutObject', resource: `${contents}/` },
     deleteVersion: { action: 's3:DeleteObjectVersion', resource: contents, hasWildcards: true },
   });
+  const mayPut = may.put && !traits.isReadOnly;
   const uploader = useUploader({ bucket, prefix, versioning, mayList: may.list });
   return (
     <>
-      <DropZone uploader={may.put ? uploader : undefined}>
+      <DropZone uploader={mayPut ? uploader : undefined}>
         <Section isFlush>
           <Stack gap="xs" px="md" py="sm">
             <Group justify="space-between" gap="xs" mih={36}>
               <FolderPath bucket={bucket} place={place} />
-              {may.put && (
+              {mayPut && (
                 <Group gap="xs">
                   {may.putFolder && <NewFolderButton bucket={bucket} place={place} />}
                   <UploadButtons uploader={uploader} />
@@ -74,7 +75,7 @@ export function ObjectBrowser({ bucket, traits, folders }: Props): JSX.Element {
             traits={traits}
             folders={folders}
             place={place}
-            mayPut={may.put}
+            mayPut={mayPut}
             mayRestore={may.listVersions && may.deleteVersion}
           />
         </Section>

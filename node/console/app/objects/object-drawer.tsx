@@ -113,7 +113,7 @@ function ObjectPanel({ name, traits, close }: PanelProps): JSX.Element {
               Share
             </Button>
           )}
-          {may.delete && (
+          {may.delete && !traits.isReadOnly && (
             <Button
               variant="default"
               ml="auto"

@@ -18,7 +18,7 @@ export function SelectionBar({ scope, prefix, selected, clear }: Props): JSX.Ele
   if (selected.length === 0) return null;
   const { bucket, hasVersions } = scope;
   const readable = selected.filter(({ mayDownload }) => mayDownload);
-  const deletable = selected.filter(({ mayDelete }) => mayDelete);
+  const deletable = selected.filter(({ mayDelete }) => mayDelete && !scope.traits.isReadOnly);
   const share = ({ length }: readonly FolderRow[]): string =>
     length === selected.length ? '' : ` (${formatCount(length)} of ${formatCount(selected.length)})`;
   const single = readable.length === 1 && readable[0]?.kind === 'object' ? readable[0] : undefined;

@@ -1,0 +1,88 @@
+/** How the list and a bucket's page show its link to a remote. */
+import { Stack, Text } from '@mantine/core';
+import { Cloud } from 'lucide-react';
+import type { JSX } from 'react';
+import { type BucketLink, type LinkState, MAX_LAG_SECONDS } from '../../../cluster-api/contract.ts';
+import { Facts } from '../objects/facts.tsx';
+import { StatusBadge, type Tone } from '../ui/badges.tsx';
+import { countOf, formatBytes, formatCount, formatDuration, formatExactTime, formatPercent } from '../ui/format.ts';
+import { Section } from '../ui/page.tsx';
+import { UserText } from '../ui/user-text.tsx';
+
+type Props = { readonly link: BucketLink };
+type Fact = readonly [label: string, figure: string, caption: string];
+
+const TONES: Readonly<Record<LinkState, Tone>> = {
+  Synced: 'good',
+  Syncing: 'busy',
+  Importing: 'busy',
+  Unlinking: 'busy',
+  Unavailable: 'warning',
+  Stuck: 'critical',
+  Denied: 'critical',
+  Suspended: 'critical',
+};
+
+export function LinkBadges({ link: { mode, state, lagSeconds } }: Props): JSX.Element {
+  const tone = TONES[state];
+  return (
+    <>
+      <StatusBadge>
+        <Cloud size={12} aria-hidden /> {mode}
+      </StatusBadge>
+      <StatusBadge tone={lagSeconds > MAX_LAG_SECONDS && tone !== 'critical' ? 'warning' : tone}>
+        {lagSeconds < 1 ? state : `${state} · ${formatDuration(lagSeconds)} behind`}
+      </StatusBadge>
+    </>
+  );
+}
+
+function uploadFacts({ pendingObjects, pendingDeletes, pendingBytes, syncedThroughMs }: BucketLink): readonly Fact[] {
+  const pending = `${countOf(pendingObjects, 'object')}${pendingDeletes === 0 ? '' : ` and ${countOf(pendingDeletes, 'delete')}`}`;
+  return [
+    ['Pending', formatBytes(pendingBytes), pending],
+    syncedThroughMs === 0
+      ? ['Recovery point', 'None yet', 'the first uploads are not complete']
+      : ['Recovery point', formatExactTime(new Date(syncedThroughMs)), 'all earlier writes are at the remote'],
+  ];
+}
+
+function fetchFacts({
+  isImported,
+  remoteObjects,
+  remoteBytes,
+  reads: { hits, misses } = { hits: 0, misses: 0 },
+}: BucketLink): readonly Fact[] {
+  const gets = hits + misses;
+  return [
+    ['At the remote', formatBytes(remoteBytes), `${countOf(remoteObjects, 'object')} ${isImported ? 'at the last import' : 'so far'}`],
+    ['Hits', gets === 0 ? 'No reads counted' : formatPercent(hits / gets), `${formatCount(hits)} of ${countOf(gets, 'GET')}`],
+  ];
+}
+
+export function LinkSection({ link }: Props): JSX.Element {
+  const { remote, bucket, prefix, mode, reason, stuckCount, stuckKeys } = link;
+  const facts = [...(mode === 'ReadOnly' ? [] : uploadFacts(link)), ...(mode === 'Backup' ? [] : fetchFacts(link))];
+  const stuck = stuckCount > stuckKeys.length ? `Stuck keys (${stuckKeys.length} of ${formatCount(stuckCount)})` : 'Stuck keys';
+  return (
+    <Section title="Remote" description={<UserText>{`${remote}/${bucket}/${prefix}`}</UserText>}>
+      <Stack gap="sm">
+        {reason !== '' && (
+          <Text role="status" c={`var(--${TONES[link.state]}-text)`}>
+            <UserText>{reason}</UserText>
+          </Text>
+        )}
+        <dl className="link-facts">
+          {facts.map(([label, figure, caption]) => (
+            <div key={label}>
+              <dt>{label}</dt>
+              <dd>{figure}</dd>
+              <dd>{caption}</dd>
+            </div>
+          ))}
+        </dl>
+        <Facts title={stuck} facts={stuckKeys.map((one) => [one.key, one.reason])} />
+      </Stack>
+    </Section>
+  );
+}
