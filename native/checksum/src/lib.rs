@@ -14,6 +14,7 @@ mod combine;
 mod cpu;
 mod crc32;
 mod crc64;
+pub mod encoded_words;
 mod hex;
 mod lanes;
 pub mod md5;

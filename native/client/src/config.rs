@@ -1,7 +1,7 @@
 //! The settings of a client, and the host name and path under which it addresses a bucket.
 
-use crate::ca_bundle::CaBundle;
 use crate::error::{Error, Result};
+use openlake_tls::CaBundle;
 use std::time::Duration;
 
 /// The scheme, host and port of a server.

@@ -1,10 +1,10 @@
 //! A blocking connection, with or without TLS. Without TLS, large reads and all writes use the caller's memory directly.
 
-use crate::ca_bundle::CaBundle;
 use crate::call::Call;
 use crate::config::Endpoint;
 use crate::error::{Error, Kind, Result};
 use openlake_io::blocking::{self, Connecting, Stream};
+use openlake_tls::CaBundle;
 use rustls::ClientConnection;
 use std::io::{self, BufReader, IoSlice, Read, Write};
 use std::ops::Range;

@@ -22,7 +22,6 @@
 #![forbid(unsafe_code)]
 
 mod batch;
-mod ca_bundle;
 mod call;
 mod cause;
 mod client;
@@ -53,7 +52,6 @@ mod upload;
 mod write;
 mod xml;
 
-pub use ca_bundle::CaBundle;
 pub use call::Call;
 pub use client::Client;
 pub use cluster::{Cluster, ClusterIdentity};
@@ -64,5 +62,6 @@ pub use list::{Listing, Page};
 pub use object::{Allocator, ObjectInfo};
 pub use openlake_arena::{ArenaError, Buffer, BufferMut, DeviceMemory, DeviceSpan, Gpu, RailStats, is_accessible};
 pub use openlake_checksum::{combine as combine_crc64, crc64};
+pub use openlake_tls::CaBundle;
 pub use stats::{NodeStats, Stats};
 pub use write::Existing;

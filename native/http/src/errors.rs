@@ -2,7 +2,7 @@
 //!
 //! The status and default message of each code come with the tables, from `node/s3/errors.ts`.
 
-use crate::date::http_date;
+use openlake_io::http_date::http_date;
 use openlake_object::{BucketView, DeleteMarker, KMS_KEY_NOT_FOUND, StoreError};
 
 macro_rules! codes {

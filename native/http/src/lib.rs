@@ -24,7 +24,6 @@ mod access;
 mod auth;
 mod body;
 mod control;
-mod date;
 mod direct;
 mod errors;
 mod logs;

@@ -1,7 +1,5 @@
 //! HTTP/1.1 syntax: parses requests and writes response heads.
 
-pub(crate) mod chunked;
-pub(crate) mod encoded_words;
 pub(crate) mod encoding;
 pub(crate) mod fields;
 pub(crate) mod form;

@@ -13,10 +13,13 @@
 //! ```
 //!
 //! [`utc_date`] is the calendar, and [`line_format`] decodes stored settings. [`blocking`] serves the client library, which has no runtime.
-//! [`ReceiveWindow`] sizes the traffic to a network port, for nodes and clients.
+//! [`ReceiveWindow`] sizes the traffic to a network port, for nodes and clients. [`chunked`] and [`http_date`] are the syntax that the
+//! HTTP server shares with the client for remotes.
 
 pub mod blocking;
+pub mod chunked;
 mod engine;
+pub mod http_date;
 pub mod line_format;
 mod memory;
 mod poll;

@@ -1,13 +1,15 @@
-//! TLS over `openlake_io` sockets: sessions, PEM parsing, and the clock for certificate validation.
+//! TLS over `openlake_io` sockets: sessions, PEM parsing, a client's CA bundle, and the clock for certificate validation.
 //!
 //! Peer links and the S3 port both use it. Each configures its own certificates and trusted CAs.
 
 #![forbid(unsafe_code)]
 
+mod ca_bundle;
 mod certificates;
 mod session;
 mod wall;
 
+pub use ca_bundle::CaBundle;
 pub use certificates::{certificates, private_key};
 pub use session::{HANDSHAKE, NoSession, Progress, Room, Session};
 pub use wall::Wall;

@@ -4,7 +4,6 @@ use crate::KeyUse;
 use crate::auth::credential::{access_key_in_header, access_key_in_query, scope_in_header};
 use crate::auth::keys::SERVICE;
 use crate::auth::session_token::OF_OWNER;
-use crate::date::iso_date;
 use crate::errors::{Failure, code};
 use crate::message::head::Head;
 use crate::message::uri::{Query, split_target};
@@ -13,6 +12,7 @@ use crate::request::caller::{Caller, KeyHolder};
 use crate::state::ServerState;
 use crate::state::settings::Settings;
 use crate::state::signers::{KnownSigner, Signing};
+use openlake_io::http_date::iso_date;
 use openlake_policy::Principal;
 
 const TOKEN: &str = "x-amz-security-token";

@@ -6,11 +6,11 @@
 //! ```
 
 use crate::auth::keys::{QUERY_SERVICES, SERVICE};
-use crate::date;
 use crate::errors::{Failure, code};
 use crate::message::head::Head;
 use crate::message::short_text::ShortText;
 use crate::message::uri::Query;
+use openlake_io::http_date as date;
 use std::borrow::Cow;
 
 /// The only algorithm that is accepted.

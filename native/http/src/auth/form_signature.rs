@@ -11,11 +11,11 @@ use crate::auth::constant_time::is_equal_in_constant_time;
 use crate::auth::credential::{ALGORITHM, read_credential};
 use crate::auth::keys::{Keys, SERVICE};
 use crate::auth::verified::{Signature, SignaturePlace};
-use crate::date::parse_basic;
 use crate::errors::{Failure, code};
 use crate::message::encoding::{base64, hex};
 use crate::message::fields::Fields;
 use openlake_checksum::sha1;
+use openlake_io::http_date::parse_basic;
 
 const POLICY: &str = "policy";
 /// The fields that a signature requires in addition to the policy.

@@ -2,10 +2,10 @@
 
 use crate::auth::chunk_signature::ChunkSigner;
 use crate::auth::payload_hash::PayloadHash;
-use crate::date::iso_date;
 use crate::errors::{Failure, code};
 use crate::message::head::Head;
 use crate::message::uri::Query;
+use openlake_io::http_date::iso_date;
 
 /// The properties of a signature that condition keys expose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,10 +6,10 @@
 use crate::auth::chunk_signature::ChunkSigner;
 use crate::body::failure::{body_error, broken_chunks, refusal};
 use crate::errors::code;
-use crate::message::chunked::{ChunkDecoder, Event};
 use crate::transport::input::Input;
 use bytes::Bytes;
 use openlake_checksum::{ChunkDigests, LaneDigest, sha256};
+use openlake_io::chunked::{ChunkDecoder, Event};
 use openlake_object::BodyError;
 use std::collections::VecDeque;
 

@@ -1,7 +1,7 @@
 //! A record of the access log: one JSON object per request. It contains no signature and no query values.
 
-use crate::date::iso_date;
 use crate::metrics::slow::SlowRequest;
+use openlake_io::http_date::iso_date;
 use openlake_io::line_format::{lines, unescape};
 use std::fmt::Write;
 

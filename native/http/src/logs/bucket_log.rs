@@ -8,7 +8,7 @@
 //! ```
 //! `%25` encodes a percent sign. `node/s3/settings/logging.ts` writes this text.
 
-use crate::date::iso_date;
+use openlake_io::http_date::iso_date;
 use openlake_io::line_format::{get, unescape};
 use std::sync::Arc;
 

@@ -1,6 +1,5 @@
 //! A record in S3's server access log format: space-separated fields, with `-` for a missing value.
 
-use crate::date::http_date;
 use crate::logs::operation_name::operation_name;
 use crate::message::encoding::push_percent_encoded;
 use crate::message::head::Head;
@@ -10,6 +9,7 @@ use crate::metrics::slow::SlowRequest;
 use crate::transport::sender::Sender;
 use crate::transport::stream::Cipher;
 use bytes::Bytes;
+use openlake_io::http_date::http_date;
 use std::time::Duration;
 
 /// Parameters of a query whose values open something.

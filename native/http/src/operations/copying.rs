@@ -4,7 +4,6 @@ use crate::access::object::authorize_source;
 use crate::body::copied_body::{CopiedBody, CopiedBytes};
 use crate::body::crc_etag::CrcEtag;
 use crate::body::expected_digests::CHECKSUM_PREFIX;
-use crate::date::iso_date;
 use crate::errors::{Failure, code, no_effect};
 use crate::message::encoding::base64;
 use crate::message::reply::{Content, Reply};
@@ -17,6 +16,7 @@ use crate::request::encryption;
 use crate::state::ServerState;
 use bytes::Bytes;
 use openlake_checksum::Algorithm;
+use openlake_io::http_date::iso_date;
 use openlake_object::{CustomerKey, DataKey, EtagAlgorithm, Metadata, ObjectInfo, Purpose, Range, StoreError};
 
 /// The maximum restarts of a copy whose source is overwritten during the copy.

@@ -1,11 +1,11 @@
 //! The headers that report when a lifecycle rule expires an object or aborts a multipart upload.
 
-use crate::date::http_date;
 use crate::message::encoding::push_percent_encoded;
 use crate::message::reply::Reply;
 use crate::objects::Objects;
 use crate::request::{Request, version_id};
 use crate::state::ServerState;
+use openlake_io::http_date::http_date;
 use openlake_object::{LifecycleRules, ObjectInfo};
 use std::rc::Rc;
 

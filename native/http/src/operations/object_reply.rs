@@ -2,7 +2,6 @@
 
 use crate::access::object::may_include;
 use crate::body::expected_digests::CHECKSUM_PREFIX;
-use crate::date::push_http_date;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
 use crate::message::short_text::ShortText;
@@ -13,6 +12,7 @@ use crate::request::conditions::{self, Outcome};
 use crate::request::{Request, attributes, encryption, version_id};
 use bytes::Bytes;
 use openlake_direct::ShardMap;
+use openlake_io::http_date::push_http_date;
 use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, Purpose, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
 
 /// Names the version that a reply is about.
@@ -128,6 +128,9 @@ pub(crate) fn object_head<R>(
         has_checksum_type |= name == "x-amz-checksum-type";
     }
     encryption::add_key_headers(&mut reply, &info.metadata, &request.fields);
+    if let Some(status) = bucket.replication_status(info) {
+        reply.header("x-amz-replication-status", status);
+    }
     let tags = info.metadata.tags().count();
     let read_tags = || match request.query.get(version_id::PARAMETER) {
         Some(_) => "s3:GetObjectVersionTagging",

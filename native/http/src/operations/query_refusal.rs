@@ -3,7 +3,6 @@
 
 use crate::auth::credential::ALGORITHM;
 use crate::auth::keys::QUERY_SERVICES;
-use crate::date::{basic, parse_basic, parse_http_date};
 use crate::errors::{Failure, code};
 use crate::message::encoding::base64;
 use crate::message::head::Head;
@@ -11,6 +10,7 @@ use crate::message::reply::{Content, Reply, escaped};
 use crate::message::uri::{Query, split_target};
 use crate::state::settings::Settings;
 use openlake_checksum::sha256;
+use openlake_io::http_date::{basic, parse_basic, parse_http_date};
 
 const INCOMPLETE: &str = "IncompleteSignature";
 const NO_MATCH: &str = "SignatureDoesNotMatch";

@@ -2,10 +2,10 @@
 
 use crate::body::expected_digests::CHECKSUM_PREFIX;
 use crate::errors::{Failure, code, error_codes};
-use crate::message::encoded_words;
 use crate::message::fields::Fields;
 use crate::request::tags;
 use crate::tables::HeaderRule;
+use openlake_checksum::encoded_words;
 use openlake_object::{
     CUSTOMER_ALGORITHM, ENCRYPTION, LEGAL_HOLD, LOCK_MODE, METADATA_BYTES, Metadata, RETAIN_UNTIL, SERVICE_KEY, STORAGE_CLASS,
 };

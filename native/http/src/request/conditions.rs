@@ -1,10 +1,10 @@
 //! Conditional requests. Reads follow the order of RFC 9110 section 13.2.2; for writes the headers become conditions of the object layer.
 
-use crate::date::parse_http_date;
 use crate::errors::{Failure, code};
 use crate::message::encoding::{from_hex, hex_pair};
 use crate::message::fields::Fields;
 use crate::message::short_text::ShortText;
+use openlake_io::http_date::parse_http_date;
 use openlake_object::{Condition, ObjectInfo};
 use std::fmt::Write;
 

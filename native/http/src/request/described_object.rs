@@ -1,8 +1,8 @@
 //! Conditional deletes by size and modification time. S3 supports these conditions only for directory buckets.
 
-use crate::date::parse_http_date;
 use crate::errors::Failure;
 use crate::message::fields::Fields;
+use openlake_io::http_date::parse_http_date;
 use openlake_object::ObjectInfo;
 
 const SIZE: &str = "x-amz-if-match-size";

@@ -6,7 +6,6 @@
 
 mod closing;
 
-use crate::message::chunked::{ChunkDecoder, Event, Malformed};
 use crate::message::head::{Framing, HEAD_BYTES, HeadError, Scan};
 use crate::transport::pace::Pace;
 use crate::transport::read_buffer::ReadBuffer;
@@ -14,6 +13,7 @@ use crate::transport::sender::Sender;
 use crate::transport::stream::{Cipher, Client, Stream};
 use crate::transport::timer::Timer;
 use bytes::Bytes;
+use openlake_io::chunked::{ChunkDecoder, Event, Malformed};
 use openlake_io::{AlignedBuffer, Elapsed, Instant, Runtime};
 use openlake_object::MemoryLease;
 use std::cell::Cell;

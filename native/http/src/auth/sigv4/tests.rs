@@ -3,13 +3,13 @@
 use crate::auth::keys::Keys;
 use crate::auth::sigv4::verify;
 use crate::auth::verified::Verified;
-use crate::date;
 use crate::errors::Failure;
 use crate::message::encoding::hex;
 use crate::message::head::{Head, Scan};
 use crate::message::uri::{Query, split_target};
 use crate::{Identity, Tables};
 use openlake_checksum::sha256;
+use openlake_io::http_date as date;
 use proptest::prelude::*;
 
 macro_rules! vectors {

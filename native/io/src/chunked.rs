@@ -10,7 +10,6 @@
 //! Data is passed on as slices of the input; only one line is ever copied. Sources: RFC 9112 section 7.1; AWS, "Transferring Payload in
 //! Multiple Chunks" and "... with trailing headers".
 
-use crate::message::encoding::hex_digit;
 use bytes::{Buf, Bytes};
 
 /// Longest chunk header. 16 digits, `;chunk-signature=` and 64 digits are 97 bytes.
@@ -23,7 +22,7 @@ const TRAILER_LINES: u32 = 8;
 /// What was decoded. Each chunk gives `Chunk`, its `Data` in pieces, and `ChunkEnd`; the last one gives `Chunk` of size 0, `Trailer`s, and
 /// `End`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Event {
+pub enum Event {
     /// The header of a chunk: its size, and the text after `;`.
     Chunk {
         size: u64,
@@ -41,7 +40,7 @@ pub(crate) enum Event {
 
 /// The body does not follow the grammar, for this reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Malformed(pub &'static str);
+pub struct Malformed(pub &'static str);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
@@ -54,14 +53,20 @@ enum State {
 }
 
 /// The decoder. Call `next` until it needs more input.
-pub(crate) struct ChunkDecoder {
+pub struct ChunkDecoder {
     state: State,
     line: Vec<u8>,
 }
 
+impl Default for ChunkDecoder {
+    fn default() -> ChunkDecoder {
+        ChunkDecoder::new()
+    }
+}
+
 impl ChunkDecoder {
     /// A decoder at the start of a body.
-    pub(crate) fn new() -> ChunkDecoder {
+    pub fn new() -> ChunkDecoder {
         ChunkDecoder {
             state: State::Header,
             line: Vec::new(),
@@ -69,7 +74,7 @@ impl ChunkDecoder {
     }
 
     /// Decodes the front of `input` and removes it. After `End` it takes nothing more.
-    pub(crate) fn next(&mut self, input: &mut Bytes) -> Result<Event, Malformed> {
+    pub fn next(&mut self, input: &mut Bytes) -> Result<Event, Malformed> {
         match self.state {
             State::Header => {
                 if !self.take_line(input, HEADER_BYTES, "A chunk header is longer than 256 bytes.", false)? {
@@ -147,8 +152,8 @@ fn parse_header(line: &[u8]) -> Result<(u64, String), Malformed> {
         return Err(Malformed("A chunk size must have 1 to 16 hex digits."));
     }
     let mut size = 0u64;
-    for digit in digits.bytes() {
-        size = size << 4 | u64::from(hex_digit(digit).ok_or(Malformed("A chunk size is not hexadecimal."))?);
+    for digit in digits.chars() {
+        size = size << 4 | u64::from(digit.to_digit(16).ok_or(Malformed("A chunk size is not hexadecimal."))?);
     }
     Ok((size, extension.to_owned()))
 }

@@ -1,7 +1,7 @@
 //! Dates as S3 writes them: HTTP dates (`Sun, 06 Nov 1994 08:49:37 GMT`, RFC 9110 section 5.6.7), and the basic ISO form in signatures
 //! (`19941106T084937Z`). Both are UTC.
 
-use openlake_io::utc_date::{date_of, days_of};
+use crate::utc_date::{date_of, days_of};
 
 const WEEKDAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
 /// Ends of HTTP dates. Some clients write numbers.
@@ -18,14 +18,14 @@ fn seconds(year: u64, month: u64, day: u64, hour: u64, minute: u64, second: u64)
 }
 
 /// Writes an HTTP date.
-pub(crate) fn http_date(seconds: u64) -> String {
+pub fn http_date(seconds: u64) -> String {
     let mut text = String::with_capacity(29);
     push_http_date(&mut text, seconds);
     text
 }
 
 /// Appends an HTTP date.
-pub(crate) fn push_http_date(text: &mut String, seconds: u64) {
+pub fn push_http_date(text: &mut String, seconds: u64) {
     let days = seconds / 86_400;
     let (year, month, day) = date_of(days);
     let weekday = WEEKDAYS[(days % 7) as usize];
@@ -58,7 +58,7 @@ fn push_digits(text: &mut String, number: u64, digits: u32) {
 /// Sunday, 06-Nov-94 08:49:37 GMT
 /// Sun Nov  6 08:49:37 1994
 /// ```
-pub(crate) fn parse_http_date(text: &str) -> Option<u64> {
+pub fn parse_http_date(text: &str) -> Option<u64> {
     let (day, month, year, time) = match text.split_once(", ") {
         Some((_, rest)) => {
             let rest = ZONES.iter().find_map(|zone| rest.strip_suffix(zone))?;
@@ -88,7 +88,7 @@ pub(crate) fn parse_http_date(text: &str) -> Option<u64> {
 }
 
 /// Reads `YYYYMMDDTHHMMSSZ`.
-pub(crate) fn parse_basic(text: &str) -> Option<u64> {
+pub fn parse_basic(text: &str) -> Option<u64> {
     let (date, rest) = text.split_at_checked(8)?;
     let time = rest.strip_prefix('T')?.strip_suffix('Z')?;
     if time.len() != 6 {
@@ -106,14 +106,14 @@ pub(crate) fn parse_basic(text: &str) -> Option<u64> {
 }
 
 /// Writes `YYYY-MM-DDTHH:MM:SS.000Z`, as the XML of S3 has it.
-pub(crate) fn iso_date(seconds: u64) -> String {
+pub fn iso_date(seconds: u64) -> String {
     let (year, month, day) = date_of(seconds / 86_400);
     let (hour, minute, second) = (seconds / 3600 % 24, seconds / 60 % 60, seconds % 60);
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.000Z")
 }
 
 /// Writes `YYYYMMDDTHHMMSSZ`.
-pub(crate) fn basic(seconds: u64) -> String {
+pub fn basic(seconds: u64) -> String {
     let (year, month, day) = date_of(seconds / 86_400);
     let (hour, minute, second) = (seconds / 3600 % 24, seconds / 60 % 60, seconds % 60);
     format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")

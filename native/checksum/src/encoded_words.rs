@@ -1,10 +1,11 @@
 //! Non-ASCII header values as RFC 2047 encoded words: `=?UTF-8?B?w4Q=?=` is `Ä`.
 
-use crate::message::encoding::{base64, from_base64, hex_digit};
+use crate::base64::{decode as from_base64, encode as base64};
+use crate::hex::hex_digit;
 use std::borrow::Cow;
 
 /// Text as ASCII alone.
-pub(crate) fn encode(text: &str) -> Cow<'_, str> {
+pub fn encode(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return Cow::Borrowed(text);
     }
@@ -13,7 +14,7 @@ pub(crate) fn encode(text: &str) -> Cow<'_, str> {
 
 /// Decodes a value that consists only of encoded words. Returns `None` for other values, and if [`encode`] would not produce encoded words
 /// again: such a value must stay unchanged.
-pub(crate) fn decode(value: &str) -> Option<String> {
+pub fn decode(value: &str) -> Option<String> {
     if !value.starts_with("=?") {
         return None;
     }

@@ -1,6 +1,7 @@
 //! The trusted CAs for TLS endpoints.
 
-use openlake_tls::{Wall, certificates};
+use crate::certificates::certificates;
+use crate::wall::Wall;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -50,6 +51,12 @@ impl CaBundle {
             config: Arc::new(config),
             wall,
         })
+    }
+
+    /// Its sessions send TLS records of at most `bytes`.
+    pub fn with_record_bytes(mut self, bytes: usize) -> CaBundle {
+        Arc::make_mut(&mut self.config).max_fragment_size = Some(bytes);
+        self
     }
 
     /// A session that accepts a certificate for `server_name` that is valid at `wall_ms`.
