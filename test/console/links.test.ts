@@ -89,7 +89,7 @@ test('a stuck key is shown as text, only with s3:GetBucketRemote, and the link r
 
   await using tab = await rig.signIn('/buckets/stuck');
   const { page } = tab;
-  await section(page).getByRole('term').filter({ hasText: HTML }).waitFor();
+  await section(page).getByRole('cell', { name: HTML }).first().waitFor();
   await assertAccessible(page);
   await page.getByRole('checkbox', { name: HTML }).check();
   await button(page, 'Delete selected').click();

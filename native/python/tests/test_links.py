@@ -186,7 +186,8 @@ def test_another_store_is_named_as_the_cause(remote, status, code):
 
 
 def test_a_failed_step_is_repeated_with_its_token(proxy, proxied):
-    replies = [("a/=", 900), None, ("b", 1000), ("c", 400), (None, 50)]
+    # More failures than the client has attempts.
+    replies = [("a/=", 900), *[None] * 4, ("b", 1000), ("c", 400), (None, 50)]
 
     def step(exchange):
         if (reply := replies.pop(0)) is None:
@@ -200,4 +201,4 @@ def test_a_failed_step_is_repeated_with_its_token(proxy, proxied):
     proxy.before, increments = step, []
     proxied.flush("s3://bucket", progress=increments.append)
     tokens = [re.findall("continuation-token=([^&]*)", exchange.path) for exchange in proxy.exchanges]
-    assert (tokens, increments) == ([[], ["a%2F%3D"], ["a%2F%3D"], ["b"], ["c"]], [600, 400])
+    assert (tokens, increments) == ([[], *[["a%2F%3D"]] * 5, ["b"], ["c"]], [600, 400])

@@ -13,6 +13,9 @@ from ._errors import OpenLakeError, failed, timed_out
 _BLOCKED_STATES = ("Stuck", "Denied", "Suspended")
 # A renewal of credentials, or a key that fails once, must not end a job.
 _BLOCKED_SECONDS = 30
+# Another node takes over from a failed leader later than the attempts of one request end.
+_RETRY_SECONDS = 60
+_PAUSE_SECONDS = 0.1
 # How other stores and earlier releases refuse an unknown POST.
 _UNSUPPORTED_CODES = ("NotImplemented", "MethodNotAllowed", "PreconditionFailed", "BadRequest", "InvalidRequest", "HttpError")
 
@@ -28,7 +31,7 @@ def _steps(engine_of: Callable[[], Engine], url: str, operation: str, check: Cal
         watch_engine(0)
         check()
 
-    token = None
+    token, failing_since = None, math.inf
     while True:
         engine = engine_of()
         watch_engine = engine.start()
@@ -39,6 +42,10 @@ def _steps(engine_of: Callable[[], Engine], url: str, operation: str, check: Cal
         except ElementTree.ParseError:
             result = ElementTree.Element("")
         except OpenLakeError as error:
+            failing_since = min(failing_since, time.monotonic())
+            if error.code in ("ServiceUnavailable", "SlowDown") and time.monotonic() - failing_since < _RETRY_SECONDS:
+                time.sleep(_PAUSE_SECONDS)
+                continue
             is_other_store = engine.native.stats()["server"] == "s3"
             if token is not None or error.code not in (_UNSUPPORTED_CODES if is_other_store else _UNSUPPORTED_CODES[:2]):
                 raise
@@ -48,7 +55,7 @@ def _steps(engine_of: Callable[[], Engine], url: str, operation: str, check: Cal
         yield result
         if _text(result, "IsTruncated") == "false":
             return
-        token = _text(result, "NextContinuationToken")
+        token, failing_since = _text(result, "NextContinuationToken"), math.inf
 
 
 def _unsupported(engine: Engine, url: str, operation: str) -> OpenLakeError:
@@ -77,6 +84,8 @@ def flush(engine_of: Callable[[], Engine], url: str, timeout: float | None, prog
         blocked_since = min(blocked_since, time.monotonic()) if is_running and state in _BLOCKED_STATES else math.inf
         if time.monotonic() - blocked_since >= _BLOCKED_SECONDS:
             raise failed(f"{url}: {status}", f"Link{state}")
+        if is_running:
+            time.sleep(_PAUSE_SECONDS)
 
 
 def warm(engine_of: Callable[[], Engine], url: str, progress: Progress | None) -> None:

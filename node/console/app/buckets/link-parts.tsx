@@ -1,9 +1,8 @@
 /** How the list and a bucket's page show its link to a remote. */
-import { Stack, Text } from '@mantine/core';
+import { Stack, Table, Text } from '@mantine/core';
 import { Cloud } from 'lucide-react';
 import type { JSX } from 'react';
 import { type BucketLink, type LinkState, MAX_LAG_SECONDS } from '../../../cluster-api/contract.ts';
-import { Facts } from '../objects/facts.tsx';
 import { StatusBadge, type Tone } from '../ui/badges.tsx';
 import { countOf, formatBytes, formatCount, formatDuration, formatExactTime, formatPercent } from '../ui/format.ts';
 import { Section } from '../ui/page.tsx';
@@ -60,10 +59,35 @@ function fetchFacts({
   ];
 }
 
+function StuckKeys({ link: { stuckCount, stuckKeys } }: Props): JSX.Element {
+  const share = stuckCount > stuckKeys.length ? ` (${stuckKeys.length} of ${formatCount(stuckCount)})` : '';
+  return (
+    <Table layout="fixed" aria-label="Stuck keys">
+      <Table.Thead>
+        <Table.Tr>
+          <Table.Th pl={0}>Stuck key{share}</Table.Th>
+          <Table.Th>Reason</Table.Th>
+        </Table.Tr>
+      </Table.Thead>
+      <Table.Tbody>
+        {stuckKeys.map(({ key, reason }) => (
+          <Table.Tr key={key}>
+            <Table.Td pl={0}>
+              <UserText isTruncated>{key}</UserText>
+            </Table.Td>
+            <Table.Td>
+              <UserText>{reason}</UserText>
+            </Table.Td>
+          </Table.Tr>
+        ))}
+      </Table.Tbody>
+    </Table>
+  );
+}
+
 export function LinkSection({ link }: Props): JSX.Element {
-  const { remote, bucket, prefix, mode, reason, stuckCount, stuckKeys } = link;
+  const { remote, bucket, prefix, mode, reason } = link;
   const facts = [...(mode === 'ReadOnly' ? [] : uploadFacts(link)), ...(mode === 'Backup' ? [] : fetchFacts(link))];
-  const stuck = stuckCount > stuckKeys.length ? `Stuck keys (${stuckKeys.length} of ${formatCount(stuckCount)})` : 'Stuck keys';
   return (
     <Section title="Remote" description={<UserText>{`${remote}/${bucket}/${prefix}`}</UserText>}>
       <Stack gap="sm">
@@ -81,7 +105,7 @@ export function LinkSection({ link }: Props): JSX.Element {
             </div>
           ))}
         </dl>
-        <Facts title={stuck} facts={stuckKeys.map((one) => [one.key, one.reason])} />
+        {link.stuckKeys.length > 0 && <StuckKeys link={link} />}
       </Stack>
     </Section>
   );
