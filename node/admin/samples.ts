@@ -3,6 +3,7 @@ import type { DriveStatus, EngineStatus, RdmaStatus } from '../engine/addon.ts';
 import type { MetricKey, Sample } from '../metrics/definitions.ts';
 import { cacheSamples } from './caches.ts';
 import { healStates, hintsHeld } from './heal.ts';
+import { linkSamples } from './link-samples.ts';
 
 /** The samples of a status. */
 export function engineSamples(status: EngineStatus): Sample[] {
@@ -45,6 +46,7 @@ export function engineSamples(status: EngineStatus): Sample[] {
     ...portSamples(status),
     ...status.drives.flatMap(driveSamples),
     ...cacheSamples(status),
+    ...linkSamples(status),
     sample('spareDrives', { state: 'available' }, status.spares.filter(({ problem }) => problem === '').length),
     sample('spareDrives', { state: 'unusable' }, status.spares.filter(({ problem }) => problem !== '').length),
     ...status.rebalance.flatMap(rebalanceSamples),

@@ -3,13 +3,15 @@
 import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
+import { readLink } from '../client/link-requests.ts';
+import { targetOf } from '../names/link-options.ts';
 import { readInteger } from '../text/number.ts';
 import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from '../text/option-values.ts';
 import { formatSize } from '../text/size.ts';
 import { textTable } from '../text/table.ts';
 import { CACHE_COLUMNS, type CacheChange, type CacheSummary, cacheCells, cacheNote, changeCache, readCache } from './cache-bucket.ts';
-import { ENDPOINT_OPTIONS, mapConcurrently, oneName, runEndpointCommand } from './endpoint-command.ts';
-import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
+import { ENDPOINT_OPTIONS, mapConcurrently, oneName, requireBucketName, runEndpointCommand } from './endpoint-command.ts';
+import { errorResponseOf, listBucketNames, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 
 const HELP = `Usage: openlake bucket [NAME] [OPTIONS]
 
@@ -38,6 +40,8 @@ type BucketSummary = {
   readonly etag?: string;
   /** Absent for a durable bucket. */
   readonly cache?: CacheSummary;
+  /** Absent: not linked, or not known. */
+  readonly remote?: { readonly target: string; readonly mode: string; readonly state: string };
 };
 
 /** Undefined for status 404. */
@@ -55,12 +59,18 @@ async function readQuota(access: S3Access, name: string): Promise<Pick<BucketSum
   return { maxObjects: numberIn(quota.text('MaxObjects')), maxBytes: numberIn(quota.text('MaxBytes')) };
 }
 
+/** Usage and quotas need neither the permission for the other settings, nor a release that has them. */
+function skipSetting(error: unknown): undefined {
+  if (![403, 404, 501].includes(errorResponseOf(error)?.status ?? 0)) throw error;
+}
+
+async function readRemote(access: S3Access, name: string): Promise<Pick<BucketSummary, 'remote'>> {
+  const found = await readLink((request) => sendS3(access, request), name).catch(skipSetting);
+  return found === undefined ? {} : { remote: { target: targetOf(found.link), mode: found.link.mode, state: found.status.state } };
+}
+
 async function readEtag(access: S3Access, name: string): Promise<Pick<BucketSummary, 'etag'>> {
-  const response = await sendS3(access, { method: 'GET', path: `/${name}`, query: ETAG_QUERY }).catch((error: unknown) => {
-    // Usage and quotas need neither the permission for this setting, nor a release that has it.
-    if (![403, 404, 501].includes(errorResponseOf(error)?.status ?? 0)) throw error;
-    return undefined;
-  });
+  const response = await sendS3(access, { method: 'GET', path: `/${name}`, query: ETAG_QUERY }).catch(skipSetting);
   const etag = parseResponse(response?.body ?? '')
     .text('Algorithm')
     ?.toLowerCase();
@@ -73,19 +83,7 @@ async function readBucket(access: S3Access, name: string): Promise<BucketSummary
   const usage = { objects: numberIn(head.headers['x-rgw-object-count']), bytes: numberIn(head.headers['x-rgw-bytes-used']) };
   const cache = await readCache(access, { name, head });
   if (cache !== undefined) return { name, ...usage, maxObjects: null, maxBytes: null, cache };
-  return { name, ...usage, ...(await readQuota(access, name)), ...(await readEtag(access, name)) };
-}
-
-async function readAll(access: S3Access): Promise<readonly BucketSummary[]> {
-  const names: string[] = [];
-  let token: string | undefined;
-  do {
-    const query = token === undefined ? '' : `continuation-token=${encodeURIComponent(token)}`;
-    const page = parseResponse((await sendS3(access, { method: 'GET', path: '/', query })).body);
-    names.push(...page.texts('Name'));
-    token = page.text('ContinuationToken');
-  } while (token !== undefined && token !== '');
-  return await mapConcurrently(names, (name) => readBucket(access, name));
+  return { name, ...usage, ...(await readQuota(access, name)), ...(await readEtag(access, name)), ...(await readRemote(access, name)) };
 }
 
 const size = (bytes: number | null): string => (bytes === null ? '-' : formatSize(bytes));
@@ -94,10 +92,12 @@ const count = (objects: number | null): string => (objects === null ? '-' : Stri
 function describe(buckets: readonly BucketSummary[]): string {
   const showsEtag = buckets.some(({ etag }) => etag !== undefined);
   const showsCache = buckets.some(({ cache }) => cache !== undefined);
+  const showsRemote = buckets.some(({ remote }) => remote !== undefined);
+  const optional = [...(showsEtag ? ['ETAG'] : []), ...(showsCache ? CACHE_COLUMNS : []), ...(showsRemote ? ['REMOTE'] : [])];
   const note = cacheNote(buckets.map(({ cache }) => cache));
   const table = textTable([
-    ['BUCKET', 'OBJECTS', 'BYTES', 'MAX OBJECTS', 'MAX BYTES', ...(showsEtag ? ['ETAG'] : []), ...(showsCache ? CACHE_COLUMNS : [])],
-    ...buckets.map(({ name, objects, bytes, maxObjects, maxBytes, etag = '-', cache }) => [
+    ['BUCKET', 'OBJECTS', 'BYTES', 'MAX OBJECTS', 'MAX BYTES', ...optional],
+    ...buckets.map(({ name, objects, bytes, maxObjects, maxBytes, etag = '-', cache, remote }) => [
       name,
       count(objects),
       size(bytes),
@@ -105,6 +105,7 @@ function describe(buckets: readonly BucketSummary[]): string {
       size(maxBytes),
       ...(showsEtag ? [etag] : []),
       ...(showsCache ? cacheCells(cache) : []),
+      ...(showsRemote ? [remote === undefined ? '-' : `${remote.target} (${remote.mode}, ${remote.state})`] : []),
     ]),
   ]);
   return note === undefined ? table : `${table}\n\n${note}`;
@@ -155,7 +156,7 @@ function parseArguments(words: readonly string[]): Invocation {
     },
   });
   const name = oneName('bucket', positionals);
-  if (name !== undefined && !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name)) throw new Error(`'${name}' is not a valid bucket name`);
+  if (name !== undefined) requireBucketName(name);
   const { 'max-bytes': bytes, 'max-objects': objects, 'no-quota': removes, etag, namespace } = values;
   const sets = bytes !== undefined || objects !== undefined;
   if (name === undefined && (sets || removes)) throw new Error('changing a quota requires a bucket name');
@@ -208,7 +209,7 @@ async function run({ access, name, quota, cache, etag, namespace, json }: Invoca
     const body = namespace === '' ? '' : `<BucketNamespace><Name>${namespace}</Name></BucketNamespace>`;
     await write(access, name, { query: 'namespace', body });
   }
-  const buckets = name === undefined ? await readAll(access) : [await readBucket(access, name)];
+  const buckets = await mapConcurrently(name === undefined ? await listBucketNames(access) : [name], (one) => readBucket(access, one));
   return json ? JSON.stringify({ buckets }) : describe(buckets);
 }
 

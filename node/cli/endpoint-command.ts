@@ -50,6 +50,10 @@ export function oneName(what: string, positionals: readonly string[]): string | 
   return positionals[0];
 }
 
+export function requireBucketName(name: string): void {
+  if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name)) throw new Error(`'${name}' is not a valid bucket name`);
+}
+
 /** The maximum number of requests in flight. */
 const AT_ONCE = 16;
 

@@ -14,6 +14,7 @@ const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Ma
   ['key', () => import('./key.ts')],
   ['policy', () => import('./policy.ts')],
   ['recover', () => import('./recover.ts')],
+  ['remote', () => import('./remote.ts')],
   ['user', () => import('./user.ts')],
   ['write-off', () => import('./write-off.ts')],
 ]);

@@ -1,5 +1,5 @@
 /** The CLI's access to an S3 endpoint: reads endpoint and credentials from the environment, and explains failed requests. */
-import { AwsError, type AwsRequest, sendSigned } from '../client/aws-client.ts';
+import { AwsError, type AwsRequest, parseResponse, sendSigned } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import type { Signer } from '../client/sign-request.ts';
 import { messageOf } from '../text/message-of.ts';
@@ -41,9 +41,10 @@ function readCaBundle(file: string): string | undefined {
 }
 
 /** Throws an Error for the user if the request fails; its `cause` is the AwsError, if there was a response. */
-export async function sendS3(access: S3Access, request: AwsRequest): Promise<HttpResponse> {
+export async function sendS3(access: S3Access, request: AwsRequest, cancel?: AbortSignal): Promise<HttpResponse> {
   const { origin } = access.endpoint;
-  const transport = { ca: access.ca, signal: AbortSignal.timeout(TIMEOUT_MS), connection: 'pooled' } as const;
+  const limit = cancel === undefined ? { signal: AbortSignal.timeout(TIMEOUT_MS) } : { signal: cancel, idleTimeoutMs: TIMEOUT_MS };
+  const transport = { ca: access.ca, ...limit, connection: 'pooled' } as const;
   try {
     return await sendSigned(request, { origin, signer: access, nowMs: Date.now(), ...transport });
   } catch (error) {
@@ -51,6 +52,18 @@ export async function sendS3(access: S3Access, request: AwsRequest): Promise<Htt
     const operation = request.service === undefined ? `${request.method} ${request.path}` : new URLSearchParams(request.body).get('Action');
     throw new Error(`${operation}: ${error.code === String(error.status) ? '' : `${error.status} `}${error.message}`, { cause: error });
   }
+}
+
+export async function listBucketNames(access: S3Access): Promise<readonly string[]> {
+  const names: string[] = [];
+  let token: string | undefined;
+  do {
+    const query = token === undefined ? '' : `continuation-token=${encodeURIComponent(token)}`;
+    const page = parseResponse((await sendS3(access, { method: 'GET', path: '/', query })).body);
+    names.push(...page.texts('Name'));
+    token = page.text('ContinuationToken');
+  } while (token !== undefined && token !== '');
+  return names;
 }
 
 /** The error response behind a failure of `sendS3`. */

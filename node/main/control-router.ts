@@ -13,8 +13,10 @@ import { providerKeys } from '../identity/provider-keys.ts';
 import { WebTokens } from '../identity/web-tokens.ts';
 import { keyAnswers } from '../kms/answer-keys.ts';
 import { accountIdOf } from '../policy/account-id.ts';
+import { accessAnswers } from '../remote/answer-access.ts';
 import { ownApiServer } from '../runtime/service-account.ts';
 import { answerLogTarget } from '../s3/access/access-log-bucket.ts';
+import { NAMESPACE_SETTING } from '../s3/namespace/setting-authors.ts';
 import { s3Router } from '../s3/router.ts';
 import type { ClusterNetwork } from '../s3/service.ts';
 import type { Log } from './log.ts';
@@ -29,19 +31,20 @@ type Cluster = {
   /** `log.access_log_namespace` as it is configured now. */
   readonly logNamespace: () => string | undefined;
   readonly network: () => ClusterNetwork;
+  readonly remotes: () => NonNullable<NodeConfig['remotes']>;
   readonly clusterStatus: () => Promise<ClusterStatus>;
   readonly log: Pick<Log, 'warn'>;
 };
 
 /** `observe` is called for every request. `iam` is for the admin port. */
 export function controlRouter(
-  { primitives, cluster, credentials, kms, logNamespace, network, clusterStatus, log }: Cluster,
+  { primitives, cluster, credentials, kms, logNamespace, network, remotes, clusterStatus, log }: Cluster,
   observe: (observation: Observation, request: ControlRequest) => void,
 ): { readonly handlers: Handlers; readonly iam: IamService } {
   const identities = new IdentityStore(primitives);
   const owner = { id: cluster.id, displayName: cluster.name };
   const hasKeyService = (): boolean => kms() !== undefined;
-  const answerS3 = s3Router({ primitives, owner, region: cluster.region, identities, hasKeyService, network }, observe);
+  const answerS3 = s3Router({ primitives, owner, region: cluster.region, identities, hasKeyService, network, remotes }, observe);
   const keys = keyAnswers({ config: kms, nowMs: wallMs, warn: (event, fields) => log.warn(event, fields) });
   every(1_000, () => void keys.renewToken(), { background: true });
   const webTokens = new WebTokens(providerKeys(ownApiServer));
@@ -63,6 +66,11 @@ export function controlRouter(
     request: (request) => (isQuery(request) ? answerQuery(request) : answerS3(request)),
     logTarget: (target) => answerLogTarget(target, { primitives, namespace: logNamespace() }),
     serviceKey: keys.answer,
+    remoteAccess: accessAnswers({
+      remotes,
+      namespaceOf: async (bucket) => (await primitives.readBucketSettings(bucket, NAMESPACE_SETTING))?.text,
+      nowMs: wallMs,
+    }),
     keyUse: ({ who, ...use }) => uses.note(who, use),
   };
   return { handlers, iam };

@@ -141,6 +141,7 @@ export class StorageNode {
             kms: () => this.#config.encryption?.kms,
             logNamespace: () => this.#config.log.access_log_namespace,
             network: () => this.#config,
+            remotes: () => this.#config.remotes ?? [],
             clusterStatus: () => this.#overview.clusterStatus(),
             log,
           },

@@ -44,7 +44,7 @@ export class LinkOptionError extends Error {
 const DEFAULT_UPLOAD_LAST = ['.metadata', '_SUCCESS'];
 const DEFAULT_SYNC_INTERVAL_SECONDS = 3600;
 const MAX_SYNC_INTERVAL_SECONDS = 365 * 86_400;
-/** The link is part of the bucket's record, and a prefix takes from the 1,024 bytes of a remote key. */
+/** The link is part of the bucket's record, which every node caches. */
 const [MAX_LIST_LENGTH, MAX_TEXT_BYTES] = [32, 512];
 const OPTIONS_OUTSIDE: Readonly<Record<Mode, readonly LinkOption[]>> = {
   Backup: ['maxBytes', 'syncInterval', 'pins'],
@@ -62,22 +62,23 @@ function refuse(option: LinkOption, value: LinkOptions[LinkOption], expected: st
   throw new LinkOptionError(option, String(value ?? ''), expected);
 }
 
-/** Throws LinkOptionError. */
+export const readMode = (typed: LinkOptions['mode']): Mode => readChoice('mode', typed, MODES);
+
+/** Throws LinkOptionError. The nodes check the target (node/remote/check-link.ts). */
 export function readLinkOptions(options: LinkOptions): Link {
-  const mode = readChoice('mode', options.mode, MODES);
+  const mode = readMode(options.mode);
   const misfit = OPTIONS_OUTSIDE[mode].find((option) => String(options[option] ?? '') !== '');
   if (misfit !== undefined) refuse(misfit, options[misfit], `no value, because the option does not apply to the mode ${mode}`);
   const deletes = readChoice('deletes', options.deletes ?? (mode === 'WriteBack' ? 'Mirror' : 'Keep'), ['Keep', 'Mirror']);
   if (mode === 'WriteBack' && deletes === 'Keep') refuse('deletes', options.deletes, 'Mirror, because the mode is WriteBack');
   const [remote, bucket] = [String(options.remote ?? '').trim(), String(options.bucket ?? '').trim()];
   if (remote === '') refuse('remote', remote, 'the name of a remote');
-  // The name can become part of a host name. Google allows underscores.
-  if (!/^(?!.*\.\.)[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$/.test(bucket))
-    refuse('bucket', bucket, 'a bucket name of 3 to 63 lower-case letters, digits, dots, hyphens and underscores');
+  if (bucket === '') refuse('bucket', bucket, 'the name of a bucket at the remote');
+  const folder = String(options.prefix ?? '').replace(/^\/+|\/+$/g, '');
   return {
     remote,
     bucket,
-    prefix: readPrefix(String(options.prefix ?? '')),
+    prefix: folder === '' ? '' : `${folder}/`,
     mode,
     mirrorsDeletes: deletes === 'Mirror',
     maxBytes: readLimit('maxBytes', options.maxBytes),
@@ -108,14 +109,6 @@ function readChoice<Choice extends string>(option: Scalar, value: LinkOptions[Sc
   return choices.find((choice) => choice.toLowerCase() === typed.toLowerCase()) ?? refuse(option, value, expected);
 }
 
-function readPrefix(typed: string): string {
-  const folder = checkText('prefix', typed).replace(/^\/|\/$/g, '');
-  if (folder === '') return '';
-  // Servers and proxies normalize such paths, which could lead out of an allowed prefix.
-  if (folder.split('/').some((segment) => /^\.{0,2}$/.test(segment))) refuse('prefix', typed, "no empty, '.' or '..' segments");
-  return `${folder}/`;
-}
-
 function readLimit(option: Scalar, value: LinkOptions[Scalar] = 0): number {
   const bytes = isNone(String(value)) ? 0 : (readSize(value) ?? -1);
   return bytes === 0 || bytes >= 1024 ** 2 ? bytes : refuse(option, value, 'a size of at least 1MiB, such as 500GB or 2TiB, or none');
@@ -131,10 +124,6 @@ function readInterval(typed: string): number {
 function readList(option: LinkOption, typed: readonly string[]): readonly string[] {
   const list = [...new Set(typed)].filter((entry) => entry !== '');
   if (list.length > MAX_LIST_LENGTH) refuse(option, `${list.length} entries`, `at most ${MAX_LIST_LENGTH}`);
-  return list.map((entry) => checkText(option, entry));
-}
-
-function checkText(option: LinkOption, text: string): string {
-  if (new TextEncoder().encode(text).length <= MAX_TEXT_BYTES && !/\p{Cc}/u.test(text)) return text;
-  return refuse(option, text, `at most ${MAX_TEXT_BYTES} bytes without control characters`);
+  const invalid = list.find((entry) => new TextEncoder().encode(entry).length > MAX_TEXT_BYTES || /\p{Cc}/u.test(entry));
+  return invalid === undefined ? list : refuse(option, invalid, `at most ${MAX_TEXT_BYTES} bytes without control characters`);
 }

@@ -33,6 +33,7 @@ import { ownershipControls } from './settings/ownership.ts';
 import { policy } from './settings/policy.ts';
 import { publicAccessBlock } from './settings/public-access-block.ts';
 import { quota } from './settings/quota.ts';
+import { remote } from './settings/remote.ts';
 import { tagging } from './settings/tagging.ts';
 import { unsupported } from './settings/unsupported.ts';
 import { versioning } from './settings/versioning.ts';
@@ -72,6 +73,7 @@ export const operations = [
   ...policy,
   ...publicAccessBlock,
   ...quota,
+  ...remote,
   ...tagging,
   ...versioning,
   ...bucketWebsite,

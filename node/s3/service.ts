@@ -1,4 +1,5 @@
 /** The dependencies of S3 operations, and helpers for their responses. */
+import type { RemoteConfig } from '../config/remotes.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { Primitives } from '../engine/primitives.ts';
 import type { ControlReply } from '../engine/requests.ts';
@@ -18,6 +19,8 @@ export type S3Service = {
   readonly identities?: Pick<IdentityStore, 'read' | 'change'>;
   /** Whether objects can be encrypted by a key management service; absent: they can't. */
   readonly hasKeyService?: () => boolean;
+  /** As they are declared now; absent for a served folder. */
+  readonly remotes?: () => readonly RemoteConfig[];
   /** As it is configured now; absent for a served folder. */
   readonly network?: () => ClusterNetwork;
 };

@@ -1,6 +1,6 @@
 /**
- * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `user`, `key`, `policy`, `drive`,
- * `recover`, `write-off`, `rebalance`, `fabric`.
+ * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `remote`, `user`, `key`, `policy`,
+ * `drive`, `recover`, `write-off`, `rebalance`, `fabric`.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
@@ -16,6 +16,11 @@ export const benchProgram: Command = passOn('bench', {
 export const bucket: Command = passOn('bucket', {
   program: 'node/cli/bucket.ts',
   summary: 'show bucket usage; set quotas and ETag algorithms; create cache buckets',
+  needsDataPlane: false,
+});
+export const remote: Command = passOn('remote', {
+  program: 'node/cli/remote.ts',
+  summary: 'link a bucket to another S3 service; flush, warm and evict',
   needsDataPlane: false,
 });
 export const user: Command = passOn('user', {

@@ -8,6 +8,7 @@
 import { isAllowed } from '../../engine/access.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
+import { type Link, optionsOf } from '../../names/link-options.ts';
 import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../names/namespace-protocol.ts';
 import { escapedLines } from '../../text/lines.ts';
 import { s3Arn } from '../access/authorization.ts';
@@ -30,6 +31,8 @@ import {
 } from './setting-authors.ts';
 
 const VERSIONING = 'versioning';
+/** Not a stored setting either: the link is part of the bucket's record. */
+const LINK = 'remote';
 type Protection = { readonly title: string; readonly restricts: (text: string) => boolean };
 const always = (): boolean => true;
 
@@ -42,6 +45,7 @@ const PROTECTED: ReadonlyMap<string, Protection> = new Map<string, Protection>([
   ['lifecycle', { title: 'lifecycle configuration', restricts: always }],
   [VERSIONING, { title: 'versioning', restricts: (text) => text === 'Enabled' }],
   [LOCK_SETTING, { title: 'default retention', restricts: (text) => text !== LOCK_ENABLED }],
+  [LINK, { title: 'link to a remote', restricts: always }],
   ['policy', { title: 'policy with a Deny statement', restricts: hasDeny }],
 ]);
 
@@ -78,7 +82,7 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
     // An administrator's write can come between the check and this one.
     if (setting === VERSIONING) return await changeVersioning(caller, text, write);
     if (setting === LOCK_SETTING) return await changeObjectLock(caller, text);
-    if (PROTECTED.has(setting)) return await changeIfUnchanged(caller, setting, text);
+    if (PROTECTED.has(setting) && setting !== LINK) return await changeIfUnchanged(caller, setting, text);
     await admitChange(caller, setting, text);
     return await write();
   };
@@ -89,6 +93,12 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
     writeVersioning: (name, status) => change(VERSIONING, status, () => primitives.writeVersioning(name, status)),
     writeObjectLock: (name, text) => change(LOCK_SETTING, text, () => primitives.writeObjectLock(name, text)),
     resizeCache: (name, limits) => change('cache', undefined, () => primitives.resizeCache(name, limits)),
+    linkBucket: (name, link) => change(LINK, linkText(link), () => primitives.linkBucket(name, link)),
+    // Only an unlink is a DELETE. Each of its steps is checked, as a token does not prove who began the operation.
+    linkStep: async (name, step) => {
+      if (!isAdministrator && (await hasNamespace())) await admitChange(caller, LINK, undefined);
+      return await primitives.linkStep(name, step);
+    },
     deleteBucket: async (name) => {
       if (!isAdministrator && (await hasNamespace())) await admitDeletion(caller);
       return await primitives.deleteBucket(name);
@@ -173,8 +183,11 @@ function restricts(setting: string, text: string | undefined): boolean {
 }
 
 async function readSetting({ bucket, primitives }: Caller, setting: string): Promise<string | undefined> {
+  if (setting === LINK) return (await primitives.readLinks(bucket)).map(({ link }) => linkText(link))[0];
   return setting === VERSIONING ? await primitives.readVersioning(bucket) : (await primitives.readBucketSettings(bucket, setting))?.text;
 }
+
+const linkText = (link: Link): string => JSON.stringify(optionsOf(link));
 
 function hasDeny(setting: string): boolean {
   const source = escapedLines.value(setting, 'source') ?? '{}';

@@ -14,7 +14,7 @@ type Method = Partial<Pick<BucketOperation, 'parameters' | 'ownHeaders' | 'needs
   readonly action: `s3:${string}` | undefined;
   readonly handler: SettingHandler;
 };
-type Methods = Readonly<Partial<Record<'GET' | 'PUT' | 'DELETE', Method>>>;
+type Methods = Readonly<Partial<Record<'GET' | 'PUT' | 'POST' | 'DELETE', Method>>>;
 type NameOf<One> = One extends { readonly name: infer Name } ? Name : never;
 
 /** The operations on `/BUCKET?subresource`. */

@@ -132,6 +132,7 @@ function bucketCases({ name: bucket }: Bucket): readonly Case[] {
   });
   const page = { prefix: 'secret/', 'max-keys': '1' };
   const listed = { 's3:prefix': 'secret/' };
+  const link = withBody({ method: 'PUT', bucket, query: { remote: '' } }, xml('RemoteConfiguration'));
   const acl = { method: 'PUT', query: { acl: '' }, headers: { 'x-amz-acl': 'private' } };
   return [
     { name: 'ListBuckets', request: { method: 'GET', query: { prefix: 'none' } }, permissions: [permission('ListAllMyBuckets', '*')] },
@@ -139,6 +140,14 @@ function bucketCases({ name: bucket }: Bucket): readonly Case[] {
     { ...of('CreateBucket', 'CreateBucket', { method: 'PUT', bucket: 'spare' }), errors: [409], excludes: 'anonymous' },
     { ...of('DeleteBucket', 'DeleteBucket', { method: 'DELETE' }), errors: [409] },
     { ...of('PutBucketAcl', 'PutBucketAcl', acl), errors: [400], excludes: 'anonymous' },
+    // The bucket is not linked. The link is not valid, so that the request ends before the rules for its author.
+    { ...of('GetBucketRemote', 'GetBucketRemote', { query: { remote: '' } }), errors: [404] },
+    { ...of('PutBucketRemote', 'PutBucketRemote', link), errors: [400] },
+    { ...of('DeleteBucketRemote', 'DeleteBucketRemote', { method: 'DELETE', query: { remote: '', force: 'true' } }), errors: [409] },
+    ...['Flush', 'Sync', 'Warm', 'Evict'].map((verb) => {
+      const query = { [`remote-${verb.toLowerCase()}`]: '', prefix: 'secret/' };
+      return { ...of(`${verb}BucketRemote`, `${verb}BucketRemote`, { method: 'POST', query }), errors: [409] };
+    }),
     of('HeadBucket', 'ListBucket', { method: 'HEAD' }),
     of('ListObjects', 'ListBucket', { query: page }, listed),
     of('ListObjectsV2', 'ListBucket', { query: { 'list-type': '2', ...page } }, listed),

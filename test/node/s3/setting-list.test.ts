@@ -76,7 +76,8 @@ test('the data plane requires the IAM action that each setting declares, and pol
   for (const { name, method, selector, action } of declared) {
     const row = rows.find((each) => each.startsWith(`("${selector?.name}")`)) ?? '';
     const [, get, put] = /\.bucket\("(.*?)", "(.*?)"\)/.exec(row) ?? [];
-    const required = [get, put, /\.bucket_delete\("(.*?)"\)/.exec(row)?.[1] ?? put][['GET', 'PUT', 'DELETE'].indexOf(method)];
+    const own = (verb: string): string | undefined => new RegExp(`\\.bucket_${verb}\\("(.*?)"\\)`).exec(row)?.[1];
+    const required = [get, put, own('delete') ?? put, own('post')][['GET', 'PUT', 'DELETE', 'POST'].indexOf(method)];
     assert.equal(required, action ?? '', `${name}: ${table} needs a row for "${selector?.name}" with this action`);
     if (action !== undefined) assert.equal(actionsOf(action).length, 1, `${name}: node/policy/actions.ts lacks ${action}`);
   }

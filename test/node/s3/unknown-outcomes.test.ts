@@ -11,6 +11,7 @@ import type { ControlReply, ControlRequest } from '../../../node/engine/requests
 import type { Operation } from '../../../node/s3/operation.ts';
 import { type OperationName, operations } from '../../../node/s3/operations.ts';
 import { s3Router } from '../../../node/s3/router.ts';
+import { REMOTES, sampleLink } from './link-fixture.ts';
 import { emptyBucket, memoryPrimitives, storedObject } from './memory-primitives.ts';
 import { controlRequest } from './s3-fixture.ts';
 
@@ -78,6 +79,11 @@ const requests: Partial<Record<OperationName, readonly ControlRequest[]>> = {
   PutBucketCacheConfiguration: [
     controlRequest('PUT', '/cache?cache', { body: '<CacheConfiguration><MaxBytes>2000000</MaxBytes></CacheConfiguration>' }),
   ],
+  PutBucketRemote: [
+    controlRequest('PUT', '/empty?remote', {
+      body: '<RemoteConfiguration><Remote>origin</Remote><Bucket>corp</Bucket><Mode>ReadOnly</Mode></RemoteConfiguration>',
+    }),
+  ],
   PutBucketETagConfiguration: [
     controlRequest('PUT', '/bucket?etagConfiguration', { body: '<ETagConfiguration><Algorithm>CRC64</Algorithm></ETagConfiguration>' }),
   ],
@@ -134,6 +140,7 @@ const changesNothing: ReadonlySet<string> = new Set<OperationName>([
   'PutBucketNotificationConfiguration',
   'PutBucketRequestPayment',
   'PostObject',
+  'FlushBucketRemote',
 ]);
 
 const isWrite: Readonly<Record<keyof Primitives, boolean>> = {
@@ -153,6 +160,9 @@ const isWrite: Readonly<Record<keyof Primitives, boolean>> = {
   headBucket: false,
   createBucket: true,
   resizeCache: true,
+  linkBucket: true,
+  readLinks: false,
+  linkStep: true,
   deleteBucket: true,
   listBuckets: false,
   usage: false,
@@ -174,7 +184,7 @@ type Run = { readonly reply: ControlReply; readonly calls: readonly (keyof Primi
 
 /** Runs a request on a bucket with an object and an upload; its call number `failing.call` ends with `failing.text`. */
 async function run(request: ControlRequest, failing?: { readonly call: number; readonly text: string }): Promise<Run> {
-  const bucket = { ...emptyBucket(), objects: new Map([['key', storedObject(7)]]) };
+  const bucket = { ...emptyBucket(), objects: new Map([['key', storedObject(7)]]), link: sampleLink() };
   bucket.uploads.set(UPLOAD, { key: 'key', headers: new Map(), parts: new Map([[1, { size: 5, etag: ETAG, lastModifiedMs: 0 }]]) });
   bucket.settings.set('tagging', { text: '<Tagging/>', etag: ETAG });
   bucket.settings.set('acl', { text: 'ownership ObjectWriter\ngrant owner FULL_CONTROL\n', etag: ETAG });
@@ -193,13 +203,17 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
       if (!(name in memory)) return undefined;
       const call = memory[name] as (...values: readonly unknown[]) => Promise<unknown>;
       return async (...values: readonly unknown[]) => {
-        calls.push(name);
+        // A flush only waits.
+        calls.push(request.query.has('remote-flush') ? 'readLinks' : name);
         if (calls.length - 1 === failing?.call) throw new EngineError('ServiceUnavailable', failing.text);
         return await call(...values);
       };
     },
   });
-  const send = s3Router({ primitives, owner: { id: 'owner', displayName: 'owner' }, region: 'eu-west-1' }, () => undefined);
+  const send = s3Router(
+    { primitives, owner: { id: 'owner', displayName: 'owner' }, region: 'eu-west-1', remotes: () => REMOTES },
+    () => undefined,
+  );
   return { reply: await send(request), calls };
 }
 

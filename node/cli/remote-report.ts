@@ -1,0 +1,77 @@
+/** The texts of `openlake remote`. */
+
+import type { RemoteStatus } from '../client/link-documents.ts';
+import type { LinkedBucket, LinkOperation, LinkProgress } from '../client/link-requests.ts';
+import { imports, targetOf, uploads } from '../names/link-options.ts';
+import { count } from '../text/count.ts';
+import { formatDuration } from '../text/duration.ts';
+import { printable } from '../text/escape.ts';
+import { formatSize } from '../text/size.ts';
+import { textTable } from '../text/table.ts';
+
+type Named = LinkedBucket & { readonly name: string };
+
+const amount = (objects: number, bytes: number): string => `${count(objects, 'object')}, ${formatSize(bytes)}`;
+const limit = (bytes: number): string => (bytes === 0 ? 'none' : formatSize(bytes));
+const stateOf = ({ state, reason }: RemoteStatus): string => (reason === '' ? state : `${state}: ${reason}`);
+const troubleOf = (status: RemoteStatus): string => (status.reason === '' ? '' : ` (${stateOf(status)})`);
+
+function pendingOf({ pendingObjects, pendingBytes, pendingDeletes }: RemoteStatus): string {
+  return `${amount(pendingObjects, pendingBytes)}${pendingDeletes === 0 ? '' : `, ${count(pendingDeletes, 'delete')}`}`;
+}
+
+export function describeLink({ name, link, status }: Named): string {
+  const ofUploads = [
+    ['Pending:', `${pendingOf(status)} (limit: ${limit(link.maxPendingBytes)})`],
+    ['Synced through:', `${status.syncedThrough ?? 'no time yet'} (lag: ${formatDuration(status.lagSeconds)})`],
+    ['Uploaded:', amount(status.uploadedObjects, status.uploadedBytes)],
+    ['Deletes:', link.mirrorsDeletes ? 'Mirror' : 'Keep'],
+    ['Upload last:', link.uploadLast.join(', ') || 'none'],
+  ];
+  const interval = link.syncIntervalSeconds === 0 ? 'only on sync' : `every ${formatDuration(link.syncIntervalSeconds)}`;
+  const ofImports = [
+    ['Last import:', `${status.lastImport ?? 'none yet'}, ${amount(status.remoteObjects, status.remoteBytes)} (${interval})`],
+    ['Reads:', `${status.hits} local, ${status.misses} from the remote; ${formatSize(status.downloadedBytes)} downloaded`],
+    ['Evicted:', `${count(status.evictions, 'object')} (size limit: ${limit(link.maxBytes)})`],
+    ['Pins:', link.pins.join(', ') || 'none'],
+  ];
+  const stuck = status.stuckKeys.map(({ key, reason }) => ['', `${key}: ${reason}`]);
+  const rows = [
+    ['Bucket:', name],
+    ['Remote:', targetOf(link)],
+    ['Mode:', link.mode],
+    ['State:', stateOf(status)],
+    ...(uploads(link) ? ofUploads : []),
+    ...(imports(link) ? ofImports : []),
+    ...(status.stuckCount === 0 ? [] : [['Stuck:', count(status.stuckCount, 'key')], ...stuck]),
+  ];
+  return printable(textTable(rows));
+}
+
+export function describeLinks(buckets: readonly Named[]): string {
+  if (buckets.length === 0) return 'No bucket is linked.';
+  const rows = buckets.map(({ name, link, status }) => {
+    const backlog = uploads(link) ? [pendingOf(status), formatDuration(status.lagSeconds)] : ['-', '-'];
+    return [name, targetOf(link), link.mode, ...backlog, stateOf(status)];
+  });
+  return printable(textTable([['BUCKET', 'REMOTE', 'MODE', 'PENDING', 'LAG', 'STATE'], ...rows]));
+}
+
+export function describeImport(status: RemoteStatus): string {
+  return `Importing: ${amount(status.remoteObjects, status.remoteBytes)}${troubleOf(status)}`;
+}
+
+const PHASES: Readonly<Record<string, string>> = { sync: 'Importing', warm: 'Warming', evict: 'Evicting', unlink: 'Unlinking' };
+
+export function describeProgress({ phase, objects, bytes, status }: LinkProgress): string {
+  if (status !== undefined) return `Pending: ${pendingOf(status)}${troubleOf(status)}`;
+  return phase === 'flush' ? 'Flushing' : `${PHASES[phase] ?? phase}: ${amount(objects, bytes)}`;
+}
+
+export function describeResult({ bucket, operation, prefix = '' }: LinkOperation, { objects, bytes, status }: LinkProgress): string {
+  if (operation === 'unlink') return `Unlinked ${bucket}.`;
+  if (operation === 'flush')
+    return `Flushed ${bucket}: the remote has all writes${status?.syncedThrough ? ` before ${status.syncedThrough}` : ''}.`;
+  const verb = { sync: 'Synced', warm: 'Warmed', evict: 'Evicted' }[operation];
+  return printable(`${verb} ${bucket}${prefix === '' ? '' : `/${prefix}`}: ${amount(objects, bytes)}.`);
+}

@@ -1,0 +1,80 @@
+/** `openlake remote`, as a process, against the control plane's router over memory. */
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import type { Primitives } from '../../../node/engine/primitives.ts';
+import { openlake } from '../../cluster/cluster.ts';
+import { listen } from '../listen.ts';
+import { linkRouter, sampleLink } from '../s3/link-fixture.ts';
+import { emptyBucket, type MemoryBucket, memoryPrimitives, storedObject } from '../s3/memory-primitives.ts';
+import { controlRequest } from '../s3/s3-fixture.ts';
+
+async function serve(buckets: Map<string, MemoryBucket>, own: Partial<Primitives> = {}) {
+  const send = linkRouter({ ...memoryPrimitives(buckets), ...own });
+  const server = createServer((request, response) => {
+    void text(request)
+      .then((body) => send(controlRequest(request.method ?? '', request.url ?? '', { body })))
+      .then(({ status, headers, body }) => response.writeHead(status, headers).end(body));
+  });
+  const env = { AWS_ENDPOINT_URL: `http://127.0.0.1:${await listen(server)}`, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' };
+  return { run: (line: string) => openlake(line.split(' '), env), [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
+}
+
+test('link creates the bucket, and a later link keeps the options that it does not name', async () => {
+  const buckets = new Map<string, MemoryBucket>();
+  await using endpoint = await serve(buckets);
+  const first = await endpoint.run('remote link s3://data/ --to origin/corp/a/b --mode backup --max-pending 1GiB --upload-last .done');
+  assert.deepEqual([first.code, first.stderr], [0, 'Created bucket data.\n']);
+  assert.match(first.stdout, /^Remote: +origin\/corp\/a\/b\/\nMode: +Backup\nState: +Synced$/m);
+  const kept = { prefix: 'a/b', maxPendingBytes: 2 ** 30, uploadLast: ['.done'] };
+  await endpoint.run('remote link data --mode write-back --max-size 1TiB --pin a --pin b --sync-interval 10m');
+  assert.deepEqual(buckets.get('data')?.link, sampleLink({ ...kept, maxBytes: 2 ** 40, pins: ['a', 'b'], syncInterval: 600 }));
+  await endpoint.run('remote link data --max-size none --pin= --upload-last=');
+  assert.deepEqual(buckets.get('data')?.link, sampleLink({ ...kept, uploadLast: [], syncInterval: 600 }));
+  assert.match((await endpoint.run('bucket')).stdout, /REMOTE\ndata .* origin\/corp\/a\/b\/ \(WriteBack, Synced\)/);
+});
+
+test('a failed link leaves no bucket behind, and usage errors name the option', async () => {
+  const buckets = new Map<string, MemoryBucket>();
+  await using endpoint = await serve(buckets);
+  for (const [line, code, message] of [
+    ['link data --to orgin/corp --mode Backup', 1, /"orgin" is not declared/],
+    ['link data --to s3://corp/a --mode Backup', 2, /--to is 's3:\/\/corp\/a': expected REMOTE\/REMOTE-BUCKET/],
+    ['link data --to origin/corp', 2, /--mode is missing: expected Backup, ReadOnly or WriteBack/],
+    ['link data --to origin/corp --mode Backup --max-size 1TiB', 2, /--max-size is '1TiB': .* mode Backup/],
+    ['unlink data/a', 2, /expected no prefix/],
+    ['evict data --force', 2, /--force applies only to unlink/],
+  ] as const) {
+    const result = await endpoint.run(`remote ${line}`);
+    assert.deepEqual([result.code, buckets.size], [code, 0], line);
+    assert.match(result.stderr, message);
+  }
+});
+
+test('an operation shows its progress on stderr and its result on stdout', async () => {
+  const objects = new Map(['a+b/1', 'a+b/2', 'c'].map((key) => [key, storedObject(1024)]));
+  const buckets = new Map<string, MemoryBucket>([['data', { ...emptyBucket(), objects, link: sampleLink() }]]);
+  await using endpoint = await serve(buckets);
+  const warm = await endpoint.run('remote warm s3://data/a+b/');
+  assert.deepEqual([warm.stderr, warm.stdout], ['Warming: 1 object, 1.0 KiB\n', 'Warmed data/a+b/: 2 objects, 2.0 KiB.\n']);
+  const evict = await endpoint.run('remote evict data --json');
+  assert.deepEqual(JSON.parse(evict.stdout), { name: 'data', operation: 'evict', objects: 3, bytes: 3072 });
+  assert.equal((await endpoint.run('remote unlink data')).stdout, 'Unlinked data.\n');
+  assert.match((await endpoint.run('remote status data')).stderr, /bucket data is not linked/);
+});
+
+test('status lists only links, and a flush that times out says why', async () => {
+  const linkStatus = { state: 'Unavailable', reason: 'no \u009b route', pendingObjects: 2, pendingBytes: 2048, lagSeconds: 90 } as const;
+  const buckets = new Map<string, MemoryBucket>([
+    ['data', { ...emptyBucket(), link: sampleLink(), linkStatus }],
+    ['plain', emptyBucket()],
+  ]);
+  await using endpoint = await serve(buckets, { linkStep: async () => ({ token: 'again', phase: 'flush', objects: 0, bytes: 0 }) });
+  const rows = (await endpoint.run('remote status')).stdout.trim().split('\n').slice(1);
+  const expected = ['data', 'origin/corp/', 'WriteBack', '2 objects, 2.0 KiB', '1m30s', 'Unavailable: no \\u009b route'];
+  assert.deepEqual([rows.length, rows[0]?.split(/ {2,}/)], [1, expected]);
+  const flush = await endpoint.run('remote flush data --timeout 2');
+  assert.equal(flush.code, 1);
+  assert.match(flush.stderr, /timed out after 2s; the uploads continue\. Pending: 2 objects, 2\.0 KiB \(Unavailable: no \\u009b route\)/);
+});

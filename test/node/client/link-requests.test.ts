@@ -1,0 +1,76 @@
+/** The loops over the steps of a link's operations, against scripted responses and in simulated time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { AwsError } from '../../../node/client/aws-client.ts';
+import { type LinkSession, readLink, runOperation, waitForImport } from '../../../node/client/link-requests.ts';
+import { buildXml, type XmlContent } from '../../../node/xml/writer.ts';
+
+const failure = (status: number, code: string): AwsError => new AwsError({ status, code, message: `${code}: the reason` });
+const UNAVAILABLE = failure(503, 'ServiceUnavailable');
+const step = (token?: string, Status?: XmlContent): string =>
+  buildXml('RemoteOperationResult', { IsTruncated: token !== undefined, NextContinuationToken: token, Objects: 3, Status });
+const linked = (Status: XmlContent): string => buildXml('RemoteConfiguration', { Remote: 'a', Bucket: 'corp', Mode: 'ReadOnly', Status });
+const ignore = (): void => undefined;
+
+/** Each request takes a second. The last response repeats. */
+function scripted(...responses: readonly (string | Error)[]): LinkSession & { readonly queries: string[] } {
+  let nowMs = 0;
+  const queries: string[] = [];
+  return {
+    queries,
+    nowMs: () => nowMs,
+    sleep: async (milliseconds) => void (nowMs += milliseconds),
+    async send({ query = '' }) {
+      const response = responses[Math.min(queries.push(query), responses.length) - 1] ?? '';
+      nowMs += 1000;
+      if (response instanceof Error) throw response;
+      return { body: response };
+    },
+  };
+}
+
+test('a failed step is repeated with its token', async () => {
+  const session = scripted(step('t1'), UNAVAILABLE, new Error('ECONNRESET'), step());
+  const { objects } = await runOperation(session, { bucket: 'b', operation: 'warm', prefix: 'a b&(c)' }, ignore);
+  const query = 'remote-warm&prefix=a%20b%26%28c%29';
+  assert.deepEqual([objects, session.queries], [3, [query, ...Array(3).fill(`${query}&continuation-token=t1`)]]);
+});
+
+test('retries end after a minute, or early for a refusal or an endpoint that never responded', async () => {
+  for (const [error, leastMs, mostMs] of [
+    [UNAVAILABLE, 60_000, 65_000],
+    [new Error('ECONNREFUSED'), 3000, 6000],
+    [failure(403, 'AccessDenied'), 1000, 1000],
+  ] as const) {
+    const session = scripted(error);
+    await assert.rejects(runOperation(session, { bucket: 'b', operation: 'sync' }, ignore), error);
+    assert.ok(session.nowMs() >= leastMs && session.nowMs() <= mostMs, `${error.message} after ${session.nowMs()} ms`);
+  }
+});
+
+test('a flush outlasts an outage and a short block, and reports a long block', async () => {
+  const steps = (count: number, State: string): string[] => Array<string>(count).fill(step('t', { State, Reason: 'the key was refused' }));
+  const flush = { bucket: 'b', operation: 'flush' } as const;
+  await runOperation(scripted(...steps(20, 'Stuck'), ...steps(100, 'Unavailable'), ...steps(20, 'Denied'), step()), flush, ignore);
+  await assert.rejects(runOperation(scripted(...steps(40, 'Stuck'), step()), flush, ignore), /the link is Stuck: the key was refused/);
+});
+
+test('an unlink whose last response was lost has succeeded', async () => {
+  const [refused, absent] = [failure(409, 'InvalidBucketState'), failure(404, 'NoSuchConfiguration')];
+  const unlink = { bucket: 'b', operation: 'unlink' } as const;
+  await runOperation(scripted(UNAVAILABLE, refused, absent), unlink, ignore);
+  await assert.rejects(runOperation(scripted(UNAVAILABLE, refused, linked({})), unlink, ignore), refused);
+  await assert.rejects(runOperation(scripted(refused, absent), unlink, ignore), refused);
+});
+
+test('the wait for an import reports its progress, and gives up on a remote that stays down', async () => {
+  const seen: number[] = [];
+  const session = scripted(linked({ RemoteObjects: 1000 }), UNAVAILABLE, linked({ Imported: true }));
+  await waitForImport(session, 'b', ({ remoteObjects }) => seen.push(remoteObjects));
+  assert.deepEqual(seen, [1000]);
+  await assert.rejects(waitForImport(scripted(linked({ State: 'Unavailable', Reason: 'refused' })), 'b', ignore), /Unavailable: refused/);
+});
+
+test('the listing with which an older release responds is no link', async () => {
+  assert.equal(await readLink(scripted(buildXml('ListBucketResult', { Name: 'b' })).send, 'b'), undefined);
+});

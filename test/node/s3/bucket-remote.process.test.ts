@@ -1,0 +1,202 @@
+/** The S3 operations of linked buckets. Policies are evaluated by the data plane's evaluator. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { linkSamples } from '../../../node/admin/link-samples.ts';
+import type { RawStepRequest } from '../../../node/engine/addon.ts';
+import type { ControlReply, ControlRequest } from '../../../node/engine/requests.ts';
+import { renderMetrics } from '../../../node/metrics/registry.ts';
+import { buildXml, type XmlContent } from '../../../node/xml/writer.ts';
+import { linkRouter, sampleLink } from './link-fixture.ts';
+import { emptyBucket, linkCounters, linkStatus, type MemoryBucket, memoryPrimitives, storedObject } from './memory-primitives.ts';
+import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
+
+const bodyOf = (elements: XmlContent): string =>
+  buildXml('RemoteConfiguration', { Remote: 'origin', Bucket: 'corp', Mode: 'WriteBack', ...elements });
+const linking = (target: string, elements: XmlContent = {}): ControlRequest => controlRequest('PUT', target, { body: bodyOf(elements) });
+const outcome = (reply: ControlReply): string => (reply.status < 400 ? 'OK' : Object.values(documentOf(reply)).slice(0, 2).join(': '));
+
+function cluster(namespaces: Readonly<Record<string, string>> = {}) {
+  const buckets = new Map<string, MemoryBucket>(['one', 'two'].map((name) => [name, emptyBucket()]));
+  for (const [name, text] of Object.entries(namespaces)) buckets.get(name)?.settings.set('namespace', { text, etag: 'e' });
+  const send = linkRouter(memoryPrimitives(buckets));
+  return { buckets, send, ask: async (request: ControlRequest) => outcome(await send(request)) };
+}
+
+test('each mode has its defaults, and values are read as people type them', async () => {
+  const none = { remote: 'origin', bucket: 'corp', prefix: '', mirrorsDeletes: false, maxBytes: 0, maxPendingBytes: 0, pins: [] };
+  const uploadLast = ['.metadata', '_SUCCESS'];
+  for (const [elements, expected] of [
+    [{ Mode: 'backup' }, { mode: 'Backup', syncIntervalSeconds: 0, uploadLast }],
+    [{ Mode: 'Read-Only' }, { mode: 'ReadOnly', syncIntervalSeconds: 3600, uploadLast: [] }],
+    [{}, { mode: 'WriteBack', mirrorsDeletes: true, syncIntervalSeconds: 3600, uploadLast }],
+    [
+      { Mode: 'Backup', Prefix: '/a b/<ü>', Deletes: 'mirror', MaxPendingBytes: '1.5 GB', UploadLast: '' },
+      { mode: 'Backup', prefix: 'a b/<ü>/', mirrorsDeletes: true, maxPendingBytes: 1.5e9, syncIntervalSeconds: 0, uploadLast: [] },
+    ],
+    [
+      { Mode: 'ReadOnly', Prefix: 'a/', MaxBytes: '1Ti', SyncIntervalSeconds: 0, Pin: ['x', 'y/', 'x'] },
+      { mode: 'ReadOnly', prefix: 'a/', maxBytes: 2 ** 40, syncIntervalSeconds: 0, uploadLast: [], pins: ['x', 'y/'] },
+    ],
+  ] as const) {
+    const { buckets, send, ask } = cluster();
+    assert.equal(await ask(linking('/one?remote', elements)), 'OK');
+    assert.deepEqual(buckets.get('one')?.link, { ...none, ...expected });
+    const { body } = await send(controlRequest('GET', '/one?remote'));
+    assert.equal(await ask(controlRequest('PUT', '/one?remote', { body })), 'OK');
+    assert.deepEqual(buckets.get('one')?.link, { ...none, ...expected }, 'the document that was read changes nothing');
+  }
+});
+
+test('an invalid link is refused with its element, value and expectation', async () => {
+  const { buckets, ask } = cluster();
+  for (const [elements, message] of [
+    [{ Mode: 'Mirror' }, /Mode is 'Mirror', expected Backup, ReadOnly or WriteBack/],
+    [{ Mode: undefined }, /Mode is '', expected/],
+    [{ Remote: 'nowhere' }, /"nowhere" is not declared/],
+    [{ Bucket: 'a/b' }, /"a\/b" is not valid/],
+    [{ Prefix: 'a/../b' }, /prefix "a\/..\/b\/" is not valid/],
+    [{ MaxBytes: '500' }, /MaxBytes is '500', expected a size of at least 1MiB/],
+    [{ MaxPendingBytes: '-1' }, /MaxPendingBytes is '-1'/],
+    [{ SyncIntervalSeconds: '500ms' }, /SyncIntervalSeconds is '500ms', expected whole seconds/],
+    [{ Deletes: 'Keep' }, /Deletes is 'Keep', expected Mirror/],
+    [{ Mode: 'Backup', MaxBytes: '1TB' }, /MaxBytes .* does not apply to the mode Backup/],
+    [{ Mode: 'Backup', Pin: 'a' }, /Pin .* does not apply to the mode Backup/],
+    [{ Mode: 'ReadOnly', UploadLast: '.done' }, /UploadLast .* does not apply to the mode ReadOnly/],
+    [{ Pin: Array.from({ length: 33 }, (_, index) => `p${index}`) }, /Pin is '33 entries', expected at most 32/],
+    [{ UploadLast: 'a\nb' }, /UploadLast .*control characters/s],
+  ] as const) {
+    const result = await ask(linking('/one?remote', elements));
+    assert.match(result, /^InvalidArgument/);
+    assert.match(result, message);
+  }
+  assert.match(await ask(linking('/one?remote', { MaxSize: '1TB' })), /^MalformedXML/);
+  assert.match(await ask(linking('/missing?remote')), /^NoSuchBucket/);
+  assert.match(await ask(controlRequest('GET', '/one?remote')), /^NoSuchConfiguration/);
+  assert.equal(buckets.get('one')?.link, undefined);
+  assert.equal((await memoryRouter(buckets).send(linking('/one?remote'))).status, 501, 'a served folder has no remotes');
+});
+
+test('only one link writes to a key', async () => {
+  for (const [first, second, isAccepted] of [
+    [{}, { Prefix: 'a/b', Mode: 'Backup' }, false],
+    [{}, { Prefix: '' }, false],
+    [{}, { Prefix: 'a', Remote: 'alias' }, false],
+    [{}, { Prefix: 'ab' }, true],
+    [{}, { Prefix: 'a', Bucket: 'else' }, true],
+    [{}, { Prefix: 'a', Remote: 'other' }, true],
+    [{}, { Prefix: 'a', Mode: 'ReadOnly' }, true],
+    [{ Mode: 'ReadOnly' }, { Prefix: 'a' }, true],
+  ] as const) {
+    const { ask } = cluster();
+    assert.equal(await ask(linking('/one?remote', { Prefix: 'a', ...first })), 'OK');
+    const expected = isAccepted ? /^OK/ : /^InvalidBucketState: The bucket one writes to origin\/corp\/a\//;
+    assert.match(await ask(linking('/two?remote', second)), expected, JSON.stringify(second));
+  }
+});
+
+test('the cluster is not its own remote, but a neighbor on other ports can be', async () => {
+  for (const [endpoint, expected] of [
+    ['http://10.0.0.3:9000', /is this cluster/],
+    ['http://10.0.0.3:9500', /^OK/],
+    ['http://127.0.0.1:9000', /^OK/],
+  ] as const) {
+    const send = linkRouter(memoryPrimitives(cluster().buckets), [{ name: 'origin', endpoint, anonymous: true }]);
+    assert.match(outcome(await send(linking('/one?remote'))), expected, endpoint);
+  }
+});
+
+const AS_RED = 'remote&x-openlake-namespace=red';
+
+test('a namespace links only what its own rule allows, and learns no other name', async () => {
+  const { ask } = cluster({ one: 'red' });
+  assert.match(await ask(linking(`/one?${AS_RED}`, { Prefix: 'blue' })), /^AccessDenied: .* does not allow the namespace red/);
+  assert.match(await ask(linking('/one?remote&x-openlake-namespace=blue', { Prefix: 'red' })), /^AccessDenied: .* not belong/);
+  assert.match(await ask(linking(`/two?${AS_RED}`, { Prefix: 'blue' })), /^AccessDenied: .* not belong/);
+  assert.equal(await ask(linking('/two?remote', { Prefix: 'red/taken' })), 'OK');
+  assert.match(await ask(linking(`/one?${AS_RED}`, { Prefix: 'red' })), /^InvalidBucketState: Another bucket writes to a prefix,/);
+  assert.equal(await ask(linking(`/one?${AS_RED}`, { Prefix: 'red/free' })), 'OK');
+  assert.match(await ask(linking('/one?remote', { Prefix: 'red/else' })), /^InvalidBucketState: .* Unlink/);
+  assert.equal(await ask(controlRequest('DELETE', `/one?${AS_RED}`)), 'OK', "the administrator's failure took nothing over");
+});
+
+test("a namespace cannot undo an administrator's link", async () => {
+  const { buckets, ask } = cluster({ one: 'red' });
+  const link = { Prefix: 'red', Mode: 'Backup' };
+  assert.equal(await ask(linking('/one?remote', link)), 'OK');
+  for (const request of [
+    linking(`/one?${AS_RED}`, { ...link, Deletes: 'Mirror' }),
+    controlRequest('DELETE', `/one?${AS_RED}&force=true&continuation-token=1`),
+    controlRequest('DELETE', '/one?x-openlake-namespace=red'),
+  ])
+    assert.match(await ask(request), /^AccessDenied: An administrator has set the link to a remote/);
+  assert.equal(await ask(linking(`/one?${AS_RED}`, link)), 'OK', 'the same link again');
+  assert.match(await ask(controlRequest('DELETE', `/one?${AS_RED}`)), /^AccessDenied/);
+  assert.equal(await ask(controlRequest('POST', '/one?remote-flush&x-openlake-namespace=red')), 'OK');
+  assert.equal(buckets.get('one')?.link?.mirrorsDeletes, false);
+  assert.equal(await ask(controlRequest('DELETE', '/one?remote')), 'OK');
+  assert.equal(await ask(linking(`/one?${AS_RED}`, { Prefix: 'red/own' })), 'OK');
+});
+
+test('a user links only a bucket of a namespace, and only with the permissions that the link uses', async () => {
+  for (const [bucket, Mode, actions, expected] of [
+    ['one', 'Backup', 'GetObject', /^OK/],
+    ['one', 'Backup', 'PutObject', /^AccessDenied: .* s3:GetObject/],
+    ['one', 'ReadOnly', 'PutObject', /^OK/],
+    ['one', 'WriteBack', 'GetObject', /^AccessDenied: .* s3:PutObject/],
+    ['two', 'Backup', '*', /^AccessDenied: Only the root user/],
+  ] as const) {
+    const identity = `allow\naction s3:${actions.toLowerCase()}\nresource *\n`;
+    const terms = { principal: 'user joe', arn: 'arn:aws:iam::1:user/joe', identity, contextEntries: [] };
+    const request = { ...linking(`/${bucket}?remote`, { Prefix: 'red', Mode }), principal: 'user joe', terms };
+    assert.match(await cluster({ one: 'red' }).ask(request), expected, `${Mode} with ${actions}`);
+  }
+});
+
+test('the status has times in ISO form, and keys that every XML parser reads', async () => {
+  const stuckKeys = [{ key: 'a\u0001<b>', reason: 'AccessDenied' }];
+  const status = { state: 'Stuck', reason: 'why', pendingObjects: 2, syncedThroughMs: 1500, stuckCount: 1, stuckKeys } as const;
+  const bucket = { ...emptyBucket(), link: sampleLink(), linkStatus: status, linkCounters: { hits: 7 } };
+  const send = linkRouter(memoryPrimitives(new Map([['one', bucket]])));
+  const { Status } = documentOf(await send(controlRequest('GET', '/one?remote')));
+  const expected = { State: 'Stuck', Reason: 'why', PendingObjects: '2', SyncedThrough: '1970-01-01T00:00:01.500Z', Hits: '7' };
+  assert.partialDeepStrictEqual(Status, { ...expected, StuckKey: { Key: 'a\ufffd<b>', Reason: 'AccessDenied' } });
+  assert.deepEqual(documentOf(await send(controlRequest('POST', '/one?remote-flush')))['Status'], Status);
+});
+
+test('a step gets its parameters, and the result leads to the next', async () => {
+  const objects = new Map(['a/1', 'a/2', 'b/1'].map((key) => [key, storedObject(5)]));
+  const memory = memoryPrimitives(new Map([['one', { ...emptyBucket(), objects, link: sampleLink() }]]));
+  const steps: RawStepRequest[] = [];
+  const send = linkRouter({ ...memory, linkStep: (bucket, step) => (steps.push(step), memory.linkStep(bucket, step)) });
+  const first = documentOf(await send(controlRequest('POST', '/one?remote-warm&prefix=a/')));
+  assert.deepEqual(first, { IsTruncated: 'true', NextContinuationToken: '1', Phase: 'warm', Objects: '1', Bytes: '5' });
+  const last = documentOf(await send(controlRequest('POST', '/one?remote-warm&prefix=a/&continuation-token=1')));
+  assert.deepEqual(last, { IsTruncated: 'false', Phase: 'warm', Objects: '2', Bytes: '10' });
+  await send(controlRequest('POST', '/one?remote-flush&prefix=a/&continuation-token='));
+  await send(controlRequest('DELETE', '/one?remote&force=True'));
+  assert.match(outcome(await send(controlRequest('DELETE', '/one?remote&force=yes'))), /force is 'yes', expected true or false/);
+  assert.equal((await send(controlRequest('DELETE', '/one?remote&prefix=a/'))).status, 501);
+  assert.deepEqual(steps.slice(2), [
+    { operation: 'flush', prefix: '', token: undefined, isForced: false },
+    { operation: 'unlink', prefix: '', token: undefined, isForced: true },
+  ]);
+});
+
+test('every node exports the counters of a link, and only its leader the gauges', async () => {
+  const status = linkStatus({ state: 'Syncing', pendingObjects: 2, pendingDeletes: 1, lagSeconds: 9 });
+  const counters = linkCounters({ hits: 4, throttledRequests: 6 });
+  const linkedBuckets = [
+    { bucket: 'led', counters, status },
+    { bucket: 'other', counters },
+  ];
+  const lines = (await renderMetrics(linkSamples({ linkedBuckets }))).text.split('\n');
+  for (const line of [
+    'state{bucket="led",state="Syncing"} 1',
+    'pending_objects{bucket="led"} 3',
+    'lag_seconds{bucket="led"} 9',
+    'hits_total{bucket="other"} 4',
+    'requests_total{bucket="other",outcome="throttled"} 6',
+  ])
+    assert.ok(lines.includes(`openlake_remote_${line}`), line);
+  assert.ok(lines.every((line) => !line.includes('"other"') || line.includes('_total{')));
+});
