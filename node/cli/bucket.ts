@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import { readLink } from '../client/link-requests.ts';
-import { targetOf } from '../names/link-options.ts';
+import { targetOf } from '../text/link-options.ts';
 import { readInteger } from '../text/number.ts';
 import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from '../text/option-values.ts';
 import { formatSize } from '../text/size.ts';

@@ -1,7 +1,7 @@
 /** The command line of `openlake remote`. */
 
 import { parseArgs } from 'node:util';
-import { type Link, type LinkOption, LinkOptionError, type LinkOptions, readLinkOptions, readMode } from '../names/link-options.ts';
+import { type Link, type LinkOption, LinkOptionError, type LinkOptions, readLinkOptions, readMode } from '../text/link-options.ts';
 import { durationOption } from '../text/option-values.ts';
 import { ENDPOINT_OPTIONS, oneName, requireBucketName } from './endpoint-command.ts';
 import { UsageError } from './run-command.ts';

@@ -2,10 +2,10 @@
 
 import type { RemoteStatus } from '../client/link-documents.ts';
 import type { LinkedBucket, LinkOperation, LinkProgress } from '../client/link-requests.ts';
-import { imports, targetOf, uploads } from '../names/link-options.ts';
 import { count } from '../text/count.ts';
 import { formatDuration } from '../text/duration.ts';
 import { printable } from '../text/escape.ts';
+import { imports, targetOf, uploads } from '../text/link-options.ts';
 import { formatSize } from '../text/size.ts';
 import { textTable } from '../text/table.ts';
 

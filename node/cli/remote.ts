@@ -11,9 +11,9 @@ import {
   type Send,
   waitForImport,
 } from '../client/link-requests.ts';
-import { imports, type LinkOptions, optionsOf } from '../names/link-options.ts';
 import { formatDuration } from '../text/duration.ts';
 import { printable } from '../text/escape.ts';
+import { imports, type LinkOptions, optionsOf } from '../text/link-options.ts';
 import { messageOf } from '../text/message-of.ts';
 import { mapConcurrently, runEndpointCommand } from './endpoint-command.ts';
 import { progressLine } from './progress-line.ts';
@@ -22,9 +22,9 @@ import { describeImport, describeLink, describeLinks, describeProgress, describe
 import { errorResponseOf, listBucketNames, type S3Access, sendS3 } from './s3-request.ts';
 
 const progress = progressLine();
+const onRetry = (error: unknown): void => progress.show(`Retrying: ${messageOf(error)}`);
 
 function sessionOf(access: S3Access, signal?: AbortSignal): LinkSession {
-  const onRetry = (error: unknown): void => progress.show(`Retrying: ${messageOf(error)}`);
   return { send: (request) => sendS3(access, request, signal), nowMs: () => performance.now(), sleep, onRetry, signal };
 }
 

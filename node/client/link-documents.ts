@@ -1,5 +1,5 @@
 /** The XML of linked buckets (docs/reference/linked-buckets.md): the options in both directions, and the status as clients read it. */
-import type { LinkOption, LinkOptions } from '../names/link-options.ts';
+import type { LinkOption, LinkOptions } from '../text/link-options.ts';
 import { readInteger } from '../text/number.ts';
 import type { XmlElement } from '../xml/reader.ts';
 import type { XmlContent } from '../xml/writer.ts';
@@ -33,8 +33,19 @@ export function readLinkElements(document: XmlElement): LinkOptions {
 
 /** The numbers of a status. Their elements have the same names, capitalized. */
 export const STATUS_NUMBERS = [
-  ...['pendingObjects', 'pendingDeletes', 'pendingBytes', 'lagSeconds', 'remoteObjects', 'remoteBytes', 'stuckCount'],
-  ...['hits', 'misses', 'evictions', 'uploadedObjects', 'uploadedBytes', 'downloadedBytes'],
+  'pendingObjects',
+  'pendingDeletes',
+  'pendingBytes',
+  'lagSeconds',
+  'remoteObjects',
+  'remoteBytes',
+  'stuckCount',
+  'hits',
+  'misses',
+  'evictions',
+  'uploadedObjects',
+  'uploadedBytes',
+  'downloadedBytes',
 ] as const;
 export const elementOf = (field: string): string => field.charAt(0).toUpperCase() + field.slice(1);
 

@@ -1,6 +1,7 @@
 /** The requests for linked buckets, and the loops that repeat them until an operation is complete. */
-import { type Link, type LinkOptions, readLinkOptions } from '../names/link-options.ts';
+
 import { uriEncode } from '../text/escape.ts';
+import { type Link, type LinkOptions, readLinkOptions } from '../text/link-options.ts';
 import { buildXml } from '../xml/writer.ts';
 import { AwsError, type AwsRequest, parseResponse } from './aws-client.ts';
 import { LINK_ROOT, linkElements, numberIn, type RemoteStatus, readLinkElements, readStatus } from './link-documents.ts';

@@ -1,9 +1,9 @@
 /** Validation of an OpenLakeBucket beyond its schema. It mirrors the cluster's checks, so that a file can be validated offline. */
 import type { Problem } from '../../node/config/check.ts';
 import { bucketNameProblem } from '../../node/names/bucket-name.ts';
-import { type Link, LinkOptionError, readLinkOptions } from '../../node/names/link-options.ts';
 import { CACHE_AGE_FORMS, CACHE_SIZE_FORMS, readCacheAge, readCacheSize } from '../../node/text/cache-limits.ts';
 import { parseJson } from '../../node/text/json.ts';
+import { type Link, LinkOptionError, readLinkOptions } from '../../node/text/link-options.ts';
 import { readSize, SIZE_FORMS } from '../../node/text/size.ts';
 import { readDateTime } from '../../node/text/time.ts';
 import { type BucketSpec, type LinkSpec, NOT_FOR_CACHES, ONLY_FOR_BACKUPS } from './bucket.ts';

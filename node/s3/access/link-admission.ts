@@ -3,8 +3,8 @@
 import { splitEndpoint } from '../../config/check.ts';
 import { endpointOf, type RemoteConfig } from '../../config/remotes.ts';
 import type { LinkReport } from '../../engine/addon.ts';
-import { imports, type Link, targetOf, uploads } from '../../names/link-options.ts';
 import { checkLink } from '../../remote/check-link.ts';
+import { imports, type Link, targetOf, uploads } from '../../text/link-options.ts';
 import { S3Error } from '../errors.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
 import type { BucketRequest } from '../operation.ts';

@@ -8,9 +8,9 @@
 import { isAllowed } from '../../engine/access.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
-import { type Link, optionsOf } from '../../names/link-options.ts';
 import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../names/namespace-protocol.ts';
 import { escapedLines } from '../../text/lines.ts';
+import { type Link, optionsOf } from '../../text/link-options.ts';
 import { s3Arn } from '../access/authorization.ts';
 import { S3Error } from '../errors.ts';
 import { ENCRYPTION_SETTING } from '../settings/encryption.ts';

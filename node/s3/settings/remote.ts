@@ -5,7 +5,7 @@
 
 import { elementOf, LINK_ELEMENTS, LINK_ROOT, linkElements, readLinkElements, STATUS_NUMBERS } from '../../client/link-documents.ts';
 import type { LinkReport, RawStepRequest } from '../../engine/addon.ts';
-import { type Link, LinkOptionError, optionsOf, readLinkOptions } from '../../names/link-options.ts';
+import { type Link, LinkOptionError, optionsOf, readLinkOptions } from '../../text/link-options.ts';
 import { replaceUnprintable, type XmlContent } from '../../xml/writer.ts';
 import { admitLink } from '../access/link-admission.ts';
 import { invalidArgument, S3Error } from '../errors.ts';

@@ -15,7 +15,7 @@ import {
   sendStep,
 } from '../../../node/client/link-requests.ts';
 import { describeProblem } from '../../../node/config/check.ts';
-import { imports, optionsOf, targetOf } from '../../../node/names/link-options.ts';
+import { imports, optionsOf, targetOf } from '../../../node/text/link-options.ts';
 import { formatTimestamp } from '../../../node/text/time.ts';
 import type { BucketSpec, BucketStatus, LinkStatus } from '../../api/bucket.ts';
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';

@@ -1,8 +1,8 @@
 /** Remotes, links and a router for the tests of linked buckets. */
 import type { RemoteConfig } from '../../../node/config/remotes.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
-import { type Link, type LinkOptions, readLinkOptions } from '../../../node/names/link-options.ts';
 import { s3Router } from '../../../node/s3/router.ts';
+import { type Link, type LinkOptions, readLinkOptions } from '../../../node/text/link-options.ts';
 import { sampleConfig } from '../config/sample-config.ts';
 import type { Send } from './s3-fixture.ts';
 

@@ -1,10 +1,10 @@
 /** The options of a bucket's link to a remote: their forms, defaults and limits, for the S3 API, the command and the operator. Pure. */
-import { readDuration } from '../text/duration.ts';
-import { readWholeNumber } from '../text/number.ts';
-import { readSize } from '../text/size.ts';
+import { readDuration } from './duration.ts';
+import { readWholeNumber } from './number.ts';
+import { readSize } from './size.ts';
 
-const MODES = ['Backup', 'ReadOnly', 'WriteBack'] as const;
-type Mode = (typeof MODES)[number];
+export const LINK_MODES = ['Backup', 'ReadOnly', 'WriteBack'] as const;
+type Mode = (typeof LINK_MODES)[number];
 
 /** As the data plane stores it. 0 is no limit, or no periodic import. */
 export type Link = {
@@ -62,7 +62,7 @@ function refuse(option: LinkOption, value: LinkOptions[LinkOption], expected: st
   throw new LinkOptionError(option, String(value ?? ''), expected);
 }
 
-export const readMode = (typed: LinkOptions['mode']): Mode => readChoice('mode', typed, MODES);
+export const readMode = (typed: LinkOptions['mode']): Mode => readChoice('mode', typed, LINK_MODES);
 
 /** Throws LinkOptionError. The nodes check the target (node/remote/check-link.ts). */
 export function readLinkOptions(options: LinkOptions): Link {
@@ -93,7 +93,10 @@ export function readLinkOptions(options: LinkOptions): Link {
 export function optionsOf(link: Link): LinkOptions {
   const { remote, bucket, prefix, mode, maxBytes, maxPendingBytes, syncIntervalSeconds, uploadLast, pins } = link;
   return {
-    ...{ remote, bucket, prefix, mode },
+    remote,
+    bucket,
+    prefix,
+    mode,
     ...(mode === 'Backup' && { deletes: link.mirrorsDeletes ? 'Mirror' : 'Keep' }),
     ...(uploads(link) && { maxPendingBytes: maxPendingBytes || undefined, uploadLast }),
     ...(imports(link) && { maxBytes: maxBytes || undefined, syncInterval: syncIntervalSeconds, pins }),
