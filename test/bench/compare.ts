@@ -3,13 +3,14 @@ import { statfsSync } from 'node:fs';
 import { messageOf } from '../../node/text/message-of.ts';
 import { type Costs, floorOf } from './floor-model.ts';
 import { measuredCosts } from './floors.ts';
+import { LinkedRounds } from './linked-rounds.ts';
 import { type Figures, medians } from './measure.ts';
 import { NEEDED_DISK_GIB, type Options } from './options.ts';
 import { cancellation } from './processes.ts';
 import { type Role, Side } from './side.ts';
 import { type RunningStore, startMinio, startOpenLake } from './stores.ts';
 import type { Row } from './table.ts';
-import { selectWorkloads, type Workload } from './workloads.ts';
+import { hasShortRounds, selectWorkloads, type Workload } from './workloads.ts';
 
 type Run = {
   readonly options: Options;
@@ -46,8 +47,8 @@ async function measureRow(
       rounds.set(side, []);
     });
   }
-  const isCacheTable = workload.table === 'cache';
-  const seconds = isCacheTable ? options.seconds / 2 : options.seconds;
+  const isShort = hasShortRounds(workload);
+  const seconds = isShort ? options.seconds / 2 : options.seconds;
   const baseRounds: Figures[] = [];
   for (
     let round = 0;
@@ -62,8 +63,8 @@ async function measureRow(
       if (baseFigures) baseRounds.push(baseFigures);
     }
   }
-  // The model of the floors assumes erasure coding.
-  const floor = costs && !isCacheTable ? await attempt(failures, 'floor', () => floorOf(workload, costs)) : undefined;
+  // The model of the floors assumes erasure coding, and no remote.
+  const floor = costs && !isShort ? await attempt(failures, 'floor', () => floorOf(workload, costs)) : undefined;
   const of = (role: Role): Figures | undefined => {
     const seen = [...rounds].find(([side]) => side.role === role)?.[1];
     return seen && medians(seen);
@@ -84,18 +85,20 @@ export async function* compare(run: Run, selected: readonly Workload[]): AsyncGe
     if (setup === undefined) continue;
     await using stack = new AsyncDisposableStack();
     const sides: Side[] = [];
+    const links = group[0]?.table === 'linked' ? stack.use(await LinkedRounds.start(folder)) : undefined;
     const add = (role: Role, store: RunningStore): void => {
-      sides.push(new Side(role, stack.use(store)));
+      sides.push(new Side(role, stack.use(store), links));
       say(`${store.name} is running, process IDs ${store.pids.join(',')}`);
     };
-    add('ours', await startOpenLake(folder, setup));
-    if (options.addon !== undefined) add('other', await startOpenLake(folder, setup, options.addon));
+    add('ours', await startOpenLake(folder, setup, { remotes: links?.remotes }));
+    if (options.addon !== undefined && links === undefined) add('other', await startOpenLake(folder, setup, { addon: options.addon }));
     const startFailures: string[] = [];
     if (options.peer && group.some(({ withoutPeer }) => withoutPeer !== true)) {
       await attempt(startFailures, 'MinIO', async () => add('peer', await startMinio(folder, setup)));
     }
     for (const workload of group) {
-      const base = workload.relativeFigure && group.find(({ work }) => work === workload.relativeTo);
+      const { baseline, relativeFigure, relativeTo } = workload;
+      const base = baseline ? { ...workload, ...baseline } : relativeFigure && group.find(({ work }) => work === relativeTo);
       const row = await measureRow(run, [workload, base], sides, costs);
       yield { ...row, failures: [...startFailures, ...row.failures] };
     }

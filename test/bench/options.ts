@@ -10,10 +10,10 @@ export const HELP = `Usage: npm run bench -- [OPTIONS]
 Measures the server CPU time per request or MiB of four OpenLake nodes and four MinIO servers, with one drive each and 2 + 2.
 All servers share one CPU and the client has another. The stores alternate in each round, and figures are medians of the rounds.
 
-  --only TEXT        a table (client, main, further, cache, extra), a row, or else all rows that contain TEXT; repeatable
-                     (default: client, main, further, cache)
+  --only TEXT        a table (client, main, further, cache, linked, extra), a row, or else all rows that contain TEXT; repeatable
+                     (default: client, main, further, cache, linked)
   --list             print the selected rows and exit
-  --seconds N        length of a round; half of it in the table cache (default: 3)
+  --seconds N        length of a round; half of it in the tables cache and linked (default: 3)
   --rounds N         rounds per row (default: 3 in the tables client and main, otherwise 2)
   --quick            one round of 1 s, and smaller data sets
   --minutes N        time limit of the run; rows that it cuts off are reported (default: 30)

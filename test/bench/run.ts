@@ -10,7 +10,7 @@ import { enterNetworkNamespace } from './network.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
 import { cancellation, exitCodeOf, SIGNAL_EXIT_BASE } from './processes.ts';
 import { formatHeader, formatMarkdown, formatRow, type Row } from './table.ts';
-import { selectWorkloads, type Workload } from './workloads.ts';
+import { hasShortRounds, selectWorkloads, type Workload } from './workloads.ts';
 
 /** The part of the time limit that is reserved for stopping the servers and removing their drives. */
 const CLEANUP_SHARE = 0.05;
@@ -38,7 +38,7 @@ function report(options: Options, rows: readonly Row[], cutOff: readonly string[
   const shape = options.oneNode ? 'One server with four drives' : 'Four servers with one drive each';
   const subtitle = `${shape}, 2 + 2, over loopback, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
   const versions = `Linux ${release()}${options.peer ? `, MinIO ${MINIO_VERSION}` : ''}`;
-  const shortRounds = rows.some(({ workload }) => workload.table === 'cache') ? ' Those of cache buckets are half as long.' : '';
+  const shortRounds = rows.some(({ workload }) => hasShortRounds(workload)) ? ' Those of cache and linked buckets are half as long.' : '';
   const conditions = `${subtitle}. ${versions}.\nMedians of rounds of ${seconds} s: ${rounds.main} in the tables client and main, otherwise ${rounds.others}.${shortRounds}`;
   if (options.json) console.log(JSON.stringify({ conditions, seconds, rounds, keys, peerKeys, rows, cutOff }, null, 2));
   if (options.markdown !== undefined) writeFileSync(options.markdown, formatMarkdown(rows, conditions));
@@ -96,7 +96,9 @@ async function main(): Promise<number> {
   if (options.peer && noPeer !== undefined) say(`skipping MinIO, because ${noPeer}`);
   if (sdkClient === undefined)
     say('small requests come in bursts from `openlake bench`, which flatters the ratios: the other client needs Go');
-  const runnable = selected.filter(({ client }) => client !== 's5cmd' || notInstalled === undefined);
+  const runnable = selected.filter(
+    ({ client, linked }) => notInstalled === undefined || !(client === 's5cmd' || (linked && 'tool' in linked)),
+  );
   if (runnable.length < selected.length) say(`skipping s5cmd, because ${notInstalled}`);
   return await run({ ...options, peer: options.peer && noPeer === undefined, addon: options.addon && resolve(options.addon) }, runnable);
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { sdkClient } from '../provision/bench-client.mjs';
 import { createUser, measureBeside, measureExists, measureStored } from './cache-rounds.ts';
+import type { LinkedRounds } from './linked-rounds.ts';
 import { fillsOf } from './loads.ts';
 import { type Figures, fill, generate, measure, measureSdk, runClient, type Store, settle } from './measure.ts';
 import { pause, waitForStart } from './processes.ts';
@@ -28,10 +29,12 @@ export class Side {
   /** Keeps failures too, so that a fill that timed out is not repeated for the next row. */
   readonly #steps = new Map<string, Promise<unknown>>();
   #userEnv: Promise<Store['env']> | undefined;
+  readonly #links: LinkedRounds | undefined;
 
-  constructor(role: Role, store: RunningStore) {
+  constructor(role: Role, store: RunningStore, links?: LinkedRounds) {
     this.role = role;
     this.store = store;
+    this.#links = links;
   }
 
   async prepare(workload: Workload, fillSeconds: number): Promise<void> {
@@ -39,6 +42,8 @@ export class Side {
     // Opens the connections between the servers. MinIO answers 503 for a moment after it reports that it is healthy.
     const warmUp = ['put', '--prefix', 'warm-up/', '--count', '32', '--retries', '10', '--keep'];
     await this.#once('warm-up', () => generate(store, warmUp, fillSeconds));
+    // Its rounds prepare their own buckets.
+    if (workload.linked !== undefined) return;
     // A concurrent load needs its bucket, although the row itself uses a durable one.
     const feature = workload.beside === undefined ? workload.feature : 'small-cache';
     if (feature !== undefined) await this.#once(feature, () => this.#createBucket(feature));
@@ -56,6 +61,7 @@ export class Side {
     const { store } = this;
     await store.emptyTrash?.();
     const workload = { ...row, words: this.#withRetries(row.words) };
+    if (this.#links && row.linked) return await this.#links.round(store, row, row.linked, seconds);
     if (workload.client === 's5cmd') return await measureS5cmd(store, workload, folder);
     if (workload.client === 'exists') {
       const env = workload.asUser ? await (this.#userEnv ??= createUser(store, bucketOf('cache'))) : store.env;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Static } from 'typebox';
 import type { SetsView } from '../../node/admin/schemas.ts';
 import { httpRequest } from '../../node/client/http-request.ts';
+import type { RemoteConfig } from '../../node/config/remotes.ts';
 import { layoutHash } from '../../node/layout/hash.ts';
 import { layoutPool } from '../../node/layout/layout.ts';
 import { CertificateAuthority, P256, placeCertificate } from '../certificates.ts';
@@ -32,8 +33,13 @@ export function clientEnvironment(accessKey: string, secretKey: string, ca: Cert
   return { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey, AWS_REGION: 'us-east-1', ...bundle };
 }
 
-/** `addon`: another build of the data plane. */
-export async function startOpenLake(parent: string, setup: Setup, addon?: string): Promise<RunningStore> {
+type Extras = {
+  /** Another build of the data plane. */
+  readonly addon?: string;
+  readonly remotes?: RemoteConfig[] | undefined;
+};
+
+export async function startOpenLake(parent: string, setup: Setup, { addon, remotes }: Extras = {}): Promise<RunningStore> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(mkdtempDisposableSync(join(parent, 'openlake-'))).path;
   const { nodes: count, drivesPerNode, data, parity } = setup;
@@ -54,7 +60,7 @@ export async function startOpenLake(parent: string, setup: Setup, addon?: string
     const io = { ...config.io, memory_bytes: setup.memoryBytes / count };
     const layout = { epoch: 1, hash: layoutHash({ epoch: 1, sets }) };
     const under = [...DIES_WITH_PARENT, 'env', ...variables];
-    return stack.use(new NodeProcess(folder, { ...config, sets, layout, io, ...tls }, { under }));
+    return stack.use(new NodeProcess(folder, { ...config, sets, layout, io, ...tls, ...(remotes && { remotes }) }, { under }));
   });
   for (const node of nodes) {
     await node.ready();
@@ -105,19 +111,20 @@ for folder, _, names in os.walk(sys.argv[1]):
 /** MinIO keeps overwritten objects for five minutes, which is 20 GiB in a run. On a full disk, it answers 503 SlowDownWrite. */
 const EMPTY_TRASH = 'rm -rf "$1"/server*/.minio.sys/tmp/.trash/*; sync --file-system "$1"';
 
-/** Needs the benchmark's network namespace. Each server is pinned from its start, so that Go sizes its scheduler for one CPU. */
+/** Several servers need the benchmark's network namespace. Each is pinned from its start, so that Go sizes its scheduler for one CPU. */
 export async function startMinio(parent: string, setup: Setup): Promise<RunningStore> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(mkdtempDisposableSync(join(parent, 'minio-'))).path;
+  const host = setup.nodes === 1 ? '127.0.0.1' : MINIO_ADDRESS;
   const certificates = join(folder, 'certificates');
   mkdirSync(join(certificates, 'CAs'), { recursive: true });
   const ca = setup.tls ? new CertificateAuthority(folder, 'ca') : undefined;
   if (ca !== undefined) {
-    const { certificate, key } = ca.issue({ names: `IP:${MINIO_ADDRESS}`, key: P256 });
+    const { certificate, key } = ca.issue({ names: `IP:${host}`, key: P256 });
     const texts = { 'public.crt': certificate, 'private.key': key, 'CAs/ca.crt': ca.pem };
     for (const [name, text] of Object.entries(texts)) writeFileSync(join(certificates, name), text);
   }
-  const addresses = (await reservePorts(setup.nodes)).map((port) => `${MINIO_ADDRESS}:${port}`);
+  const addresses = (await reservePorts(setup.nodes)).map((port) => `${host}:${port}`);
   const endpoints = addresses.map((address) => `${setup.tls ? 'https' : 'http'}://${address}`);
   const drives = endpoints.flatMap((endpoint, server) =>
     Array.from({ length: setup.drivesPerNode }, (_, drive) => {

@@ -56,7 +56,7 @@ const CPU: readonly Column[] = [
   FLOOR,
 ];
 
-function speed(side: 'ours' | 'peer', heading: string): readonly [Column, Column, Column] {
+function speed(side: 'ours' | 'peer' | 'base', heading: string): readonly [Column, Column, Column] {
   const rate = ({ workload, [side]: figures }: Row): string =>
     figures === undefined ? '-' : `${digits(figures.perSecond)}${workload.unit === 'MiB' ? ' MiB' : ''}/s`;
   return [
@@ -83,7 +83,16 @@ const CLIENT_COLUMNS: readonly Column[] = [
   ['Elapsed', 8, ({ ours }) => time(ours?.p50Us)],
   ['MinIO', 8, ({ peer }) => time(peer?.p50Us)],
 ];
-const columnsOf = (table: Workload['table']): readonly Column[] => (table === 'client' ? CLIENT_COLUMNS : COLUMNS);
+const LINKED_COLUMNS: readonly Column[] = [
+  NAME,
+  UNIT,
+  ['OpenLake', 8, ({ ours }) => time(ours?.processorUs)],
+  ['Baseline', 8, ({ base }) => time(base?.processorUs)],
+  speed('ours', 'Throughput')[0],
+  speed('base', 'Baseline')[0],
+];
+const OWN_COLUMNS: Partial<Record<Workload['table'], readonly Column[]>> = { client: CLIENT_COLUMNS, linked: LINKED_COLUMNS };
+const columnsOf = (table: Workload['table']): readonly Column[] => OWN_COLUMNS[table] ?? COLUMNS;
 const FLOOR_COLUMNS: readonly Column[] = [
   NAME,
   UNIT,
@@ -144,6 +153,7 @@ const TITLES = {
   main: 'Other clients',
   further: 'Further workloads',
   cache: 'Cache buckets',
+  linked: 'Linked buckets',
   extra: 'Additional workloads',
 } as const;
 

@@ -1,4 +1,5 @@
 /** The rows of `npm run bench`: their loads, and the clusters that serve them. Pure. */
+import { type LinkedRow, type LinkedWork, linkedRows } from './linked-workloads.ts';
 import { KIB, type Load, load, MIB, type Objects, wordsOf } from './loads.ts';
 
 /** The shape of a cluster, the same for both stores. */
@@ -15,7 +16,7 @@ export type Setup = {
   readonly sha: boolean;
 };
 
-export const TABLES = ['client', 'main', 'further', 'cache', 'extra'] as const;
+export const TABLES = ['client', 'main', 'further', 'cache', 'linked', 'extra'] as const;
 
 /** The sizes of the cache buckets. */
 export const CACHE_BYTES = { cache: 1024 * MIB, 'small-cache': 128 * MIB } as const;
@@ -49,6 +50,9 @@ export type Workload = Load &
     readonly relativeTo?: string;
     /** With this, the two rows alternate. */
     readonly relativeFigure?: 'processorUs' | 'p99Us' | 'perSecond';
+    /** What it alternates with, if that is not a row itself. */
+    readonly baseline?: LinkedRow['baseline'];
+    readonly linked?: LinkedWork;
   };
 
 export type Scale = {
@@ -80,6 +84,11 @@ function place(table: Workload['table'], setup: Partial<Setup>, rows: readonly U
 
 export function bucketOf(feature: NonNullable<Workload['feature']>): string {
   return `openlake-bench-${feature}`;
+}
+
+/** Half as long as the others, because two loads alternate. */
+export function hasShortRounds({ table }: Workload): boolean {
+  return table === 'cache' || table === 'linked';
 }
 
 export function isCache(feature: Workload['feature']): feature is CacheFeature {
@@ -274,6 +283,7 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
     ...place('further', { tls: true }, variants('TLS')),
     ...place('further', WIDE, variants('8 + 4')),
     ...place('cache', {}, cacheRows()),
+    ...place('linked', {}, linkedRows({ quick })),
     ...place('extra', {}, extraRows()),
   ];
 }
@@ -297,7 +307,7 @@ export function selectWorkloads(scale: Scale, { only, oneNode, withoutSha }: Sel
   const wanted = new Set((only.length > 0 ? only : TABLES.filter((table) => table !== 'extra')).flatMap((text) => matching(all, text)));
   const rows = all.filter((row) => wanted.has(row));
   const repeated = rows
-    .filter(({ unit, table }) => withoutSha && unit === 'MiB' && table !== 'cache' && table !== 'client')
+    .filter(({ unit, table }) => withoutSha && unit === 'MiB' && table !== 'cache' && table !== 'linked' && table !== 'client')
     .map((row): Workload => ({ ...row, work: `${row.work}, no SHA`, table: 'extra', setup: { ...row.setup, sha: false } }));
   if (!oneNode) return [...rows, ...repeated];
   return [...rows.filter(({ nodeDown }) => nodeDown !== true), ...repeated].map((row) => ({
