@@ -200,6 +200,8 @@ function systemTests(): readonly Defined[] {
     // The number of system calls depends on scheduling.
     ...files({ ...withNodes('cluster', 'python'), usesAllCores: true }, /^test\/cluster\/request-cost\./),
     ...files(withNodes('cluster', 'python', 'dex'), /^test\/cluster\/identities\/openid-provider\./),
+    ...files(withNodes('linked'), /^test\/linked\/(?!minio\.|migration\.|recovery\.)/),
+    ...files(withNodes('linked', 'python', 'minio', 'minio client'), /^test\/linked\/(minio|migration|recovery)\./),
     ...files(withNodes('console', 'chromium'), /^test\/console\/(?!oidc\.)/),
     ...files(withNodes('console', 'chromium', 'dex'), /^test\/console\/oidc\./),
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),

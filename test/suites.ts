@@ -30,6 +30,7 @@ const STANDARD = [
     'cache/cache-objects',
   ),
   ...testFiles('cluster', 'encryption/encryption', 'storage/lost-index', 'availability/late-node', 'cluster-api'),
+  ...testFiles('linked', 'modes'),
 ];
 
 /** The pool change, the upgrade, the planted bugs, the operator, more linters, and one test each of Python, console, faults and drives. */
@@ -70,6 +71,7 @@ const SHARE_BY_NEED: Readonly<Record<string, number>> = {
   'conformance suite': 2,
   's3 clients': 2,
   'large s3 clients': 3,
+  minio: 3,
   'cert-manager': 4,
   'bench client': 4,
 };

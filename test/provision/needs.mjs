@@ -113,6 +113,7 @@ export const NEEDS = {
   fio: { packages: { fio: 'fio' } },
   // Python evicts MinIO's files from the page cache.
   minio: { packages: { python3: 'python3' }, commands: [script('bench-peer.mjs')] },
+  'minio client': { whyNot: () => whyNoCommand('micromamba'), commands: [script('minio-client.mjs')] },
 };
 
 /** @typedef {keyof typeof NEEDS} NeedName */
