@@ -794,6 +794,7 @@ export type RawMessage = {
   readonly request?: RawRequest | undefined;
   readonly logTarget?: LogTarget | undefined;
   readonly serviceKey?: WantedServiceKey | undefined;
+  readonly remoteAccess?: WantedRemoteAccess | undefined;
   readonly keyUse?: KeyUse | undefined;
 };
 
@@ -974,6 +975,17 @@ export type Usage = {
   readonly buckets: readonly BucketUsage[];
   /** Erasure sets that are not included, because none of their drives reported. */
   readonly missingSets: number;
+};
+
+/** The addresses and credentials for the link of a bucket. */
+export type WantedRemoteAccess = {
+  readonly localBucket: string;
+  readonly remote: string;
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly mode: 'Backup' | 'ReadOnly' | 'WriteBack';
+  /** The endpoint whose CAs the core has already. */
+  readonly knownService: string;
 };
 
 /** A key of the key management service. */

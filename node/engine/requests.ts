@@ -3,7 +3,7 @@
  *
  * The messages of a batch run concurrently. If a handler throws, the client gets a 500 without details and the reason is logged.
  */
-import type { AccessTerms, KeyUse, LogTarget, RawMessage, RawRequest, WantedServiceKey } from './addon.ts';
+import type { AccessTerms, KeyUse, LogTarget, RawMessage, RawRequest, WantedRemoteAccess, WantedServiceKey } from './addon.ts';
 
 /** An authenticated request that the data plane does not answer itself. Its body has been read and verified. */
 export type ControlRequest = {
@@ -45,6 +45,7 @@ export type Handlers = {
   readonly request: RequestHandler;
   readonly logTarget?: (target: LogTarget) => Promise<ControlReply>;
   readonly serviceKey?: (wanted: WantedServiceKey) => Promise<ControlReply>;
+  readonly remoteAccess?: (wanted: WantedRemoteAccess) => Promise<ControlReply>;
   readonly keyUse?: (use: KeyUse) => Promise<void>;
 };
 
@@ -78,10 +79,12 @@ async function answer(message: RawMessage, { handlers, reply, onFault }: Dispatc
   }
 }
 
-async function handle({ request, logTarget, serviceKey, keyUse }: RawMessage, handlers: Handlers): Promise<ControlReply | undefined> {
+async function handle(message: RawMessage, handlers: Handlers): Promise<ControlReply | undefined> {
+  const { request, logTarget, serviceKey, remoteAccess, keyUse } = message;
   if (request !== undefined) return await handlers.request(readRequest(request));
   if (logTarget !== undefined) return await handlers.logTarget?.(logTarget);
   if (serviceKey !== undefined) return await handlers.serviceKey?.(serviceKey);
+  if (remoteAccess !== undefined) return await handlers.remoteAccess?.(remoteAccess);
   if (keyUse !== undefined) await handlers.keyUse?.(keyUse);
   return emptyReply(204);
 }

@@ -16,6 +16,7 @@ pub struct RawMessage {
     pub request: Option<RawRequest>,
     pub log_target: Option<LogTarget>,
     pub service_key: Option<WantedServiceKey>,
+    pub remote_access: Option<WantedRemoteAccess>,
     pub key_use: Option<KeyUse>,
 }
 
@@ -54,6 +55,19 @@ pub struct WantedServiceKey {
     pub sealed: Option<String>,
 }
 
+/// The addresses and credentials for the link of a bucket.
+#[napi(object)]
+pub struct WantedRemoteAccess {
+    pub local_bucket: String,
+    pub remote: String,
+    pub bucket: String,
+    pub prefix: String,
+    #[napi(ts_type = "'Backup' | 'ReadOnly' | 'WriteBack'")]
+    pub mode: String,
+    /// The endpoint whose CAs the core has already.
+    pub known_service: String,
+}
+
 /// A use of an access key or a role.
 #[napi(object)]
 pub struct KeyUse {
@@ -77,6 +91,16 @@ pub fn message_object(Asked { id, message }: Asked) -> RawMessage {
             raw.service_key = Some(WantedServiceKey {
                 name,
                 sealed: Some(ciphertext),
+            });
+        }
+        ControlMessage::RemoteAccess(wanted) => {
+            raw.remote_access = Some(WantedRemoteAccess {
+                local_bucket: wanted.bucket,
+                remote: wanted.target.remote,
+                bucket: wanted.target.bucket,
+                prefix: wanted.target.prefix,
+                mode: wanted.target.mode.name().to_owned(),
+                known_service: wanted.known_service,
             });
         }
         ControlMessage::KeyUse(key) => {

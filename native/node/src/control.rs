@@ -5,6 +5,7 @@ pub(crate) mod line;
 pub(crate) mod log_limit;
 pub(crate) mod message;
 pub(crate) mod port;
+pub(crate) mod remotes;
 
 use message::ControlMessage;
 

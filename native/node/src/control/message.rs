@@ -2,6 +2,7 @@
 
 use openlake_http::{ControlRequest, KeyUse};
 use openlake_object::WantedKey;
+use openlake_remote::WantedAccess;
 
 #[derive(Debug)]
 pub enum ControlMessage {
@@ -11,6 +12,8 @@ pub enum ControlMessage {
     LogTarget { bucket: String, prefix: String },
     /// Asks for a key of the key management service.
     ServiceKey(WantedKey),
+    /// Asks how to reach the remote of a linked bucket.
+    RemoteAccess(WantedAccess),
     /// Its reply is ignored.
     KeyUse(KeyUse),
 }

@@ -1,0 +1,111 @@
+//! What one core keeps of a remote's endpoint: idle connections, trusted CAs, and the remote's clock.
+
+use crate::connection::{Connection, Head, timed_out};
+use crate::error::{Fault, RemoteError};
+use openlake_io::http_date::parse_http_date;
+use openlake_io::{Instant, Runtime};
+use openlake_tls::{CaBundle, RECORD_BYTES};
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// Shorter than the idle timeouts of servers, so that a write is not sent on a connection that is being closed.
+const MAX_IDLE: Duration = Duration::from_secs(3);
+/// Servers format the Date header once a second, which can be this late.
+const DATE_SLACK_MS: u64 = 100;
+
+pub(crate) struct Service {
+    pub runtime: Runtime,
+    /// Identifies the endpoint and its CAs.
+    pub id: String,
+    /// With the name that the certificate must have.
+    tls: Option<(CaBundle, String)>,
+    /// Oldest first.
+    idle: RefCell<VecDeque<(Instant, Connection)>>,
+    opened: Cell<usize>,
+    /// The remote's time in milliseconds at an instant.
+    clock: Cell<(Instant, u64)>,
+    pub has_answered: Cell<bool>,
+}
+
+impl Service {
+    /// `tls`: the server's name and the CAs as PEM.
+    pub(crate) fn start(runtime: &Runtime, id: &str, tls: Option<(&str, &str)>) -> Result<Rc<Service>, String> {
+        let tls = tls.map(|(name, pem)| CaBundle::new(pem).map(|bundle| (bundle.with_record_bytes(RECORD_BYTES), name.to_owned())));
+        let service = Rc::new(Service {
+            runtime: runtime.clone(),
+            id: id.to_owned(),
+            tls: tls.transpose()?,
+            idle: RefCell::default(),
+            opened: Cell::new(usize::from(runtime.random_u64() as u8)),
+            clock: Cell::new((runtime.now(), runtime.wall_ms())),
+            has_answered: Cell::new(false),
+        });
+        let (watched, sleeper) = (Rc::downgrade(&service), runtime.clone());
+        runtime.spawn(async move {
+            while watched.upgrade().map(|service| service.close_idle()).is_some() {
+                sleeper.sleep(MAX_IDLE / 3).await;
+            }
+        });
+        Ok(service)
+    }
+
+    fn close_idle(&self) {
+        let (now, mut idle) = (self.runtime.now(), self.idle.borrow_mut());
+        while idle.pop_front_if(|(since, _)| now.since(*since) >= MAX_IDLE).is_some() {}
+    }
+
+    pub(crate) fn take_idle(&self) -> Option<Connection> {
+        self.close_idle();
+        let mut idle = self.idle.borrow_mut();
+        let (_, mut connection) = std::iter::from_fn(|| idle.pop_back()).find(|(_, connection)| connection.is_open())?;
+        connection.is_idle = false;
+        Some(connection)
+    }
+
+    pub(crate) fn keep(&self, mut connection: Connection) {
+        if !connection.has_excess() {
+            connection.is_idle = true;
+            self.idle.borrow_mut().push_back((self.runtime.now(), connection));
+        }
+    }
+
+    /// New connections take turns among the addresses.
+    pub(crate) async fn connect(&self, addresses: &[SocketAddr], timeout: Duration) -> Result<Connection, RemoteError> {
+        let first = self.opened.replace(self.opened.get() + 1) % addresses.len().max(1);
+        let addresses = addresses[first..].iter().chain(&addresses[..first]).copied();
+        let opening = async {
+            let tls = self.tls.as_ref().map(|(bundle, name)| bundle.session(name, self.runtime.wall_ms()));
+            Connection::open(&self.runtime, addresses, tls.transpose()?).await
+        };
+        let opened = self.runtime.timeout(timeout, opening).await;
+        opened.unwrap_or_else(|_| Err(timed_out(timeout))).map_err(|error| {
+            let fault = match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+                Some(rustls::Error::InvalidCertificate(_)) => Fault::Denied,
+                _ => Fault::Unavailable,
+            };
+            RemoteError::new(fault, format!("cannot connect: {error}"))
+        })
+    }
+
+    /// The remote's time: that of this node, until a response contradicts it.
+    pub(crate) fn now_ms(&self) -> u64 {
+        let (instant, remote_ms) = self.clock.get();
+        remote_ms + self.runtime.now().since(instant).as_millis() as u64
+    }
+
+    /// Corrects the clock to the earliest time that the response allows, so that signatures expire early rather than late.
+    pub(crate) fn note_response(&self, head: &Head, sent: Instant) {
+        self.has_answered.set(true);
+        let Some(seconds) = head.get("date").and_then(parse_http_date) else {
+            return;
+        };
+        let (now, earliest_ms) = (self.runtime.now(), seconds * 1000);
+        let latest_ms = earliest_ms + 1000 + now.since(sent).as_millis() as u64 + DATE_SLACK_MS;
+        if !(earliest_ms..=latest_ms).contains(&self.now_ms()) {
+            self.clock.set((now, earliest_ms));
+        }
+    }
+}

@@ -1,0 +1,100 @@
+/**
+ * Tells the data plane how to reach the remote of a linked bucket (`native/remote/src/access.rs`). Each core asks again after a few
+ * seconds, so a changed configuration, key file or namespace takes effect without a restart.
+ */
+import { createHash } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
+import { rootCertificates } from 'node:tls';
+import { joinEndpoint } from '../config/check.ts';
+import { DEFAULT_REMOTE_REQUESTS, DEFAULT_REMOTE_TIMEOUT_MS, endpointOf, type RemoteConfig, regionOf } from '../config/remotes.ts';
+import { messageOf } from '../text/message-of.ts';
+import { checkLink, type LinkTarget } from './check-link.ts';
+import { AccessError, type Credentials, readCa, readKeys } from './secrets.ts';
+import { WebIdentity } from './web-identity.ts';
+
+type Reply = { readonly status: number; readonly headers: Readonly<Record<string, string>>; readonly body: string };
+type Wanted = LinkTarget & { readonly localBucket: string; readonly knownService: string };
+type Lookup = { readonly addresses: Promise<readonly string[]>; untilMs: number };
+
+export type AccessOptions = {
+  /** The current configuration. */
+  readonly remotes: () => readonly RemoteConfig[];
+  readonly namespaceOf: (bucket: string) => Promise<string | undefined>;
+  readonly nowMs: () => number;
+  /** The IP addresses of a host. Default: the system's resolver. */
+  readonly resolve?: (host: string) => Promise<readonly string[]>;
+};
+
+/** The TTL of the addresses of S3. */
+const LOOKUP_TTL_MS = 5_000;
+
+export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHost }: AccessOptions): (wanted: Wanted) => Promise<Reply> {
+  const lookups = new Map<string, Lookup>();
+  /** A reload replaces the configuration's objects, and with them the sessions. */
+  const identities = new WeakMap<RemoteConfig, WebIdentity>();
+
+  /** Concurrent callers share one lookup. While the resolver fails, the last addresses stay in use. */
+  const addressesOf = (host: string): Promise<readonly string[]> => {
+    const known = lookups.get(host);
+    if (known !== undefined && nowMs() < known.untilMs) return known.addresses;
+    const addresses = resolve(host)
+      .catch((error: unknown) => {
+        const failure = new AccessError('unavailable', `cannot resolve ${host}: ${messageOf(error)}`);
+        return (known?.addresses ?? Promise.reject(failure)).catch(() => Promise.reject(failure));
+      })
+      .finally(() => {
+        entry.untilMs = nowMs() + LOOKUP_TTL_MS;
+      });
+    const entry: Lookup = { addresses, untilMs: Number.POSITIVE_INFINITY };
+    lookups.set(host, entry);
+    return addresses;
+  };
+
+  const credentialsOf = async (remote: RemoteConfig): Promise<Credentials | undefined> => {
+    if (remote.role_arn === undefined) return readKeys(remote);
+    const identity = identities.get(remote) ?? new WebIdentity(remote, nowMs);
+    identities.set(remote, identity);
+    return await identity.credentials();
+  };
+
+  const grant = async (remote: RemoteConfig, { bucket, knownService }: Wanted): Promise<Reply> => {
+    const url = new URL(endpointOf(remote));
+    const isVirtualHosted = remote.provider === 'AWS' && /\.amazonaws\.com(\.cn)?$/.test(url.hostname) && /^[-a-z0-9]{3,63}$/.test(bucket);
+    if (isVirtualHosted) url.hostname = `${bucket}.${url.hostname}`;
+    const [name, isSecure] = [url.hostname.replace(/^\[|\]$/g, ''), url.protocol === 'https:'];
+    const ca = isSecure ? readCa(remote) : '';
+    const service = createHash('sha256')
+      .update(JSON.stringify([url.origin, ca]))
+      .digest('hex');
+    const [addresses, credentials] = await Promise.all([addressesOf(name), credentialsOf(remote)]);
+    const headers = {
+      service,
+      addresses: addresses.map((address) => joinEndpoint(address, Number(url.port || (isSecure ? 443 : 80)))).join(),
+      host: url.host,
+      'bucket-path': isVirtualHosted ? '' : `/${bucket}`,
+      region: regionOf(remote),
+      // Without it, GCS decompresses objects that are stored with gzip, and ignores ranges.
+      'accept-encoding': remote.provider === 'GCS' ? 'gzip' : 'identity',
+      'timeout-ms': String(remote.timeout_ms ?? DEFAULT_REMOTE_TIMEOUT_MS),
+      'max-requests': String(remote.max_requests ?? DEFAULT_REMOTE_REQUESTS),
+      ...(isSecure && { 'server-name': name }),
+      ...(credentials && { 'access-key': credentials.accessKey, 'secret-key': credentials.secretKey }),
+      ...(credentials?.sessionToken !== undefined && { 'session-token': credentials.sessionToken }),
+    };
+    return { status: 200, headers, body: service === knownService ? '' : (ca ?? rootCertificates.join('\n')) };
+  };
+
+  return async (wanted) => {
+    try {
+      const namespace = await namespaceOf(wanted.localBucket);
+      const checked = checkLink(remotes(), wanted, { namespace, isRoot: true });
+      return checked.kind === 'ok' ? await grant(checked.remote, wanted) : { status: 403, headers: {}, body: checked.message };
+    } catch (error) {
+      return { status: error instanceof AccessError && error.kind === 'denied' ? 401 : 503, headers: {}, body: messageOf(error) };
+    }
+  };
+}
+
+async function resolveHost(host: string): Promise<readonly string[]> {
+  return (await lookup(host, { all: true })).map(({ address }) => address);
+}
