@@ -21,6 +21,7 @@ function wholeSample(): NodeConfig {
     peer_tls,
     s3_tls,
     encryption: {},
+    remotes: [{ name: 'origin' }],
     moves: [{ epoch: 1, weights: [100] }],
     rebalance: {},
     console: {},
