@@ -4,12 +4,12 @@
  * schema.ts explains the annotations and how the comments become the reference page.
  */
 import { Type } from 'typebox';
+import { LINK_MODES } from '../text/link-options.ts';
 import { type Problem, Unshown } from './check.ts';
 import { ORIGIN_PATTERN } from './console.ts';
 import { closed, live } from './settings.ts';
 
 export const PROVIDERS = ['AWS', 'GCS', 'R2', 'Other'] as const;
-export const LINK_MODES = ['Backup', 'ReadOnly', 'WriteBack'] as const;
 export const MAX_REMOTES = 64;
 export const MAX_ALLOW_RULES = 1024;
 export const DEFAULT_REMOTE_TIMEOUT_MS = 30_000;
@@ -63,7 +63,7 @@ export const Remote = Type.Object(
     secret_key: Type.Optional(Type.String({ ...REMOTE_KEY, sensitive: true })),
     /** A file that contains the secret access key. */
     secret_key_file: Type.Optional(SecretPath),
-    /** The session token of temporary keys. */
+    /** The session token of temporary credentials. */
     session_token: Type.Optional(Type.String({ ...SESSION_TOKEN, sensitive: true })),
     /** A file that contains the session token. */
     session_token_file: Type.Optional(SecretPath),
@@ -130,18 +130,19 @@ function endpointProblems(remote: RemoteConfig): Problem[] {
     .map((key) => ({ path: `.${key}`, value: remote[key], expected: 'a valid URL' }));
 }
 
+function wrongKeys(keys: readonly string[], expected: string): Problem[] {
+  return [{ path: '', value: new Unshown(` has ${keys.join(' and ') || 'no credentials'}`), expected }];
+}
+
 function credentialProblems(remote: RemoteConfig): Problem[] {
   const given = (...keys: readonly (keyof RemoteConfig)[]): string[] => keys.filter((key) => (remote[key] ?? false) !== false);
   const forms = (key: 'access_key' | 'secret_key' | 'session_token' | 'ca'): string[] => given(key, `${key}_file`);
-  const has = (keys: readonly string[], expected: string): Problem[] => [
-    { path: '', value: new Unshown(` has ${keys.join(' and ') || 'no credentials'}`), expected },
-  ];
   const doubled = (['access_key', 'secret_key', 'session_token', 'ca'] as const).map(forms).find((keys) => keys.length > 1);
-  if (doubled !== undefined) return has(doubled, 'one of them');
+  if (doubled !== undefined) return wrongKeys(doubled, 'one of them');
   const keys = [...forms('access_key'), ...forms('secret_key'), ...forms('session_token')];
   const role = given('role_arn', 'web_identity_token_file', 'sts_endpoint');
   const ways = [keys, role, given('anonymous')].flatMap((way) => way.slice(0, 1));
-  if (ways.length !== 1) return has(ways, 'exactly one of access_key with secret_key, role_arn, and anonymous = true');
+  if (ways.length !== 1) return wrongKeys(ways, 'exactly one of access_key with secret_key, role_arn, and anonymous = true');
   const missing = [
     ...(keys.length === 0 ? [] : (['access_key', 'secret_key'] as const).filter((key) => forms(key).length === 0)),
     ...(role.length === 0 ? [] : ['role_arn', 'web_identity_token_file'].filter((key) => !role.includes(key))),

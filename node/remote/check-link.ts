@@ -1,5 +1,6 @@
 /** Whether a bucket may be linked to a prefix of a remote. Checked when it is linked, and again whenever a node uses the link. Pure. */
-import { LINK_MODES, type LinkMode, REMOTE_BUCKET, type RemoteConfig } from '../config/remotes.ts';
+import { type LinkMode, REMOTE_BUCKET, type RemoteConfig } from '../config/remotes.ts';
+import { LINK_MODES } from '../text/link-options.ts';
 
 export type LinkTarget = { readonly remote: string; readonly bucket: string; readonly prefix: string; readonly mode: LinkMode };
 
@@ -24,7 +25,7 @@ export function asFolder(prefix: string): string {
 }
 
 /**
- * A bucket of a namespace needs an `allow` rule, whoever asks. Only the root user links other buckets. No IAM user or role does, not even
+ * A bucket of a namespace needs an `allow` rule for any caller. Only the root user links other buckets. No IAM user or role does, not even
  * with `s3:*`: a link lends the remote's credentials, and policies that were written for local buckets must not grant those.
  */
 export function checkLink(remotes: readonly RemoteConfig[], target: LinkTarget, { namespace, isRoot }: Linker): LinkCheck {

@@ -1,7 +1,7 @@
 /** The OpenLakeBucket resource: a bucket and the settings that the operator manages on it. */
 
 import { Type } from 'typebox';
-import { LINK_MODES } from '../../node/config/remotes.ts';
+import { LINK_MODES } from '../../node/text/link-options.ts';
 import { GROUP } from './cluster.ts';
 import { Strings } from './pod.ts';
 import { SIZE_PATTERN } from './quantity.ts';

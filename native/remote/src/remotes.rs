@@ -18,7 +18,7 @@ const FRESH: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_secs(1);
 /// How long an answer is used while no other comes, and how long callers wait before they fall back on it.
 const GRACE: Duration = Duration::from_secs(60);
-const PATIENCE: Duration = Duration::from_millis(500);
+const FALLBACK_DELAY: Duration = Duration::from_millis(500);
 /// Longer than the control plane's timeouts for DNS and STS.
 const DEADLINE: Duration = Duration::from_secs(20);
 
@@ -74,7 +74,7 @@ impl HttpRemotes {
         let Some(fallback) = fallback else {
             return renewal.await;
         };
-        match self.runtime.timeout(began.after(PATIENCE).since(now), renewal).await {
+        match self.runtime.timeout(began.after(FALLBACK_DELAY).since(now), renewal).await {
             Ok(opened) if !is_transient(&opened) => opened,
             _ => Ok(fallback),
         }
