@@ -11,7 +11,6 @@ import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_F
 import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './cluster.ts';
 import { consoleRules, consoleSpecRules } from './console-rules.ts';
 import { referencePage } from './reference-page.ts';
-import { remoteRules } from './remotes.ts';
 import {
   drivesRules,
   encryptionRules,
@@ -26,6 +25,7 @@ import {
   poolTransitions,
   rdmaRules,
   rebalanceRules,
+  remoteRules,
   resourceTransitions,
   s3TlsRules,
   serviceRules,

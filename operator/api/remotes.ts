@@ -14,7 +14,6 @@ import {
   ROLE_ARN,
 } from '../../node/config/remotes.ts';
 import { SecretField } from './encryption.ts';
-import type { Rule } from './rules.ts';
 
 const closed = { additionalProperties: false } as const;
 
@@ -109,23 +108,6 @@ export const Remotes = Type.Array(Remote, {
   'x-kubernetes-list-map-keys': ['name'],
   description: 'S3 services that buckets can be linked to. Changes take effect without a restart.',
 });
-
-export const remoteRules: readonly Rule<RemoteSpec>[] = [
-  {
-    cel: "has(self.endpoint) || self.provider in ['AWS', 'GCS']",
-    expected: 'an endpoint, which only the providers AWS and GCS can omit',
-    broken: ({ endpoint, provider }) =>
-      endpoint !== undefined || provider === 'AWS' || provider === 'GCS' ? undefined : { field: 'endpoint', value: undefined },
-  },
-  {
-    cel:
-      '[has(self.credentials.secretRef), has(self.credentials.roleArn), has(self.credentials.anonymous) && self.credentials.anonymous]' +
-      '.exists_one(given, given)',
-    expected: 'credentials with exactly one of secretRef, roleArn and anonymous: true',
-    broken: ({ credentials }) =>
-      Object.values(credentials).filter((value) => value !== false).length === 1 ? undefined : { field: 'credentials', value: credentials },
-  },
-];
 
 /** The names of the Secrets that remotes refer to. They need not be validated yet. */
 export function secretsOfRemotes(remotes: readonly Partial<RemoteSpec>[] = []): string[] {

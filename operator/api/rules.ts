@@ -10,6 +10,7 @@ import type { ClusterSpec, OpenLakeCluster } from './cluster.ts';
 import { MAX_NODES, type PoolSpec } from './pool.ts';
 import { celQuantity, parseBytes } from './quantity.ts';
 import type { RebalanceSpec } from './rebalance.ts';
+import type { RemoteSpec } from './remotes.ts';
 import type { PeerTlsSpec, S3TlsSpec } from './tls.ts';
 
 export type Violation = { readonly field: string; readonly value: unknown };
@@ -196,6 +197,23 @@ export const encryptionRules: readonly Rule<ClusterSpec['encryption']>[] = [
     expected: 'kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault',
     broken: ({ kms }) =>
       kms !== undefined && kms.tokenSecretRef === undefined && kms.kubernetesAuth === undefined ? { field: 'kms', value: kms } : undefined,
+  },
+];
+
+export const remoteRules: readonly Rule<RemoteSpec>[] = [
+  {
+    cel: "has(self.endpoint) || self.provider in ['AWS', 'GCS']",
+    expected: 'an endpoint, which only the providers AWS and GCS can omit',
+    broken: ({ endpoint, provider }) =>
+      endpoint !== undefined || provider === 'AWS' || provider === 'GCS' ? undefined : { field: 'endpoint', value: undefined },
+  },
+  {
+    cel:
+      '[has(self.credentials.secretRef), has(self.credentials.roleArn), has(self.credentials.anonymous) && self.credentials.anonymous]' +
+      '.exists_one(given, given)',
+    expected: 'credentials with exactly one of secretRef, roleArn and anonymous: true',
+    broken: ({ credentials }) =>
+      Object.values(credentials).filter((value) => value !== false).length === 1 ? undefined : { field: 'credentials', value: credentials },
   },
 ];
 

@@ -6,7 +6,6 @@
 import { check, type Problem } from '../../node/config/check.ts';
 import { ClusterSchema, type OpenLakeCluster } from './cluster.ts';
 import { consoleRules, consoleSpecRules } from './console-rules.ts';
-import { remoteRules } from './remotes.ts';
 import {
   drivesRules,
   encryptionRules,
@@ -22,6 +21,7 @@ import {
   type Rule,
   rdmaRules,
   rebalanceRules,
+  remoteRules,
   resourceTransitions,
   s3TlsRules,
   serviceRules,

@@ -91,6 +91,10 @@ const breaking: Readonly<Record<string, Change>> = {
   'kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault': {
     encryption: { kms: { address: 'https://vault.example.com' } },
   },
+  'an endpoint, which only the providers AWS and GCS can omit': { remotes: [{ name: 'a', credentials: { anonymous: true } }] },
+  'credentials with exactly one of secretRef, roleArn and anonymous: true': {
+    remotes: [{ name: 'a', provider: 'AWS', credentials: { anonymous: false } }],
+  },
   'secretRef or issuerRef, not both': { tls: { s3: { secretRef: { name: 'a' }, issuerRef: { name: 'b' } } } },
   'no change: peerPort is immutable, because a rolling restart would partition the nodes': { network: { peerPort: 9101 } },
   'no change: region is immutable': { region: 'eu-west-1' },

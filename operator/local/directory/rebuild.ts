@@ -62,7 +62,8 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
   });
   const offsets = newest.nodes.map((node) => node.s3_port - (newest.nodes[0]?.s3_port ?? 0));
   const portOffsets = Object.fromEntries(members.map(({ nodeName }, index) => [nodeName, offsets[index] ?? 0]));
-  const secrets = foldersOf(path.dirname(paths.secret('any'))).filter((name) => existsSync(path.join(paths.secret(name), 'tls.crt')));
+  const isCertificate = (name: string): number => Number(existsSync(path.join(paths.secret(name), 'tls.crt')));
+  const secrets = foldersOf(path.dirname(paths.secret('any'))).toSorted((left, right) => isCertificate(right) - isCertificate(left));
   const cluster = validateCluster(describeCluster(newest, { members, configs, secrets }));
   if (cluster.kind === 'invalid') return undefined;
   const layout = encodeLayout(layoutOf(newest));

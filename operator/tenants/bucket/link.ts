@@ -15,7 +15,9 @@ import {
   sendStep,
 } from '../../../node/client/link-requests.ts';
 import { describeProblem } from '../../../node/config/check.ts';
+import { SET_BY_ADMINISTRATOR } from '../../../node/names/namespace-protocol.ts';
 import { imports, optionsOf, targetOf } from '../../../node/text/link-options.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
 import { formatTimestamp } from '../../../node/text/time.ts';
 import type { BucketSpec, BucketStatus, LinkStatus } from '../../api/bucket.ts';
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
@@ -65,7 +67,7 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
     known = found && [status.remote?.target, wanted && targetOf(wanted)].includes(target) ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
     if (wanted === undefined) return known === undefined ? { status: undefined, events: [] } : await unlink(known, pass);
-    if (found !== undefined && isDeepStrictEqual(found.link, wanted)) return judge(found, pass);
+    if (found !== undefined && isDeepStrictEqual(found.link, wanted)) return outcomeOf(found, pass);
     if (target !== undefined && target !== targetOf(wanted)) {
       const remedy = known === undefined ? `ask an administrator to run 'openlake remote unlink ${name}'` : 'remove spec.remote first';
       throw new AwsError({ status: 409, code: 'InvalidBucketState', message: `the bucket is linked to ${target}: ${remedy}` });
@@ -74,8 +76,10 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
     found = await readLink(sender(pass), name);
     if (found === undefined) throw new AwsError({ status: 501, code: 'NotImplemented', message: 'the request had no effect' });
     const message = `linked the bucket ${name} to ${targetOf(wanted)} as ${wanted.mode}`;
-    return { ...judge(found, pass), events: [{ type: 'Normal', reason: 'BucketLinked', message }] };
+    return { ...outcomeOf(found, pass), events: [{ type: 'Normal', reason: 'BucketLinked', message }] };
   } catch (error) {
+    // The resource only described an administrator's link, and no longer does.
+    if (spec.remote === undefined && messageOf(error).includes(SET_BY_ADMINISTRATOR)) return { status: undefined, events: [] };
     const [waitsFor, requeueAfterMs] = explain(error, spec);
     return { status: known, waitsFor, isStalled: true, events: [], requeueAfterMs };
   }
@@ -128,7 +132,7 @@ async function step(pass: LinkPass, operation: Omit<LinkOperation, 'bucket'>): P
 }
 
 /** A remote that fails leaves the bucket ready, because hits and writes continue. */
-function judge(found: LinkedBucket, pass: LinkPass): LinkOutcome {
+function outcomeOf(found: LinkedBucket, pass: LinkPass): LinkOutcome {
   const { state, reason, imported } = found.status;
   const status = describeLink(found, pass);
   const message = `the link to ${status.target} is ${state}${reason === '' ? '' : `: ${reason}`}`;

@@ -28,7 +28,7 @@ test('every example is valid', () => {
   const folder = new URL('../../../crds/examples/', import.meta.url);
   const files = readdirSync(folder);
   assert.ok(files.length >= 3);
-  const schemas: Readonly<Record<string, object>> = { OpenLakeBucket: BucketSchema, OpenLakeUser: UserSchema };
+  const schemas: Readonly<Record<string, object>> = { OpenLakeBucket: BucketSchema, OpenLakeUser: UserSchema, Secret: {} };
   for (const file of files) {
     for (const document of parseAllDocuments(readFileSync(new URL(file, folder), 'utf8')).map((found): unknown => found.toJS())) {
       const schema = schemas[(document as { readonly kind: string }).kind];

@@ -1,0 +1,91 @@
+/** `spec.remotes`: its rules, what nodes get, and what an unusable Secret does not affect. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { rootCertificates } from 'node:tls';
+import { describeProblem } from '../../../node/config/check.ts';
+import { SHARED_FILE } from '../../../node/config/file.ts';
+import type { RemoteConfig } from '../../../node/config/remotes.ts';
+import { validateCluster } from '../../../operator/api/validate.ts';
+import { readAppliedSecrets } from '../../../operator/observe/applied-config.ts';
+import type { Pass } from '../../../operator/plan/actions.ts';
+import { planPass } from '../../../operator/plan/pass.ts';
+import { sampleDocument } from '../sample-cluster.ts';
+import { revisionsOf, runningSnapshot } from '../sample-snapshot.ts';
+import { condition, conditionText, filesOf, withFields } from './pass-views.ts';
+
+type Secrets = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+const ORIGIN = { name: 'origin', provider: 'Other', endpoint: 'http://127.0.0.1:9500', region: 'us-east-1' };
+const origin = { ...ORIGIN, credentials: { secretRef: { name: 'origin' } } };
+const KEYS = { AWS_ACCESS_KEY_ID: 'hidden-id', AWS_SECRET_ACCESS_KEY: 'hidden-key' };
+const RENDERED = { ...ORIGIN, access_key: 'hidden-id', secret_key: 'hidden-key', allow: [] };
+const running = runningSnapshot();
+
+function passWith(remotes: readonly object[], given: Secrets = {}, previous?: Pass): Pass {
+  const secrets = [...running.secrets, ...Object.entries(given).map(([name, data]) => ({ name, labels: {}, data }))];
+  return planPass({ ...withFields(running, { remotes }), secrets, applied: previous && readAppliedSecrets(filesOf(previous)) });
+}
+
+const remotesOf = (pass: Pass): readonly RemoteConfig[] => structuredClone(readAppliedSecrets(filesOf(pass))?.remotes ?? []);
+
+test('nodes get keys, roles and CA bundles without a restart, and older ones get nothing that they refuse', () => {
+  const [ca = ''] = rootCertificates;
+  const allow = [{ namespace: 'vision', bucket: 'corp', prefix: '"a" \\ \u00e9/', modes: ['Backup'] }];
+  const roleArn = 'arn:aws:iam::123456789012:role/lake';
+  const pass = passWith(
+    [
+      { ...origin, caSecretRef: { name: 'ca' }, timeoutSeconds: 5, maxRequests: 8, allow },
+      { name: 'aws', provider: 'AWS', credentials: { roleArn } },
+    ],
+    { origin: { ...KEYS, AWS_SECRET_ACCESS_KEY: 'hidden-key\r\n', AWS_SESSION_TOKEN: 'token\n' }, ca: { 'ca.crt': `# ours\n${ca}` } },
+  );
+  const [{ ca: bundle = '', ...first } = assert.fail(), second] = remotesOf(pass);
+  assert.deepEqual(first, { ...RENDERED, session_token: 'token', timeout_ms: 5000, max_requests: 8, allow });
+  assert.equal(bundle.replace(/\s/g, ''), ca.replace(/\s/g, ''));
+  assert.equal(second?.role_arn, roleArn);
+  assert.ok(JSON.stringify(pass.actions).includes(`"path":"${second.web_identity_token_file?.split('/').at(-1)}","audience":"sts.`));
+
+  const without = passWith([]);
+  assert.deepEqual([revisionsOf(pass), filesOf(pass)[SHARED_FILE]], [revisionsOf(without), filesOf(without)[SHARED_FILE]]);
+  assert.doesNotMatch(JSON.stringify(filesOf(without)), /remotes/);
+});
+
+for (const [remote, secrets, message] of [
+  [origin, {}, 'Secret origin does not exist'],
+  [origin, { origin: { AWS_ACCESS_KEY_ID: 'hidden' } }, 'Secret origin: key AWS_SECRET_ACCESS_KEY is missing or empty'],
+  [origin, { origin: { ...KEYS, AWS_ACCESS_KEY_ID: 'hidden\nid' } }, 'Secret origin: key AWS_ACCESS_KEY_ID is not up to'],
+  [{ ...origin, caSecretRef: { name: 'origin' } }, { origin: { ...KEYS, 'ca.crt': 'hidden' } }, 'Secret origin: key ca.crt is missing, or'],
+  [{ ...origin, endpoint: 'http://host:99999' }, { origin: KEYS }, 'endpoint = "http://host:99999": expected a valid URL'],
+] as const) {
+  test(`the other remotes are applied if ${message}`, () => {
+    const pass = passWith([remote, { name: 'public', provider: 'AWS', credentials: { anonymous: true } }], secrets);
+    assert.deepEqual(remotesOf(pass), [{ name: 'public', provider: 'AWS', anonymous: true, allow: [] }]);
+    assert.ok(conditionText(pass.status, 'RemotesValid').startsWith(`False RemoteUnusable: remote origin is not available: ${message}`));
+    assert.deepEqual([pass.status.phase, condition(pass.status, 'Stalled')], ['Ready', 'False NotStalled']);
+    assert.ok(pass.events.some(({ type, reason }) => type === 'Warning' && reason === 'RemoteUnusable'));
+    assert.doesNotMatch(JSON.stringify([pass.status, pass.events]), /hidden/);
+  });
+}
+
+test('without its Secret a remote keeps its keys and their endpoint, but not a withdrawn rule', () => {
+  const before = passWith([{ ...origin, allow: [{ namespace: 'vision', bucket: 'corp' }] }], { origin: KEYS });
+  const lost = passWith([{ ...origin, endpoint: 'https://other.example.com' }], {}, before);
+  assert.deepEqual(remotesOf(lost), [RENDERED]);
+  assert.match(conditionText(lost.status, 'RemotesValid'), /remote origin keeps its previous settings/);
+  const rotated = passWith([origin], { origin: { ...KEYS, AWS_SECRET_ACCESS_KEY: 'next' } }, lost);
+  assert.deepEqual(remotesOf(rotated), [{ ...RENDERED, secret_key: 'next' }]);
+  assert.deepEqual(remotesOf(passWith([], {}, rotated)), []);
+});
+
+test('an invalid remote is refused by its field', () => {
+  for (const [remotes, message] of [
+    [[origin, origin], /^spec.remotes\[1\].name = "origin"/],
+    [[{ name: 'r2', provider: 'R2', credentials: { anonymous: true } }], /^spec.remotes\[0\].endpoint is missing/],
+    [[{ ...origin, endpoint: 'https://s3.example.com/bucket' }], /expected a URL without a path/],
+    [[{ ...origin, credentials: { anonymous: false } }], /exactly one of/],
+    [[{ ...origin, credentials: { ...origin.credentials, anonymous: true } }], /exactly one of/],
+  ] as const) {
+    const result = validateCluster(sampleDocument(({ spec }) => Object.assign(spec, { remotes })));
+    assert.match(result.kind === 'ok' ? 'valid' : result.problems.map(describeProblem).join(), message);
+  }
+});
