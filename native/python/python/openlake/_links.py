@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 from ._engine import Engine, Progress
 from ._errors import OpenLakeError, failed, timed_out
 
-# These need a person, whereas an unavailable remote returns by itself.
+# These need a person, whereas an unavailable remote may return.
 _BLOCKED_STATES = ("Stuck", "Denied", "Suspended")
 # A renewal of credentials, or a key that fails once, must not end a job.
 _BLOCKED_SECONDS = 30
