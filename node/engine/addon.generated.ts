@@ -1187,7 +1187,7 @@ export type RawLink = {
 };
 
 /** A key that cannot be uploaded. */
-export type StuckKey = {
+export type StuckUpload = {
   readonly key: string;
   readonly reason: string;
 };
@@ -1213,7 +1213,7 @@ export type LinkStatus = {
   readonly importedMs: number;
   readonly stuckCount: number;
   /** The first ten. */
-  readonly stuckKeys: readonly StuckKey[];
+  readonly stuckKeys: readonly StuckUpload[];
 };
 
 /** What nodes have counted for a link since they started. */

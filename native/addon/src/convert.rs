@@ -1,6 +1,7 @@
 //! The requests, call results and arguments that are exchanged with JavaScript, and their conversions.
 
 use crate::hex::hex16;
+use crate::link_status::{LinkReport, RawStep};
 use crate::message::{RawMessage, flatten, message_object};
 use crate::primitives::{CompleteTerms, ListQuery};
 use crate::queue::{Batch, Completed, Found, Notice, Payload, RawDeletion};
@@ -54,6 +55,8 @@ pub struct RawCompletion {
     pub storage_class: Option<String>,
     pub status: Option<EngineStatus>,
     pub usage: Option<Usage>,
+    pub links: Option<Vec<LinkReport>>,
+    pub step: Option<RawStep>,
 }
 
 /// A delete marker.
@@ -195,6 +198,8 @@ fn completion_object(completed: Completed) -> RawCompletion {
             raw.parts = Some(parts.into_iter().map(part_object).collect());
         }
         Ok(Payload::Usage(buckets, missing_sets)) => raw.usage = Some(usage_object((buckets, missing_sets))),
+        Ok(Payload::Links(links)) => raw.links = Some(links),
+        Ok(Payload::Step(step)) => raw.step = Some(step),
         Ok(Payload::Status(status)) => raw.status = Some(*status),
     }
     raw

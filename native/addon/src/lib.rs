@@ -15,6 +15,8 @@ mod certificates;
 mod config;
 mod convert;
 mod hex;
+mod link_calls;
+mod link_status;
 mod list_page;
 mod master_keys;
 mod message;

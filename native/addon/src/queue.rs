@@ -4,6 +4,7 @@
 //! not per event. The queue stays short: `openlake_node` limits requests, there is one result for each call that JavaScript
 //! makes, and notices are rare.
 
+use crate::link_status::{LinkReport, RawStep};
 use crate::status::EngineStatus;
 use napi_derive::napi;
 use openlake_http::unknown_outcome;
@@ -43,6 +44,8 @@ pub enum Payload {
     /// A page of an object's parts, and how many it has.
     ObjectParts(Found, Vec<PartInfo>, usize),
     Status(Box<EngineStatus>),
+    Links(Vec<LinkReport>),
+    Step(RawStep),
     /// Bucket usage, and the number of erasure sets that did not report.
     Usage(Vec<BucketReport>, usize),
 }

@@ -5,6 +5,7 @@ mod direct;
 mod rebalance;
 
 use crate::cache::{NodeCache, node_cache_object};
+use crate::link_status::{NodeLink, node_link_object};
 use crate::status::counters::{Counter, counter_object, drive_counters, heal_counters, lifecycle_counters};
 use crate::status::direct::{DirectStatus, direct_object};
 use crate::status::rebalance::{SetRebalance, rebalance_object};
@@ -36,6 +37,7 @@ pub struct EngineStatus {
     pub spares: Vec<SpareStatus>,
     /// Absent if the drives of this node know no cache bucket.
     pub caches: Option<Vec<NodeCache>>,
+    pub linked_buckets: Option<Vec<NodeLink>>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
     /// Of the sets that this node leads.
@@ -264,6 +266,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
             .map(|(path, problem)| SpareStatus { path, problem })
             .collect(),
         caches: (!status.caches.is_empty()).then(|| status.caches.into_iter().map(node_cache_object).collect()),
+        linked_buckets: (!status.linked_buckets.is_empty()).then(|| status.linked_buckets.into_iter().map(node_link_object).collect()),
         peers: status.peers.into_iter().map(peer_object).collect(),
         port: port_object(&status.port),
         rebalance: status.rebalance.into_iter().map(rebalance_object).collect(),

@@ -85,12 +85,14 @@ pub use protocol::cache::{CacheRoute, CacheUsage, MAX_LOOKUPS, cache_key, cache_
 pub use protocol::client_request::ClientRequest;
 pub use protocol::handoff::{Cursors, HandoffState, HandoffStatus, MAX_MOVES, Position, Residence, Route, Seal, handoff_key, is_pinned};
 pub use protocol::intake::{ExpectedShard, ShardDigests};
+pub use protocol::metadata::{FETCHED, LINK_MARK, is_stub_mark, pairs_of, split_link_mark, value_of};
 pub use protocol::placement::{Move, Placement, Placements, place_among};
 pub use protocol::state_codec;
 pub use protocol::{
     ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, MAX_INLINE_SHARDS,
     MAX_READ_NAMES, RESERVED_BUCKET, RESTORED_MARK, Record, Request, RowView, SMALL_PAYLOAD_BYTES, ScanRow, ScanRows, SetView, Shard,
-    ShardBytes, ShardName, SlotOwner, Space, StagePart, Step, Want, WriteId, behind_prefix, common_prefix_bytes, may_be_delete_marker,
+    ShardBytes, ShardName, Shows, SlotOwner, Space, StagePart, Step, Want, WriteId, behind_prefix, common_prefix_bytes,
+    may_be_delete_marker,
 };
 pub use repair::gaps::HealProgress;
 pub use repair::scrub_progress::ScrubProgress;

@@ -29,6 +29,7 @@ pub(crate) const VIEW: BucketView = BucketView {
     versioning: Versioning::Off,
     access: Access::Marked(0),
     signer: None,
+    link: None,
     cache: None,
 };
 

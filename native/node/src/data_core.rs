@@ -7,6 +7,7 @@ use futures_channel::oneshot;
 use openlake_drive::Drive;
 use openlake_http::Server;
 use openlake_io::Runtime;
+use openlake_object::Links;
 use openlake_peer::{Mesh, SlotId};
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -17,6 +18,8 @@ pub struct Serving {
     /// The links to other nodes; `None` if a folder is served.
     pub(crate) mesh: Option<Mesh>,
     pub storage: Storage,
+    /// `None` if a folder is served.
+    pub links: Option<Links>,
     pub server: Server,
     pub(crate) control: Rc<ControlPort>,
 }

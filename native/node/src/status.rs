@@ -46,6 +46,7 @@ pub struct NodeStatus {
     pub spares: Vec<(String, String)>,
     /// By bucket name, the sums over the drives of this node.
     pub caches: BTreeMap<String, CacheUsage>,
+    pub linked_buckets: Vec<openlake_object::NodeLink>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
     /// Of the sets that this node leads, by ascending id.
@@ -81,6 +82,7 @@ struct Part {
     drives: Vec<(u32, DriveStatus)>,
     /// One entry per drive and cache bucket whose name is known.
     caches: Vec<(String, CacheUsage)>,
+    linked_buckets: Vec<openlake_object::NodeLink>,
     peers: Vec<PeerStatus>,
     counters: ServerCounters,
     healing: BTreeMap<SlotId, HealStatus>,
@@ -141,6 +143,9 @@ fn part_of_core() -> Part {
     let caches = caches.filter_map(|(id, usage)| Some((store?.catalog.bucket_name(*id)?, *usage)));
     Part {
         caches: caches.collect(),
+        linked_buckets: serving
+            .and_then(|serving| Some(serving.links.as_ref()?.of_node()))
+            .unwrap_or_default(),
         drives,
         peers: serving
             .and_then(|serving| serving.mesh.as_ref())
@@ -180,6 +185,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         drives: Vec::new(),
         spares: node.places.spares(),
         caches: BTreeMap::new(),
+        linked_buckets: Vec::new(),
         peers: Vec::new(),
         port: node.port.status(),
         rebalance: Vec::new(),
@@ -207,6 +213,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
             let sum = status.caches.entry(bucket).or_default();
             *sum = sum.plus(usage);
         }
+        status.linked_buckets.extend(part.linked_buckets);
         status.rdma.merge(part.counters.rdma);
         status.direct.merge(part.counters.direct);
         part.peers.into_iter().for_each(|link| links::add(&mut peers, link));

@@ -82,6 +82,10 @@ impl BodyError {
 }
 
 impl StoreError {
+    /// 409: the request does not fit the kind or the settings of its bucket.
+    pub(crate) fn invalid_state(message: impl Into<String>) -> StoreError {
+        StoreError::Body(BodyError::new("InvalidBucketState", message))
+    }
     /// Whether too few drives answered.
     pub(crate) fn is_outage(&self) -> bool {
         matches!(self, StoreError::Unavailable(_) | StoreError::Unknown(_))

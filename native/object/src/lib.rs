@@ -21,6 +21,7 @@
 //!
 //! `admission` chooses where a client's request goes. `cache`, `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the
 //! drives of this node, `rebalance` moves objects between sets, `lifecycle` applies lifecycle rules, and `maintenance` runs these three.
+//! `link`, above the store, keeps linked buckets and their remotes alike.
 
 #![forbid(unsafe_code)]
 
@@ -34,6 +35,7 @@ mod commit;
 mod error;
 mod heal;
 mod lifecycle;
+mod link;
 mod list;
 mod maintenance;
 mod metadata;
@@ -70,6 +72,12 @@ pub use heal::status::HealStatus;
 pub use lifecycle::daily::Lifecycle;
 pub use lifecycle::rules::{Due, Rules as LifecycleRules};
 pub use lifecycle::status::{Expired, LifecycleStatus};
+pub use link::links::Links;
+pub use link::node::{LinkCounters, NodeLink};
+pub use link::settings::LinkSettings;
+pub use link::state::{LinkState, LinkStatus};
+pub use link::status::LinkReport;
+pub use link::step::{LinkOperation, Step};
 pub use list::page::{ListPage, ListRow, Listing};
 pub use maintenance::drives::LocalDrives;
 pub use maintenance::reconciler::Reconciler;
@@ -79,9 +87,8 @@ pub use metadata::info::{CacheWrite, ObjectInfo};
 pub use metadata::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RETAIN_UNTIL, Retention, RetentionMode, cannot_lock};
 pub use metadata::version_id::{NoVersionId, VersionId};
 pub use metadata::{INITIATOR, METADATA_BYTES, Metadata, STORAGE_CLASS};
-pub use multipart::complete::{
-    LEAST_PART_BYTES, check_order as check_part_order, etag_of as etag_of_parts, must_have as must_have_checksum,
-};
+pub use multipart::complete::{LEAST_PART_BYTES, check_order as check_part_order, etag_of as etag_of_parts};
+pub use multipart::finished::must_have as must_have_checksum;
 pub use multipart::list_uploads::start_of as start_of_uploads;
 pub use multipart::part::{CompletePart, PartInfo, PartList, PartRange};
 pub use multipart::part_checksum::{PartChecksum, finished as finished_metadata, named as checksum_of_upload, of_part as checksum_of_part};
@@ -90,9 +97,10 @@ pub use openlake_drive::CacheUsage;
 pub use openlake_encryption::{DataKey, KeyRing, MasterKey};
 pub use openlake_peer::{AddressCredits, CLIENT_KEEPALIVE_TIMEOUT, ClientCredit, ClientRegion};
 pub use openlake_peer::{Bearer, DIRECT_SINCE, Protection, Signer};
+pub use openlake_remote::{Mode, Target};
 pub use read::rdma::Piece;
 pub use rebalance::status::{RebalanceOptions, RebalanceStatus};
-pub use set::bucket_view::{Access, BucketView, CacheLimits, RESERVED_BUCKET, Versioning};
+pub use set::bucket_view::{Access, BucketView, CacheLimits, LinkView, RESERVED_BUCKET, Versioning};
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;
 pub use set::degraded_reads::DegradedReads;
 pub use set::placement::place;

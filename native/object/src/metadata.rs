@@ -1,4 +1,4 @@
-//! An object's metadata: the headers that are returned with it, and internal attributes. It is opaque to drives.
+//! An object's metadata: the headers that are returned with it, and internal attributes.
 //!
 //! ```text
 //! bytes field
@@ -8,7 +8,8 @@
 //! A name is that of a header in lower case, or begins with `openlake-`: a tag is `openlake-tag-KEY`, and `openlake-stored-ms` is when an
 //! object was stored whose metadata was changed since. `openlake-version` identifies the version (`version_id.rs`). `openlake-restored`, as
 //! the first pair, indicates that the current version also has a noncurrent record: drives count the two as one. `openlake-initiator` names
-//! who initiated a multipart upload. `openlake-lost` names the bytes that are unrecoverable (`lost.rs`).
+//! who initiated a multipart upload. `openlake-lost` names the bytes that are unrecoverable (`lost.rs`). `openlake-remote` and
+//! `openlake-fetched` belong to linked buckets (`link_mark.rs`).
 //!
 //! A checksum is a pair as well, like `x-amz-checksum-xxhash3` with its value in base64. So algorithms have no numbers, and a new one
 //! changes no format. Nodes of 0.1.0 know CRC32, CRC32C, CRC64NVME, SHA1 and SHA256. In a cluster with newer nodes, they return other
@@ -18,11 +19,13 @@
 pub(crate) mod encryption;
 pub(crate) mod etag;
 pub(crate) mod info;
+pub(crate) mod link_mark;
 pub(crate) mod lost;
 pub(crate) mod object_lock;
 pub(crate) mod version_id;
 
 use bytes::Bytes;
+pub(crate) use openlake_drive::{pairs_of, value_of};
 
 /// Most bytes of encoded metadata. Drives take 16 KiB; the record of an upload adds some of its own, and so does encryption.
 pub const METADATA_BYTES: usize = (16 << 10) - 1024;
@@ -78,17 +81,6 @@ impl Metadata {
     }
 }
 
-/// The value of a name in an encoded form. Each read of an object looks for several, so only what is found is read as text.
-pub(crate) fn value_of<'bytes>(bytes: &'bytes [u8], name: &str) -> Option<&'bytes str> {
-    let mut rest = fields_of(bytes);
-    loop {
-        let (known, value) = (take_field(&mut rest)?, take_field(&mut rest)?);
-        if known == name.as_bytes() {
-            return std::str::from_utf8(value).ok();
-        }
-    }
-}
-
 /// Metadata in its encoded form with more pairs at its end.
 pub(crate) fn with_pairs<'pair>(encoded: &Bytes, pairs: impl IntoIterator<Item = (&'pair str, &'pair str)>) -> Bytes {
     let mut bytes = if encoded.is_empty() { vec![1] } else { encoded.to_vec() };
@@ -96,6 +88,11 @@ pub(crate) fn with_pairs<'pair>(encoded: &Bytes, pairs: impl IntoIterator<Item =
         put_text(&mut bytes, text);
     }
     bytes.into()
+}
+
+/// Metadata in its encoded form without the pairs of these names.
+pub(crate) fn without_pairs(encoded: &Bytes, names: &[&str]) -> Bytes {
+    with_pairs(&Bytes::new(), pairs_of(encoded).filter(|(name, _)| !names.contains(name)))
 }
 
 fn put_text(bytes: &mut Vec<u8>, text: &str) {
@@ -107,31 +104,6 @@ fn put_text(bytes: &mut Vec<u8>, text: &str) {
 pub(crate) fn unhex(text: &str) -> Option<[u8; 16]> {
     let number = u128::from_str_radix(text, 16).ok().filter(|_| text.len() == 32)?;
     Some(number.to_be_bytes())
-}
-
-/// Names and values of an encoded form, as far as it can be read.
-pub(crate) fn pairs_of(bytes: &[u8]) -> impl Iterator<Item = (&str, &str)> {
-    let mut rest = fields_of(bytes);
-    std::iter::from_fn(move || Some((take_text(&mut rest)?, take_text(&mut rest)?)))
-}
-
-/// All that follows the version, if it is one that is known here.
-fn fields_of(bytes: &[u8]) -> &[u8] {
-    match bytes.split_first() {
-        Some((1, rest)) => rest,
-        _ => &[],
-    }
-}
-
-fn take_text<'bytes>(rest: &mut &'bytes [u8]) -> Option<&'bytes str> {
-    std::str::from_utf8(take_field(rest)?).ok()
-}
-
-fn take_field<'bytes>(rest: &mut &'bytes [u8]) -> Option<&'bytes [u8]> {
-    let (length, after) = rest.split_first_chunk::<2>()?;
-    let (field, after) = after.split_at_checked(u16::from_le_bytes(*length) as usize)?;
-    *rest = after;
-    Some(field)
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 pub(crate) mod complete;
 pub(crate) mod evictable;
+pub(crate) mod finished;
 pub(crate) mod list_uploads;
 pub(crate) mod manifest;
 pub(crate) mod manifest_pages;

@@ -183,6 +183,7 @@ fn bucket() -> BucketView {
         versioning: Versioning::Off,
         access: Access::Owner,
         signer: None,
+        link: None,
         cache: None,
     }
 }

@@ -1,5 +1,7 @@
 //! Requests to a node, call errors, and the status of links.
 
+use bytes::Bytes;
+use futures_util::future::LocalBoxFuture;
 use openlake_drive::Ballot;
 use openlake_fabric::RemoteRegion;
 
@@ -35,7 +37,12 @@ pub enum NodeRequest {
     Layout {
         reload_for: u32,
     },
+    /// Work for a linked bucket, which the object layer defines. The response comes when it is done.
+    Job(Bytes),
 }
+
+/// Carries out a [`NodeRequest::Job`].
+pub type JobHandler = Box<dyn Fn(Bytes) -> LocalBoxFuture<'static, Bytes>>;
 
 /// A node's answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,6 +64,8 @@ pub enum NodeAnswer {
         placement_epoch: u32,
         reloaded_for: u32,
     },
+    /// Empty if the node takes no jobs.
+    Job(Bytes),
 }
 
 /// A link as status shows it.

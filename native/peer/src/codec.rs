@@ -23,6 +23,7 @@ mod handoff;
 mod intake;
 mod list;
 mod node;
+mod primitives;
 mod record;
 mod region;
 mod request;
@@ -38,6 +39,7 @@ pub use cursor::{Cursor, DecodeError};
 pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
 pub use handoff::HANDOFFS_SINCE;
 pub use intake::DIRECT_SINCE;
+pub use node::JOBS_SINCE;
 pub use writer::Writer;
 
 use openlake_drive::{Ballot, WriteId};

@@ -68,6 +68,7 @@ pub struct CoreState {
     pub replaced_heard: RefCell<BTreeMap<u32, Instant>>,
     pub touched: RefCell<Vec<TouchedListener>>,
     pub latency: RefCell<Option<LatencySource>>,
+    pub jobs: RefCell<Option<crate::JobHandler>>,
     pub events: RefCell<Vec<EventListener>>,
     /// Some peer's session began.
     pub arrived: Notify,
@@ -232,6 +233,8 @@ impl CoreState {
                     reloaded_for: self.fences.node.reloaded_for(),
                 }
             }
+            // Only sessions take jobs. A node carries out its own without a call.
+            NodeRequest::Job(_) => NodeAnswer::Job(bytes::Bytes::new()),
             NodeRequest::Ping => NodeAnswer::Pong {
                 wall_ms: self.runtime.wall_ms(),
                 loaded: self.fences.node.is_loaded(),

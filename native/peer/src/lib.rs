@@ -23,13 +23,13 @@ mod shard_grant;
 mod tls;
 mod transport;
 
-pub use call::{CallError, NodeAnswer, NodeRequest, PeerStatus, RdmaCounts};
+pub use call::{CallError, JobHandler, NodeAnswer, NodeRequest, PeerStatus, RdmaCounts};
 pub use cluster::clock::{Clock, MAX_SKEW_MS};
 pub use cluster::fence::{Fence, Fences, Signer};
 pub use cluster::incarnations::{IncarnationMap, Incarnations};
 pub use cluster::layout::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace, WriteOff};
 pub use cluster::read_mostly::{CoreCache, ReadMostly};
-pub use codec::{DECLINES_SINCE, DIRECT_SINCE};
+pub use codec::{Cursor, DECLINES_SINCE, DIRECT_SINCE, DecodeError, JOBS_SINCE, Wire, Writer, decode_all};
 pub use event::PeerEvent;
 pub use flow::credit::DEFAULT_BUDGET_BYTES;
 pub use handshake::Versions;

@@ -113,6 +113,7 @@ impl Mesh {
             replaced_heard: RefCell::default(),
             touched: RefCell::default(),
             latency: RefCell::default(),
+            jobs: RefCell::default(),
             events: RefCell::default(),
             arrived: Notify::default(),
         });
@@ -154,6 +155,11 @@ impl Mesh {
     /// Sets the source of the responses to `Latency`.
     pub fn report_latency(&self, source: Box<dyn Fn() -> Vec<u64>>) {
         *self.shared.latency.borrow_mut() = Some(source);
+    }
+
+    /// Sets what carries out the jobs of other nodes.
+    pub fn on_job(&self, handler: crate::JobHandler) {
+        *self.shared.jobs.borrow_mut() = Some(handler);
     }
 
     /// Called on everything about links that is worth a line in the log.

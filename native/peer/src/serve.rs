@@ -261,6 +261,17 @@ impl Session {
                     self.expose(shared, id, bytes);
                     return Ok(());
                 }
+                if let (crate::NodeRequest::Job(job), Some(handler)) = (&request, &*shared.jobs.borrow()) {
+                    let (outcome, session) = (handler(job.clone()), self.clone());
+                    shared.runtime.spawn(async move {
+                        let answer = crate::NodeAnswer::Job(outcome.await);
+                        // If the session has ended, the caller knows that the outcome is lost.
+                        let _ = session
+                            .outgoing
+                            .push(FrameKind::NodeAnswer, id, &(session.shared.node_envelope(), answer));
+                    });
+                    return Ok(());
+                }
                 let answer = shared.answer(&request);
                 let envelope = shared.node_envelope();
                 let pushed = self.outgoing.push(FrameKind::NodeAnswer, id, &(envelope, answer));

@@ -3,7 +3,7 @@
 use crate::handoff::{Handoff, Knowledge, unknown};
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::handoff::is_handoff_key;
-use crate::protocol::{Answer, Ballot, Covers, HandoffState, Key, Request, Residence, Route, Space, StagePart};
+use crate::protocol::{Answer, Ballot, Covers, HandoffState, Key, Request, Residence, Route, Shows, Space, StagePart};
 use crate::queries::Queries;
 use crate::queries::page::Omits;
 use bytes::Bytes;
@@ -16,8 +16,8 @@ const MAX_SCANS: usize = 8;
 pub(crate) struct PageRequest {
     pub space: (u64, Space),
     pub prefix: Bytes,
-    /// Of a `List`: its delimiter, and whether it shows delete markers.
-    pub listing: Option<(Bytes, bool)>,
+    /// Of a `List`: its delimiter, and what it shows.
+    pub listing: Option<(Bytes, Shows)>,
     pub from: Bytes,
     pub limit: u32,
 }
@@ -26,9 +26,7 @@ impl PageRequest {
     /// `None` for all requests but `Scan` and `List`.
     pub fn of(request: Request) -> Option<PageRequest> {
         let listing = match &request {
-            Request::List {
-                delimiter, shows_markers, ..
-            } => Some((delimiter.clone(), *shows_markers)),
+            Request::List { delimiter, shows, .. } => Some((delimiter.clone(), *shows)),
             _ => None,
         };
         match request {

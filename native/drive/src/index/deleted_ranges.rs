@@ -1,4 +1,5 @@
-//! Ranges of names in which a list found only deleted keys, so that later lists skip them without reading a row.
+//! Ranges of names in which a list found only deleted keys, so that later lists skip them without reading a row. To a list of pending
+//! keys, clean ones count as deleted.
 //!
 //! A tombstone in one run hides the object in an older one, so no single run can tell this. The ranges are a cache in memory: the index
 //! splits one when a key in it is no longer deleted.
@@ -10,6 +11,8 @@ use std::ops::Bound;
 
 /// Beyond this many ranges, the half that was used least recently is dropped.
 const MAX_RANGES: usize = 512;
+/// Every pending key splits a range, and every round uses all. Beyond this many, the narrower half is dropped.
+const MAX_SETTLED_RANGES: usize = 16 << 10;
 
 struct RangeEnd {
     /// Exclusive.
@@ -22,9 +25,16 @@ struct RangeEnd {
 pub(crate) struct DeletedRanges {
     ranges: BTreeMap<Key, RangeEnd>,
     uses: u64,
+    is_for_pending: bool,
 }
 
 impl DeletedRanges {
+    pub fn for_pending() -> DeletedRanges {
+        DeletedRanges {
+            is_for_pending: true,
+            ..DeletedRanges::default()
+        }
+    }
     /// The range that contains `key`, or else the next one of its space: its first name and its end.
     pub fn next_from(&self, key: &Key) -> Option<(&Bytes, &Bytes)> {
         let behind = || self.ranges.range((Bound::Excluded(key), Bound::Unbounded)).next();
@@ -80,11 +90,19 @@ impl DeletedRanges {
         self.ranges.range(..=key).next_back().filter(|(from, _)| is_in_space_of(from, key))
     }
     fn trim(&mut self) {
-        if self.ranges.len() > MAX_RANGES {
-            let mut uses: Vec<u64> = self.ranges.values().map(|end| end.used).collect();
-            let median = *uses.select_nth_unstable(MAX_RANGES / 2).1;
-            self.ranges.retain(|_, end| end.used > median);
+        let most = if self.is_for_pending { MAX_SETTLED_RANGES } else { MAX_RANGES };
+        if self.ranges.len() <= most {
+            return;
         }
+        let is_for_pending = self.is_for_pending;
+        let worth = |from: &Key, end: &RangeEnd| match is_for_pending {
+            // The longer the common prefix of its ends, the fewer keys a range is likely to have.
+            true => u64::MAX - from.name.iter().zip(&end.to).take_while(|(one, other)| one == other).count() as u64,
+            false => end.used,
+        };
+        let mut worths: Vec<u64> = self.ranges.iter().map(|(from, end)| worth(from, end)).collect();
+        let median = *worths.select_nth_unstable(most / 2).1;
+        self.ranges.retain(|from, end| worth(from, end) > median);
     }
 }
 

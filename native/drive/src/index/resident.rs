@@ -13,7 +13,7 @@ use crate::index::run::Run;
 use crate::index::shape::RunSize;
 use crate::index::slot::{Image, RowState, SLOT_OVERHEAD_BYTES, Slot};
 use crate::index::usage_counts::UsageCounts;
-use crate::protocol::{Key, Space as NameSpace};
+use crate::protocol::{Key, Shows, Space as NameSpace};
 use crate::space::ExtentSet;
 use crate::versions::Row;
 use bytes::Bytes;
@@ -73,6 +73,8 @@ pub(crate) struct Index {
     pub(super) usage: UsageCounts,
     /// For lists without and with delete markers.
     deleted: [DeletedRanges; 2],
+    /// For lists of pending keys, by bucket.
+    settled: BTreeMap<u64, (Shows, DeletedRanges)>,
 }
 
 impl Index {
@@ -107,6 +109,7 @@ impl Index {
             keys: 0,
             usage: UsageCounts::default(),
             deleted: Default::default(),
+            settled: BTreeMap::new(),
         }
     }
     /// The row of a key that is in memory. After `Core::load`, until the next await, `None` means that there is none.
@@ -212,8 +215,9 @@ impl Index {
             self.keys = recount(self.keys, slot.counts, holds);
             slot.counts = holds;
             self.usage.end_change(&key, &slot.row);
-            for (ranges, shows_markers) in self.deleted.iter_mut().zip([false, true]) {
-                if !ranges.is_empty() && holds && !slot.row.is_deleted(shows_markers) {
+            let settled = self.settled.get_mut(&key.bucket).map(|(shows, ranges)| (ranges, *shows));
+            for (ranges, shows) in self.deleted.iter_mut().zip([Shows::Objects, Shows::Markers]).chain(settled) {
+                if !ranges.is_empty() && holds && !slot.row.is_left_out(shows) {
                     ranges.remove(&key);
                 }
             }
@@ -224,15 +228,28 @@ impl Index {
         }
     }
     /// The ranges that a list may skip, as of the last change.
-    pub fn deleted_ranges_mut(&mut self, shows_markers: bool) -> &mut DeletedRanges {
+    pub fn deleted_ranges_mut(&mut self, bucket: u64, shows: Shows) -> &mut DeletedRanges {
         self.weigh();
-        let [without, with] = &mut self.deleted;
-        if shows_markers { with } else { without }
+        match shows {
+            Shows::Objects => &mut self.deleted[0],
+            Shows::Markers => &mut self.deleted[1],
+            Shows::Pending { .. } => {
+                let new = || (shows, DeletedRanges::for_pending());
+                let known = self.settled.entry(bucket).or_insert_with(new);
+                if known.0 != shows {
+                    *known = new();
+                }
+                &mut known.1
+            }
+        }
     }
     /// The same without the change of a row that [`Index::weigh`] has not seen yet.
-    pub fn deleted_ranges(&self, shows_markers: bool) -> &DeletedRanges {
-        let [without, with] = &self.deleted;
-        if shows_markers { with } else { without }
+    pub fn deleted_ranges(&self, bucket: u64, shows: Shows) -> Option<&DeletedRanges> {
+        match shows {
+            Shows::Objects => Some(&self.deleted[0]),
+            Shows::Markers => Some(&self.deleted[1]),
+            Shows::Pending { .. } => self.settled.get(&bucket).filter(|known| known.0 == shows).map(|known| &known.1),
+        }
     }
     /// Number of keys that a durable record is held of, those in runs included.
     pub fn keys(&self) -> u64 {

@@ -9,6 +9,7 @@ use crate::protocol::key::{Key, Space};
 use crate::protocol::key_state::KeyState;
 use crate::protocol::record::Record;
 use crate::protocol::scan_rows::ScanRows;
+use crate::protocol::shows::Shows;
 use crate::protocol::slot_owner::{SetView, Step};
 use crate::protocol::usage::BucketUsage;
 use bytes::Bytes;
@@ -120,7 +121,7 @@ pub enum Request {
         from: Bytes,
         limit: u32,
     },
-    /// What a list shows of the same keys. Left out are keys whose newest version is a tombstone known to be committed, and all that
+    /// What a list shows of the same keys. Left out are keys whose newest version is not shown and known to be committed, and all that
     /// follows the first key returned of a common prefix, if its newest version is an object. A drive may return more than that.
     List {
         bucket: u64,
@@ -130,8 +131,7 @@ pub enum Request {
         delimiter: Bytes,
         from: Bytes,
         limit: u32,
-        /// Tombstones that may be delete markers are not left out.
-        shows_markers: bool,
+        shows: Shows,
     },
     /// Raises the minimum ballot of every key to `min_ballot`, durably, so that nothing at or below it is accepted from then on.
     Barrier {

@@ -93,7 +93,7 @@ impl Record {
     }
 }
 
-/// Whether the metadata of a tombstone may make it a delete marker, which has a pair of this name. Drives do not parse metadata, and a
+/// Whether the metadata of a tombstone may make it a delete marker, which has a pair of this name. It also takes an encoded row, and a
 /// false positive only adds a row to a page.
 pub fn may_be_delete_marker(metadata: &[u8]) -> bool {
     const VERSION: &[u8] = b"openlake-version";

@@ -106,6 +106,10 @@ impl<'page> HeadView<'page> {
         let (numbers, _) = self.numbers.as_chunks::<BALLOT_BYTES>();
         to_ballot(&numbers[0])
     }
+    pub fn origin(&self) -> Ballot {
+        let (numbers, _) = self.numbers.as_chunks::<BALLOT_BYTES>();
+        to_ballot(&numbers[2])
+    }
     pub fn kind(&self) -> Kind {
         if self.sizes[0] & TOMBSTONE != 0 {
             Kind::Tombstone

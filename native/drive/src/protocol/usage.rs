@@ -2,13 +2,14 @@
 
 use crate::protocol::key::Space;
 use crate::protocol::key_state::Head;
+use crate::protocol::metadata::{FETCHED, LINK_MARK, is_stub_mark, value_of};
 use crate::protocol::record::Kind;
 
 /// Begins the metadata of a current version that is also still stored as a noncurrent one, as after an undelete. It is an encoded pair
 /// without a value. The two records count as one version.
 pub const RESTORED_MARK: &[u8] = b"\x01\x11\x00openlake-restored\x00\x00";
 
-/// Only versions that are known to be committed count; a tombstone, also a delete marker, counts as nothing.
+/// Only versions that are known to be committed count; a tombstone, also a delete marker, and a stub count as nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BucketUsage {
     /// Keys whose newest version is an object, and the sizes of these.
@@ -32,7 +33,8 @@ impl BucketUsage {
     /// What one committed version of a key adds.
     pub fn of(space: Space, head: &Head) -> BucketUsage {
         let nothing = BucketUsage::default();
-        if head.kind == Kind::Tombstone || space == Space::Upload {
+        let is_stub = || head.payload_size == 0 && value_of(&head.metadata, LINK_MARK).is_some_and(is_stub_mark);
+        if head.kind == Kind::Tombstone || space == Space::Upload || is_stub() {
             return nothing;
         }
         if space == Space::Part {
@@ -43,6 +45,8 @@ impl BucketUsage {
             };
         }
         let joined = match head.coding.manifest {
+            // A manifest has 64 bytes for each part, and a shorter header.
+            true if value_of(&head.metadata, FETCHED).is_some() => (head.payload_size / 64, head.size),
             true => (u64::from(head.etag_parts), head.size),
             false => (0, 0),
         };

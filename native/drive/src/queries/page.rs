@@ -1,6 +1,6 @@
 //! Builds one page of a key range: its rows, its end, and what it omits.
 
-use crate::protocol::{Covers, Kind, RowPacker, ScanRows, common_prefix_bytes, may_be_delete_marker, put_behind_prefix};
+use crate::protocol::{Covers, Kind, RowPacker, ScanRows, Shows, common_prefix_bytes, put_behind_prefix};
 use bytes::Bytes;
 
 /// Approximate maximum size of an answer; the caller continues where it ends.
@@ -33,7 +33,7 @@ pub(crate) struct Page<'filter> {
 struct Listing {
     prefix: Bytes,
     delimiter: Bytes,
-    shows_markers: bool,
+    shows: Shows,
     /// Names below this one have a common prefix that was returned.
     behind: Vec<u8>,
     /// The walk has not jumped there yet.
@@ -55,11 +55,11 @@ impl<'filter> Page<'filter> {
         }
     }
     /// At most `limit` rows of what a list of `prefix` shows.
-    pub fn of_list(limit: usize, prefix: Bytes, (delimiter, shows_markers): (Bytes, bool), omits: Omits<'filter>) -> Self {
+    pub fn of_list(limit: usize, prefix: Bytes, (delimiter, shows): (Bytes, Shows), omits: Omits<'filter>) -> Self {
         let listing = Listing {
             prefix,
             delimiter,
-            shows_markers,
+            shows,
             behind: Vec::new(),
             is_ahead: false,
         };
@@ -91,9 +91,9 @@ impl<'filter> Page<'filter> {
     pub fn delimiter(&self) -> Bytes {
         self.listing.as_ref().map_or_else(Bytes::new, |listing| listing.delimiter.clone())
     }
-    /// For a list: whether it shows delete markers.
-    pub fn shows_markers(&self) -> Option<bool> {
-        self.listing.as_ref().map(|listing| listing.shows_markers)
+    /// For a list: what it shows.
+    pub fn shows(&self) -> Option<Shows> {
+        self.listing.as_ref().map(|listing| listing.shows)
     }
     /// Whether the row offered last was omitted, so that it stands for no common prefix.
     pub fn is_omitting(&self) -> bool {
@@ -104,7 +104,7 @@ impl<'filter> Page<'filter> {
         self.is_full |= self.rows.len() > 0;
     }
     /// Adds a row, if there is still room for it; `put` appends its state, or reports that there is none. Returns whether the key is
-    /// absent or left out as deleted.
+    /// absent or left out.
     pub fn push(&mut self, name: &[u8], put: impl FnOnce(&mut Vec<u8>) -> Option<bool>) -> Option<bool> {
         self.is_omitting = self.omits.is_some_and(|omits| omits(name));
         if self.is_omitting {
@@ -128,20 +128,19 @@ impl<'filter> Page<'filter> {
         }
         Some(!is_there)
     }
-    /// Whether the row begun is of a key that a list knows to be deleted.
+    /// Whether the row begun is of a key that a list knows not to show.
     fn leaves_out(&mut self, name: &[u8]) -> bool {
-        let Some(shows_markers) = self.shows_markers() else {
-            return false;
-        };
-        let is_deleted = self.rows.begun().is_some_and(|state| {
-            let newest = state.newest().filter(|head| head.kind() == Kind::Tombstone);
-            let hidden = newest.filter(|head| !(shows_markers && may_be_delete_marker(head.metadata())));
+        let Some(shows) = self.shows() else { return false };
+        let is_left_out = self.rows.begun().is_some_and(|state| {
+            let hidden = state
+                .newest()
+                .filter(|head| !shows.admits(head.kind(), head.origin(), head.metadata()));
             hidden.is_some_and(|head| state.committed == Some(head.ballot())) && state.backfilling.is_none()
         });
-        if is_deleted {
+        if is_left_out {
             self.pass(name);
         }
-        is_deleted
+        is_left_out
     }
     /// Counts a key that is left out, and ends the page if they are too many.
     pub fn pass(&mut self, name: &[u8]) {

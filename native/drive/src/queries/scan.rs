@@ -5,10 +5,10 @@
 //! overlaid. If a checkpoint's run was installed meanwhile, what was read may be old, and the piece is read again.
 //!
 //! A list shows one row of a common prefix and continues after it, in what was read as well as on the device. It does the same with
-//! a range in which an earlier list found only deleted keys.
+//! a range in which an earlier list found only keys that it leaves out.
 
 use crate::index::{Index, Next, Piece, RunError, Wanted, is_deleted, name_in, put_name, put_stored_state, range_end};
-use crate::protocol::{Answer, Ballot, Covers, Key, KeyState, Space, may_be_delete_marker, put_state};
+use crate::protocol::{Answer, Ballot, Covers, Key, KeyState, Shows, Space, may_be_delete_marker, put_state};
 use crate::queries::Queries;
 use crate::queries::deleted_walk::DeletedWalk;
 use crate::queries::page::{Omits, Page};
@@ -17,6 +17,8 @@ use bytes::Bytes;
 
 /// Maximum reads for an answer that has any rows: the caller continues where it ends, and may have a deadline.
 const MAX_PIECES: usize = 64;
+/// Rows of one read for a list of pending keys.
+const PENDING_ROWS: usize = 128;
 
 /// What is asked for.
 struct Span {
@@ -50,11 +52,11 @@ impl Queries {
         let page = Page::of_all(limit.max(1) as usize, omits);
         self.fill_page(space, prefix, from, page).await
     }
-    /// Of these rows, those that a list shows. `listing`: its delimiter, and whether it shows delete markers.
+    /// Of these rows, those that a list shows. `listing`: its delimiter, and what it shows.
     pub async fn list(
         &self,
         space: (u64, Space),
-        (prefix, listing): (Bytes, (Bytes, bool)),
+        (prefix, listing): (Bytes, (Bytes, Shows)),
         from: Bytes,
         limit: u32,
         omits: Omits<'_>,
@@ -73,12 +75,12 @@ impl Queries {
         let mut from = from.max(prefix);
         let (mut pieces, mut read_rows) = (0, 0);
         loop {
-            if let Some(shows_markers) = self.deleted_ranges_for(&span, &page) {
+            if let Some(shows) = self.deleted_ranges_for(&span, &page) {
                 let first = Key::new(bucket, space, from.clone());
                 from = self
                     .index
                     .borrow_mut()
-                    .deleted_ranges_mut(shows_markers)
+                    .deleted_ranges_mut(bucket, shows)
                     .skip(&first)
                     .unwrap_or(from);
             }
@@ -89,7 +91,11 @@ impl Queries {
             let wanted = Wanted {
                 from: &span.key(&from),
                 to: &span.to,
-                rows: page.rows_to_read(read_rows),
+                // Pending keys are few and scattered, with a range to skip behind each.
+                rows: match page.shows() {
+                    Some(Shows::Pending { .. }) => page.rows_to_read(0).min(PENDING_ROWS),
+                    _ => page.rows_to_read(read_rows),
+                },
                 prefix: &prefix_key,
                 // Otherwise each omitted row of a common prefix would cost a piece of its own.
                 delimiter: if page.is_omitting() { &[] } else { &delimiter },
@@ -124,12 +130,12 @@ impl Queries {
         Answer::Page { rows, covers, backfilling }
     }
 
-    /// Which ranges of deleted keys a page uses: those of lists with or without delete markers. `None` for a scan, and where the drive has
+    /// Which ranges of deleted keys a page uses: those of its kind of list. `None` for a scan, and where the drive has
     /// gaps, because it must report deleted keys there.
-    fn deleted_ranges_for(&self, span: &Span, page: &Page) -> Option<bool> {
+    fn deleted_ranges_for(&self, span: &Span, page: &Page) -> Option<Shows> {
         let is_complete =
             || self.acceptor.state().backfilling.is_none() && !self.acceptor.gaps.unrecoverable.has_any(span.bucket, span.space);
-        page.shows_markers().filter(|_| is_complete())
+        page.shows().filter(|_| is_complete())
     }
 
     /// Adds the rows from a name on to the page, as far as the piece reaches: those that it has, overlaid with those in memory. Returns the
@@ -138,13 +144,16 @@ impl Queries {
         let (ranges, space) = (self.deleted_ranges_for(span, page), (span.bucket, span.space));
         self.index.borrow_mut().weigh();
         let index = self.index.borrow();
-        let mut deleted = DeletedWalk::new(ranges.map(|shows_markers| index.deleted_ranges(shows_markers)), space, from);
+        let mut deleted = DeletedWalk::new(ranges.and_then(|shows| index.deleted_ranges(span.bucket, shows)), space, from);
         let unread = self.add_rows((&index, piece), span, from, page, &mut deleted)?;
         let found = deleted.finish(unread.as_deref());
         drop(index);
-        if let Some(shows_markers) = ranges {
+        if let Some(shows) = ranges {
             for (from, to) in found {
-                self.index.borrow_mut().deleted_ranges_mut(shows_markers).insert(space, from, to);
+                self.index
+                    .borrow_mut()
+                    .deleted_ranges_mut(span.bucket, shows)
+                    .insert(space, from, to);
             }
         }
         Ok(unread)
@@ -212,8 +221,12 @@ impl Queries {
                 return Ok(name.map(Bytes::copy_from_slice));
             };
             let backfilling = self.acceptor.backfilling_of_name(bucket, space, name);
-            let is_hidden = |shows_markers: bool| is_deleted(value) && !(shows_markers && may_be_delete_marker(value));
-            let is_left_out = if backfilling.is_none() && page.shows_markers().is_some_and(is_hidden) {
+            let is_hidden = |shows| match shows {
+                Shows::Objects => is_deleted(value),
+                Shows::Markers => is_deleted(value) && !may_be_delete_marker(value),
+                Shows::Pending { .. } => false,
+            };
+            let is_left_out = if backfilling.is_none() && page.shows().is_some_and(is_hidden) {
                 page.pass(name);
                 true
             } else {
@@ -226,13 +239,13 @@ impl Queries {
         Ok(None)
     }
 
-    /// Offers a row in memory to the page. Returns whether its key is absent or left out as deleted.
+    /// Offers a row in memory to the page. Returns whether its key is absent or left out.
     fn add_changed(&self, page: &mut Page, key: &Key, row: &Row, drive_min_ballot: Ballot) -> bool {
         if row.newest().is_none() {
             return true;
         }
         let backfilling = self.acceptor.backfilling_of(key);
-        if backfilling.is_none() && page.shows_markers().is_some_and(|shows_markers| row.is_deleted(shows_markers)) {
+        if backfilling.is_none() && page.shows().is_some_and(|shows| row.is_left_out(shows)) {
             page.pass(&key.name);
             return true;
         }

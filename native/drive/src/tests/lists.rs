@@ -87,7 +87,11 @@ async fn list(drive: &Drive, (prefix, delimiter): (&str, &str), from: &str, limi
         delimiter: Bytes::copy_from_slice(delimiter.as_bytes()),
         from: Bytes::copy_from_slice(from.as_bytes()),
         limit: limit as u32,
-        shows_markers,
+        shows: if shows_markers {
+            crate::Shows::Markers
+        } else {
+            crate::Shows::Objects
+        },
     };
     let Answer::Page { rows, covers, .. } = drive.handle(request).await else {
         panic!("no page")

@@ -3,7 +3,7 @@
 use crate::format::Place;
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::state_codec;
-use crate::protocol::{Ballot, KeyState, Kind, Record, WriteId, may_be_delete_marker};
+use crate::protocol::{Ballot, KeyState, Record, Shows, WriteId};
 use crate::versions::entry::Entry;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -157,10 +157,10 @@ impl Row {
     pub fn newest(&self) -> Option<&Rc<Entry>> {
         self.entries.iter().rev().find(|entry| entry.is_durable())
     }
-    /// Whether its newest version is a tombstone with a commit mark and, for a list that shows delete markers, none of these.
-    pub fn is_deleted(&self, shows_markers: bool) -> bool {
-        let tombstone = self.newest().map(|entry| &entry.head).filter(|head| head.kind == Kind::Tombstone);
-        tombstone.is_some_and(|head| self.committed == Some(head.ballot) && !(shows_markers && may_be_delete_marker(&head.metadata)))
+    /// Whether its newest version has a commit mark, and is not one that a list shows.
+    pub fn is_left_out(&self, shows: Shows) -> bool {
+        let newest = self.newest().map(|entry| &entry.head);
+        newest.is_some_and(|head| self.committed == Some(head.ballot) && !shows.admits_head(head))
     }
     /// The newest record of a write id, durable or not.
     pub fn of_write_id(&self, write_id: WriteId) -> Option<&Rc<Entry>> {

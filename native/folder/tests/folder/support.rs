@@ -20,6 +20,7 @@ pub const BUCKET: BucketView = BucketView {
     versioning: Versioning::Off,
     access: Access::Marked(0),
     signer: None,
+    link: None,
     cache: None,
 };
 

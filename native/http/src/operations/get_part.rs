@@ -82,8 +82,8 @@ pub(crate) async fn head_part<O: Objects>(
 fn part_head<R>(request: &Request<'_>, bucket: BucketView, info: &ObjectInfo, span: (u64, u64)) -> Result<Reply<R>, Failure> {
     // Content-Range cannot express zero bytes.
     let mut reply = object_head(request, bucket, info, (span.1 > 0).then_some(span))?;
-    if info.etag_parts > 0 {
-        reply.header("x-amz-mp-parts-count", &info.etag_parts.to_string());
+    if info.parts_count() > 0 {
+        reply.header("x-amz-mp-parts-count", &info.parts_count().to_string());
     }
     Ok(reply)
 }
@@ -99,7 +99,7 @@ fn refuse_range(request: &Request<'_>) -> Result<(), Failure> {
 }
 
 fn no_such_part(number: u16, info: &ObjectInfo) -> Failure {
-    let parts = info.etag_parts.max(1);
+    let parts = info.parts_count().max(1);
     Failure::plain(code::InvalidPartNumber)
         .with_element("ActualPartCount", parts.to_string())
         .with_element("PartNumberRequested", number.to_string())

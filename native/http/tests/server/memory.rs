@@ -156,6 +156,7 @@ impl Objects for Memory {
             versioning: Versioning::Off,
             access: Access::Marked(self.0.borrow().access.0),
             signer: None,
+            link: None,
             cache: self.0.borrow().cache,
         })
     }

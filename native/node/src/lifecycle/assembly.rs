@@ -1,7 +1,7 @@
 //! The second step of a start: when all drives are open, each core starts its links, store and S3 port.
 
-use crate::control::NoticeKind;
 use crate::control::port::ControlPort;
+use crate::control::{NoticeKind, remotes};
 use crate::data_core::{self, Serving};
 use crate::drives::missing;
 use crate::lifecycle::ending::fail_start;
@@ -12,7 +12,7 @@ use openlake_fabric::Regions;
 use openlake_folder::Folder;
 use openlake_http::{Server, ServerOptions};
 use openlake_io::{RemoteHandle, Runtime};
-use openlake_object::{HealOptions, LocalSlot, Store, StoreOptions};
+use openlake_object::{HealOptions, Links, LocalSlot, Store, StoreOptions};
 use openlake_peer::{LocalDrive, Mesh, MeshOptions, PeerEvent, SlotServer, Versions};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -110,6 +110,7 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     store.drives.set_rebalance(plan.rebalance);
     let control = ControlPort::start(runtime, core, node.control_plane.clone(), node.control.clone());
     store.set_key_service(control.clone());
+    let links = Links::start(&store, remotes::over(runtime, control.clone()));
     let options = ServerOptions {
         listen: plan.listen_s3,
         tables: node.tables(),
@@ -139,6 +140,7 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     }
     Ok(Serving {
         mesh: Some(mesh),
+        links: Some(links),
         storage: Storage::Drives(store),
         server,
         control,
@@ -157,6 +159,7 @@ fn serve_folder(core: usize, runtime: &Runtime, node: &Node, folder: &Folder) ->
     let server = Server::start_over(runtime, folder.clone(), control.clone(), options);
     Ok(Serving {
         mesh: None,
+        links: None,
         storage: Storage::Folder(folder.clone()),
         server: server.map_err(|error| format!("cannot serve S3 on {listen}: {error}"))?,
         control,

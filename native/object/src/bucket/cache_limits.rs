@@ -6,7 +6,7 @@ use crate::bucket::preflight::check_change;
 use crate::bucket::record::BucketState;
 use crate::bucket::revision::bring_into_force;
 use crate::cache::lookup::deliver_limits;
-use crate::error::{BodyError, StoreError};
+use crate::error::StoreError;
 use crate::set::bucket_view::{BucketView, CacheLimits};
 use openlake_drive::Drive;
 use openlake_peer::SlotId;
@@ -41,7 +41,7 @@ pub(crate) async fn resize(buckets: &Rc<Buckets>, name: &str, limits: CacheLimit
     for _ in 0..MAX_RACES {
         let old = live_record(buckets, name).await?;
         if old.view.cache.is_none() {
-            return Err(invalid_state(format!(
+            return Err(StoreError::invalid_state(format!(
                 "The bucket {name} is durable, and cannot become a cache bucket."
             )));
         }
@@ -88,7 +88,7 @@ pub(crate) async fn refresh(buckets: &Rc<Buckets>, drive: &Drive, slot: SlotId) 
 /// Fails for a cache bucket, and names the feature that it cannot have.
 pub(crate) fn require_durable(name: &str, view: BucketView, feature: &str) -> Result<(), StoreError> {
     match view.cache {
-        Some(_) => Err(invalid_state(format!(
+        Some(_) => Err(StoreError::invalid_state(format!(
             "The bucket {name} is a cache bucket, and cannot have {feature}."
         ))),
         None => Ok(()),
@@ -99,8 +99,4 @@ pub(crate) fn require_durable(name: &str, view: BucketView, feature: &str) -> Re
 pub(crate) fn check_setting(name: &str, view: BucketView, setting: &str) -> Result<(), StoreError> {
     let durable = DURABLE_SETTINGS.iter().find(|(known, _)| *known == setting);
     durable.map_or(Ok(()), |(_, feature)| require_durable(name, view, feature))
-}
-
-fn invalid_state(message: String) -> StoreError {
-    StoreError::Body(BodyError::new("InvalidBucketState", message))
 }

@@ -9,7 +9,7 @@ use crate::bucket::reserved::at_home;
 use crate::bucket::revision::bring_into_force;
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
-use crate::list::page::{Listing, list_heads};
+use crate::list::page::{Listing, list_heads, list_pending};
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::redirect::across_layouts;
 use crate::versions::list as versions;
@@ -94,8 +94,26 @@ async fn is_empty(buckets: &Rc<Buckets>, name: &str, view: BucketView) -> Result
     match across_layouts(&buckets.coordinator, async || lists_nothing(buckets, view).await).await {
         // Clients cannot store objects in a hidden bucket, and an unavailable set must not keep an access key from being deleted.
         Err(error) if error.is_outage() && name.starts_with(HIDDEN) => Ok(true),
+        Ok(false) if view.is_read_only() => Err(StoreError::invalid_state(format!(
+            "The bucket {name} shows the objects of a remote. Unlink it with force, then empty and delete it."
+        ))),
+        Ok(true) if has_pending_deletes(buckets, view).await? => Err(StoreError::invalid_state(format!(
+            "The bucket {name} has deletes that have not reached its remote. Flush it, or unlink it with force."
+        ))),
         listed => listed,
     }
+}
+
+async fn has_pending_deletes(buckets: &Rc<Buckets>, view: BucketView) -> Result<bool, StoreError> {
+    let mut next = view.link.filter(|link| link.mirrors_deletes).map(|_| Bytes::new());
+    while let Some(after) = next {
+        let page = list_pending(&buckets.coordinator, view, &after, 1).await?;
+        if !page.rows.is_empty() {
+            return Ok(true);
+        }
+        next = page.next;
+    }
+    Ok(false)
 }
 
 /// Whether a list shows no object, and where versions are kept, none of them and no delete marker.

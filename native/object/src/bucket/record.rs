@@ -6,12 +6,14 @@
 //! version". The bucket's revision is the record's origin ballot.
 //!
 //! A cache bucket has the states `live-cache` and `deleting-cache`, so that an older release refuses it instead of serving it as a durable
-//! one, and the pairs `cache` (bytes) and, if it limits the age, `cache-max-age` (seconds).
+//! one, and the pairs `cache` (bytes) and, if it limits the age, `cache-max-age` (seconds). A linked bucket likewise has `live-linked`
+//! and `deleting-linked`, and the pair `link`: its id as 16 hex digits, its mode, and the words `deletes` and `unlinking` if they apply.
 
 use crate::error::StoreError;
 use crate::metadata::Metadata;
-use crate::set::bucket_view::{Access, BucketView, CacheLimits, Versioning};
+use crate::set::bucket_view::{Access, BucketView, CacheLimits, LinkView, Versioning};
 use openlake_drive::Head;
+use openlake_remote::Mode;
 
 /// Buckets whose names begin so are the control plane's own, for users and their keys: no client sees them.
 pub(crate) const HIDDEN: &str = ".openlake";
@@ -36,14 +38,33 @@ const VERSIONING: &str = "versioning";
 const ACCESS: &str = "access";
 const CACHE: &str = "cache";
 const CACHE_MAX_AGE: &str = "cache-max-age";
+const LINK: &str = "link";
 
-fn state_name(state: BucketState, cache: Option<CacheLimits>) -> &'static str {
-    match (state, cache) {
-        (BucketState::Live, None) => "live",
-        (BucketState::Deleting, None) => "deleting",
-        (BucketState::Live, Some(_)) => "live-cache",
-        (BucketState::Deleting, Some(_)) => "deleting-cache",
+fn state_name(state: BucketState, cache: Option<CacheLimits>, is_linked: bool) -> &'static str {
+    match (state, cache, is_linked) {
+        (BucketState::Live, None, false) => "live",
+        (BucketState::Deleting, None, false) => "deleting",
+        (BucketState::Live, None, true) => "live-linked",
+        (BucketState::Deleting, None, true) => "deleting-linked",
+        (BucketState::Live, Some(_), _) => "live-cache",
+        (BucketState::Deleting, Some(_), _) => "deleting-cache",
     }
+}
+
+fn describe_link(link: LinkView) -> String {
+    let deletes = if link.mirrors_deletes { " deletes" } else { "" };
+    let unlinking = if link.is_unlinking { " unlinking" } else { "" };
+    format!("{:016x} {}{deletes}{unlinking}", link.id, link.mode.name())
+}
+
+fn parse_link(text: &str) -> Option<LinkView> {
+    let words: Vec<&str> = text.split(' ').collect();
+    Some(LinkView {
+        id: u64::from_str_radix(words.first()?, 16).ok()?,
+        mode: Mode::named(words.get(1)?)?,
+        mirrors_deletes: words.contains(&"deletes"),
+        is_unlinking: words.contains(&"unlinking"),
+    })
 }
 
 /// The metadata of a bucket's record.
@@ -55,7 +76,7 @@ pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -
     };
     let pairs = [
         ("id", format!("{:016x}", view.id)),
-        ("state", state_name(state, view.cache).to_owned()),
+        ("state", state_name(state, view.cache, view.link.is_some()).to_owned()),
         ("created", created_ms.to_string()),
     ];
     let access = match view.access {
@@ -65,6 +86,7 @@ pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -
     let pairs = pairs.into_iter().chain(versioning.map(|text| (VERSIONING, text.to_owned())));
     let pairs = pairs.chain(access.map(|text| (ACCESS, text)));
     let pairs = pairs.chain(view.cache.map(|limits| (CACHE, limits.max_bytes.to_string())));
+    let pairs = pairs.chain(view.link.map(|link| (LINK, describe_link(link))));
     let max_age_seconds = view.cache.map(|limits| limits.max_age_seconds).filter(|seconds| *seconds > 0);
     let pairs = pairs.chain(max_age_seconds.map(|seconds| (CACHE_MAX_AGE, seconds.to_string())));
     Metadata {
@@ -81,7 +103,7 @@ fn parse_state(metadata: &Metadata) -> Option<(BucketState, Option<CacheLimits>)
             max_age_seconds: seconds.unwrap_or("0").parse().ok()?,
         }),
     };
-    let is_named = |state: &BucketState| metadata.get("state") == Some(state_name(*state, cache));
+    let is_named = |state: &BucketState| metadata.get("state") == Some(state_name(*state, cache, metadata.get(LINK).is_some()));
     Some(([BucketState::Live, BucketState::Deleting].into_iter().find(is_named)?, cache))
 }
 
@@ -100,8 +122,9 @@ pub(crate) fn parse(name: &str, head: &Head) -> Result<BucketRecord, StoreError>
         Some(mark) => u64::from_str_radix(mark, 16).ok(),
     };
     let created_ms = metadata.get("created").and_then(|created| created.parse().ok());
-    match (id, state, created_ms, versioning, access) {
-        (Some(id), Some((state, cache)), Some(created_ms), Some(versioning), Some(mark)) => Ok(BucketRecord {
+    let link = metadata.get(LINK).map_or(Some(None), |text| parse_link(text).map(Some));
+    match (id, state, created_ms, versioning, access, link) {
+        (Some(id), Some((state, cache)), Some(created_ms), Some(versioning), Some(mark), Some(link)) => Ok(BucketRecord {
             view: BucketView {
                 id,
                 revision: head.origin,
@@ -109,6 +132,7 @@ pub(crate) fn parse(name: &str, head: &Head) -> Result<BucketRecord, StoreError>
                 access: Access::Marked(mark),
                 signer: None,
                 cache,
+                link,
             },
             state,
             created_ms,

@@ -160,10 +160,10 @@ pub(crate) async fn sweep(buckets: &Rc<Buckets>, is_ours: &dyn Fn(u32) -> bool) 
 }
 
 fn check(name: &str, text: Option<&Bytes>) -> Result<(), StoreError> {
-    let is_name = (1..=MAX_NAME_BYTES).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+    let is_name = (1..=MAX_NAME_BYTES).contains(&name.len()) && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
     if !is_name {
         return Err(StoreError::Invalid(format!(
-            "the setting's name is `{name}`, expected 1 to {MAX_NAME_BYTES} lower-case letters and hyphens"
+            "the setting's name is `{name}`, expected 1 to {MAX_NAME_BYTES} lower-case letters, digits and hyphens"
         )));
     }
     match text.map_or(0, Bytes::len) {

@@ -12,12 +12,14 @@ use std::sync::Arc;
 struct Row {
     view: BucketView,
     fresh: bool,
+    /// Another node has announced a change, and the record has not been read since.
+    is_touched: bool,
 }
 
 impl Row {
     /// Returns whether that changed the row.
     fn set_fresh(&mut self, fresh: bool) -> bool {
-        std::mem::replace(&mut self.fresh, fresh) != fresh
+        std::mem::take(&mut self.is_touched) | (std::mem::replace(&mut self.fresh, fresh) != fresh)
     }
 }
 
@@ -57,6 +59,14 @@ impl BucketTable {
     pub fn name_of(&self, bucket: u64) -> Option<String> {
         self.rows.read().names.get(&bucket).cloned()
     }
+    /// The names of clients' buckets that are linked, or whose records have changed since they were read, in order.
+    pub fn maybe_linked(&self) -> Vec<String> {
+        let rows = self.rows.read();
+        let wanted = |(name, row): &(&String, &Row)| (row.view.link.is_some() && row.fresh || row.is_touched) && !name.starts_with(HIDDEN);
+        let mut names: Vec<String> = rows.by_name.iter().filter(wanted).map(|(name, _)| name.clone()).collect();
+        names.sort_unstable();
+        names
+    }
     /// Whether this was a cache bucket whose name another bucket has taken.
     pub fn is_replaced(&self, bucket: u64) -> bool {
         self.rows.read().replaced_caches.contains(&bucket)
@@ -71,7 +81,14 @@ impl BucketTable {
             Some(row) if row.view.revision > view.revision => row.set_fresh(row.fresh && fresh),
             Some(row) if row.view == view => row.set_fresh(fresh),
             _ => {
-                rows.insert(name, Row { view, fresh });
+                rows.insert(
+                    name,
+                    Row {
+                        view,
+                        fresh,
+                        is_touched: false,
+                    },
+                );
                 rows.note_change(name);
                 true
             }
@@ -84,11 +101,18 @@ impl BucketTable {
             match rows.by_name.get_mut(name) {
                 Some(row) if row.view.id == view.id && row.view.revision >= view.revision => return false,
                 Some(row) => {
-                    row.fresh = false;
+                    (row.fresh, row.is_touched) = (false, true);
                     // The name may belong to a new bucket, whose counters this node's drives report by id.
                     rows.names.insert(view.id, name.to_owned());
                 }
-                None => rows.insert(name, Row { view, fresh: false }),
+                None => rows.insert(
+                    name,
+                    Row {
+                        view,
+                        fresh: false,
+                        is_touched: true,
+                    },
+                ),
             }
             rows.note_change(name);
             true

@@ -7,7 +7,7 @@ use crate::bucket::preflight::check_change;
 use crate::bucket::record::BucketState;
 use crate::bucket::revision::bring_into_force;
 use crate::bucket::settings;
-use crate::error::{BodyError, StoreError};
+use crate::error::StoreError;
 use crate::set::bucket_view::{BucketView, Versioning};
 use std::rc::Rc;
 
@@ -33,11 +33,15 @@ pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versionin
         // In the loop: the name may belong to another bucket by now.
         if wanted != Versioning::Off {
             require_durable(name, old.view, "versioning")?;
+            if old.view.imports() {
+                let message = format!("The bucket {name} imports from a remote. Only a link in the mode Backup allows versioning.");
+                return Err(StoreError::invalid_state(message));
+            }
         }
         // Read after the record, which the setting changes as well: if that comes in between, the record is not replaced.
         if wanted == Versioning::Suspended && settings::read(buckets, name, OBJECT_LOCK).await?.is_some() {
             let message = "An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.";
-            return Err(StoreError::Body(BodyError::new("InvalidBucketState", message)));
+            return Err(StoreError::invalid_state(message));
         }
         let view = BucketView {
             versioning: wanted,

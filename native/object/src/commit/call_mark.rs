@@ -35,6 +35,12 @@ impl CallMark {
     }
 }
 
+/// A write id for another record of a version, by which retries of its call still recognize it.
+pub(crate) fn in_same_call(head: &Head, mut random: WriteId) -> WriteId {
+    random.0[..MARK_BYTES].copy_from_slice(&head.write_id.0[..MARK_BYTES]);
+    random
+}
+
 /// Whether the version `head` was written by another try of the call that `write_id` belongs to. Without a mark, both halves are random.
 pub(crate) fn is_same_call(write_id: WriteId, head: &Head) -> bool {
     write_id.0.get(..MARK_BYTES) == head.write_id.0.get(..MARK_BYTES)

@@ -1,16 +1,22 @@
 //! Garbage collection of tombstones: when every slot of a set holds nothing of a key but one old, marked tombstone, all of them drop it
 //! (protocol.md, "Collecting tombstones"). The healer of the set's first slot does this.
 
+use crate::bucket::buckets::PREFIX;
+use crate::bucket::record::parse;
+use crate::bucket::reserved::list_all;
+use crate::error::StoreError;
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::list::set_cursor::after;
 use crate::metadata::version_id::is_delete_marker;
+use crate::set::bucket_view::{LinkView, RESERVED_BUCKET};
 use crate::set::clocks::earliest_clock;
 use crate::write::traces::finish_removal;
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Head, Key, KeyState, Kind, Request, Space};
+use openlake_drive::{Answer, Ballot, Head, Key, KeyState, Kind, Request, Shows, Space};
+use openlake_peer::JOBS_SINCE;
 
 /// One walk over the drive's own keys.
 pub(super) async fn collect(healer: &Healer) -> Result<(), HealError> {
@@ -33,9 +39,13 @@ pub(super) async fn collect(healer: &Healer) -> Result<(), HealError> {
             Answer::Space(None) => return Ok(()),
             other => return Err(other.into()),
         };
-        let mut from = Some(Bytes::new());
+        let (mut from, mut pending) = (Some(Bytes::new()), None);
         while let Some(start) = from {
-            let to = healer.context.pace.step(collector.collect_range(space, &start)).await?;
+            let to = healer
+                .context
+                .pace
+                .step(collector.collect_range(space, &start, &mut pending))
+                .await?;
             healer.heal_waiting().await;
             from = to.map(|name| after(&name));
         }
@@ -50,18 +60,48 @@ struct Collector<'drive> {
 }
 
 impl Collector<'_> {
-    /// Collects from a name on. Returns the last name looked at; `None`: the end of the space.
-    async fn collect_range(&self, (bucket, space): (u64, Space), from: &Bytes) -> Result<Option<Bytes>, HealError> {
+    /// Collects from a name on. Returns the last name looked at; `None`: the end of the space. `pending`: what the space has to keep, once
+    /// that was needed.
+    async fn collect_range(
+        &self,
+        (bucket, space): (u64, Space),
+        from: &Bytes,
+        pending: &mut Option<Shows>,
+    ) -> Result<Option<Bytes>, HealError> {
         let (rows, to) = self.context.page((bucket, space), from).await?;
         for row in rows {
             if let Some(ballot) = self.collectable(&row.state)
                 && let Some(tombstone) = row.state.records.first()
             {
-                let name = row.name;
-                self.collect_key(Key { bucket, space, name }, ballot, tombstone).await?;
+                if pending.is_none() {
+                    *pending = Box::pin(self.pending_in(bucket, space)).await.ok();
+                }
+                let Some(pending) = pending else { return Ok(None) };
+                if !pending.admits_head(tombstone) {
+                    let name = row.name;
+                    self.collect_key(Key { bucket, space, name }, ballot, tombstone).await?;
+                }
             }
         }
         Ok(to)
+    }
+
+    /// Selects the tombstones that have yet to reach a remote. The bucket's record is read by quorum, as this node may have missed a link.
+    async fn pending_in(&self, bucket: u64, space: Space) -> Result<Shows, StoreError> {
+        let coordinator = &self.context.coordinator;
+        let view = match self.context.healing.bucket_names.name_of(bucket) {
+            _ if space != Space::Object || bucket == RESERVED_BUCKET || coordinator.cluster_version() < JOBS_SINCE => None,
+            Some(_) => match coordinator.renewed_view(bucket).await {
+                Err(StoreError::NoSuchBucket) => None,
+                view => Some(view?).filter(|view| view.id == bucket),
+            },
+            None => {
+                let records = list_all(coordinator, PREFIX).await?;
+                let views = records.iter().filter_map(|(name, head)| parse(name, head).ok());
+                views.map(|record| record.view).find(|view| view.id == bucket)
+            }
+        };
+        Ok(view.and_then(|view| view.link).map_or(Shows::Objects, LinkView::pending))
     }
 
     /// Raises the minimum ballot of every slot above all tombstones that are old enough, so that dropping them does not. Otherwise each

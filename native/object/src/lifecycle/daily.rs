@@ -185,7 +185,7 @@ impl Lifecycle {
             let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;
             // Rules that were changed meanwhile must not pass for those of the later revision.
             if self.buckets.find(bucket).await? == view {
-                return Ok(text.map(|text| (view, text)));
+                return Ok(text.filter(|_| !view.is_read_only()).map(|text| (view, text)));
             }
         }
         Err(StoreError::ConditionalConflict)

@@ -74,7 +74,11 @@ impl Pass<'_> {
 
     async fn objects(&self, set: &Rc<Operation>, prefix: &Bytes, keeps_versions: bool) -> Result<(), StoreError> {
         let cursor = self.cursor(set, Space::Object, prefix)?;
-        let mut cursor = if keeps_versions { cursor.with_markers() } else { cursor };
+        let mut cursor = if keeps_versions {
+            cursor.showing(openlake_drive::Shows::Markers)
+        } else {
+            cursor
+        };
         // Otherwise only whether an expired delete marker is alone.
         let looks_at_all = keeps_versions && self.rules.are_about_older_versions();
         let versions = set.sibling(self.key(Space::Version, Bytes::new()))?;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use openlake_drive::{Answer, Covers, KeyState, Request, RowView, ScanRows};
+use openlake_drive::{Answer, Covers, KeyState, Request, RowView, ScanRows, Shows};
 use openlake_peer::CallError;
 use std::collections::VecDeque;
 use std::iter::Peekable;
@@ -73,7 +73,7 @@ pub fn scan(operation: &Operation, prefix: &Bytes, from: Bytes, limit: usize) ->
 }
 
 /// Asks for what a list shows of them.
-pub fn shown(operation: &Operation, prefix: &Bytes, (delimiter, shows_markers): (&Bytes, bool), from: Bytes, limit: usize) -> Request {
+pub fn shown(operation: &Operation, prefix: &Bytes, (delimiter, shows): (&Bytes, Shows), from: Bytes, limit: usize) -> Request {
     Request::List {
         bucket: operation.key.bucket,
         space: operation.key.space,
@@ -81,7 +81,7 @@ pub fn shown(operation: &Operation, prefix: &Bytes, (delimiter, shows_markers): 
         delimiter: delimiter.clone(),
         from,
         limit: u32::try_from(limit).unwrap_or(u32::MAX).max(1),
-        shows_markers,
+        shows,
     }
 }
 

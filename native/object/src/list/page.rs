@@ -12,8 +12,9 @@ use crate::metadata::{STORAGE_CLASS, value_of};
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
+use crate::set::redirect::across_layouts;
 use bytes::Bytes;
-use openlake_drive::{Head, Key, Space, behind_prefix, common_prefix_bytes};
+use openlake_drive::{Head, Key, Shows, Space, behind_prefix, common_prefix_bytes};
 use std::rc::Rc;
 
 /// Fewest rows to ask for, so that a set with more than its share rarely needs a second round.
@@ -105,9 +106,27 @@ pub(crate) async fn list_heads(coordinator: &Rc<Coordinator>, bucket: BucketView
         space: Space::Object,
         start: start_of(listing),
         wanted: None,
-        shows_markers: false,
+        shows: Shows::Objects,
     };
     walk(coordinator, bucket, listing, &objects).await
+}
+
+/// Lists the objects and tombstones that the bucket's remote may lack.
+pub(crate) async fn list_pending(
+    coordinator: &Rc<Coordinator>,
+    bucket: BucketView,
+    after: &[u8],
+    limit: usize,
+) -> Result<HeadPage, StoreError> {
+    let Some(link) = bucket.link else { return Ok(HeadPage::default()) };
+    let listing = Listing::new(b"", b"", after, limit);
+    let pending = Walk {
+        space: Space::Object,
+        start: start_of(&listing),
+        wanted: None,
+        shows: link.pending(),
+    };
+    across_layouts(coordinator, async || walk(coordinator, bucket, &listing, &pending).await).await
 }
 
 /// Which records a page is made of.
@@ -117,8 +136,7 @@ pub(crate) struct Walk<'walk> {
     pub start: Option<Bytes>,
     /// Rows to show, if not all. The others are skipped.
     pub wanted: Option<&'walk dyn Fn(&Head) -> bool>,
-    /// Delete markers are rows as well.
-    pub shows_markers: bool,
+    pub shows: Shows,
 }
 
 /// Most rows skipped in one page, and most deleted keys that a set passes for it.
@@ -137,13 +155,13 @@ pub(crate) async fn walk(
         return Ok(page);
     }
     // Each common prefix needs a key that is wanted, and records outside the object space have longer names.
-    let one_of_each = of.wanted.is_none() && of.space == Space::Object && !of.shows_markers;
+    let one_of_each = of.wanted.is_none() && of.space == Space::Object && of.shows == Shows::Objects;
     let delimiter = if one_of_each { listing.delimiter.clone() } else { Bytes::new() };
     let mut merge = Merge::new(coordinator, bucket, &start, |destination| {
         let key = Key::new(bucket.id, of.space, listing.prefix.clone());
         let operation = Operation::at(coordinator, key, Some(bucket.terms()), destination)?;
         let cursor = SetCursor::new(operation, listing.prefix.clone(), start.clone()).by(delimiter.clone());
-        Ok(if of.shows_markers { cursor.with_markers() } else { cursor })
+        Ok(cursor.showing(of.shows))
     })
     .await?;
     let mut last: Option<Bytes> = None;

@@ -8,12 +8,11 @@ use crate::error::StoreError;
 use crate::list::drive_pages::{DriveRow, Page, clean_pages, common_cover, merged, scan, shown, to_states};
 use crate::list::homes::Homes;
 use crate::list::open_keys;
-use crate::metadata::version_id::is_delete_marker;
-use crate::protocol::evaluate::{Finding, Shown, evaluate, evaluate_shown, newest_known};
+use crate::protocol::evaluate::{Finding, Shown, evaluate, evaluate_shown, is_shown_by, newest_known};
 use crate::set::operation::Operation;
 use crate::set::routing::Routing;
 use bytes::{BufMut, Bytes, BytesMut};
-use openlake_drive::{Cursors, Head, KeyState, Kind, behind_prefix, common_prefix_bytes};
+use openlake_drive::{Cursors, Head, KeyState, Kind, Shows, behind_prefix, common_prefix_bytes};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
@@ -36,8 +35,7 @@ pub(crate) struct SetCursor {
     prefix: Bytes,
     /// Of several keys with one common prefix it gives the first, and perhaps others.
     delimiter: Bytes,
-    /// It gives delete markers too.
-    shows_markers: bool,
+    shows: Shows,
     from: Bytes,
     /// The key at `from` was in doubt.
     is_in_doubt: bool,
@@ -60,7 +58,7 @@ impl SetCursor {
             operation,
             prefix,
             delimiter: Bytes::new(),
-            shows_markers: false,
+            shows: Shows::Objects,
             from,
             is_in_doubt: false,
             doubt_rows: FEW_ROWS,
@@ -75,12 +73,9 @@ impl SetCursor {
     pub fn by(self, delimiter: Bytes) -> SetCursor {
         SetCursor { delimiter, ..self }
     }
-    /// The same with delete markers.
-    pub fn with_markers(self) -> SetCursor {
-        SetCursor {
-            shows_markers: true,
-            ..self
-        }
+    /// The same with other versions than objects.
+    pub fn showing(self, shows: Shows) -> SetCursor {
+        SetCursor { shows, ..self }
     }
     /// The same without the rows of families whose home is another set.
     pub fn of_home(self, routing: &Routing) -> SetCursor {
@@ -91,7 +86,7 @@ impl SetCursor {
     pub fn restart(&mut self, from: Bytes, routing: &Routing) {
         *self = SetCursor {
             delimiter: self.delimiter.clone(),
-            shows_markers: self.shows_markers,
+            shows: self.shows,
             ..SetCursor::new(self.operation.clone(), self.prefix.clone(), from).of_home(routing)
         };
     }
@@ -217,7 +212,7 @@ impl SetCursor {
         let request = shown(
             &self.operation,
             &self.prefix,
-            (&self.delimiter, self.shows_markers),
+            (&self.delimiter, self.shows),
             self.from.clone(),
             limit,
         );
@@ -237,7 +232,7 @@ impl SetCursor {
                 continue;
             }
             let shown = match self.is_home(name) {
-                true => evaluate_shown(self.operation.quorum, &answers, self.shows_markers),
+                true => evaluate_shown(self.operation.quorum, &answers, self.shows),
                 // The row may stand for others of its common prefix that count.
                 false if common_prefix_bytes(name, &self.prefix, &self.delimiter).is_some() => Shown::InDoubt,
                 false => Shown::Nothing,
@@ -285,8 +280,8 @@ impl SetCursor {
         let mut answers: Vec<DriveRow<'_>> = Vec::with_capacity(pages.len());
         let mut open: BTreeMap<Bytes, Vec<(u8, KeyState)>> = BTreeMap::new();
         let mut evaluated: Vec<(Bytes, Head)> = Vec::with_capacity(limit);
-        let shows_markers = self.shows_markers;
-        let is_shown = |head: &Head| head.kind == Kind::Data || shows_markers && is_delete_marker(head);
+        let shows = self.shows;
+        let is_shown = |head: &Head| is_shown_by(shows, head.kind, head.origin, &head.metadata);
         while let Some(name) = rows.next(&mut answers) {
             if cover.as_ref().is_some_and(|cover| name > &cover[..]) {
                 break;
@@ -295,7 +290,7 @@ impl SetCursor {
                 continue;
             }
             if let Some((page, row, head)) = newest_known(self.operation.quorum, &answers) {
-                if (head.kind() == Kind::Data || shows_markers)
+                if (head.kind() == Kind::Data || shows != Shows::Objects)
                     && let Some(Page { rows, .. }) = pages.get(page)
                 {
                     let head = head.to_head(rows.share(head.metadata()));

@@ -115,6 +115,20 @@ impl LocalDrives {
         })
     }
 
+    /// How much of its capacity the fullest drive of this core needs, in thousandths.
+    pub(crate) fn fullest(&self) -> u32 {
+        let fill = |status: openlake_drive::DriveStatus| match status.full {
+            true => 1000,
+            false => (status.live_bytes / (status.capacity_bytes / 1000).max(1)).min(1000) as u32,
+        };
+        self.healing
+            .drives
+            .borrow()
+            .iter()
+            .map(|drive| fill(drive.status()))
+            .max()
+            .unwrap_or_default()
+    }
     /// The healing status of each drive of this core.
     pub fn heal_status(&self) -> BTreeMap<SlotId, HealStatus> {
         self.healing.statuses.all()

@@ -2,7 +2,7 @@
 
 use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::metadata::{Metadata, STORED_MS, value_of};
-use openlake_drive::{Ballot, Head};
+use openlake_drive::{Ballot, FETCHED, Head, LINK_MARK, is_stub_mark};
 
 /// An object's attributes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,6 +50,11 @@ impl ObjectInfo {
             version_id: VersionPlace::of(head).map_or(VersionId::Null, |place| place.id),
             cache_write: None,
         }
+    }
+    /// The parts that a client can read by number; 0 if its ETag has no count. What came from a remote is one part.
+    pub fn parts_count(&self) -> u16 {
+        let is_from_remote = self.metadata.get(FETCHED).is_some() || self.metadata.get(LINK_MARK).is_some_and(is_stub_mark);
+        if is_from_remote { self.etag_parts.min(1) } else { self.etag_parts }
     }
 }
 

@@ -7,14 +7,15 @@ use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::commit::promises::begin_shared;
 use crate::commit::rules::{Bounds, Permit};
-use crate::error::{BodyError, StoreError};
+use crate::error::StoreError;
 use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
+use crate::metadata::link_mark::parse_etag;
 use crate::metadata::version_id::first_proposed;
+use crate::multipart::finished::{finished_metadata, must_have};
 use crate::multipart::manifest::{Manifest, ManifestPart, PAGED_SINCE};
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{CompletePart, PartInfo};
-use crate::multipart::part_checksum;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::protocol::shared_write::SharedWrite;
@@ -25,10 +26,10 @@ use crate::write::preserve::versioned_write;
 use crate::write::put::{put_payload_under, put_tombstone};
 use crate::write::traces::end_write;
 use futures_util::FutureExt;
-use openlake_checksum::{Algorithm, hex, md5};
+use openlake_checksum::{hex, md5};
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Ballot, Head, Space, WriteId};
-use std::collections::{HashMap, HashSet};
+use openlake_drive::{Ballot, FETCHED, Head, Space, WriteId};
+use std::collections::HashSet;
 use std::rc::Rc;
 
 /// Smallest size of all parts but the last.
@@ -104,7 +105,7 @@ impl UploadId<'_> {
         } = upload.state
         {
             // The same request again, according to the parts' ETags. The parts themselves may be gone.
-            let same = etag_of(named) == (etag, parts);
+            let same = etag_of(named) == (etag, parts) || upload.metadata.get(FETCHED).is_some();
             return if same {
                 Ok(Some(self.info(&upload.metadata, size, etag, parts, origin)))
             } else {
@@ -155,7 +156,7 @@ impl UploadId<'_> {
             Err(StoreError::PreconditionFailed) => return Ok(None),
             chosen => chosen?,
         };
-        let (etag, parts) = etag_of(named);
+        let (etag, parts) = metadata.get(FETCHED).map_or_else(|| etag_of(named), parse_etag);
         let size = manifest.size().unwrap_or(u64::MAX);
         let label = Label {
             etag,
@@ -339,60 +340,8 @@ fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)],
     }
 }
 
-/// Metadata of the finished object: that of the upload, and a checksum over the parts if every part has one.
-fn finished_metadata(upload: &Metadata, manifest: &Manifest, stored: &[(PartInfo, Head)]) -> Metadata {
-    let checksums: HashMap<WriteId, _> = stored.iter().map(|(info, head)| (head.write_id, &info.checksum)).collect();
-    let checksum = |part: &ManifestPart| (*checksums.get(&part.write_id)?).clone();
-    let parts: Vec<_> = manifest.parts.iter().map(|part| (part.size, checksum(part))).collect();
-    part_checksum::finished(upload, &parts)
-}
-
-/// Refuses if the object's checksum is not the expected one, or cannot be compared with it.
-pub fn must_have(metadata: &Metadata, expected: Option<(&str, &str)>) -> Result<(), StoreError> {
-    let Some((name, value)) = expected else { return Ok(()) };
-    let refuse = |detail: String| {
-        let algorithm = Algorithm::from_header(name).map_or(name, |algorithm| algorithm.name());
-        let message = format!("The {algorithm} you specified did not match the calculated checksum.");
-        Err(StoreError::Body(BodyError {
-            elements: vec![("Detail", detail)],
-            ..BodyError::new("BadDigest", message)
-        }))
-    };
-    match metadata.get(name) {
-        // Clients may send a composite value without its number of parts.
-        Some(found) if value != found && found.split_once('-').map(|(digest, _)| digest) != Some(value) => refuse(format!(
-            "The {name} you specified for the object is {value}; the value calculated from its parts is {found}."
-        )),
-        Some(_) => Ok(()),
-        None => refuse(format!(
-            "The {name} you specified for the object cannot be compared: its parts use a different checksum algorithm."
-        )),
-    }
-}
-
 /// MD5 of the parts' ETags, and their number.
 pub fn etag_of(named: &[CompletePart]) -> ([u8; 16], u16) {
     let all: Vec<u8> = named.iter().flat_map(|part| part.etag).collect();
     (md5::digest(&all), u16::try_from(named.len()).unwrap_or(u16::MAX))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_objects_checksum_must_be_the_expected_one() {
-        let name = "x-amz-checksum-crc32";
-        let metadata = |value: &str| Metadata {
-            pairs: vec![(name.to_owned(), value.to_owned())],
-        };
-        let evaluated = |found: &str, expected: (&str, &str)| must_have(&metadata(found), Some(expected)).is_ok();
-        assert!(must_have(&metadata("AAAAAA=="), None).is_ok());
-        assert!(evaluated("AAAAAA==", (name, "AAAAAA==")) && evaluated("AAAAAA==-3", (name, "AAAAAA==")));
-        assert!(!evaluated("AAAAAA==", (name, "BBBBBB==")) && !evaluated("AAAAAA==-3", (name, "BBBBBB==-3")));
-        assert!(
-            !evaluated("AAAAAA==", ("x-amz-checksum-sha1", "AAAA")),
-            "what cannot be compared is no match"
-        );
-    }
 }

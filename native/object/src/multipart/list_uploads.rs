@@ -6,13 +6,14 @@ use crate::body::checksum_kind::ChecksumKind;
 use crate::error::StoreError;
 use crate::list::page::{ListPage, ListRow, Listing, Walk, common_prefix, walk};
 use crate::list::set_cursor::after;
+use crate::metadata::link_mark::is_fetched;
 use crate::metadata::{INITIATOR, STORAGE_CLASS, value_of};
 use crate::multipart::part::upload_name;
 use crate::multipart::record::{Upload, UploadState};
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use bytes::{BufMut, Bytes, BytesMut};
-use openlake_drive::{Head, Space, behind_prefix};
+use openlake_drive::{Head, Shows, Space, behind_prefix};
 use std::rc::Rc;
 
 /// No upload is older when its record is written.
@@ -25,8 +26,8 @@ pub(crate) async fn list_uploads(coordinator: &Rc<Coordinator>, bucket: BucketVi
     let rows = Walk {
         space: Space::Upload,
         start: start_of(listing),
-        wanted: Some(&is_in_progress),
-        shows_markers: false,
+        wanted: Some(&|head| is_in_progress(head) && !is_fetched(head)),
+        shows: Shows::Objects,
     };
     let page = walk(coordinator, bucket, listing, &rows).await?;
     let next = page.next.map(|name| match page.prefixes.last() {

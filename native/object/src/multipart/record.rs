@@ -112,7 +112,7 @@ impl Upload {
         })
     }
     /// Writes a new upload.
-    pub async fn create(operation: &Rc<Operation>, metadata: Metadata) -> Result<(), StoreError> {
+    pub async fn create(operation: &Rc<Operation>, metadata: Metadata, condition: &Condition) -> Result<(), StoreError> {
         let upload = Upload {
             state: UploadState::Open,
             metadata,
@@ -120,7 +120,7 @@ impl Upload {
         };
         let nothing = Bytes::new();
         upload
-            .write(operation, UploadState::Open, &nothing, &WriteRules::new(&Condition::None))
+            .write(operation, UploadState::Open, &nothing, &WriteRules::new(condition))
             .await
             .map(drop)
     }

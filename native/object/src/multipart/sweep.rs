@@ -10,9 +10,11 @@
 
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
+use crate::metadata::link_mark::is_fetched;
 use crate::multipart::part::{upload_name, upload_of};
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
+use crate::read::locate::{Need, locate};
 use crate::set::bucket_view::Versioning;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -140,6 +142,14 @@ impl Sweeper<'_> {
             UploadState::Aborted => is_old || (self.sweep.may_go)(self.set, id.upload, Duration::from_millis(self.age_ms(head))),
             _ if !is_old => false,
             _ if self.is_deleted => true,
+            UploadState::Open if is_fetched(head) => {
+                // The id of a fetch is the origin of its stub.
+                let stub = locate(&id.operation(Space::Object, id.object.clone())?, Need::Head).await?;
+                if stub.is_some_and(|stub| stub.head.origin.to_bytes() == id.upload) {
+                    return Ok(false);
+                }
+                return id.abort().await.map(|()| true);
+            }
             UploadState::Open => false,
             UploadState::Completing { write_id, .. } | UploadState::Aborting { write_id, .. } => {
                 let is_forgotten = self.age_ms(head) >= self.least_ms * COMPLETING_AGES;

@@ -85,7 +85,7 @@ impl UploadId<'_> {
     }
 
     pub async fn create(&self, metadata: Metadata) -> Result<(), StoreError> {
-        Upload::create(&self.record()?, metadata).await
+        Upload::create(&self.record()?, metadata, &Condition::None).await
     }
 
     /// [`UploadId::peek`] for a request that goes on to use the upload.

@@ -7,7 +7,7 @@ use crate::metadata::version_id::has_version_id;
 use crate::set::quorum::Quorum;
 use crate::set::slot_mask::{SlotMask, bit, count};
 use openlake_drive::state_codec::HeadView;
-use openlake_drive::{Ballot, Head, KeyState, Kind, RowView};
+use openlake_drive::{Ballot, Head, KeyState, Kind, RowView, Shows};
 use std::borrow::Borrow;
 
 /// A version, and which slots have it.
@@ -126,15 +126,23 @@ pub enum Shown {
     InDoubt,
 }
 
+/// Whether a list shows a version. Drives may return more.
+pub fn is_shown_by(shows: Shows, kind: Kind, origin: Ballot, metadata: &[u8]) -> bool {
+    match shows {
+        Shows::Markers => kind == Kind::Data || has_version_id(metadata),
+        _ => shows.admits(kind, origin, metadata),
+    }
+}
+
 /// Evaluates a key from the list pages of M drives. `None` there is ambiguous: the drive has nothing, or knows that the key is deleted, or
 /// returned another key of the same common prefix.
-pub fn evaluate_shown(quorum: Quorum, answers: &[(u8, Option<RowView<'_>>)], shows_markers: bool) -> Shown {
+pub fn evaluate_shown(quorum: Quorum, answers: &[(u8, Option<RowView<'_>>)], shows: Shows) -> Shown {
     let reported = || answers.iter().filter_map(|(_, row)| row.as_ref());
     if quorum.slots().saturating_sub(answers.len()) >= quorum.write() || reported().any(|row| row.state.backfilling.is_some()) {
         return Shown::InDoubt;
     }
     // A committed object or marker is on one of M drives, unless that one knows a newer committed version.
-    let is_shown = |head: &HeadView<'_>| head.kind() == Kind::Data || shows_markers && has_version_id(head.metadata());
+    let is_shown = |head: &HeadView<'_>| is_shown_by(shows, head.kind(), head.origin(), head.metadata());
     if !reported().any(|row| row.state.heads().any(|head| is_shown(&head))) {
         return Shown::Nothing;
     }

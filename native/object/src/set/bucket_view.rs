@@ -1,9 +1,12 @@
 //! An operation's view of the bucket that its key is in.
 
+use crate::metadata::info::ObjectInfo;
+use crate::metadata::link_mark::LinkMark;
 use crate::metadata::version_id::VersionId;
 pub use openlake_drive::RESERVED_BUCKET;
-use openlake_drive::{Ballot, Key, Space};
+use openlake_drive::{Ballot, Key, LINK_MARK, Shows, Space};
 use openlake_peer::{Fence, Signer};
+use openlake_remote::Mode;
 
 /// Whether a bucket keeps versions of its objects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,6 +38,24 @@ pub struct CacheLimits {
     pub max_age_seconds: u32,
 }
 
+/// What requests need to know of a bucket's link to a remote (linked-buckets.md).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LinkView {
+    /// The clock value at which the link was made.
+    pub id: u64,
+    pub mode: Mode,
+    pub mirrors_deletes: bool,
+    /// No more stubs are made.
+    pub is_unlinking: bool,
+}
+
+impl LinkView {
+    /// The versions that the remote may lack.
+    pub(crate) fn pending(self) -> Shows {
+        Shows::Pending { link: self.id }
+    }
+}
+
 /// A bucket's id, and what it was when a request was made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BucketView {
@@ -46,6 +67,7 @@ pub struct BucketView {
     pub signer: Option<Signer>,
     /// Set for a cache bucket. The limits may change, the kind of the bucket never.
     pub cache: Option<CacheLimits>,
+    pub link: Option<LinkView>,
 }
 
 /// What a request's authorization depends on: the bucket's policy and ACLs (protocol.md, "Authorization").
@@ -67,6 +89,7 @@ impl BucketView {
             access: Access::Marked(0),
             signer: None,
             cache: None,
+            link: None,
         }
     }
     /// The terms of a request that was allowed under this view.
@@ -81,6 +104,23 @@ impl BucketView {
             access: self.access,
             cache: self.cache,
         }
+    }
+    /// The value of `x-amz-replication-status` for one of its objects, if the bucket uploads them.
+    pub fn replication_status(self, object: &ObjectInfo) -> Option<&'static str> {
+        let link = self.link.filter(|link| link.mode.uploads())?;
+        let mark = object.metadata.get(LINK_MARK).and_then(LinkMark::parse);
+        Some(if mark.is_some_and(|mark| mark.link == link.id) {
+            "COMPLETED"
+        } else {
+            "PENDING"
+        })
+    }
+    /// Whether remote objects appear in it.
+    pub(crate) fn imports(self) -> bool {
+        self.link.is_some_and(|link| link.mode.imports())
+    }
+    pub(crate) fn is_read_only(self) -> bool {
+        self.link.is_some_and(|link| !link.mode.uploads())
     }
     /// The view for a request of the owner.
     pub fn for_owner(self) -> BucketView {
@@ -115,6 +155,7 @@ pub(crate) const RESERVED_VIEW: BucketView = BucketView {
     access: Access::Owner,
     signer: None,
     cache: None,
+    link: None,
 };
 
 /// A key of the reserved bucket.

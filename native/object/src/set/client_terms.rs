@@ -2,7 +2,7 @@
 //! "Buckets").
 
 use crate::error::StoreError;
-use crate::set::bucket_view::{RESERVED_BUCKET, Terms, Versioning};
+use crate::set::bucket_view::{BucketView, LinkView, RESERVED_BUCKET, Terms, Versioning};
 use crate::set::coordinator::Coordinator;
 use crate::set::destination::Destination;
 use openlake_peer::Fence;
@@ -18,6 +18,8 @@ pub(crate) struct ClientTerms {
     terms: Cell<Option<Terms>>,
     /// Only a client's write of an object depends on it.
     versioning: Cell<Option<Versioning>>,
+    /// Only a write on behalf of a link depends on it.
+    link: Cell<Option<LinkView>>,
     gone: Cell<bool>,
     expired: Cell<bool>,
 }
@@ -35,6 +37,15 @@ impl ClientTerms {
     /// The terms expire if the bucket turns out to have another versioning state.
     pub fn require_versioning(&self, versioning: Versioning) {
         self.versioning.set(Some(versioning));
+    }
+    /// The terms expire if the bucket turns out to have another link, or none.
+    pub fn require_link(&self, link: LinkView) {
+        self.link.set(Some(link));
+    }
+    /// Whether a write would have been made differently, or not at all, under a newer view.
+    fn is_outdated_by(&self, view: BucketView) -> bool {
+        let as_client = |known| known != view.versioning || view.is_read_only();
+        self.versioning.get().is_some_and(as_client) || self.link.get().is_some_and(|known| Some(known) != view.link)
     }
     /// What a write does with the version that it replaces.
     pub fn versioning(&self) -> Versioning {
@@ -60,8 +71,8 @@ impl ClientTerms {
                 }
             }
             match coordinator.renewed_view(old.bucket).await {
-                // This write would not keep what it has to keep by now. Its client may send it again.
-                Ok(view) if view.id == old.bucket && self.versioning.get().is_some_and(|known| known != view.versioning) => {
+                // Its client may send it again.
+                Ok(view) if view.id == old.bucket && view.revision != old.revision && self.is_outdated_by(view) => {
                     return self.expire(destination);
                 }
                 // The request may no longer be authorized.

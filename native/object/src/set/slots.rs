@@ -5,7 +5,7 @@ use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Drive, Request, Route};
 use openlake_io::Instant;
 use openlake_peer::{
-    CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency,
+    CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, JobHandler, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency,
 };
 use std::rc::Rc;
 use std::sync::Arc;
@@ -92,6 +92,12 @@ pub trait Slots {
     fn on_touched(&self, listener: TouchedListener);
     /// Sets the source of this node's responses to `NodeRequest::Latency`.
     fn report_latency(&self, _source: Box<dyn Fn() -> Vec<u64>>) {}
+    /// Sets what carries out `NodeRequest::Job`.
+    fn on_job(&self, handler: JobHandler) {
+        if let Some(mesh) = self.mesh() {
+            mesh.on_job(handler);
+        }
+    }
 }
 
 impl Slots for Mesh {

@@ -19,11 +19,12 @@ use crate::set::bucket_view::BucketView;
 use crate::set::noncurrent_key::noncurrent_version_of;
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
+use crate::store::linked::Write;
 use crate::store::{Store, object_key};
 use crate::write::copy_version::{copy_marked, copy_version};
 use crate::write::preserve::only_while_preserved;
 use bytes::Bytes;
-use openlake_drive::{Ballot, Head, Space};
+use openlake_drive::{Ballot, Head, Space, WriteId};
 use std::rc::Rc;
 
 /// How often to begin again because the object was overwritten meanwhile.
@@ -44,6 +45,7 @@ impl Store {
     ) -> Pending<'a, ObjectInfo> {
         self.coordinator.note_client();
         Box::pin(following(async move || {
+            self.links.admit_write(bucket, key, Write::Change, true).await?;
             for _ in 0..TRIES {
                 let object = self.operation(bucket, key, Intent::Write).await?;
                 let (operation, located) = match find(&object, version, Need::Data { first: 0, count: 1 }).await {
@@ -61,7 +63,8 @@ impl Store {
                 }
                 check_size(&metadata)?;
                 let metadata = restamped(&head, metadata);
-                match self.store_again(bucket, key, &operation, located, &metadata).await {
+                let record = (self.coordinator.new_write_id(), &metadata);
+                match self.store_again(bucket, key, &operation, located, record).await {
                     Ok(version) => {
                         let metadata = Metadata::decode(&metadata);
                         let cache_write = object.target().outcome();
@@ -91,13 +94,14 @@ impl Store {
         }))
     }
 
-    async fn store_again(
+    /// Replaces a record by one with this write id and metadata, and the same bytes.
+    pub(crate) async fn store_again(
         &self,
         bucket: BucketView,
         key: &Bytes,
         operation: &Rc<Operation>,
         located: Located,
-        metadata: &Bytes,
+        (write_id, metadata): (WriteId, &Bytes),
     ) -> Result<Ballot, ReadError> {
         let head = located.head.clone();
         let mut marked = None;
@@ -125,7 +129,6 @@ impl Store {
             }
             None => WriteRules::new(&unchanged),
         };
-        let write_id = self.coordinator.new_write_id();
         match marked {
             Some(marked) => Box::pin(copy_marked(operation, marked, &again, write_id, metadata.clone(), &rules)).await,
             None => copy_version(operation, located, &again, write_id, metadata.clone(), &rules).await,
@@ -134,7 +137,7 @@ impl Store {
 }
 
 /// The changed metadata, with the modification time and version ID of the previous record.
-fn restamped(head: &Head, mut metadata: Metadata) -> Bytes {
+pub(crate) fn restamped(head: &Head, mut metadata: Metadata) -> Bytes {
     if value_of(&head.metadata, VERSION).is_some() {
         return as_same_version(head, &metadata.encode(), last_modified_ms(head));
     }

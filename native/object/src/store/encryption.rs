@@ -41,6 +41,11 @@ impl Store {
                 },
                 asked => asked,
             };
+            if asked.has_customer_key() && bucket.link.is_some() {
+                return Err(refusal(
+                    "A linked bucket does not support SSE-C, because the cluster cannot read such objects.",
+                ));
+            }
             let none = || refusal("The cluster has no master key yet, so it can't encrypt objects.");
             let master = self.coordinator.keys.newest().ok_or_else(none)?;
             let place = place_of(bucket.id, key);

@@ -2,8 +2,10 @@
 
 use crate::admission::{Intent, operation_on};
 use crate::body::encryption::Opening;
+use crate::body::memory::Hold;
 use crate::body::stripe::{BLOCK_SHIFT, INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
+use crate::metadata::link_mark::{is_fetched, is_stub};
 use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest_pages::{parts_around, parts_of_range};
 use crate::multipart::part::part_key;
@@ -68,14 +70,17 @@ pub enum Purpose {
     Copy,
 }
 
-/// Head and body of a live object.
+/// A version's head, the range that is read of it as first byte and length, and its bytes.
+pub(crate) type Opened = (Head, u64, u64, ObjectBody);
+
+/// Head and body of a live object. The body of a stub is empty.
 pub(crate) async fn get(
     coordinator: &Rc<Coordinator>,
     (key, version): (Key, Option<VersionId>),
     bucket: BucketView,
     range: Option<Range>,
     purpose: Purpose,
-) -> Result<(Head, u64, u64, ObjectBody), StoreError> {
+) -> Result<Opened, StoreError> {
     let to_region = purpose == Purpose::Region;
     let is_short = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) < MIN_DELIVERED_BYTES - 1);
     let is_long = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) >= openlake_direct::MIN_BYTES - 1);
@@ -86,52 +91,11 @@ pub(crate) async fn get(
         } else {
             first_blocks(&operation, range, operation.target().properties().first_blocks)
         };
-        let (need, mut brought) = need.as_memory_allows(&operation);
-        let (operation, mut located) = find(&operation, version, need).await?;
+        let (need, brought) = need.as_memory_allows(&operation);
+        let (operation, located) = find(&operation, version, need).await?;
         let head = located.head.clone();
         let (first, length) = clip(range, head.size)?;
-        if length == 0 {
-            return Ok((head, first, length, ObjectBody::empty()));
-        }
-        // Before any memory is asked for, as a key management service may take long.
-        let opening = Opening::of(&coordinator.keys, &operation.key, &head.metadata).await?;
-        let needed = needed_bytes(&head, length)
-            + match purpose {
-                Purpose::Reply | Purpose::Region | Purpose::Direct => 0,
-                Purpose::Copy => needed_to_store(&operation, encrypted_length(length)),
-            };
-        let mut place = match coordinator.body_budget.try_admit(needed as usize) {
-            Some(place) => place,
-            None => {
-                // A request that waits for memory must hold none that others wait for.
-                located.shards.clear();
-                brought = None;
-                let place = coordinator.admit(needed).await?;
-                operation.deadline.restart();
-                place
-            }
-        };
-        let offers = match (purpose, &opening) {
-            (Purpose::Direct, None) => Box::pin(offer_range(&operation, &located, (first, length))).await,
-            _ => Ok(None),
-        };
-        let body = if let Some(offers) = offers.transpose() {
-            offers.map(ObjectBody::of_offers)
-        } else if head.coding.manifest {
-            drop(brought);
-            let parts = Box::pin(open_parts(&operation, located, opening.clone(), (first, length), to_region)).await;
-            parts.map(|reader| {
-                // Of the manifest, only the parts of the range stay in memory.
-                let unused = (head.payload_size as usize).saturating_sub(reader.list_bytes());
-                place.shrink_to(place.bytes.saturating_sub(unused));
-                ObjectBody::new(Source::Parts(Box::new(reader)), opening, place)
-            })
-        } else {
-            let with_key = opening.clone().map(|opening| (opening, None));
-            let reader = PayloadReader::open(Version::new(&operation, located), with_key, (first, length), brought, to_region).await;
-            reader.map(|reader| ObjectBody::new(Source::Payload(reader), opening, place))
-        };
-        match body {
+        match open_range(&operation, (located, brought), (first, length), purpose).await {
             Ok(body) => return Ok((head, first, length, body)),
             Err(ReadError::Vanished) if operation.target().is_absent() => return Err(StoreError::NoSuchKey),
             Err(ReadError::Vanished) => {}
@@ -146,6 +110,58 @@ pub(crate) async fn get(
     )))
 }
 
+/// Opens a range of a version that was found. `brought`: the memory of the blocks that came with it.
+pub(crate) async fn open_range(
+    operation: &Rc<Operation>,
+    (mut located, mut brought): (Located, Option<Hold>),
+    (first, length): (u64, u64),
+    purpose: Purpose,
+) -> Result<ObjectBody, ReadError> {
+    let (coordinator, head, to_region) = (&operation.coordinator, located.head.clone(), purpose == Purpose::Region);
+    if length == 0 || is_stub(&head) {
+        return Ok(ObjectBody::empty());
+    }
+    // Before any memory is asked for, as a key management service may take long.
+    let opening = Opening::of(&coordinator.keys, &operation.key, &head.metadata).await;
+    let opening = opening.map_err(ReadError::Failed)?;
+    let needed = needed_bytes(&head, length)
+        + match purpose {
+            Purpose::Reply | Purpose::Region | Purpose::Direct => 0,
+            Purpose::Copy => needed_to_store(operation, encrypted_length(length)),
+        };
+    let mut place = match coordinator.body_budget.try_admit(needed as usize) {
+        Some(place) => place,
+        None => {
+            // A request that waits for memory must hold none that others wait for.
+            located.shards.clear();
+            brought = None;
+            let place = coordinator.admit(needed).await.map_err(ReadError::Failed)?;
+            operation.deadline.restart();
+            place
+        }
+    };
+    let offers = match (purpose, &opening) {
+        (Purpose::Direct, None) => Box::pin(offer_range(operation, &located, (first, length))).await,
+        _ => Ok(None),
+    };
+    if let Some(offers) = offers.transpose() {
+        offers.map(ObjectBody::of_offers)
+    } else if head.coding.manifest {
+        drop(brought);
+        let parts = Box::pin(open_parts(operation, located, opening.clone(), (first, length), to_region)).await;
+        parts.map(|reader| {
+            // Of the manifest, only the parts of the range stay in memory.
+            let unused = (head.payload_size as usize).saturating_sub(reader.list_bytes());
+            place.shrink_to(place.bytes.saturating_sub(unused));
+            ObjectBody::new(Source::Parts(Box::new(reader)), opening, place)
+        })
+    } else {
+        let with_key = opening.clone().map(|opening| (opening, None));
+        let reader = PayloadReader::open(Version::new(operation, located), with_key, (first, length), brought, to_region).await;
+        reader.map(|reader| ObjectBody::new(Source::Payload(reader), opening, place))
+    }
+}
+
 /// The head of an object, and the range of its part `number`: (first, length). `None`: it has no such part. `with_checksum`: with the
 /// checksum of the part instead of the object's.
 pub(crate) async fn part_span(
@@ -156,7 +172,7 @@ pub(crate) async fn part_span(
     for _ in 0..RESTARTS {
         let (operation, located) = find(newest, version, first_blocks(newest, None, MANIFEST_BLOCKS)).await?;
         let mut head = located.head.clone();
-        if !head.coding.manifest {
+        if !head.coding.manifest || is_fetched(&head) {
             return Ok((head.clone(), (number == 1).then_some((0, head.size))));
         }
         let excerpt = match parts_around(&operation, located, number).await {

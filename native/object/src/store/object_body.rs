@@ -4,7 +4,7 @@ use crate::body::encryption::{CustomerKey, Opening};
 use crate::body::lease::{Client, MemoryLease};
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
-use crate::error::StoreError;
+use crate::error::{Pending, StoreError};
 use crate::multipart::part_reader::PartReader;
 use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::Piece;
@@ -13,6 +13,7 @@ use crate::set::grants::Offer;
 use bytes::Bytes;
 use openlake_direct::ShardMap;
 use openlake_peer::{Bearer, ClientRegion};
+use openlake_remote::Content;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -30,10 +31,25 @@ pub struct ObjectBody {
     given_back: usize,
     /// Stand in for the bytes, if the client reads the shards itself.
     offers: Vec<Offer>,
+    sequel: Option<Box<Sequel>>,
 }
 
-pub(super) enum Source {
+/// Provides the bytes that a body does not have, or can no longer read.
+pub(crate) trait Continuation {
+    /// Opens some or all of the last `left` bytes.
+    fn open(&mut self, left: u64) -> Pending<'_, ObjectBody>;
+}
+
+struct Sequel {
+    continuation: Box<dyn Continuation>,
+    left: u64,
+    /// From the present source.
+    taken: u64,
+}
+
+pub(crate) enum Source {
     Empty,
+    Remote(Box<dyn Content>),
     Payload(PayloadReader),
     Parts(Box<PartReader>),
 }
@@ -46,15 +62,17 @@ impl ObjectBody {
             place: None,
             given_back: 0,
             offers: Vec::new(),
+            sequel: None,
         }
     }
-    pub(super) fn new(source: Source, opening: Option<Rc<Opening>>, place: Hold) -> ObjectBody {
+    pub(crate) fn new(source: Source, opening: Option<Rc<Opening>>, place: Hold) -> ObjectBody {
         ObjectBody {
             source,
             opening,
             place: Some(place),
             given_back: 0,
             offers: Vec::new(),
+            sequel: None,
         }
     }
     pub(super) fn of_offers(offers: Vec<Offer>) -> ObjectBody {
@@ -62,6 +80,12 @@ impl ObjectBody {
             offers,
             ..ObjectBody::empty()
         }
+    }
+    /// Has a body of `length` bytes go on elsewhere when its source ends early or fails.
+    pub(crate) fn continued_by(self, continuation: Box<dyn Continuation>, length: u64) -> ObjectBody {
+        let (left, taken) = (length, 0);
+        let sequel = Some(Box::new(Sequel { continuation, left, taken }));
+        ObjectBody { sequel, ..self }
     }
     /// If the body was opened for a direct read and has no bytes of its own: where they are, in order, with grants for `bearer`.
     pub fn shard_maps(&self, bearer: Bearer) -> Option<Vec<ShardMap>> {
@@ -85,44 +109,87 @@ impl ObjectBody {
     pub fn stored(&self) -> Option<StoredBytes> {
         match &self.source {
             Source::Payload(reader) => reader.stored(),
-            Source::Empty | Source::Parts(_) => None,
+            Source::Empty | Source::Remote(_) | Source::Parts(_) => None,
         }
     }
     /// The next bytes; `None` at the end. After an error the connection must be closed.
     pub async fn next(&mut self) -> Option<Result<Bytes, StoreError>> {
-        if self.given_back > 0 && !self.resume().await {
-            return Some(Err(StoreError::Busy));
-        }
-        match &mut self.source {
-            Source::Empty => None,
-            Source::Payload(reader) => reader.next().await,
-            Source::Parts(reader) => reader.next().await,
+        loop {
+            let next = match self.given_back > 0 && !self.resume().await {
+                true => Some(Err(StoreError::Busy)),
+                false => match &mut self.source {
+                    Source::Empty => None,
+                    Source::Remote(content) => next_of(content).await,
+                    Source::Payload(reader) => reader.next().await,
+                    Source::Parts(reader) => reader.next().await,
+                },
+            };
+            match self.go_on(&next, |bytes| bytes.len() as u64).await {
+                Ok(true) => {}
+                Ok(false) => return next,
+                Err(error) => return Some(Err(error)),
+            }
         }
     }
     /// The next bytes, if possible in the client's window already, where they belong at `at`.
     pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
-        match &mut self.source {
-            Source::Empty => None,
-            Source::Payload(reader) => reader.next_into(region, at).await,
-            Source::Parts(reader) => reader.next_into(region, at).await,
+        loop {
+            let next = match &mut self.source {
+                Source::Empty => None,
+                Source::Remote(content) => next_of(content).await.map(|next| next.map(Piece::Bytes)),
+                Source::Payload(reader) => reader.next_into(region, at).await,
+                Source::Parts(reader) => reader.next_into(region, at).await,
+            };
+            match self.go_on(&next, Piece::length).await {
+                Ok(true) => {}
+                Ok(false) => return next,
+                Err(error) => return Some(Err(error)),
+            }
+        }
+    }
+    /// Counts what the source has returned. True: it had nothing although bytes are left, and another one has taken its place.
+    async fn go_on<T>(&mut self, next: &Option<Result<T, StoreError>>, length: fn(&T) -> u64) -> Result<bool, StoreError> {
+        if let Some(Ok(piece)) = next {
+            self.note_taken(length(piece));
+            return Ok(false);
+        }
+        let Some(mut sequel) = self.sequel.take().filter(|sequel| sequel.left > 0) else {
+            return Ok(false);
+        };
+        // It must hold no memory while it waits.
+        *self = ObjectBody::empty();
+        *self = sequel.continuation.open(sequel.left).await?;
+        sequel.taken = 0;
+        self.sequel = Some(sequel);
+        Ok(true)
+    }
+    fn note_taken(&mut self, bytes: u64) {
+        if let Some(sequel) = &mut self.sequel {
+            (sequel.left, sequel.taken) = (sequel.left.saturating_sub(bytes), sequel.taken + bytes);
         }
     }
     /// More bytes, if they are there already, to send together with those before.
     pub fn next_ready(&mut self) -> Option<Bytes> {
-        match &mut self.source {
+        let bytes = match &mut self.source {
             Source::Payload(reader) => reader.next_ready(),
             Source::Parts(reader) => reader.next_ready(),
-            Source::Empty => None,
-        }
+            Source::Empty | Source::Remote(_) => None,
+        }?;
+        self.note_taken(bytes.len() as u64);
+        Some(bytes)
     }
     /// Gives back its memory until the next read, as the client takes nothing at present. The last `unsent` bytes did not reach the client
     /// and are read again. False: everything was read, and the last bytes cannot be dropped.
     pub fn rest(&mut self, unsent: u64) -> bool {
         let has_rested = match &mut self.source {
+            _ if self.sequel.as_ref().is_some_and(|sequel| sequel.taken < unsent) => false,
             Source::Payload(reader) => reader.rest(unsent),
             Source::Parts(reader) => reader.rest(unsent),
-            Source::Empty => false,
+            Source::Empty | Source::Remote(_) => false,
         };
+        if let Some(sequel) = self.sequel.as_mut().filter(|_| has_rested) {
+            (sequel.left, sequel.taken) = (sequel.left + unsent, sequel.taken - unsent);
+        }
         if let Some(place) = self.place.as_mut().filter(|_| has_rested) {
             // A list of parts stays.
             let kept = place.bytes.saturating_sub(LEAST_BYTES as usize);
@@ -136,7 +203,7 @@ impl ObjectBody {
         let coordinator = match &self.source {
             Source::Payload(reader) => reader.coordinator(),
             Source::Parts(reader) => reader.coordinator(),
-            Source::Empty => return true,
+            Source::Empty | Source::Remote(_) => return true,
         };
         let budget = &coordinator.body_budget;
         let hold = budget.admit(&coordinator.runtime, self.given_back, RESUME_TIMEOUT).await;
@@ -147,4 +214,12 @@ impl ObjectBody {
         self.given_back = 0;
         true
     }
+}
+
+async fn next_of(content: &mut Box<dyn Content>) -> Option<Result<Bytes, StoreError>> {
+    content
+        .next()
+        .await
+        .map_err(|error| StoreError::Unavailable(error.text))
+        .transpose()
 }

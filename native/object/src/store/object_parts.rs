@@ -3,6 +3,7 @@
 use crate::admission::Intent;
 use crate::error::{Pending, StoreError};
 use crate::metadata::info::ObjectInfo;
+use crate::metadata::link_mark::is_fetched;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest::read_manifest;
 use crate::multipart::part::{PartInfo, PartRange};
@@ -29,11 +30,12 @@ impl Store {
         range: PartRange,
     ) -> Pending<'a, (ObjectInfo, Vec<PartInfo>, usize)> {
         Box::pin(following(async move || {
+            self.links.look_up(bucket, key).await?;
             for _ in 0..LOOKS {
                 let newest = self.operation(bucket, key, Intent::Read).await?;
                 let (operation, located) = find(&newest, version, Need::Data { first: 0, count: 1 }).await?;
                 let info = ObjectInfo::of(&located.head);
-                if !located.head.coding.manifest {
+                if !located.head.coding.manifest || is_fetched(&located.head) {
                     return Ok((info, Vec::new(), 0));
                 }
                 let manifest = match read_manifest(&operation, located).await {

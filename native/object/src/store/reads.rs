@@ -1,7 +1,8 @@
 //! Opens the body of an object: for a response, for a client's memory region, or for a copy.
 
-use crate::error::Pending;
+use crate::error::{Pending, StoreError};
 use crate::metadata::info::ObjectInfo;
+use crate::metadata::link_mark::is_stub;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
@@ -33,11 +34,18 @@ impl Store {
         Box::pin(async move {
             self.coordinator.note_client();
             let began = self.coordinator.runtime.now();
-            let (head, first, length, body) = following(async || {
-                let object = (object_key(bucket, key), version);
-                get::get(&self.coordinator, object, bucket, range, purpose).await
-            })
-            .await?;
+            let (head, first, length, body) = match bucket.link {
+                Some(_) => self.links.get()?.get(bucket, (key.clone(), version), (range, purpose)).await?,
+                None => {
+                    following(async || get::get(&self.coordinator, (object_key(bucket, key), version), bucket, range, purpose).await)
+                        .await?
+                }
+            };
+            if bucket.link.is_none() && is_stub(&head) {
+                return Err(StoreError::Unavailable(
+                    "read: only a remote has the object's data, and the bucket is not linked".to_owned(),
+                ));
+            }
             self.coordinator.note_served(began);
             Ok((ObjectInfo::of(&head), first, length, body))
         })

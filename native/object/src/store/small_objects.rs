@@ -2,6 +2,7 @@
 
 use crate::body::encryption::is_encrypted;
 use crate::metadata::info::ObjectInfo;
+use crate::metadata::link_mark::is_stub;
 use crate::metadata::version_id::VersionPlace;
 use crate::read::many::read_many;
 use crate::set::bucket_view::BucketView;
@@ -53,6 +54,12 @@ impl Store {
             drop(room);
             for (index, read) in found.into_iter().flatten() {
                 objects[index] = read.and_then(|(head, pieces)| self.small_object(&head, pieces));
+                if bucket.imports()
+                    && objects[index].is_some()
+                    && let Ok(links) = self.links.get()
+                {
+                    links.note_hit(bucket, &keys[index]);
+                }
             }
             coordinator.note_served(began);
             objects
@@ -60,7 +67,7 @@ impl Store {
     }
 
     fn small_object(&self, head: &Head, pieces: Vec<Bytes>) -> Option<SmallObject> {
-        VersionPlace::of(head).filter(|_| !is_encrypted(&head.metadata))?;
+        VersionPlace::of(head).filter(|_| !is_encrypted(&head.metadata) && !is_stub(head))?;
         let place = self.coordinator.body_budget.take(head.size as usize)?;
         Some(SmallObject {
             info: ObjectInfo::of(head),

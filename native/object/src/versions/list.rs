@@ -75,7 +75,7 @@ pub(crate) async fn list(
         space: Space::Object,
         start: start_of(listing),
         wanted: None,
-        shows_markers: true,
+        shows: openlake_drive::Shows::Markers,
     };
     let listing = Listing {
         limit: listing.limit + 1 - pages.count(),

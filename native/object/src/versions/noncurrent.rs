@@ -30,14 +30,14 @@ impl NoncurrentVersions {
     /// For the set that `operation` is on. `rows`: how many to ask for at once.
     pub fn new(operation: &Rc<Operation>, rows: usize) -> Result<NoncurrentVersions, StoreError> {
         let noncurrent = operation.sibling(Key::new(operation.key.bucket, Space::Version, Bytes::new()))?;
-        let cursor = SetCursor::new(noncurrent, Bytes::new(), Bytes::new()).with_markers();
+        let cursor = SetCursor::new(noncurrent, Bytes::new(), Bytes::new()).showing(openlake_drive::Shows::Markers);
         Ok(NoncurrentVersions { cursor, rows })
     }
 
     /// For many objects of a set. `noncurrent`: an operation of `Operation::in_set` on the bucket's noncurrent versions.
     pub fn of_set(noncurrent: Rc<Operation>, rows: usize, routing: &Routing) -> NoncurrentVersions {
         let cursor = SetCursor::new(noncurrent, Bytes::new(), Bytes::new())
-            .with_markers()
+            .showing(openlake_drive::Shows::Markers)
             .of_home(routing);
         NoncurrentVersions { cursor, rows }
     }

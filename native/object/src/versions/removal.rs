@@ -11,6 +11,7 @@ use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::version_id::{VersionId, VersionPlace, as_restored, as_same_version, with_removal};
+use crate::metadata::without_pairs;
 use crate::protocol::proposal::Proposal;
 use crate::read::locate::{Need, locate};
 use crate::read::loss::find_loss;
@@ -25,7 +26,7 @@ use crate::write::put::propose_tombstone;
 use crate::write::traces::{finish_removal, forget};
 use bytes::Bytes;
 use futures_util::FutureExt;
-use openlake_drive::{Ballot, Head, Kind};
+use openlake_drive::{Ballot, Head, Kind, LINK_MARK};
 use std::rc::Rc;
 
 /// How often to begin again because others changed the object meanwhile.
@@ -137,7 +138,9 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
         }
         Some((noncurrent, located)) => {
             let head = located.head.clone();
-            let metadata = with_removal(&as_same_version(&head, &head.metadata, last_modified_ms(&head)), place.id);
+            // A remote that had this version has a later one by now.
+            let pending = without_pairs(&head.metadata, &[LINK_MARK]);
+            let metadata = with_removal(&as_same_version(&head, &pending, last_modified_ms(&head)), place.id);
             // Drives of older releases would count the record without regard to the mark, and keep that count.
             let is_marked = head.kind == Kind::Data && object.coordinator.cluster_version() >= RESTORED_SINCE;
             let metadata = if is_marked { as_restored(&metadata) } else { metadata };

@@ -62,7 +62,7 @@ pub(crate) async fn stage_direct(
         let (crc64, crc32) = combined(&geometry, &digests).ok_or_else(|| operation.unavailable("stage: a slot's digests are malformed"))?;
         body.verify(crc64, crc32).map_err(StoreError::Body)?;
         verify_parity(operation, coding, &digests)?;
-        Ok(digests.iter().map(|digests| digests.min_ballot).fold(Ballot::ZERO, Ballot::max))
+        Ok::<_, StoreError>(digests.iter().map(|digests| digests.min_ballot).fold(Ballot::ZERO, Ballot::max))
     };
     staged.min_ballot = verified.await.inspect_err(|_| staged.discard(operation))?;
     Ok(Some(staged))

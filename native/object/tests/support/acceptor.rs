@@ -231,9 +231,9 @@ impl Acceptor {
                 delimiter,
                 from,
                 limit,
-                shows_markers,
+                shows,
             } => {
-                let listing = Some((&delimiter, shows_markers)).filter(|_| !self.is_release_0_1);
+                let listing = Some((&delimiter, shows == openlake_drive::Shows::Markers)).filter(|_| !self.is_release_0_1);
                 self.scan(bucket, space, &prefix, from, limit as usize, listing)
             }
         }

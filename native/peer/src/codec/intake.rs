@@ -33,17 +33,6 @@ impl Wire for ExpectedShard {
     }
 }
 
-impl Wire for (u64, u32) {
-    const MIN_BYTES: usize = 12;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.0);
-        writer.u32(self.1);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<(u64, u32), DecodeError> {
-        Ok((cursor.u64()?, cursor.u32()?))
-    }
-}
-
 impl Wire for ShardDigests {
     const MIN_BYTES: usize = 24;
     fn encode(&self, writer: &mut Writer<'_>) {

@@ -3,27 +3,29 @@
 use super::record::decode_space;
 use super::{Cursor, DecodeError, Writer};
 use bytes::Bytes;
-use openlake_drive::{Request, Space};
+use openlake_drive::{Request, Shows, Space};
 
-/// The protocol versions that added `list` and `list versions`.
+/// The protocol versions that added `list`, and `list versions` and `list pending`.
 const LISTS_SINCE: u8 = 2;
 const VERSION_LISTS_SINCE: u8 = 4;
 
 pub(super) const SCAN: u8 = 8;
 pub(super) const LIST: u8 = 16;
 pub(super) const LIST_VERSIONS: u8 = 55;
+pub(super) const LIST_PENDING: u8 = 56;
 
-/// `listing`: the delimiter, and whether delete markers are shown. An older node gets a scan, which may return more rows than a list needs.
+/// `listing`: the delimiter, and what is shown. An older node gets a scan, which may return more rows than a list needs.
 pub(super) fn encode_range(
     writer: &mut Writer<'_>,
     (bucket, space): (u64, Space),
     [prefix, from]: [&Bytes; 2],
     limit: u32,
-    listing: Option<(&Bytes, bool)>,
+    listing: Option<(&Bytes, Shows)>,
 ) {
     let (tag, delimiter) = match listing {
-        Some((delimiter, false)) if writer.version() >= LISTS_SINCE => (LIST, Some(delimiter)),
-        Some((delimiter, true)) if writer.version() >= VERSION_LISTS_SINCE => (LIST_VERSIONS, Some(delimiter)),
+        Some((delimiter, Shows::Objects)) if writer.version() >= LISTS_SINCE => (LIST, Some(delimiter)),
+        Some((delimiter, Shows::Markers)) if writer.version() >= VERSION_LISTS_SINCE => (LIST_VERSIONS, Some(delimiter)),
+        Some((delimiter, Shows::Pending { .. })) if writer.version() >= VERSION_LISTS_SINCE => (LIST_PENDING, Some(delimiter)),
         _ => (SCAN, None),
     };
     writer.u8(tag);
@@ -35,9 +37,12 @@ pub(super) fn encode_range(
     }
     writer.bytes(from);
     writer.u32(limit);
+    if let (LIST_PENDING, Some((_, Shows::Pending { link }))) = (tag, listing) {
+        writer.u64(link);
+    }
 }
 
-/// What follows one of the three tags.
+/// What follows one of the four tags.
 pub(super) fn decode_range(cursor: &mut Cursor<'_>, tag: u8) -> Result<Request, DecodeError> {
     let (bucket, space, prefix) = (cursor.u64()?, decode_space(cursor)?, cursor.bytes()?);
     Ok(match tag {
@@ -55,7 +60,11 @@ pub(super) fn decode_range(cursor: &mut Cursor<'_>, tag: u8) -> Result<Request, 
             delimiter: cursor.bytes()?,
             from: cursor.bytes()?,
             limit: cursor.u32()?,
-            shows_markers: tag == LIST_VERSIONS,
+            shows: match tag {
+                LIST_VERSIONS => Shows::Markers,
+                LIST_PENDING => Shows::Pending { link: cursor.u64()? },
+                _ => Shows::Objects,
+            },
         },
     })
 }

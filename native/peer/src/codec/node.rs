@@ -6,12 +6,14 @@
 //!          3 region   bytes u32                                                     (version 2)
 //!          4 latency                                                                (version 3; before: ping)
 //!          5 layout   reload for u32                                                (version 3; before: ping)
+//!          6 job      bytes                                                         (version 4; before: ping)
 //! answer   1 done
 //!          3 passing
 //!          2 pong     wall clock u64 in milliseconds since 1970, loaded u8
 //!          4 region   option region                                                 (version 2)
 //!          5 latency  buckets u8, for each the number of requests u64               (version 3)
 //!          6 layout   placement epoch u32, reloaded for u32                         (version 3)
+//!          7 job      bytes                                                         (version 4)
 //! ```
 
 use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer};
@@ -19,6 +21,8 @@ use crate::{NodeAnswer, NodeRequest};
 
 /// The protocol version that added `latency`.
 const LATENCY_SINCE: u8 = 3;
+/// The protocol version that added `job`.
+pub const JOBS_SINCE: u8 = 4;
 
 impl Wire for NodeRequest {
     const MIN_BYTES: usize = 1;
@@ -42,6 +46,11 @@ impl Wire for NodeRequest {
                 writer.u8(5);
                 writer.u32(*reload_for);
             }
+            NodeRequest::Job(_) if writer.version() < JOBS_SINCE => NodeRequest::Ping.encode(writer),
+            NodeRequest::Job(job) => {
+                writer.u8(6);
+                writer.bytes(job);
+            }
         }
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<NodeRequest, DecodeError> {
@@ -55,6 +64,7 @@ impl Wire for NodeRequest {
             3 => NodeRequest::Region { bytes: cursor.u32()? },
             4 => NodeRequest::Latency,
             5 => NodeRequest::Layout { reload_for: cursor.u32()? },
+            6 => NodeRequest::Job(cursor.bytes()?),
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node request",
@@ -94,6 +104,10 @@ impl Wire for NodeAnswer {
                 writer.u32(*placement_epoch);
                 writer.u32(*reloaded_for);
             }
+            NodeAnswer::Job(outcome) => {
+                writer.u8(7);
+                writer.bytes(outcome);
+            }
         }
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<NodeAnswer, DecodeError> {
@@ -113,6 +127,7 @@ impl Wire for NodeAnswer {
                 placement_epoch: cursor.u32()?,
                 reloaded_for: cursor.u32()?,
             },
+            7 => NodeAnswer::Job(cursor.bytes()?),
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node answer",

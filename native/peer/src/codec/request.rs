@@ -29,9 +29,10 @@
 //! 27 close intake  write id 16                                                                    (version 4; before: next space)
 //! 28 read many     bucket u64, names list bytes                                                   (version 4; before: next space)
 //! 55 list versions as list                                                                        (version 4; before: scan)
+//! 56 list pending  as list, link u64                                                              (version 4; before: scan)
 //! ```
 
-use super::list::{LIST, LIST_VERSIONS, SCAN, decode_range, encode_range};
+use super::list::{LIST, LIST_PENDING, LIST_VERSIONS, SCAN, decode_range, encode_range};
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::stage::{decode_stage, encode_stage};
 use super::{Cursor, DIRECT_SINCE, DecodeError, HANDOFFS_SINCE, Wire, Writer, cache};
@@ -188,8 +189,8 @@ impl Wire for Request {
                 delimiter,
                 from,
                 limit,
-                shows_markers,
-            } => encode_range(writer, (*bucket, *space), [prefix, from], *limit, Some((delimiter, *shows_markers))),
+                shows,
+            } => encode_range(writer, (*bucket, *space), [prefix, from], *limit, Some((delimiter, *shows))),
             Request::Barrier { min_ballot } => {
                 writer.u8(10);
                 min_ballot.encode(writer);
@@ -280,7 +281,7 @@ impl Wire for Request {
                 key: Wire::decode(cursor)?,
                 ballot: Wire::decode(cursor)?,
             },
-            tag @ (SCAN | LIST | LIST_VERSIONS) => decode_range(cursor, tag)?,
+            tag @ (SCAN | LIST | LIST_VERSIONS | LIST_PENDING) => decode_range(cursor, tag)?,
             9 => Request::Drop {
                 key: Wire::decode(cursor)?,
                 ballot: Wire::decode(cursor)?,

@@ -186,7 +186,11 @@ fn request() -> impl Strategy<Value = Request> {
                     delimiter,
                     from,
                     limit,
-                    shows_markers,
+                    shows: match (shows_markers, limit % 3) {
+                        (_, 0) => openlake_drive::Shows::Pending { link: !bucket },
+                        (true, _) => openlake_drive::Shows::Markers,
+                        (false, _) => openlake_drive::Shows::Objects,
+                    },
                 }
             }
         ),

@@ -26,7 +26,7 @@ impl Caller {
             delimiter: delimiter.into(),
             from: from.into(),
             limit: limit as u32,
-            shows_markers: false,
+            shows: crate::Shows::Objects,
         };
         let mut reported: Vec<String> = Vec::new();
         let mut common: Option<&str> = None;

@@ -171,7 +171,7 @@ fn a_list_has_pages_and_one_row_for_each_common_prefix() {
             delimiter: key("/").name,
             from: key(from).name,
             limit,
-            shows_markers: false,
+            shows: crate::Shows::Objects,
         };
         assert_eq!(names_in(client.ask(list("", 9)).await), ["p/1", "p/d/1", "p/e"]);
         assert_eq!(names_in(client.ask(list("p/d0", 9)).await), ["p/e"]);

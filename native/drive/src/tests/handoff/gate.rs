@@ -190,7 +190,7 @@ fn omitted_rows_stand_for_no_common_prefix_and_bound_the_work_of_a_page() {
             delimiter: key("/").name,
             from,
             limit: 5,
-            shows_markers: false,
+            shows: crate::Shows::Objects,
         };
         let Answer::Page {
             rows,

@@ -1,11 +1,12 @@
 //! Requests as nodes of the first version get them.
 
 use super::*;
+use openlake_drive::Shows;
 
 #[test]
 fn an_older_node_is_asked_to_scan_what_it_cannot_list() {
     let (bucket, space, limit) = (7, Space::Object, 5);
-    for (version, shows_markers) in [(1, false), (1, true), (3, true)] {
+    for (version, shows) in [(1, Shows::Objects), (1, Shows::Markers), (3, Shows::Markers)] {
         let [prefix, delimiter, from] = ["a/", "/", "a/b"].map(Bytes::from);
         let list = Request::List {
             bucket,
@@ -14,7 +15,7 @@ fn an_older_node_is_asked_to_scan_what_it_cannot_list() {
             delimiter,
             from: from.clone(),
             limit,
-            shows_markers,
+            shows,
         };
         let (mut head, mut bulk) = (Vec::new(), Vec::new());
         list.encode(&mut Writer::new(&mut head, &mut bulk).speaking(version));

@@ -1,0 +1,184 @@
+//! Linked buckets for JavaScript: their settings, status and counters.
+
+use napi_derive::napi;
+use openlake_object as object;
+
+/// The link of a bucket to a prefix of a remote bucket.
+#[napi(object)]
+pub struct RawLink {
+    pub remote: String,
+    pub bucket: String,
+    /// Empty, or ends in a slash.
+    pub prefix: String,
+    #[napi(ts_type = "'Backup' | 'ReadOnly' | 'WriteBack'")]
+    pub mode: String,
+    /// Only for `Backup`. `WriteBack` always does.
+    pub mirrors_deletes: bool,
+    /// 0: no limit.
+    pub max_bytes: f64,
+    /// 0: no limit.
+    pub max_pending_bytes: f64,
+    /// 0: only on request.
+    pub sync_interval_seconds: f64,
+    /// Suffixes of keys.
+    pub upload_last: Vec<String>,
+    /// Prefixes that are never evicted.
+    pub pins: Vec<String>,
+}
+
+/// A key that cannot be uploaded.
+#[napi(object)]
+pub struct StuckUpload {
+    pub key: String,
+    pub reason: String,
+}
+
+/// The state of a link in the whole cluster.
+#[napi(object)]
+pub struct LinkStatus {
+    #[napi(ts_type = "'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking'")]
+    pub state: String,
+    /// Empty unless something is wrong.
+    pub reason: String,
+    pub pending_objects: f64,
+    pub pending_deletes: f64,
+    pub pending_bytes: f64,
+    /// All writes before this time have reached the remote. 0: not known of any time yet.
+    pub synced_through_ms: f64,
+    /// The age of that recovery point, or of the link. 0 if nothing is pending.
+    pub lag_seconds: f64,
+    /// Whether the first import is complete.
+    pub is_imported: bool,
+    /// What the last periodic import has listed at the remote; during the first one, so far.
+    pub remote_objects: f64,
+    pub remote_bytes: f64,
+    /// When that import began. 0: none has ended.
+    pub imported_ms: f64,
+    pub stuck_count: f64,
+    /// The first ten.
+    pub stuck_keys: Vec<StuckUpload>,
+}
+
+/// What nodes have counted for a link since they started.
+#[napi(object)]
+pub struct LinkCounters {
+    /// GETs that needed no remote, and those that did.
+    pub hits: f64,
+    pub misses: f64,
+    pub evictions: f64,
+    pub uploaded_objects: f64,
+    pub uploaded_bytes: f64,
+    pub downloaded_bytes: f64,
+    /// Requests to the remote, by outcome. A 404 or a 412 counts as succeeded.
+    pub succeeded_requests: f64,
+    pub throttled_requests: f64,
+    pub failed_requests: f64,
+}
+
+/// A linked bucket.
+#[napi(object)]
+pub struct LinkReport {
+    pub name: String,
+    pub link: RawLink,
+    pub status: LinkStatus,
+    /// The sum over the nodes that answer. Only if one bucket was asked for.
+    pub counters: Option<LinkCounters>,
+}
+
+/// A linked bucket on this node.
+#[napi(object)]
+pub struct NodeLink {
+    pub bucket: String,
+    pub counters: LinkCounters,
+    /// Only on the link's leader.
+    pub status: Option<LinkStatus>,
+}
+
+/// The progress of an operation after a step.
+#[napi(object)]
+pub struct RawStep {
+    /// For the next step; URL-safe. Absent: the operation is complete.
+    pub token: Option<String>,
+    /// The operation of which this step was a part: `warm` begins with a `sync`.
+    #[napi(ts_type = "'flush' | 'sync' | 'warm' | 'evict' | 'unlink'")]
+    pub phase: String,
+    /// All steps of the phase so far. Not for `flush`, whose progress is the link's status.
+    pub objects: f64,
+    pub bytes: f64,
+}
+
+pub fn report_object(report: object::LinkReport) -> LinkReport {
+    let settings = report.settings;
+    LinkReport {
+        name: report.name,
+        link: RawLink {
+            remote: settings.target.remote,
+            bucket: settings.target.bucket,
+            prefix: settings.target.prefix,
+            mode: settings.target.mode.name().to_owned(),
+            mirrors_deletes: settings.mirrors_deletes,
+            max_bytes: settings.max_bytes as f64,
+            max_pending_bytes: settings.max_pending_bytes as f64,
+            sync_interval_seconds: settings.sync_interval_seconds as f64,
+            upload_last: settings.upload_last,
+            pins: settings.pins,
+        },
+        status: status_object(report.status),
+        counters: report.counters.map(counters_object),
+    }
+}
+
+pub fn node_link_object(link: object::NodeLink) -> NodeLink {
+    NodeLink {
+        bucket: link.bucket,
+        counters: counters_object(link.counters),
+        status: link.status.map(status_object),
+    }
+}
+
+fn status_object(status: object::LinkStatus) -> LinkStatus {
+    LinkStatus {
+        state: format!("{:?}", status.state),
+        reason: status.reason,
+        pending_objects: status.pending_objects as f64,
+        pending_deletes: status.pending_deletes as f64,
+        pending_bytes: status.pending_bytes as f64,
+        synced_through_ms: status.synced_through_ms as f64,
+        lag_seconds: status.lag_ms as f64 / 1000.0,
+        is_imported: status.is_imported,
+        remote_objects: status.remote_objects as f64,
+        remote_bytes: status.remote_bytes as f64,
+        imported_ms: status.imported_ms as f64,
+        stuck_count: status.stuck_count as f64,
+        stuck_keys: status
+            .stuck_keys
+            .into_iter()
+            .map(|(key, reason)| StuckUpload { key, reason })
+            .collect(),
+    }
+}
+
+fn counters_object(counters: object::LinkCounters) -> LinkCounters {
+    let [
+        hits,
+        misses,
+        evictions,
+        uploaded_objects,
+        uploaded_bytes,
+        downloaded_bytes,
+        succeeded,
+        throttled,
+        failed,
+    ] = counters.map(|count| count as f64);
+    LinkCounters {
+        hits,
+        misses,
+        evictions,
+        uploaded_objects,
+        uploaded_bytes,
+        downloaded_bytes,
+        succeeded_requests: succeeded,
+        throttled_requests: throttled,
+        failed_requests: failed,
+    }
+}

@@ -1,0 +1,142 @@
+//! Links a bucket, and changes its link. The bucket's record names the link, so the revision fence applies it to every request.
+
+use crate::bucket::buckets::{MAX_RACES, record_name, replace_as};
+use crate::bucket::cache_limits::require_durable;
+use crate::bucket::lookup::live_record;
+use crate::bucket::preflight::check_change;
+use crate::bucket::record::{BucketRecord, BucketState};
+use crate::bucket::revision::bring_into_force;
+use crate::bucket::settings;
+use crate::commit::condition::Condition;
+use crate::error::{BodyError, StoreError};
+use crate::link::context::Context;
+use crate::link::failure::{Cause, Failure};
+use crate::link::settings::{LinkSettings, setting_name};
+use crate::list::page::{Listing, list_heads};
+use crate::set::bucket_view::{BucketView, LinkView, Versioning};
+use bytes::Bytes;
+use openlake_drive::Ballot;
+use openlake_peer::JOBS_SINCE;
+use openlake_remote::{Mode, Target};
+use std::rc::Rc;
+
+impl Context {
+    /// Links a bucket, or changes the options of its link to the same target.
+    pub async fn link_to(self: &Rc<Self>, name: &str, mut wanted: LinkSettings) -> Result<(), StoreError> {
+        let (buckets, mode) = (&self.store.buckets, wanted.target.mode);
+        if buckets.coordinator.cluster_version() < JOBS_SINCE {
+            let reason = "a node runs a release that does not support linked buckets, or has not been reached yet";
+            return Err(StoreError::Unavailable(reason.to_owned()));
+        }
+        wanted.mirrors_deletes = mode == Mode::WriteBack || mode == Mode::Backup && wanted.mirrors_deletes;
+        let first = live_record(buckets, name).await?.view;
+        check_kind(name, first, mode)?;
+        let id = match first.link {
+            Some(view) => {
+                let known = self.link(name).await?;
+                if known.settings == wanted && !view.is_unlinking {
+                    return bring_into_force(buckets, name, first).await;
+                }
+                check_target(name, &known.settings.target, &wanted.target)?;
+                view.id
+            }
+            None if mode == Mode::ReadOnly && self.has_objects(first).await? => {
+                return Err(StoreError::invalid_state(format!(
+                    "The bucket {name} has objects, expected an empty one for the mode ReadOnly."
+                )));
+            }
+            None => {
+                self.probe(name, &wanted.target).await?;
+                buckets.coordinator.next_ballot(first.revision).clock
+            }
+        };
+        settings::write(buckets, name, &setting_name(id), Some(wanted.encode().into()), &Condition::None).await?;
+        let (mirrors_deletes, is_unlinking) = (wanted.mirrors_deletes, false);
+        for _ in 0..MAX_RACES {
+            let old = live_record(buckets, name).await?;
+            if (old.view.id, old.view.link.map(|link| link.id)) != (first.id, first.link.map(|link| link.id)) {
+                break;
+            }
+            check_kind(name, old.view, mode)?;
+            match self
+                .set_link(
+                    name,
+                    &old,
+                    Some(LinkView {
+                        id,
+                        mode,
+                        mirrors_deletes,
+                        is_unlinking,
+                    }),
+                )
+                .await
+            {
+                Err(StoreError::ConditionalConflict) => {}
+                set => return set.map(drop),
+            }
+        }
+        Err(StoreError::ConditionalConflict)
+    }
+
+    /// Replaces the link in this record, and returns the new revision once it is in effect.
+    pub async fn set_link(&self, name: &str, old: &BucketRecord, link: Option<LinkView>) -> Result<Ballot, StoreError> {
+        let buckets = &self.store.buckets;
+        check_change(&buckets.coordinator, &[&record_name(name)]).await?;
+        let new = replace_as(buckets, name, old, BucketView { link, ..old.view }, BucketState::Live).await?;
+        bring_into_force(buckets, name, new.view).await.map_err(StoreError::after_a_write)?;
+        Ok(new.view.revision)
+    }
+
+    async fn has_objects(&self, bucket: BucketView) -> Result<bool, StoreError> {
+        let mut next = Some(Bytes::new());
+        while let Some(after) = next {
+            let page = list_heads(&self.store.coordinator, bucket.for_owner(), &Listing::new(b"", b"", &after, 1)).await?;
+            if !page.rows.is_empty() {
+                return Ok(true);
+            }
+            next = page.next;
+        }
+        Ok(false)
+    }
+
+    /// Finds a wrong address, bucket or key while somebody is there to correct it.
+    async fn probe(&self, name: &str, target: &Target) -> Result<(), StoreError> {
+        let listed = async { self.remotes.open(name, target).await?.list("", "", 1).await };
+        match listed.await.map_err(Failure::from) {
+            Ok(_) => Ok(()),
+            // A backup needs no permission to list.
+            Err(failure) if failure.cause == Cause::Rejected && !target.mode.imports() => Ok(()),
+            Err(failure) if failure.is_transient() => Err(failure.into()),
+            Err(failure) => Err(StoreError::Body(BodyError::new("InvalidRequest", failure.text))),
+        }
+    }
+}
+
+fn check_kind(name: &str, bucket: BucketView, mode: Mode) -> Result<(), StoreError> {
+    require_durable(name, bucket, "a link to a remote")?;
+    if mode.imports() && bucket.versioning != Versioning::Off {
+        let mode = mode.name();
+        return Err(StoreError::invalid_state(format!(
+            "The bucket {name} has versioning, so the mode is {mode}, expected Backup."
+        )));
+    }
+    Ok(())
+}
+
+fn check_target(name: &str, known: &Target, wanted: &Target) -> Result<(), StoreError> {
+    let mode = if wanted.mode == Mode::WriteBack { wanted.mode } else { known.mode };
+    if *wanted == (Target { mode, ..known.clone() }) {
+        return Ok(());
+    }
+    let Target {
+        remote,
+        bucket,
+        prefix,
+        mode,
+    } = known;
+    Err(StoreError::invalid_state(format!(
+        "The bucket {name} is linked to {remote}/{bucket}/{prefix} in the mode {}. Unlink it first: only its options can change, and its \
+         mode to WriteBack.",
+        mode.name()
+    )))
+}

@@ -1,0 +1,266 @@
+//! What one core knows of links, and how it has other nodes work for them.
+
+use crate::bucket::settings;
+use crate::error::StoreError;
+use crate::link::failure::{Cause, Failure};
+use crate::link::job::{Job, Outcome, PART_BYTES, Task};
+use crate::link::lease::Lease;
+use crate::link::node::{Count, Counters, Node};
+use crate::link::settings::{LinkSettings, setting_name};
+use crate::link::state::State;
+use crate::link::window::Window;
+use crate::link::wire::{decode, encode, hash};
+use crate::set::bucket_view::{BucketView, LinkView};
+use crate::set::coordinator::Coordinator;
+use crate::store::Store;
+use bytes::Bytes;
+use foldhash::HashMap;
+use futures_util::future::join_all;
+use openlake_io::Instant;
+use openlake_peer::{CallError, NodeAnswer, NodeRequest, SlotId};
+use openlake_remote::{Call, Fault, RemoteBucket, Remotes};
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Transfers end by their own timeouts long before, and a link to a node that is silent fails within seconds.
+const JOB_TIMEOUT: Duration = Duration::from_secs(3600);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+const NODES_KNOWN_FOR: Duration = Duration::from_millis(250);
+
+pub(super) struct Context {
+    pub store: Store,
+    pub node: Arc<Node>,
+    pub remotes: Rc<dyn Remotes>,
+    /// The links that this core leads, by bucket id.
+    pub leases: RefCell<BTreeMap<u64, Rc<Lease>>>,
+    /// The most objects that a round keeps in memory.
+    pub plan_keys: Cell<usize>,
+    links: RefCell<HashMap<u64, Rc<Link>>>,
+    counters: RefCell<HashMap<u64, Arc<Counters>>>,
+    reachable: RefCell<(Instant, Rc<[u32]>)>,
+}
+
+/// A link as of one revision of its bucket.
+pub(super) struct Link {
+    pub context: Rc<Context>,
+    pub name: String,
+    /// The owner's view.
+    pub bucket: BucketView,
+    pub view: LinkView,
+    pub settings: LinkSettings,
+    pub counters: Arc<Counters>,
+    pub is_imported: Cell<bool>,
+    /// The pending bytes, and when to read them again.
+    pub backlog: Cell<(u64, Instant)>,
+    /// Of warm-ups.
+    pub window: Window,
+}
+
+pub(super) fn not_linked(name: &str) -> StoreError {
+    StoreError::invalid_state(format!("The bucket {name} is not linked to a remote."))
+}
+
+impl Context {
+    pub fn new(store: &Store, node: Arc<Node>, remotes: Rc<dyn Remotes>) -> Rc<Context> {
+        Rc::new(Context {
+            store: store.clone(),
+            node,
+            remotes,
+            leases: RefCell::default(),
+            plan_keys: Cell::new(50_000),
+            links: RefCell::default(),
+            counters: RefCell::default(),
+            reachable: RefCell::new((Instant(0), Rc::default())),
+        })
+    }
+    /// The link of the bucket with this name, as far as this node knows.
+    pub async fn link(self: &Rc<Self>, name: &str) -> Result<Rc<Link>, StoreError> {
+        let bucket = self.store.buckets.find(name).await?.for_owner();
+        let view = bucket.link.ok_or_else(|| not_linked(name))?;
+        if let Some(link) = self.links.borrow().get(&bucket.id).filter(|link| link.bucket == bucket) {
+            return Ok(link.clone());
+        }
+        let text = Box::pin(settings::read(&self.store.buckets, name, &setting_name(view.id))).await?;
+        let settings = text.and_then(|setting| LinkSettings::decode(&setting.text, view));
+        let link = Rc::new(Link {
+            context: self.clone(),
+            name: name.to_owned(),
+            bucket,
+            view,
+            settings: settings.ok_or_else(|| StoreError::Unavailable(format!("the link of bucket {name} was changed concurrently")))?,
+            counters: self.counters(bucket.id),
+            is_imported: Cell::new(false),
+            backlog: Cell::new((0, Instant(0))),
+            window: Window::new(),
+        });
+        self.links.borrow_mut().insert(bucket.id, link.clone());
+        Ok(link)
+    }
+    /// The same for a request's view.
+    pub async fn link_of(self: &Rc<Self>, bucket: BucketView) -> Result<Rc<Link>, StoreError> {
+        if let Some(link) = self
+            .links
+            .borrow()
+            .get(&bucket.id)
+            .filter(|link| link.bucket.revision == bucket.revision)
+        {
+            return Ok(link.clone());
+        }
+        let name = self.store.buckets.table.name_of(bucket.id).ok_or(StoreError::NoSuchBucket)?;
+        match Box::pin(self.link(&name)).await {
+            Ok(link) if link.bucket.id != bucket.id => Err(StoreError::NoSuchBucket),
+            Err(error) if error == not_linked(&name) => Err(StoreError::Unavailable(format!("bucket {name} was unlinked meanwhile"))),
+            link => link,
+        }
+    }
+    /// Drops the cached links that `keeps` does not select. They refer to this context.
+    pub fn forget_links(&self, keeps: impl Fn(&Link) -> bool) {
+        let forgotten: Vec<_> = self.links.borrow_mut().extract_if(|_, link| !keeps(link)).collect();
+        drop(forgotten);
+    }
+    pub fn counters(&self, bucket: u64) -> Arc<Counters> {
+        let mut counters = self.counters.borrow_mut();
+        counters.entry(bucket).or_insert_with(|| self.node.new_counters(bucket)).clone()
+    }
+    pub fn note_read(&self, bucket: u64, key: &[u8], count: Count) {
+        let mut counters = self.counters.borrow_mut();
+        counters
+            .entry(bucket)
+            .or_insert_with(|| self.node.new_counters(bucket))
+            .add(count, 1);
+        self.node.note_read(bucket, key, self.store.coordinator.runtime.wall_ms());
+    }
+    /// This node, and those to which it has a connection.
+    pub fn reachable(&self) -> Rc<[u32]> {
+        let coordinator = &self.store.coordinator;
+        let mut known = self.reachable.borrow_mut();
+        if known.1.is_empty() || coordinator.runtime.now() >= known.0 {
+            let (layout, mut nodes) = (coordinator.slots.layout(), BTreeSet::from([coordinator.node]));
+            for set in &layout.sets {
+                let slots = (0..)
+                    .zip(&set.slots)
+                    .map(|(slot, place)| (SlotId { set: set.id, slot }, place.node));
+                nodes.extend(
+                    slots
+                        .filter(|(slot, _)| coordinator.slots.is_reachable(*slot))
+                        .map(|(_, node)| node),
+                );
+            }
+            *known = (coordinator.after(NODES_KNOWN_FOR), nodes.into_iter().collect());
+        }
+        known.1.clone()
+    }
+    /// The node for a piece of work, by rendezvous hashing: all nodes that reach the same others choose alike.
+    pub fn node_for(&self, work: u64) -> u32 {
+        let best = self.reachable().iter().copied().max_by_key(|node| hash(work, &node.to_le_bytes()));
+        best.unwrap_or(self.store.coordinator.node)
+    }
+    /// Runs a job on the core of this node that it belongs to.
+    pub fn submit(&self, job: Job) -> impl Future<Output = Outcome> + use<> {
+        let affinity = match job.task {
+            Task::Flush { .. } => 0,
+            Task::Fetch { number, .. } | Task::UploadPart { number, .. } => hash(number.into(), &job.key),
+            _ => hash(0, &job.key),
+        };
+        let outcome = self.node.submit(affinity, job);
+        let failure = || Failure::new(Cause::Lost, "a core of the node has stopped");
+        async move { outcome.await.unwrap_or_else(|_| Outcome::Failed { failure: failure() }) }
+    }
+}
+
+impl Link {
+    pub fn store(&self) -> &Store {
+        &self.context.store
+    }
+    pub fn coordinator(&self) -> &Rc<Coordinator> {
+        &self.context.store.coordinator
+    }
+    pub async fn remote(&self) -> Result<Rc<dyn RemoteBucket>, Failure> {
+        Ok(self.context.remotes.open(&self.name, &self.settings.target).await?)
+    }
+    /// Counts a request to the remote.
+    pub async fn counted<T>(&self, call: Call<'_, T>) -> Result<T, Failure> {
+        let result = call.await;
+        let count = match result.as_ref().err().map(|error| error.fault) {
+            None | Some(Fault::NotFound | Fault::Changed) => Count::SucceededRequests,
+            Some(Fault::Throttled) => Count::ThrottledRequests,
+            Some(_) => Count::FailedRequests,
+        };
+        self.counters.add(count, 1);
+        Ok(result?)
+    }
+    pub async fn state(&self) -> Result<State, StoreError> {
+        let (state, _) = State::read(self.coordinator(), self.bucket.id, self.view.id).await?;
+        self.is_imported.set(state.imported.is_some());
+        Ok(state)
+    }
+    /// Runs a task on a node.
+    pub async fn run_on(&self, node: u32, key: &Bytes, task: Task) -> Result<Outcome, Failure> {
+        let timeout = if matches!(task, Task::Report { .. }) {
+            REPORT_TIMEOUT
+        } else {
+            JOB_TIMEOUT
+        };
+        let (bucket, link, key) = (self.name.clone(), self.view.id, key.clone());
+        let (job, coordinator) = (Job { bucket, link, key, task }, self.coordinator());
+        let outcome = match node == coordinator.node {
+            true => Some(self.context.submit(job).await),
+            false => match coordinator.slots.call_node(node, NodeRequest::Job(encode(&job)), timeout).await {
+                Ok(NodeAnswer::Job(outcome)) => decode(&outcome),
+                Ok(_) | Err(CallError::Unreachable(_)) => None,
+                Err(_) => return Err(Failure::new(Cause::Lost, format!("node {node} did not answer"))),
+            },
+        };
+        match outcome.ok_or_else(|| Failure::new(Cause::Local, format!("node {node} takes no transfers at present")))? {
+            Outcome::Failed { failure } => Err(failure),
+            outcome => Ok(outcome),
+        }
+    }
+    /// Runs a read from the remote on the node that joins all requests for it, or here if that one does not answer.
+    pub async fn run_joined(&self, key: &Bytes, task: Task) -> Result<Outcome, Failure> {
+        let number = if let Task::Fetch { number, .. } = task { number } else { 0 };
+        let (node, own) = (
+            self.context.node_for(hash(self.bucket.id ^ u64::from(number), key)),
+            self.coordinator().node,
+        );
+        match self.run_on(node, key, task.clone()).await {
+            Err(failure) if node != own && matches!(failure.cause, Cause::Lost | Cause::Local) => self.run_on(own, key, task).await,
+            outcome => outcome,
+        }
+    }
+    /// The reports of all nodes that answer.
+    pub async fn reports(&self, with_reads: bool) -> impl Iterator<Item = Outcome> + use<> {
+        let (nodes, key) = (self.context.reachable(), Bytes::new());
+        let reports = join_all(nodes.iter().map(|node| self.run_on(*node, &key, Task::Report { with_reads }))).await;
+        reports.into_iter().flatten()
+    }
+    /// As how many requests the transfer of an object, or of one of its parts, counts. Few nodes must not get many large ones.
+    pub fn weight_of(&self, size: u64) -> usize {
+        1 + (size.min(PART_BYTES) >> 20) as usize / self.context.reachable().len()
+    }
+    /// Waits before another attempt, longer each time and with jitter.
+    pub async fn back_off(&self, attempt: u32) {
+        let (runtime, most_ms) = (&self.coordinator().runtime, 100_u64 << attempt.min(7));
+        runtime
+            .sleep(Duration::from_millis(most_ms / 2 + runtime.random_u64() % most_ms / 2))
+            .await;
+    }
+    /// Repeats a read from the remote while that may help, and a client can be expected to wait.
+    pub async fn retrying<T>(&self, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+        let until = self.coordinator().after(Duration::from_secs(5));
+        for round in 0.. {
+            let most = |cause| if cause == Cause::Throttled { 6 } else { 2 };
+            match attempt().await {
+                Err(Failure {
+                    cause: cause @ (Cause::Throttled | Cause::Unavailable),
+                    ..
+                }) if round < most(cause) && self.coordinator().runtime.now() < until => self.back_off(round).await,
+                result => return result,
+            }
+        }
+        Err(Failure::superseded())
+    }
+}

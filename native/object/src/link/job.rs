@@ -1,0 +1,147 @@
+//! The work that a node does for another one, and its outcome (wire-protocol.md, "Jobs").
+
+use crate::link::failure::Failure;
+use bytes::Bytes;
+use openlake_drive::{Ballot, Head, WriteId};
+
+#[derive(Clone, Debug)]
+pub(super) struct Job {
+    pub bucket: String,
+    pub link: u64,
+    pub key: Bytes,
+    pub task: Task,
+}
+
+/// Which version of a key an upload may send.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Choice {
+    /// The current object, or else the listed one.
+    Newest,
+    Listed,
+    /// The listed one, only while it is current: an earlier attempt may have sent a later one.
+    Unchanged,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Task {
+    Upload {
+        listed: Head,
+        choice: Choice,
+        not_after_ms: u64,
+    },
+    UploadPart {
+        listed: Head,
+        upload: String,
+        number: u16,
+    },
+    /// `marks`: whether the tombstone becomes clean.
+    Delete {
+        listed: Head,
+        marks: bool,
+        not_after_ms: u64,
+    },
+    /// Brings the key's record in line with the remote.
+    Refresh,
+    /// A part of a stub, or with number 0 all of it.
+    Fetch {
+        stub: Ballot,
+        number: u16,
+    },
+    /// Waits a while for a round of the leader; round 0 asks for the next one.
+    Flush {
+        term: u64,
+        round: u64,
+    },
+    Report {
+        with_reads: bool,
+    },
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Outcome {
+    Done,
+    Failed {
+        failure: Failure,
+    },
+    /// The object was deleted before it could be read.
+    Deleted {
+        tombstone: Head,
+    },
+    Sent {
+        etag: String,
+    },
+    /// `metadata`: that of the part's upload.
+    Fetched {
+        write_id: WriteId,
+        metadata: Bytes,
+    },
+    Flushing {
+        round: u64,
+        is_done: bool,
+    },
+    /// `fill`: the use of the node's fullest drive, in thousandths.
+    Report {
+        counters: Vec<u64>,
+        fill: u32,
+        reads: Vec<u64>,
+    },
+}
+
+wire_struct!(Job { bucket, link, key, task });
+wire_enum!(Choice { 1 => Newest {}, 2 => Listed {}, 3 => Unchanged {} });
+wire_enum!(Task {
+    1 => Upload { listed, choice, not_after_ms }, 2 => UploadPart { listed, upload, number }, 3 => Delete { listed, marks, not_after_ms },
+    4 => Refresh {}, 5 => Fetch { stub, number }, 6 => Flush { term, round }, 7 => Report { with_reads },
+});
+wire_enum!(Outcome {
+    1 => Done {}, 2 => Failed { failure }, 3 => Deleted { tombstone }, 4 => Sent { etag }, 5 => Fetched { write_id, metadata },
+    6 => Flushing { round, is_done }, 7 => Report { counters, fill, reads },
+});
+
+/// Larger objects travel in parts.
+pub(super) const PART_BYTES: u64 = 16 << 20;
+const MAX_PARTS: u64 = 10_000;
+
+/// How an object is cut, in both directions: into equal parts, as some providers demand.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Parts {
+    size: u64,
+    part_bytes: u64,
+}
+
+impl Parts {
+    /// `None`: it travels whole.
+    pub fn of(size: u64) -> Option<Parts> {
+        let part_bytes = size.div_ceil(MAX_PARTS).next_multiple_of(PART_BYTES);
+        (size > PART_BYTES).then_some(Parts { size, part_bytes })
+    }
+    pub fn count(self) -> u16 {
+        self.size.div_ceil(self.part_bytes) as u16
+    }
+    /// The number of the part that has this byte.
+    pub fn number_at(self, offset: u64) -> u16 {
+        (offset / self.part_bytes + 1) as u16
+    }
+    /// The first byte and the length of a part.
+    pub fn span(self, number: u16) -> (u64, u64) {
+        let first = (u64::from(number.max(1) - 1) * self.part_bytes).min(self.size);
+        (first, self.part_bytes.min(self.size - first))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn parts_cover_an_object_within_the_limits_of_providers(size in (24..46u32).prop_flat_map(|bits| (1u64 << bits) + 1..2 << bits)) {
+            let parts = Parts::of(size).expect("it is large");
+            let (first, length) = parts.span(parts.count());
+            prop_assert!(parts.count() <= 10_000 && length > 0 && first + length == size);
+            prop_assert_eq!(first, u64::from(parts.count() - 1) * parts.span(1).1);
+            prop_assert_eq!((parts.number_at(first - 1), parts.number_at(size - 1)), (parts.count() - 1, parts.count()));
+        }
+    }
+}

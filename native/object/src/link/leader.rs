@@ -1,0 +1,246 @@
+//! Chooses a link's leader, and runs its background work: rounds, imports and eviction.
+
+use crate::error::StoreError;
+use crate::link::context::{Context, Link, not_linked};
+use crate::link::lease::Lease;
+use crate::link::round::{self, Ending};
+use crate::link::send::abort_uploads;
+use crate::link::state::Import;
+use crate::link::window::Window;
+use futures_util::FutureExt;
+use futures_util::future::select_all;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+const TICK: Duration = Duration::from_secs(1);
+/// Nodes other than the preferred one look at a link's record this often, in case that one cannot lead.
+const STANDBY_TICKS: u32 = 20;
+/// An idle link lists each erasure set once in this time, or in a tick if that is longer.
+const PAUSE_PER_SET: Duration = Duration::from_millis(20);
+/// Freed space shows in the drives' use only after readers had their time.
+const PRESSURE_TICKS: (u32, u32) = (5, 30);
+
+struct Leader {
+    lease: Rc<Lease>,
+    /// As of the newest revision.
+    link: RefCell<Rc<Link>>,
+}
+
+/// Leads the link with this id whenever no other node does. Returns when the link has ended.
+pub(super) async fn stand_by(context: Rc<Context>, name: String, id: u64) {
+    let coordinator = &context.store.coordinator;
+    for tick in 0_u32.. {
+        let link = match current(&context, &name, id).await {
+            Ok(Some(link)) => Some(link),
+            Ok(None) => return,
+            Err(_) => None,
+        };
+        if let Some(link) = link.filter(|_| context.node_for(id) == coordinator.node || tick % STANDBY_TICKS == STANDBY_TICKS - 1)
+            && let Ok(Some(lease)) = Lease::acquire(coordinator, link.bucket.id, id).await
+        {
+            let link = RefCell::new(link);
+            Box::pin(Leader { lease, link }.lead()).await;
+        }
+        coordinator.runtime.sleep(TICK).await;
+    }
+}
+
+/// `None`: the link has ended.
+async fn current(context: &Rc<Context>, name: &str, id: u64) -> Result<Option<Rc<Link>>, StoreError> {
+    match context.link(name).await {
+        Err(error) if error == StoreError::NoSuchBucket || error == not_linked(name) => Ok(None),
+        link => Ok(Some(link?).filter(|link| link.view.id == id)),
+    }
+}
+
+impl Leader {
+    fn link(&self) -> Rc<Link> {
+        self.link.borrow().clone()
+    }
+    async fn sleep(&self, duration: Duration) {
+        self.link().coordinator().runtime.sleep(duration).await;
+    }
+
+    /// Until the lease is lost or the link has ended.
+    async fn lead(&self) {
+        let link = self.link();
+        link.context.leases.borrow_mut().insert(link.bucket.id, self.lease.clone());
+        let work = [
+            self.follow().boxed_local(),
+            self.lease.keep().boxed_local(),
+            self.rounds().boxed_local(),
+        ];
+        let more = [
+            self.counts().boxed_local(),
+            self.imports().boxed_local(),
+            self.evictions().boxed_local(),
+        ];
+        let ((), ended, others) = select_all(work.into_iter().chain(more)).await;
+        drop(others);
+        link.context.leases.borrow_mut().retain(|_, lease| !Rc::ptr_eq(lease, &self.lease));
+        if ended == 0 {
+            if let Ok(remote) = link.remote().await {
+                abort_uploads(&link, &self.lease, &*remote).await;
+            }
+            self.lease.release().await;
+        }
+    }
+
+    /// Takes up changed options. Returns when the link has ended.
+    async fn follow(&self) {
+        loop {
+            self.sleep(TICK / 4).await;
+            let link = self.link();
+            match current(&link.context, &link.name, link.view.id).await {
+                Ok(Some(link)) => drop(self.link.replace(link)),
+                Ok(None) => return,
+                Err(_) => {}
+            }
+        }
+    }
+
+    async fn rounds(&self) {
+        let (lease, window, mut stuck) = (&self.lease, Window::new(), BTreeMap::new());
+        let (mut outages, mut previous) = (0, (0, 0));
+        loop {
+            let link = self.link();
+            let (coordinator, number) = (link.coordinator(), lease.round.get() + 1);
+            let (began, began_ms, before) = (coordinator.runtime.now(), coordinator.wall_ms(), self.summary());
+            lease.round.set(number);
+            let ending = match link.view.mode.uploads() {
+                true => round::run(&link, lease, &window, &mut stuck).await,
+                false => link
+                    .remote()
+                    .await
+                    .map(|_| Ending::Complete)
+                    .inspect(|_| lease.state.borrow_mut().upload_failure = None),
+            };
+            let ending = ending.unwrap_or_else(|failure| {
+                lease.state.borrow_mut().upload_failure = Some(failure);
+                Ending::Stopped
+            });
+            let synced = match ending {
+                Ending::Complete => Some((number, began_ms)),
+                Ending::Through(cut_ms) => Some((if previous.1 < cut_ms { previous.0 } else { 0 }, cut_ms)),
+                _ => None,
+            };
+            if let Some((number, through_ms)) = synced {
+                let known_ms = lease.state.borrow().synced_through_ms;
+                lease.state.borrow_mut().synced_through_ms = through_ms.max(known_ms);
+                if lease.flushed_round.get() > lease.synced_round.get() {
+                    // The status after a flush shows its result.
+                    lease.save().await;
+                }
+                lease.synced_round.set(number.max(lease.synced_round.get()));
+            }
+            if self.summary() != before {
+                lease.publish();
+            }
+            lease.round_ended.notify();
+            (previous, outages) = ((number, began_ms), if ending == Ending::Stopped { outages + 1 } else { 0 });
+            let is_awaited = lease.flushed_round.get() > lease.synced_round.get();
+            let pause = match ending {
+                _ if lease.flushed_round.get() > number => continue,
+                Ending::Through(_) | Ending::Unfinished => TICK / 20,
+                Ending::Stopped if !is_awaited => TICK * outages.min(10),
+                Ending::Complete if coordinator.runtime.now().since(began) > TICK => TICK / 20,
+                _ => TICK.max(PAUSE_PER_SET * coordinator.slots.layout().sets.len() as u32),
+            };
+            lease.round_wanted.wait(&coordinator.runtime, pause).await;
+        }
+    }
+
+    /// What others should see without delay.
+    fn summary(&self) -> impl PartialEq + use<> {
+        let state = self.lease.state.borrow();
+        (
+            state.backlog,
+            state.upload_failure.as_ref().map(|failure| failure.cause),
+            state.stuck_count,
+        )
+    }
+
+    /// Keeps the backlog current during a long round or a long pause.
+    async fn counts(&self) {
+        let mut pause = TICK;
+        loop {
+            let round = self.lease.round.get();
+            self.sleep(pause).await;
+            let link = self.link();
+            let began = link.coordinator().runtime.now();
+            if round == self.lease.round.get()
+                && self.lease.synced_round.get() < round
+                && let Ok(Some(backlog)) = link.count_pending(usize::MAX).await
+            {
+                self.lease.state.borrow_mut().backlog = backlog;
+            }
+            pause = TICK.max(link.coordinator().runtime.now().since(began) * 20);
+        }
+    }
+
+    async fn imports(&self) {
+        let mut failures = 0;
+        loop {
+            let link = self.link();
+            let (now_ms, interval_ms) = (link.coordinator().wall_ms(), link.settings.sync_interval_seconds * 1000);
+            let import = {
+                let state = self.lease.state.borrow();
+                let is_due = state
+                    .imported
+                    .as_ref()
+                    .is_none_or(|last| interval_ms > 0 && now_ms >= last.began_ms + interval_ms);
+                state.importing.clone().or(is_due.then(|| Import {
+                    began_ms: now_ms,
+                    ..Import::default()
+                }))
+            };
+            let Some(mut import) = import.filter(|_| link.view.mode.imports() && !link.view.is_unlinking) else {
+                self.sleep(TICK).await;
+                continue;
+            };
+            let imported = link.import_page("", &mut import).await;
+            failures = if imported.is_ok() { 0 } else { failures + 1 };
+            {
+                let mut state = self.lease.state.borrow_mut();
+                state.import_failure = imported.as_ref().err().cloned();
+                match imported {
+                    Ok(true) => {
+                        (state.imported, state.importing) = (
+                            Some(Import {
+                                after: String::new(),
+                                ..import
+                            }),
+                            None,
+                        )
+                    }
+                    Ok(false) => state.importing = Some(import),
+                    Err(_) => {}
+                }
+            }
+            self.lease.publish();
+            self.sleep(TICK * failures.min(10)).await;
+        }
+    }
+
+    async fn evictions(&self) {
+        let (mut pause, mut ticks_to_pressure) = (TICK, 0_u32);
+        loop {
+            self.sleep(pause).await;
+            let link = self.link();
+            if !link.view.mode.imports() || link.view.is_unlinking {
+                continue;
+            }
+            let mut pressure = 0;
+            if ticks_to_pressure == 0 {
+                pressure = link.drive_pressure().await;
+                ticks_to_pressure = if pressure == 0 { PRESSURE_TICKS.0 } else { PRESSURE_TICKS.1 };
+            }
+            ticks_to_pressure -= 1;
+            let began = link.coordinator().runtime.now();
+            let made = Box::pin(link.make_room(pressure)).await;
+            pause = (TICK * if made.is_ok() { 1 } else { 5 }).max(link.coordinator().runtime.now().since(began));
+        }
+    }
+}

@@ -1,0 +1,201 @@
+//! A leader's hold on a link's state record, and its log of requests that may still take effect (linked-buckets.md, "Late requests").
+
+use crate::commit::condition::Condition;
+use crate::error::StoreError;
+use crate::link::signal::Signal;
+use crate::link::state::{Doubt, State};
+use crate::link::wire::hash;
+use crate::set::coordinator::Coordinator;
+use openlake_drive::Ballot;
+use openlake_peer::MAX_SKEW_MS;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// Another node takes over a link whose record is this old.
+const LEASE_MS: u64 = 10_000;
+const RENEW_EVERY: Duration = Duration::from_secs(2);
+const RETRY_AFTER: Duration = Duration::from_millis(200);
+
+pub(super) struct Lease {
+    coordinator: Rc<Coordinator>,
+    bucket: u64,
+    /// Without its doubts.
+    pub state: RefCell<State>,
+    /// Twice the remote's timeout: how long a request may take, and how long after its end it may take effect.
+    pub doubt_ms: Cell<u64>,
+    /// The versions that may be sent, by the hash of their key.
+    sending: RefCell<BTreeMap<u64, Ballot>>,
+    doubts: RefCell<BTreeMap<(u64, Ballot), u64>>,
+    /// No request is sent after this time, as the stored record says.
+    not_after_ms: Cell<u64>,
+    unchanged: RefCell<Condition>,
+    /// Counts the requests to write the record, and those that a write has served.
+    wanted: Cell<u64>,
+    saved: Cell<u64>,
+    save_wanted: Signal,
+    save_ended: Signal,
+    /// The number of the last round that began, of the last complete one, and of the last that a flush waits for.
+    pub round: Cell<u64>,
+    pub synced_round: Cell<u64>,
+    pub flushed_round: Cell<u64>,
+    pub round_wanted: Signal,
+    pub round_ended: Signal,
+}
+
+impl Lease {
+    /// Takes over a link, unless another node leads it.
+    pub async fn acquire(coordinator: &Rc<Coordinator>, bucket: u64, link: u64) -> Result<Option<Rc<Lease>>, StoreError> {
+        let (mut state, unchanged) = State::read(coordinator, bucket, link).await?;
+        if state.leader != coordinator.node && coordinator.wall_ms().abs_diff(state.renewed_ms) < LEASE_MS {
+            return Ok(None);
+        }
+        (state.leader, state.term) = (coordinator.node, coordinator.runtime.random_u64().max(1));
+        let doubts = std::mem::take(&mut state.doubts).into_iter();
+        let lease = Lease {
+            coordinator: coordinator.clone(),
+            bucket,
+            doubts: RefCell::new(doubts.map(|doubt| ((doubt.key_hash, doubt.origin), doubt.until_ms)).collect()),
+            state: RefCell::new(state),
+            doubt_ms: Cell::new(0),
+            sending: RefCell::default(),
+            not_after_ms: Cell::new(0),
+            unchanged: RefCell::new(unchanged),
+            wanted: Cell::new(0),
+            saved: Cell::new(0),
+            save_wanted: Signal::default(),
+            save_ended: Signal::default(),
+            round: Cell::new(0),
+            synced_round: Cell::new(0),
+            flushed_round: Cell::new(0),
+            round_wanted: Signal::default(),
+            round_ended: Signal::default(),
+        };
+        lease.write().await?;
+        Ok(Some(Rc::new(lease)))
+    }
+
+    /// Writes the record regularly and on request. Returns when the lease is lost.
+    pub async fn keep(&self) {
+        let coordinator = &self.coordinator;
+        let mut renewed = coordinator.runtime.now();
+        loop {
+            if self.saved.get() == self.wanted.get() {
+                self.save_wanted.wait(&coordinator.runtime, RENEW_EVERY).await;
+            }
+            let wanted = self.wanted.get();
+            if self.write().await.is_ok() {
+                renewed = coordinator.runtime.now();
+                self.saved.set(wanted);
+                self.save_ended.notify();
+                continue;
+            }
+            // A write whose outcome was unknown may have taken effect.
+            let link = self.state.borrow().link;
+            match State::read(coordinator, self.bucket, link).await {
+                Ok((stored, unchanged)) if stored.term == self.state.borrow().term => drop(self.unchanged.replace(unchanged)),
+                Ok(_) => return,
+                Err(_) => {}
+            }
+            if coordinator.runtime.now().since(renewed) > Duration::from_millis(LEASE_MS) {
+                return;
+            }
+            coordinator.runtime.sleep(RETRY_AFTER).await;
+        }
+    }
+
+    async fn write(&self) -> Result<(), StoreError> {
+        let now_ms = self.coordinator.wall_ms();
+        let not_after_ms = self.not_after_ms.get().max(now_ms + LEASE_MS + self.doubt_ms.get());
+        self.doubts.borrow_mut().retain(|_, until_ms| *until_ms > now_ms);
+        let mut doubts = self.doubts.borrow().clone();
+        for (key_hash, origin) in self.sending.borrow().iter() {
+            let until_ms = doubts.entry((*key_hash, *origin)).or_default();
+            *until_ms = self.end_of_doubt_ms(not_after_ms).max(*until_ms);
+        }
+        let doubts = doubts.into_iter().map(|((key_hash, origin), until_ms)| Doubt {
+            key_hash,
+            origin,
+            until_ms,
+        });
+        let state = State {
+            renewed_ms: now_ms,
+            doubts: doubts.collect(),
+            ..self.state.borrow().clone()
+        };
+        let unchanged = self.unchanged.borrow().clone();
+        self.unchanged
+            .replace(state.write(&self.coordinator, self.bucket, &unchanged).await?);
+        self.not_after_ms.set(not_after_ms);
+        Ok(())
+    }
+
+    /// Has the record written soon.
+    pub fn publish(&self) {
+        self.wanted.set(self.wanted.get() + 1);
+        self.save_wanted.notify();
+    }
+    /// Returns once the record has all that was changed before.
+    pub async fn save(&self) {
+        self.publish();
+        let wanted = self.wanted.get();
+        while self.saved.get() < wanted {
+            self.save_ended.wait(&self.coordinator.runtime, RENEW_EVERY).await;
+        }
+    }
+    /// Removes the record of a link that has ended, once it protects no later one from a late request.
+    pub async fn release(&self) {
+        let ends = self.doubts.borrow().values().copied().max().unwrap_or_default();
+        let sent = if self.sending.borrow().is_empty() {
+            0
+        } else {
+            self.end_of_doubt_ms(self.not_after_ms.get())
+        };
+        let left = Duration::from_millis(ends.max(sent).saturating_sub(self.coordinator.wall_ms()));
+        self.coordinator.runtime.sleep(left).await;
+        let unchanged = self.unchanged.borrow().clone();
+        let _ = State::remove(&self.coordinator, self.bucket, &unchanged).await;
+    }
+
+    /// Must precede the requests for these versions.
+    pub async fn log<'key>(&self, versions: impl Iterator<Item = (&'key [u8], Ballot)>) {
+        self.sending
+            .borrow_mut()
+            .extend(versions.map(|(key, origin)| (hash(0, key), origin)));
+        self.save().await;
+    }
+    /// No request for the key is running any more.
+    pub fn unlog(&self, key: &[u8]) {
+        self.sending.borrow_mut().remove(&hash(0, key));
+    }
+    /// The deadline of a request that is sent now.
+    pub fn not_after_ms(&self) -> u64 {
+        self.not_after_ms.get()
+    }
+    fn end_of_doubt_ms(&self, ended_ms: u64) -> u64 {
+        // Another node's clock measures the deadline.
+        ended_ms + MAX_SKEW_MS + self.doubt_ms.get()
+    }
+    /// Notes a request whose outcome is unknown. `deadline_ms`: its own, if it may still be running.
+    pub fn doubt(&self, key: &[u8], origin: Ballot, deadline_ms: Option<u64>) {
+        let ends_ms = deadline_ms.map_or(self.coordinator.wall_ms() + self.doubt_ms.get(), |at| self.end_of_doubt_ms(at));
+        let mut doubts = self.doubts.borrow_mut();
+        let until_ms = doubts.entry((hash(0, key), origin)).or_default();
+        *until_ms = ends_ms.max(*until_ms);
+    }
+    /// The versions of a key that may still take effect.
+    pub fn in_doubt(&self, key: &[u8]) -> Vec<Ballot> {
+        let (key_hash, now_ms, doubts) = (hash(0, key), self.coordinator.wall_ms(), self.doubts.borrow());
+        let of_key = doubts
+            .range((key_hash, Ballot::ZERO)..)
+            .take_while(|((known, _), _)| *known == key_hash);
+        of_key
+            .filter(|(_, until_ms)| **until_ms > now_ms)
+            .map(|((_, origin), _)| *origin)
+            .collect()
+    }
+    pub fn doubts(&self) -> usize {
+        self.doubts.borrow().len()
+    }
+}

@@ -1,0 +1,272 @@
+//! A client's read of a linked bucket: from the drives, from parts as they are fetched, or straight from the remote.
+
+use crate::admission::Intent;
+use crate::body::encryption::Opening;
+use crate::body::memory::Hold;
+use crate::error::{Pending, StoreError};
+use crate::link::context::{Context, Link};
+use crate::link::failure::{Cause, Failure};
+use crate::link::job::{Outcome, Parts, Task};
+use crate::link::node::Count;
+use crate::link::records::{has_same_bytes, with_headers};
+use crate::link::worker::ABSENT_FOR;
+use crate::metadata::link_mark::{is_stub, lacks_headers};
+use crate::metadata::version_id::VersionId;
+use crate::multipart::manifest::{Excerpt, ManifestPart};
+use crate::multipart::part_reader::PartReader;
+use crate::read::stripe_reader::LEAST_BYTES;
+use crate::set::bucket_view::BucketView;
+use crate::set::redirect::following;
+use crate::store::get::{self, Opened, Purpose, Range};
+use crate::store::object_body::{Continuation, ObjectBody, Source};
+use crate::store::object_key;
+use crate::write::copy_version::is_inline;
+use crate::write::put::needed_to_store;
+use bytes::Bytes;
+use futures_channel::oneshot;
+use openlake_drive::{Ballot, Head, Kind};
+use openlake_encryption::encrypted_length;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+/// How often a read begins again at one place, because the key's record has changed.
+const RESTARTS: u32 = 8;
+/// The parts that are fetched ahead of a client, within its range.
+const PARTS_AHEAD: u16 = 16;
+
+/// The rest of one response.
+struct Reader {
+    context: Rc<Context>,
+    /// The client's view.
+    bucket: BucketView,
+    key: Bytes,
+    version: Option<VersionId>,
+    /// The record that was seen last.
+    head: Head,
+    end: u64,
+    fetches: BTreeMap<(Ballot, u16), oneshot::Receiver<Result<Outcome, Failure>>>,
+    /// The bytes that were left at the last call, and how often in a row.
+    stalled: (u64, u32),
+    /// For the write of a copy.
+    _memory: Option<Hold>,
+}
+
+impl Context {
+    async fn get_stored(
+        &self,
+        bucket: BucketView,
+        object: (&Bytes, Option<VersionId>),
+        read: (Option<Range>, Purpose),
+    ) -> Result<Opened, StoreError> {
+        following(async || {
+            get::get(
+                &self.store.coordinator,
+                (object_key(bucket, object.0), object.1),
+                bucket,
+                read.0,
+                read.1,
+            )
+            .await
+        })
+        .await
+    }
+
+    /// Gives a key the record that the remote calls for, unless it has a complete one.
+    pub async fn look_up(self: &Rc<Self>, bucket: BucketView, key: &Bytes) -> Result<(), StoreError> {
+        let link = self.link_of(bucket).await?;
+        let is_known = |head: Head| match head.kind {
+            Kind::Data => !lacks_headers(&head),
+            Kind::Tombstone => {
+                let age_ms = link.coordinator().wall_ms().saturating_sub(head.origin.time_ms());
+                link.is_pending(&head) || link.mark_of(&head).is_some() && u128::from(age_ms) < ABSENT_FOR.as_millis()
+            }
+        };
+        if !link.current(key).await?.is_some_and(is_known) {
+            link.run_joined(key, Task::Refresh).await?;
+        }
+        Ok(())
+    }
+
+    pub async fn get(
+        self: Rc<Self>,
+        bucket: BucketView,
+        (key, version): (Bytes, Option<VersionId>),
+        (range, purpose): (Option<Range>, Purpose),
+    ) -> Result<Opened, StoreError> {
+        let (mut has_asked_remote, mut count) = (!bucket.imports(), Count::Hits);
+        for _ in 0..RESTARTS {
+            let opened = self.get_stored(bucket, (&key, version), (range, purpose)).await;
+            let is_incomplete = match &opened {
+                // The response to a small object's fetch has the headers.
+                Ok((head, ..)) => lacks_headers(head) && (head.size == 0 || Parts::of(head.size).is_some()),
+                Err(error) => matches!(error, StoreError::NoSuchKey | StoreError::NoSuchVersion),
+            };
+            if is_incomplete && !std::mem::replace(&mut has_asked_remote, true) {
+                Box::pin(self.look_up(bucket, &key)).await?;
+                continue;
+            }
+            let (head, first, length, body) = opened?;
+            let is_miss = is_stub(&head) && length > 0;
+            if is_miss {
+                count = Count::Misses;
+            } else if bucket.imports() {
+                self.note_read(bucket.id, &key, count);
+            }
+            if !is_miss && is_inline(&head) && !head.coding.manifest {
+                return Ok((head, first, length, body));
+            }
+            let mut reader = Box::new(Reader {
+                context: self.clone(),
+                bucket,
+                key: key.clone(),
+                version,
+                head,
+                end: first + length,
+                fetches: BTreeMap::new(),
+                stalled: (0, 0),
+                _memory: None,
+            });
+            let body = match is_miss {
+                false => body,
+                true => match Box::pin(reader.begin(first, purpose)).await {
+                    Err(failure) if failure.cause == Cause::Superseded => continue,
+                    body => body.inspect(|_| self.note_read(bucket.id, &key, count))?,
+                },
+            };
+            return Ok((reader.head.clone(), first, length, body.continued_by(reader, length)));
+        }
+        Err(Failure::superseded().into())
+    }
+}
+
+impl Reader {
+    /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
+    async fn begin(&mut self, first: u64, purpose: Purpose) -> Result<ObjectBody, Failure> {
+        let body = self.open_stub(first).await?;
+        if purpose == Purpose::Copy {
+            let store = &self.context.store;
+            let operation = store.operation(self.bucket, &self.key, Intent::Read).await?;
+            self._memory = Some(
+                store
+                    .coordinator
+                    .admit(needed_to_store(&operation, encrypted_length(self.end - first)))
+                    .await?,
+            );
+        }
+        Ok(body)
+    }
+
+    /// `Superseded`: the key has another record, as it has after the fetch of a small object.
+    async fn open_stub(&mut self, first: u64) -> Result<ObjectBody, Failure> {
+        let (link, stub) = (self.context.link_of(self.bucket).await?, self.head.origin);
+        let opened = match Parts::of(self.head.size) {
+            Some(parts) => self.open_part(&link, parts, first).await,
+            None => link
+                .run_joined(&self.key, Task::Fetch { stub, number: 0 })
+                .await
+                .and(Err(Failure::superseded())),
+        };
+        match opened {
+            // It cannot be stored at present.
+            Err(failure) if matches!(failure.cause, Cause::Local | Cause::Lost) => self.stream(&link, first).await,
+            opened => opened,
+        }
+    }
+
+    async fn open_part(&mut self, link: &Rc<Link>, parts: Parts, first: u64) -> Result<ObjectBody, Failure> {
+        let (stub, number) = (self.head.origin, parts.number_at(first));
+        for number in number..=parts.number_at(self.end - 1).min(number + PARTS_AHEAD - 1) {
+            self.fetches.entry((stub, number)).or_insert_with(|| {
+                let ((done, outcome), link, key) = (oneshot::channel(), link.clone(), self.key.clone());
+                let fetch = async move { drop(done.send(link.run_joined(&key, Task::Fetch { stub, number }).await)) };
+                self.context.store.coordinator.runtime.spawn(fetch);
+                outcome
+            });
+        }
+        let outcome = self.fetches.remove(&(stub, number)).ok_or_else(Failure::superseded)?.await;
+        let Outcome::Fetched { write_id, metadata } = outcome.map_err(|_| Failure::superseded())?? else {
+            return Err(Failure::superseded());
+        };
+        let ((start, size), coordinator) = (parts.span(number), link.coordinator());
+        let (etag, origin, length) = ([0; 16], Ballot::ZERO, self.end.min(start + size) - first);
+        let (upload, parts) = (
+            stub.to_bytes(),
+            vec![ManifestPart {
+                number,
+                size,
+                write_id,
+                etag,
+                origin,
+            }],
+        );
+        let opening = Opening::of(&coordinator.keys, &object_key(self.bucket, &self.key), &metadata).await?;
+        let place = coordinator.admit(length.min(LEAST_BYTES)).await?;
+        let operation = link.store().operation(self.bucket, &self.key, Intent::Read).await?;
+        let reader = PartReader::open(
+            &operation,
+            (Excerpt { upload, start, parts }, opening.clone()),
+            (first, length),
+            false,
+        )
+        .await?;
+        Ok(ObjectBody::new(Source::Parts(Box::new(reader)), opening, place))
+    }
+
+    /// Passes the rest through without storing it.
+    async fn stream(&mut self, link: &Link, first: u64) -> Result<ObjectBody, Failure> {
+        let download = link
+            .retrying(async || link.download(&self.key, &self.head, Some(first..self.end)).await)
+            .await?;
+        link.counters.add(Count::DownloadedBytes, self.end - first);
+        if lacks_headers(&self.head) {
+            self.head.metadata = with_headers(&self.head.metadata, &download.object);
+        }
+        let place = link.coordinator().admit(LEAST_BYTES.min(self.end - first)).await?;
+        Ok(ObjectBody::new(Source::Remote(download.content), None, place))
+    }
+
+    /// Opens the rest from whatever record has these bytes now, or else from the remote.
+    async fn reopen(&mut self, first: u64) -> Result<ObjectBody, Failure> {
+        let read = (Some(Range::FromTo(first, self.end - 1)), Purpose::Reply);
+        let found = self.context.get_stored(self.bucket, (&self.key, self.version), read).await;
+        match found {
+            Ok((head, .., body)) if has_same_bytes(&head, &self.head) && !is_stub(&head) && self.stalled.1 < RESTARTS / 2 => {
+                self.head = head;
+                Ok(body)
+            }
+            Ok((head, ..)) if has_same_bytes(&head, &self.head) && is_stub(&head) => {
+                self.head = head;
+                self.open_stub(first).await
+            }
+            Err(error) if !self.bucket.imports() => Err(error.into()),
+            Ok(_) if !self.bucket.imports() => Err(Failure::superseded()),
+            other => {
+                drop(other);
+                self.stream(&*self.context.link_of(self.bucket).await?, first).await
+            }
+        }
+    }
+}
+
+impl Continuation for Reader {
+    fn open(&mut self, left: u64) -> Pending<'_, ObjectBody> {
+        Box::pin(async move {
+            loop {
+                self.stalled = (left, if self.stalled.0 == left { self.stalled.1 + 1 } else { 0 });
+                if self.stalled.1 >= RESTARTS {
+                    return Err(StoreError::Unavailable(
+                        "read: the object was overwritten, or cannot be read".to_owned(),
+                    ));
+                }
+                let opened = match is_stub(&self.head) && self.stalled.1 == 0 {
+                    true => self.open_stub(self.end - left).await,
+                    false => self.reopen(self.end - left).await,
+                };
+                match opened {
+                    Err(failure) if failure.cause == Cause::Superseded => {}
+                    opened => return Ok(opened?),
+                }
+            }
+        })
+    }
+}

@@ -1,0 +1,229 @@
+//! Reads a key's record, and replaces it only while it is unchanged (linked-buckets.md, "States of a key").
+
+use crate::admission::Intent;
+use crate::commit::call_mark::in_same_call;
+use crate::commit::condition::Condition;
+use crate::commit::label::Label;
+use crate::commit::rules::{Bounds, WriteRules};
+use crate::error::StoreError;
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use crate::link::wire::hash;
+use crate::list::page::{HeadPage, Listing, list_heads};
+use crate::metadata::encryption::ENVELOPE;
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::link_mark::{LinkMark, Residency, is_stub, parse_etag};
+use crate::metadata::version_id::as_same_version;
+use crate::metadata::{METADATA_BYTES, Metadata, STORED_MS, pairs_of, with_pairs, without_pairs};
+use crate::protocol::proposal::Proposal;
+use crate::read::locate::{Need, locate};
+use crate::read::version::Located;
+use crate::set::operation::Operation;
+use crate::set::redirect::{across_layouts, following};
+use crate::store::change_metadata::restamped;
+use crate::write::put::{propose_tombstone, put_payload_under};
+use bytes::Bytes;
+use futures_util::FutureExt;
+use openlake_drive::{FETCHED, Head, Kind, WriteId};
+use openlake_remote::RemoteObject;
+use std::rc::Rc;
+
+/// The header that tells an upload of ours from another writer's.
+pub(super) const STAMP: &str = "x-amz-meta-openlake-write";
+const USER_PREFIX: &str = "x-amz-meta-";
+/// The limit of S3. An object whose own metadata leaves no room has no stamp, which only costs shortcuts.
+const USER_METADATA_BYTES: usize = 2048;
+/// The keys of one request, locally and at the remote.
+pub(super) const PAGE: usize = 1000;
+
+/// Whether a stored header travels to and from the remote.
+fn travels(name: &str) -> bool {
+    let is_standard = matches!(name, "cache-control" | "expires") || name.starts_with("content-");
+    (is_standard || name.starts_with(USER_PREFIX)) && name != STAMP
+}
+
+/// Whether two records have the same bytes, as far as a client can tell.
+pub(super) fn has_same_bytes(one: &Head, other: &Head) -> bool {
+    (one.kind, one.size, one.etag, one.etag_parts) == (other.kind, other.size, other.etag, other.etag_parts)
+}
+
+/// The metadata of an object with the remote's headers in place of its own.
+pub(super) fn with_headers(metadata: &Bytes, object: &RemoteObject) -> Bytes {
+    let mut metadata = with_pairs(&Bytes::new(), pairs_of(metadata).filter(|(name, _)| !travels(name)));
+    for (name, value) in object.headers.iter().filter(|(name, _)| travels(name)) {
+        if metadata.len() + name.len() + value.len() < METADATA_BYTES - 1024 {
+            metadata = with_pairs(&metadata, [(name.as_str(), value.as_str())]);
+        }
+    }
+    metadata
+}
+
+/// Lets a write replace only this record. `None`: only where there is none, not even a tombstone.
+fn in_place_of(expected: Option<&Head>, write_id: WriteId) -> WriteRules {
+    let expected = expected.map(|head| head.origin);
+    let permit = move |found: Option<Head>| {
+        let is_own = found.as_ref().is_some_and(|head| head.write_id == write_id);
+        let holds = is_own || found.map(|head| head.origin) == expected;
+        async move { holds.then_some(()).ok_or(StoreError::PreconditionFailed) }.boxed_local()
+    };
+    WriteRules::depending_on(&Condition::None, Box::new(permit))
+}
+
+impl Link {
+    /// An operation that fails if the bucket turns out to have another link.
+    pub async fn operation(&self, key: &Bytes) -> Result<Rc<Operation>, StoreError> {
+        let operation = self.store().operation(self.bucket, key, Intent::Write).await?;
+        operation.terms.require_link(self.view);
+        Ok(operation)
+    }
+    pub async fn locate(&self, key: &Bytes, need: Need) -> Result<Option<(Rc<Operation>, Located)>, StoreError> {
+        following(async || {
+            let operation = self.store().operation(self.bucket, key, Intent::Read).await?;
+            Ok(locate(&operation, need).await?.map(|located| (operation, located)))
+        })
+        .await
+    }
+    /// The key's record, which may be a tombstone.
+    pub async fn current(&self, key: &Bytes) -> Result<Option<Head>, StoreError> {
+        Ok(self.locate(key, Need::Head).await?.map(|(_, located)| located.head))
+    }
+    /// The objects that follow a key, and the key at which the page ends unless it is the last.
+    pub async fn page(&self, prefix: &str, after: &str) -> Result<(Vec<(Bytes, Head)>, Option<String>), StoreError> {
+        let (coordinator, listing) = (self.coordinator(), Listing::new(prefix.as_bytes(), b"", after.as_bytes(), PAGE));
+        let HeadPage { rows, next, .. } =
+            across_layouts(coordinator, async || list_heads(coordinator, self.bucket, &listing).await).await?;
+        Ok((rows, next.map(|next| String::from_utf8_lossy(&next).into_owned())))
+    }
+    pub fn mark_of<'head>(&self, head: &'head Head) -> Option<LinkMark<'head>> {
+        LinkMark::of(head, self.view.id)
+    }
+    pub fn is_pending(&self, head: &Head) -> bool {
+        self.view.pending().admits_head(head)
+    }
+    pub fn marked(&self, metadata: &Bytes, residency: Residency, etag: &str) -> Bytes {
+        let link = self.view.id;
+        LinkMark { link, residency, etag }.put_on(metadata)
+    }
+    /// Identifies an object across changes of its tags, its eviction and its fetch: `LINK-TIME-HASH`.
+    pub fn stamp(&self, head: &Head) -> String {
+        let headers = pairs_of(&head.metadata).filter(|(name, _)| travels(name));
+        let content = headers.fold(hash(head.size, &head.etag), |sum, (name, value)| {
+            sum ^ hash(hash(0, name.as_bytes()), value.as_bytes())
+        });
+        format!("{:016x}-{:012x}-{content:016x}", self.view.id, last_modified_ms(head))
+    }
+    pub fn is_same_object(&self, one: &Head, other: &Head) -> bool {
+        one.kind == other.kind && (one.origin == other.origin || one.kind == Kind::Data && self.stamp(one) == self.stamp(other))
+    }
+    pub fn headers_to_send(&self, head: &Head) -> Vec<(String, String)> {
+        let own = pairs_of(&head.metadata).filter(|(name, _)| travels(name));
+        let mut headers: Vec<_> = own.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        headers.push((STAMP.to_owned(), self.stamp(head)));
+        let user = headers.iter().filter(|(name, _)| name.starts_with(USER_PREFIX));
+        if user.map(|(name, value)| name.len() + value.len()).sum::<usize>() > USER_METADATA_BYTES {
+            headers.pop();
+        }
+        headers
+    }
+
+    /// Notes that the remote has this version under `etag`, unless the key has another one by now.
+    pub async fn mark_clean(&self, key: &Bytes, sent: &Head, etag: &str) -> Result<(), Failure> {
+        let marked = match sent.kind {
+            Kind::Tombstone => {
+                self.put_tombstone(key, sent, &as_same_version(sent, &sent.metadata, last_modified_ms(sent)))
+                    .await
+            }
+            Kind::Data => {
+                self.rewrite(key, sent, |metadata| self.marked(metadata, Residency::Clean, etag))
+                    .await
+            }
+        };
+        marked.or_else(|failure| if failure.cause == Cause::Superseded { Ok(()) } else { Err(failure) })
+    }
+    /// Changes the metadata of an object that has its data.
+    pub async fn rewrite(&self, key: &Bytes, object: &Head, change: impl Fn(&Bytes) -> Bytes) -> Result<(), Failure> {
+        let found = self.locate(key, Need::Data { first: 0, count: 0 }).await?;
+        let found = found.filter(|(_, located)| self.is_same_object(&located.head, object) && !is_stub(&located.head));
+        let (operation, located) = found.ok_or_else(Failure::superseded)?;
+        let metadata = restamped(&located.head, Metadata::decode(&change(&located.head.metadata)));
+        let write_id = in_same_call(&located.head, self.coordinator().new_write_id());
+        self.store()
+            .store_again(self.bucket, key, &operation, located, (write_id, &metadata))
+            .await?;
+        Ok(())
+    }
+    /// Replaces a record by a clean tombstone.
+    pub async fn put_tombstone(&self, key: &Bytes, expected: &Head, metadata: &Bytes) -> Result<(), Failure> {
+        let (operation, write_id) = (self.operation(key).await?, self.coordinator().new_write_id());
+        let write_id = if expected.kind == Kind::Tombstone {
+            in_same_call(expected, write_id)
+        } else {
+            write_id
+        };
+        let draft = Proposal::tombstone(&operation, write_id, false).with_metadata(self.marked(metadata, Residency::Clean, ""));
+        propose_tombstone(&operation, draft, &in_place_of(Some(expected), write_id)).await?;
+        Ok(())
+    }
+    /// Replaces a record by a stub of what the remote has.
+    pub async fn put_stub_of(
+        &self,
+        key: &Bytes,
+        expected: Option<&Head>,
+        object: &RemoteObject,
+        residency: Residency,
+    ) -> Result<(), Failure> {
+        let (etag, etag_parts) = parse_etag(&object.etag);
+        let stored = with_pairs(&Bytes::new(), [(STORED_MS, object.last_modified_ms.to_string().as_str())]);
+        let label = Label {
+            etag,
+            etag_parts,
+            metadata: self.marked(&with_headers(&stored, object), residency, &object.etag),
+            size: Some(object.size),
+            // A client waits for it, also on full drives.
+            is_copy: residency != Residency::Listed,
+            ..Label::default()
+        };
+        self.put_record(key, expected, label).await
+    }
+    /// Replaces an object or a stub by a stub with the same attributes, and this metadata.
+    pub async fn put_stub(&self, key: &Bytes, head: &Head, metadata: &Bytes, etag: &str) -> Result<(), Failure> {
+        let metadata = without_pairs(metadata, &[ENVELOPE, FETCHED, "openlake-lost"]);
+        let label = Label {
+            etag: head.etag,
+            etag_parts: head.etag_parts,
+            metadata: self.marked(&restamped(head, Metadata::decode(&metadata)), Residency::Stub, etag),
+            size: Some(head.size),
+            is_copy: true,
+            ..Label::default()
+        };
+        self.put_record(key, Some(head), label).await
+    }
+    async fn put_record(&self, key: &Bytes, expected: Option<&Head>, mut label: Label) -> Result<(), Failure> {
+        if self.view.is_unlinking {
+            return Err(Failure::new(Cause::Local, format!("bucket {} is being unlinked", self.name)));
+        }
+        let mark = crate::metadata::value_of(&label.metadata, openlake_drive::LINK_MARK).and_then(LinkMark::parse);
+        if let Some(mark) = mark.filter(|mark| mark.residency == Residency::Stub && label.size == Some(0)) {
+            // There is nothing to fetch.
+            label.metadata = self.marked(&label.metadata, Residency::Clean, mark.etag);
+        }
+        let nothing = Bytes::new();
+        following(async || {
+            let (operation, write_id) = (self.operation(key).await?, self.coordinator().new_write_id());
+            let write_id = expected
+                .filter(|head| head.etag == label.etag)
+                .map_or(write_id, |head| in_same_call(head, write_id));
+            put_payload_under(
+                &operation,
+                write_id,
+                &nothing,
+                &label,
+                &in_place_of(expected, write_id),
+                Bounds::default(),
+            )
+            .await
+        })
+        .await?;
+        Ok(())
+    }
+}

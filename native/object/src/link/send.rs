@@ -1,0 +1,181 @@
+//! The leader's side of one key's upload or delete: chooses nodes, retries, and notes which requests are in doubt.
+
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use crate::link::job::{Choice, Outcome, Parts, Task};
+use crate::link::lease::Lease;
+use crate::link::node::Count;
+use crate::link::records::STAMP;
+use crate::link::state::KeyNote;
+use crate::link::window::Window;
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use openlake_drive::{Head, Kind};
+use openlake_remote::RemoteBucket;
+use std::cell::Cell;
+use std::rc::Rc;
+
+/// The attempts of a request. Giving up on a part would lose all others, so parts outlast an outage of about a minute.
+const ATTEMPTS: u32 = 4;
+const PATIENT_ATTEMPTS: u32 = 12;
+
+pub(super) struct Sender<'leader> {
+    pub link: &'leader Link,
+    pub lease: &'leader Lease,
+    pub window: &'leader Window,
+    pub remote: Rc<dyn RemoteBucket>,
+    /// The round gives up: no further request begins.
+    pub has_stopped: Cell<bool>,
+}
+
+impl Sender<'_> {
+    /// Sends a version that was logged. `marks`: whether a tombstone becomes clean.
+    pub async fn send(&self, key: &Bytes, listed: &Head, marks: bool) -> Result<Outcome, Failure> {
+        let (link, lease) = (self.link, self.lease);
+        if lease.in_doubt(key).iter().any(|origin| *origin != listed.origin) {
+            let text = "an earlier request for the key has an unknown outcome, and may still take effect";
+            return Err(Failure::new(Cause::Local, text));
+        }
+        if let Some(parts) = Parts::of(listed.size) {
+            return Box::pin(self.send_parts(key, listed, parts)).await.map(|()| Outcome::Done);
+        }
+        let has_failed = Cell::new(false);
+        let request = async |not_after_ms| {
+            let choice = match link.settings.is_last(key) {
+                _ if !lease.in_doubt(key).is_empty() => Choice::Unchanged,
+                true => Choice::Listed,
+                false => Choice::Newest,
+            };
+            let listed = listed.clone();
+            let task = match listed.kind {
+                Kind::Data => Task::Upload {
+                    listed,
+                    choice,
+                    not_after_ms,
+                },
+                Kind::Tombstone => Task::Delete {
+                    listed,
+                    marks,
+                    not_after_ms,
+                },
+            };
+            link.run_on(self.any_node(), key, task).await
+        };
+        loop {
+            match self.attempts(ATTEMPTS, listed.size, Some((key, listed)), request).await {
+                // It was overwritten while it was being read.
+                Err(failure) if failure.cause == Cause::Superseded && !has_failed.replace(true) => {}
+                outcome => return outcome,
+            }
+        }
+    }
+
+    fn any_node(&self) -> u32 {
+        let nodes = self.link.context.reachable();
+        nodes[self.link.coordinator().runtime.random_u64() as usize % nodes.len()]
+    }
+
+    /// Repeats a request while that may help. It gets its deadline. `publishes`: the version that it makes visible at the remote.
+    async fn attempts<T>(
+        &self,
+        most: u32,
+        size: u64,
+        publishes: Option<(&Bytes, &Head)>,
+        request: impl AsyncFn(u64) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let (mut attempt, began) = (0, self.link.coordinator().runtime.now());
+        loop {
+            let sent = self.window.run(self.link.weight_of(size), async {
+                if self.has_stopped.get() {
+                    return Err(Failure::superseded());
+                }
+                let not_after_ms = self.lease.not_after_ms();
+                request(not_after_ms).await.inspect_err(|failure| {
+                    if let Some((key, head)) = publishes.filter(|_| failure.is_in_doubt || failure.cause == Cause::Lost) {
+                        self.lease
+                            .doubt(key, head.origin, (failure.cause == Cause::Lost).then_some(not_after_ms));
+                    }
+                })
+            });
+            let failure = match sent.await {
+                Err(failure) if failure.is_transient() => failure,
+                result => return result,
+            };
+            attempt += 1;
+            let is_slow = self.link.coordinator().runtime.now().since(began) >= self.remote.timeout();
+            if attempt >= ATTEMPTS || is_slow {
+                self.lease.state.borrow_mut().upload_failure = Some(failure.clone());
+            }
+            let is_patient = most == PATIENT_ATTEMPTS || failure.cause == Cause::Throttled;
+            if attempt >= if is_patient { PATIENT_ATTEMPTS } else { most } || is_slow && !is_patient {
+                return Err(failure);
+            }
+            self.link.back_off(attempt - 1).await;
+        }
+    }
+
+    async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts) -> Result<(), Failure> {
+        let (link, remote) = (self.link, &self.remote);
+        let (name, stamp) = (link.check_uploadable(key, listed)?, link.stamp(listed));
+        // An earlier attempt may have succeeded unnoticed.
+        let arrived = async || {
+            let theirs = link.counted(remote.head(name)).await.ok()?;
+            let is_ours = theirs.size == listed.size && theirs.headers.iter().any(|(name, value)| name == STAMP && *value == stamp);
+            is_ours.then_some(theirs.etag)
+        };
+        if let Some(etag) = arrived().await {
+            return link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag)).await;
+        }
+        let headers = link.headers_to_send(listed);
+        let create = async |_| link.counted(remote.create_upload(name, &headers)).await;
+        let upload = self.attempts(ATTEMPTS, 0, None, create).await?;
+        let note = KeyNote {
+            key: name.to_owned(),
+            text: upload.clone(),
+        };
+        self.lease.state.borrow_mut().uploads.push(note.clone());
+        self.lease.publish();
+        let part = async |number| {
+            let task = Task::UploadPart {
+                listed: listed.clone(),
+                upload: upload.clone(),
+                number,
+            };
+            let request = async |_| link.run_on(self.any_node(), key, task.clone()).await;
+            match self.attempts(PATIENT_ATTEMPTS, listed.size, None, request).await? {
+                Outcome::Sent { etag } => Ok((number, etag)),
+                _ => Err(Failure::superseded()),
+            }
+        };
+        let sent = stream::iter(1..=parts.count()).map(part).buffer_unordered(remote.max_requests());
+        let mut etags: Vec<(u16, String)> = sent.try_collect().await?;
+        etags.sort_unstable();
+        let etags: Vec<String> = etags.into_iter().map(|(_, etag)| etag).collect();
+        let complete = async |not_after_ms| {
+            link.until(not_after_ms, link.counted(remote.complete_upload(name, &upload, &etags)))
+                .await
+        };
+        let etag = match self.attempts(PATIENT_ATTEMPTS, 0, Some((key, listed)), complete).await {
+            Ok(etag) => etag,
+            Err(failure) => arrived().await.ok_or(failure)?,
+        };
+        self.lease.state.borrow_mut().uploads.retain(|open| *open != note);
+        link.counters.add(Count::UploadedObjects, 1);
+        link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag)).await
+    }
+}
+
+/// Aborts the multipart uploads that earlier rounds or leaders have left open at the remote, as far as it answers.
+pub(super) async fn abort_uploads(link: &Link, lease: &Lease, remote: &dyn RemoteBucket) {
+    let open = lease.state.borrow().uploads.clone();
+    for note in open {
+        if link
+            .counted(remote.abort_upload(&note.key, &note.text))
+            .await
+            .is_err_and(|failure| failure.cause != Cause::Rejected)
+        {
+            return;
+        }
+        lease.state.borrow_mut().uploads.retain(|open| *open != note);
+    }
+}

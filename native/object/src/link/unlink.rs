@@ -1,0 +1,119 @@
+//! Removes a link, so that an ordinary bucket remains. It first stops new stubs, then looks for the existing ones.
+
+use crate::bucket::lookup::live_record;
+use crate::bucket::settings;
+use crate::commit::condition::Condition;
+use crate::error::StoreError;
+use crate::link::context::Link;
+use crate::link::failure::Failure;
+use crate::link::settings::setting_name;
+use crate::link::step::{LinkOperation, Progress};
+use crate::metadata::link_mark::is_stub;
+use crate::set::bucket_view::LinkView;
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use std::time::Duration;
+
+/// How long pending writes may take before they are a reason to refuse.
+const FLUSH_WAIT: Duration = Duration::from_secs(8);
+const KEYS_AT_ONCE: usize = 64;
+
+impl Link {
+    /// Does the next part. Returns whether the bucket is unlinked.
+    pub async fn unlink(&self, is_forced: bool, progress: &mut Progress) -> Result<bool, StoreError> {
+        let (context, name) = (&self.context, &self.name);
+        let record = live_record(&self.store().buckets, name).await?;
+        if record.view.revision != self.bucket.revision {
+            return Ok(false);
+        }
+        let refuse = async |reason: String| {
+            if self.view.is_unlinking {
+                context
+                    .set_link(
+                        name,
+                        &record,
+                        Some(LinkView {
+                            is_unlinking: false,
+                            ..self.view
+                        }),
+                    )
+                    .await?;
+            }
+            Err(StoreError::invalid_state(format!(
+                "The bucket {name} {reason}, or unlink it with force."
+            )))
+        };
+        if self.view.mode.imports() {
+            if !is_forced && self.state().await?.imported.is_none() {
+                return refuse("has not imported all keys of its remote yet. Wait for that and warm it".to_owned()).await;
+            }
+            if progress.version != record.view.revision.clock || !self.view.is_unlinking {
+                let revision = context
+                    .set_link(
+                        name,
+                        &record,
+                        Some(LinkView {
+                            is_unlinking: true,
+                            ..self.view
+                        }),
+                    )
+                    .await?;
+                *progress = Progress {
+                    version: revision.clock,
+                    ..Progress::new(progress.link, progress.phase)
+                };
+                return Ok(false);
+            }
+            let (rows, end) = self.page("", &progress.after).await?;
+            let stubs: Vec<_> = rows.iter().filter(|(_, head)| is_stub(head)).collect();
+            if let Some((key, _)) = stubs.first().filter(|_| !is_forced) {
+                let key = String::from_utf8_lossy(key);
+                return refuse(format!("has objects whose data is only at its remote, such as {key}. Warm it")).await;
+            }
+            let nothing = Bytes::new();
+            let removed = stream::iter(stubs).map(|(key, head)| self.put_tombstone(key, head, &nothing));
+            match removed.buffer_unordered(KEYS_AT_ONCE).try_collect::<()>().await {
+                Err(failure) if failure == Failure::superseded() => return Ok(false),
+                removed => removed?,
+            }
+            (progress.objects, progress.bytes) = rows
+                .iter()
+                .fold((progress.objects, progress.bytes), |sum, (_, head)| (sum.0 + 1, sum.1 + head.size));
+            if let Some(end) = end {
+                progress.after = end;
+                return Ok(false);
+            }
+            for (key, stub, _) in self.partial_fetches("").await? {
+                // Otherwise the sweep of uploads removes it.
+                let _ = self.upload_of(&key, stub).await?.abort().await;
+            }
+        }
+        if !is_forced && let Some(reason) = self.why_pending().await? {
+            return refuse(format!("has writes that have not reached its remote{reason}. Flush it")).await;
+        }
+        context.set_link(name, &record, None).await?;
+        // Otherwise it goes with the bucket.
+        let _ = settings::write(&self.store().buckets, name, &setting_name(self.view.id), None, &Condition::None).await;
+        Ok(true)
+    }
+
+    /// Flushes for a while. `None`: the remote has all earlier writes.
+    async fn why_pending(&self) -> Result<Option<String>, StoreError> {
+        let (mut flush, until) = (
+            Progress::new(self.view.id, LinkOperation::Flush),
+            self.coordinator().after(FLUSH_WAIT),
+        );
+        while self.coordinator().runtime.now() < until {
+            if self.count_pending(1).await?.is_some() || self.flush(&mut flush).await? {
+                return Ok(None);
+            }
+        }
+        Ok(Some(
+            self.state()
+                .await?
+                .upload_failure
+                .map(|failure| format!(" ({})", failure.text))
+                .unwrap_or_default(),
+        ))
+    }
+}

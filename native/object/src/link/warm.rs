@@ -1,0 +1,108 @@
+//! Fetches all stubs with a prefix. Fetches that a step leaves running go on at their nodes, and the next step joins them.
+
+use crate::error::StoreError;
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use crate::link::job::{Parts, Task};
+use crate::link::step::{Progress, STEP};
+use crate::metadata::link_mark::{is_stub, lacks_headers};
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use openlake_drive::Head;
+use std::pin::pin;
+use std::rc::Rc;
+
+/// An object, or a part of one.
+struct Piece {
+    object: Rc<(Bytes, Head)>,
+    /// 0: all of it.
+    number: u16,
+}
+
+impl Link {
+    /// Returns whether all objects are stored.
+    pub async fn warm(&self, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
+        let (most, before) = (self.remote().await?.max_requests(), (progress.objects, progress.count));
+        self.window.set_most(most);
+        let warmed = self
+            .coordinator()
+            .runtime
+            .timeout(STEP, Box::pin(self.warm_all(prefix, most, progress)))
+            .await;
+        match warmed {
+            Ok(Ok(())) => Ok(true),
+            Ok(Err(failure)) if failure.cause == Cause::Superseded => {
+                self.back_off(0).await;
+                Ok(false)
+            }
+            // The next step meets the failure again, if it lasts.
+            Ok(Err(failure)) if before == (progress.objects, progress.count) => Err(failure.into()),
+            Ok(Err(_)) | Err(_) => Ok(false),
+        }
+    }
+
+    async fn warm_all(&self, prefix: &str, most: usize, progress: &mut Progress) -> Result<(), Failure> {
+        let (resumed, parts_done) = (progress.version, progress.count as u16);
+        let pages = stream::try_unfold(Some(progress.after.clone()), async |after| match after {
+            Some(after) => self.page(prefix, &after).await.map(Some).map_err(Failure::from),
+            None => Ok(None),
+        });
+        let objects = pages.map_ok(|rows| stream::iter(rows).map(Ok::<_, Failure>)).try_flatten();
+        let objects = objects.map_ok(|(key, head)| self.with_headers(key, head)).try_buffered(most);
+        let pieces = objects.map_ok(|object| {
+            let count = Parts::of(object.1.size).filter(|_| is_stub(&object.1)).map_or(0, Parts::count);
+            let first = if object.1.origin.clock == resumed { parts_done + 1 } else { 1 };
+            let object = Rc::new(object);
+            stream::iter(first.min(count)..=count).map(move |number| {
+                Ok::<_, Failure>(Piece {
+                    object: object.clone(),
+                    number,
+                })
+            })
+        });
+        let mut fetched = pin!(pieces.try_flatten().map_ok(|piece| self.fetch_piece(piece)).try_buffered(most));
+        while let Some(Piece { object, number }) = fetched.try_next().await? {
+            let (key, head) = &*object;
+            let parts = Parts::of(head.size).filter(|_| number > 0);
+            if let Some(parts) = parts.filter(|parts| number < parts.count()) {
+                let (first, length) = parts.span(number);
+                (progress.version, progress.count, progress.partial_bytes) = (head.origin.clock, number.into(), first + length);
+                continue;
+            }
+            // Any failure from here on begins the object again, as parts may have been evicted.
+            (progress.version, progress.count, progress.partial_bytes) = (0, 0, 0);
+            if let Some(parts) = parts {
+                let _ = self.complete_fetch(key, head.origin, parts).await;
+                if self.current(key).await?.is_some_and(|current| is_stub(&current)) {
+                    return Err(Failure::superseded());
+                }
+            }
+            progress.after = String::from_utf8_lossy(key).into_owned();
+            (progress.objects, progress.bytes) = (progress.objects + 1, progress.bytes + head.size);
+        }
+        Ok(())
+    }
+
+    /// The upload of a large object needs its headers from the start.
+    async fn with_headers(&self, key: Bytes, head: Head) -> Result<(Bytes, Head), Failure> {
+        if !lacks_headers(&head) || Parts::of(head.size).is_none() {
+            return Ok((key, head));
+        }
+        self.window.run(1, self.run_joined(&key, Task::Refresh)).await?;
+        let head = self.current(&key).await?.filter(|head| head.size > 0 && !lacks_headers(head));
+        Ok((key, head.ok_or_else(Failure::superseded)?))
+    }
+
+    async fn fetch_piece(&self, piece: Piece) -> Result<Piece, Failure> {
+        let ((key, head), number) = (&*piece.object, piece.number);
+        if !is_stub(head) {
+            return Ok(piece);
+        }
+        let (stub, weight) = (head.origin, self.weight_of(head.size));
+        match self.window.run(weight, self.run_joined(key, Task::Fetch { stub, number })).await {
+            // An earlier step's fetch has ended meanwhile.
+            Err(failure) if failure.cause == Cause::Superseded && self.current(key).await?.is_none_or(|head| !is_stub(&head)) => Ok(piece),
+            fetched => fetched.map(|_| piece),
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Limits the concurrent requests to a remote: halved when it throttles or fails, and raised slowly while it does not.
+
+use crate::link::failure::{Cause, Failure};
+use futures_channel::oneshot;
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+
+/// What each success adds to the limit.
+const GROWTH: f64 = 0.25;
+
+pub(super) struct Window {
+    most: Cell<f64>,
+    limit: Cell<f64>,
+    running: Cell<usize>,
+    /// Rises with each halving. Requests that began before one do not cause another.
+    epoch: Cell<u64>,
+    waiting: RefCell<VecDeque<oneshot::Sender<()>>>,
+}
+
+struct Place<'window>(&'window Window, usize);
+
+impl Drop for Place<'_> {
+    fn drop(&mut self) {
+        let Place(window, weight) = *self;
+        window.running.set(window.running.get() - weight);
+        window.wake();
+    }
+}
+
+impl Window {
+    pub fn new() -> Window {
+        Window {
+            most: Cell::new(f64::MAX),
+            limit: Cell::new(f64::MAX),
+            running: Cell::new(0),
+            epoch: Cell::new(0),
+            waiting: RefCell::default(),
+        }
+    }
+    pub fn set_most(&self, requests: usize) {
+        self.most.set(requests.max(1) as f64);
+        self.limit.set(self.limit.get().min(self.most.get()));
+    }
+    /// Runs a request once there is room. It counts as `weight` requests.
+    pub async fn run<T>(&self, weight: usize, request: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+        while self.is_full() {
+            let (sender, receiver) = oneshot::channel();
+            self.waiting.borrow_mut().push_back(sender);
+            let _ = receiver.await;
+        }
+        self.running.set(self.running.get() + weight);
+        let (_place, epoch) = (Place(self, weight), self.epoch.get());
+        self.wake();
+        let result = request.await;
+        match &result {
+            Ok(_) => self.limit.set((self.limit.get() + GROWTH * weight as f64).min(self.most.get())),
+            Err(failure) if matches!(failure.cause, Cause::Throttled | Cause::Unavailable) && epoch == self.epoch.get() => {
+                self.limit.set((self.limit.get() / 2.0).max(self.most.get().min(4.0)));
+                self.epoch.set(epoch + 1);
+            }
+            Err(_) => {}
+        }
+        result
+    }
+    fn is_full(&self) -> bool {
+        self.running.get() as f64 >= self.limit.get()
+    }
+    /// Wakes one waiter, which wakes the next if room is left.
+    fn wake(&self) {
+        while !self.is_full() && self.waiting.borrow_mut().pop_front().is_some_and(|next| next.send(()).is_err()) {}
+    }
+}

@@ -1,0 +1,84 @@
+//! The mark of a record that the remote of a linked bucket has too (linked-buckets.md, "States of a key").
+//!
+//! The pair `openlake-remote` is `LINK STATE ETAG`: the link's id as 16 hex digits, a word, and the remote's ETag, which is empty for a
+//! tombstone. A record without the mark of the bucket's link is pending.
+
+use crate::metadata::{unhex, value_of, with_pairs, without_pairs};
+use bytes::Bytes;
+use openlake_checksum::{hex, md5};
+use openlake_drive::{FETCHED, Head, LINK_MARK, is_stub_mark, split_link_mark};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Residency {
+    /// The record has the data, or is a tombstone.
+    Clean,
+    /// It has size, ETag, time and headers.
+    Stub,
+    /// A stub from a listing, which has no headers.
+    Listed,
+}
+
+const WORDS: [(Residency, &str); 3] = [
+    (Residency::Clean, "clean"),
+    (Residency::Stub, "stub"),
+    (Residency::Listed, "listed"),
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LinkMark<'text> {
+    pub link: u64,
+    pub residency: Residency,
+    pub etag: &'text str,
+}
+
+impl LinkMark<'_> {
+    /// A record's mark, if it is one of this link.
+    pub fn of(head: &Head, link: u64) -> Option<LinkMark<'_>> {
+        LinkMark::parse(value_of(&head.metadata, LINK_MARK)?).filter(|mark| mark.link == link)
+    }
+    pub fn parse(text: &str) -> Option<LinkMark<'_>> {
+        let (link, rest) = split_link_mark(text)?;
+        let (word, etag) = rest.split_once(' ')?;
+        let (residency, _) = WORDS.into_iter().find(|(_, known)| *known == word)?;
+        Some(LinkMark { link, residency, etag })
+    }
+    /// The metadata with this mark in place of any other.
+    pub fn put_on(self, metadata: &Bytes) -> Bytes {
+        let word = WORDS
+            .iter()
+            .find(|(known, _)| *known == self.residency)
+            .map_or("", |(_, word)| word);
+        let text = format!("{:016x} {word} {}", self.link, self.etag);
+        with_pairs(&without_pairs(metadata, &[LINK_MARK]), [(LINK_MARK, text.as_str())])
+    }
+}
+
+/// Whether a record has an object's attributes, but not its data.
+pub(crate) fn is_stub(head: &Head) -> bool {
+    head.payload_size == 0 && value_of(&head.metadata, LINK_MARK).is_some_and(is_stub_mark)
+}
+
+/// Whether a record is an object or an upload whose parts were cut by a fetch. Clients see neither the parts nor the upload.
+pub(crate) fn is_fetched(head: &Head) -> bool {
+    value_of(&head.metadata, FETCHED).is_some()
+}
+
+/// The digest and part count that stand for an ETag. One that has another form than S3's is hashed, and gets a count so that clients do not
+/// take it for an MD5.
+pub(crate) fn parse_etag(text: &str) -> ([u8; 16], u16) {
+    let (digest, parts) = text.split_once('-').unwrap_or((text, "0"));
+    unhex(digest)
+        .zip(parts.parse().ok())
+        .unwrap_or_else(|| (md5::digest(text.as_bytes()), 1))
+}
+
+/// The metadata with the pair that makes a multipart upload end in an object with the ETag of `stub`.
+pub(crate) fn as_fetched(metadata: &Bytes, stub: &Head) -> Bytes {
+    with_pairs(metadata, [(FETCHED, format!("{}-{}", hex(&stub.etag), stub.etag_parts).as_str())])
+}
+
+/// Whether a record is a stub that a listing has made.
+pub(crate) fn lacks_headers(head: &Head) -> bool {
+    let mark = || value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
+    head.payload_size == 0 && mark().is_some_and(|mark| mark.residency == Residency::Listed)
+}
