@@ -3,7 +3,6 @@ import { Type } from 'typebox';
 import {
   DEFAULT_REMOTE_REQUESTS,
   DEFAULT_REMOTE_TIMEOUT_MS,
-  LINK_MODES,
   MAX_ALLOW_RULES,
   MAX_REMOTES,
   PROVIDERS,
@@ -13,6 +12,7 @@ import {
   REMOTE_REGION,
   ROLE_ARN,
 } from '../../node/config/remotes.ts';
+import { LINK_MODES } from '../../node/text/link-options.ts';
 import { SecretField } from './encryption.ts';
 
 const closed = { additionalProperties: false } as const;
