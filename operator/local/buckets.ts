@@ -44,7 +44,7 @@ export async function makeBuckets(
       const { ready } = await kind.apply(bucket, { storage, isHome: true, endpoint, region, caBundle: undefined });
       const isFinal = ready.reason !== 'RemoteUnavailable';
       const prefix = ready.status === true ? '' : `bucket ${metadata.name}: `;
-      return { message: `${prefix}${ready.message}${isFinal ? '' : '; retrying in the background'}`, isFinal };
+      return { message: `${prefix}${ready.message}${isFinal ? '' : '\nthe link is retried in the background'}`, isFinal };
     } catch (error) {
       return { message: `bucket ${metadata.name} could not be applied: ${messageOf(error)}`, isFinal: true };
     }

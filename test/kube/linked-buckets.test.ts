@@ -12,7 +12,8 @@ import { allMembersServe, condition, storagePodUids } from './kube-cluster.ts';
 test('a tenant links within allow, is refused outside it, and a withdrawn rule suspends the link', async () => {
   await using cluster = await startFourNodes();
   const nodes = cluster.nodes.map(({ address }) => address);
-  await using origin = await startOrigin(nodes[0]);
+  // The test's own address on the network of the pods.
+  await using origin = await startOrigin(`${cluster.network.block}.254`);
   const namespace = await cluster.addNamespace();
   const declare = (allow: readonly object[]): Promise<void> => {
     const remotes = [
