@@ -91,7 +91,11 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
  */
 export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> {
   const { bucket, name } = pass;
-  const found = await readLink(sender(pass), name);
+  const found = await readLink(sender(pass), name).catch((error: unknown) => {
+    // A bucket policy can deny even the root user this read.
+    if (error instanceof AwsError && error.code === 'AccessDenied' && bucket.status.remote === undefined) return undefined;
+    throw error;
+  });
   if (found === undefined) return undefined;
   const { link, status } = found;
   const waits = (why: string): Finding =>
