@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { after, suite } from 'node:test';
 import { parse } from 'yaml';
 import { parseResponse } from '../../node/client/aws-client.ts';
-import { readSource } from '../architecture/sources.ts';
-import { type Finished, openlake, startCluster, type TestCluster } from '../cluster/cluster.ts';
+import { readSource, root } from '../architecture/sources.ts';
+import { type Finished, runProgram, startCluster, type TestCluster } from '../cluster/cluster.ts';
 import { type RawClient, rawClient } from '../cluster/signed-request.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { WAIT_TIMEOUT_MS, waitForValue } from '../support/wait.ts';
@@ -18,6 +18,8 @@ import type { Environment, RemoteStore } from './remotes.ts';
 export const HASTY_TIMEOUT_SECONDS = 3;
 /** The prefix of every link at its remote. */
 export const PREFIX = 'team/';
+/** The program that `openlake remote` runs. Starting it directly takes a sixth of the CPU time. */
+const REMOTE_COMMAND = join(root, 'node/cli/remote.ts');
 
 /** Runs tests that share a cluster concurrently, because they mostly wait. Unlike `suite`, it resolves only when they have ended. */
 export function sideBySide(name: string, define: () => void): Promise<void> {
@@ -117,7 +119,10 @@ export class Pair {
   /** `openlake remote VERB BUCKET`. A first word that begins with a slash is a prefix. */
   attempt(verb: string, ...words: readonly string[]): Promise<Finished> {
     const [prefix, rest] = words[0]?.startsWith('/') ? [words[0], words.slice(1)] : ['', words];
-    return openlake(['remote', verb, `${this.local.name}${prefix}`, ...rest], this.#linked.cluster.env);
+    return runProgram(process.execPath, {
+      args: [REMOTE_COMMAND, verb, `${this.local.name}${prefix}`, ...rest],
+      env: this.#linked.cluster.env,
+    });
   }
 
   async run(verb: string, ...words: readonly string[]): Promise<string> {

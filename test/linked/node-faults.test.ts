@@ -86,7 +86,7 @@ await test('pending writes and deletes outlast the death of all nodes, and a res
   assert.deepEqual(await pair.fetchedFor({ ...ours, hit: 'theirs', stub: 'theirs' }), ['stub']);
 });
 
-await test('a slow reader continues from the remote when its object is evicted', async () => {
+await test('eviction does not break a slow reader', async () => {
   const body = randomBytes(3 * LARGE_BYTES);
   const pair = await Pair.create(linked, 'reader');
   await pair.link('WriteBack');

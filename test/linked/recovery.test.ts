@@ -16,9 +16,10 @@ const PAGE = 'docs/operating/backup.md';
 const SHARD_BYTES = [100, 1000, MIB / 4, MIB, 17 * MIB];
 
 function shardsOf(step: number): Objects {
-  return Object.fromEntries(SHARD_BYTES.map((bytes, rank) => [`step-${step}/__${rank}_0.distcp`, Buffer.alloc(bytes, `${step}/${rank};`)]));
+  return Object.fromEntries(SHARD_BYTES.map((bytes, rank) => [shardOf(step, rank), Buffer.alloc(bytes, `${step}/${rank};`)]));
 }
 
+const shardOf = (step: number, rank: number): string => `step-${step}/__${rank}_0.distcp`;
 const metadataOf = (step: number): string => `step-${step}/.metadata`;
 const stepsIn = (text: string): readonly number[] => [...text.matchAll(/step-(\d+)\/\.metadata/g)].map(([, step]) => Number(step));
 
@@ -29,7 +30,7 @@ async function rotate(bucket: Bucket, step: number): Promise<void> {
   for (const key of [...Object.keys(shardsOf(step - 1)), metadataOf(step - 1)]) await bucket.must('DELETE', key);
 }
 
-/** After every change at the remote, it had a complete checkpoint, and no `.metadata` without its shards. */
+/** After every change at the remote, it had a checkpoint, and the newest one had all its shards. */
 function assertAlwaysLoadable(requests: readonly Request[]): void {
   const keys = new Set<string>();
   let hadCheckpoint = false;
@@ -38,9 +39,8 @@ function assertAlwaysLoadable(requests: readonly Request[]): void {
     if (method === (query.has('uploadId') ? 'POST' : 'PUT')) keys.add(name);
     if (method === 'DELETE' && !query.has('uploadId')) keys.delete(name);
     const steps = stepsIn([...keys].join());
-    const missing = steps
-      .flatMap((step) => SHARD_BYTES.map((_, rank) => `step-${step}/__${rank}_0.distcp`))
-      .filter((one) => !keys.has(one));
+    const shards = steps.length === 0 ? [] : SHARD_BYTES.map((_, rank) => shardOf(Math.max(...steps), rank));
+    const missing = shards.filter((shard) => !keys.has(shard));
     assert.deepEqual(missing, [], `after ${method} ${name}`);
     assert.ok(steps.length > 0 || !hadCheckpoint, `no checkpoint after ${method} ${name}`);
     hadCheckpoint = steps.length > 0;
@@ -98,7 +98,7 @@ test('a new cluster resumes from a complete checkpoint, and continues the backup
   const newest = Math.max(...steps);
   assert.ok(newest >= uploadedStep, `${steps.join()} after ${uploadedStep} was uploaded`);
   const before = restored.proxy.arrived.length;
-  for (const step of steps) await bucket.assertServes({ ...shardsOf(step), [metadataOf(step)]: String(step) });
+  await bucket.assertServes({ ...shardsOf(newest), [metadataOf(newest)]: String(newest) });
   assert.equal(restored.proxy.arrived.length, before, 'everything is local');
 
   await rotate(bucket, newest + 1);

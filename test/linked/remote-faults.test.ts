@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseResponse } from '../../node/client/aws-client.ts';
 import { eventually, waitUntil } from '../support/wait.ts';
-import { digest, LARGE_BYTES, MIB, randomObjects } from './bucket.ts';
+import { type Bucket, digest, LARGE_BYTES, MIB, randomObjects } from './bucket.ts';
 import { type Exchange, type Fault, first, gate, pass, refuse, type Selector, startProxy } from './faulty-proxy.ts';
 import {
   HASTY_TIMEOUT_SECONDS,
@@ -43,6 +44,13 @@ async function hastyPair(name: string, objects: Parameters<typeof Pair.create>[2
   return pair;
 }
 
+/** Runs the steps of an operation until one fails. The command would repeat that one for a minute. */
+async function lastStatusOf(bucket: Bucket, operation: string, next = ''): Promise<number> {
+  const { status, body } = await bucket.send('POST', '', { query: `${operation}${next}` });
+  const [token] = parseResponse(body.toString()).texts('NextContinuationToken');
+  return token === undefined ? status : await lastStatusOf(bucket, operation, `&continuation-token=${token}`);
+}
+
 /** Checks a link during an outage, which `begin` starts and its result ends. */
 async function survives(name: string, outage: { remote?: string; state: string; begin: (pair: Pair) => Disposable | AsyncDisposable }) {
   const objects = { hit: 'here', stub: 'there' };
@@ -56,7 +64,8 @@ async function survives(name: string, outage: { remote?: string; state: string; 
     assert.deepEqual(await Promise.all(['stub', 'unknown'].map((key) => local.statusOf('GET', key))), [503, 503]);
     const { Reason = '' } = await pair.waitForStatus({ State: outage.state, PendingObjects: '1' });
     assert.notEqual(Reason, '');
-    await Promise.all([pair.refused('sync'), pair.attempt('evict')]);
+    const [synced] = await Promise.all([lastStatusOf(local, 'remote-sync'), lastStatusOf(local, 'remote-evict')]);
+    assert.equal(synced, 503);
     assert.deepEqual(await local.keys(), ['hit', 'stub', 'written']);
     await local.assertServes({ hit: 'here', written: 'meanwhile' });
   }
