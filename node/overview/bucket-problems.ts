@@ -19,7 +19,7 @@ const FAULTS: readonly Trouble[] = [
     state: 'Denied',
     verbs: ['is denied access to its remote', 'are denied access to their remotes'],
     cause: 'Uploads and fetches fail.',
-    nextStep: "Correct the remote's credentials, or the policy of the remote bucket.",
+    nextStep: "The link's status has the reason. Check the remote's credentials, region and certificate, and its bucket.",
   },
   {
     state: 'Suspended',

@@ -1,10 +1,14 @@
 /** Linked buckets in the console and in `openlake status`, with a second cluster as the remote. */
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';
-import { PutBucketPolicyCommand, PutObjectCommand, S3 } from '@aws-sdk/client-s3';
+import { CreateBucketCommand, PutBucketPolicyCommand, PutObjectCommand, S3 } from '@aws-sdk/client-s3';
 import type { Locator, Page } from 'playwright-core';
+import { dataPaths } from '../../operator/local/directory/paths.ts';
+import { localStatus, type StatusReport } from '../../operator/local/status.ts';
 import { openlake } from '../cluster/cluster.ts';
 import { type OneNodeRemote, startOneNodeRemote } from '../cluster/one-node-remote.ts';
+import { eventually } from '../support/wait.ts';
 import { assertAccessible, button, type ConsoleRig, needsChromium, startConsole } from './browser.ts';
 
 const HTML = '<img src=x onerror=alert(1)>';
@@ -31,11 +35,10 @@ const link = (bucket: string, mode: string): Promise<string> =>
 const put = (Bucket: string, Key: string): Promise<unknown> => rig.s3.send(new PutObjectCommand({ Bucket, Key, Body: 'data' }));
 const section = (page: Page): Locator => page.getByRole('region', { name: 'Remote', exact: true });
 
-async function waitForState(bucket: string, state: string): Promise<void> {
-  const has = ({ links = [] }: { readonly links?: readonly { readonly bucket: string; readonly state: string }[] }): boolean =>
-    links.some((one) => one.bucket === bucket && one.state === state);
-  await rig.cluster.waitFor(`${bucket} to be ${state}`, ({ nodes }) => nodes.some(has));
-}
+const isIn = ({ nodes }: StatusReport, bucket: string, state: string): boolean =>
+  nodes.flatMap(({ links = [] }) => links).some((one) => one.bucket === bucket && one.state === state);
+const waitForState = (bucket: string, state: string): Promise<unknown> =>
+  rig.cluster.waitFor(`${bucket} to be ${state}`, (status) => isIn(status, bucket, state));
 
 test('a read-only bucket shows its remote and hits, and offers no writes', needsChromium, async () => {
   await origin.putObject({ Bucket: 'corp', Key: 'datasets/sample.txt', Body: 'from the remote' });
@@ -60,10 +63,10 @@ test('a read-only bucket shows its remote and hits, and offers no writes', needs
 });
 
 test('a stuck key is shown as text, only with s3:GetBucketRemote, and the link recovers once it is deleted', needsChromium, async () => {
+  // With the link's prefix, the key is too long for the remote. A linked bucket would refuse it.
+  await rig.s3.send(new CreateBucketCommand({ Bucket: 'stuck' }));
+  await put('stuck', HTML.padEnd(1024, 'x'));
   await link('stuck', 'WriteBack');
-  // With the link's prefix, the key is too long for the remote.
-  const key = HTML.padEnd(1024, 'x');
-  await put('stuck', key);
   await waitForState('stuck', 'Stuck');
   assert.match(await run('status', '--data', rig.cluster.dataFolder), /^stuck +Stuck +\w+ +1 object \(4 B\), 0 deletes$/m);
 
@@ -101,32 +104,24 @@ test('a stuck key is shown as text, only with s3:GetBucketRemote, and the link r
 test('writes wait while a link is denied, suspended or unavailable, and arrive once the cause is gone', needsChromium, async () => {
   await link('backup', 'Backup');
   await using tab = await rig.signIn('/');
-  const Statement = [{ Effect: 'Deny', Principal: '*', Action: ['s3:PutObject', 's3:ListBucket'], Resource: 'arn:aws:s3:::corp*' }];
   const apply = (file: string): Promise<string> => run('up', '--detach', '--file', file, '--data', rig.cluster.dataFolder);
+  const restore = (): Promise<string> => apply(remote.declaredIn());
   const faults = [
-    {
-      state: 'Denied',
-      title: /denied access to/,
-      begin: () => origin.putBucketPolicy({ Bucket: 'corp', Policy: JSON.stringify({ Version: '2012-10-17', Statement }) }),
-      end: () => origin.deleteBucketPolicy({ Bucket: 'corp' }),
-    },
-    {
-      state: 'Suspended',
-      title: /suspended link/,
-      begin: () => apply('crds/examples/minimal.yaml'),
-      end: () => apply(remote.declaredIn()),
-    },
+    { state: 'Denied', title: /denied access to/, begin: () => apply(remote.declaredIn({ secretKey: 'wrong' })), end: restore },
+    { state: 'Suspended', title: /suspended link/, begin: () => apply('crds/examples/minimal.yaml'), end: restore },
     { state: 'Unavailable', title: /cannot reach (its|their) remote/, begin: remote.down, end: remote.up },
   ];
   for (const { state, title, begin, end } of faults) {
     await begin();
-    // A node applies its configuration a moment later.
-    if (state === 'Suspended') await waitForState('backup', state);
+    // Only an upload meets the fault, and a node applies its configuration a moment later.
+    await eventually(async () => {
+      await put('backup', randomUUID());
+      return isIn(await localStatus(dataPaths(rig.cluster.dataFolder)), 'backup', state);
+    });
     await put('backup', state);
-    await waitForState('backup', state);
     await tab.page.getByText(title).waitFor();
     await end();
+    await eventually(async () => (await origin.listObjectsV2({ Bucket: 'corp', Prefix: `backup/${state}` })).KeyCount === 1);
     await waitForState('backup', 'Synced');
-    assert.equal((await origin.headObject({ Bucket: 'corp', Key: `backup/${state}` })).ContentLength, 4);
   }
 });
