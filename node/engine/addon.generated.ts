@@ -490,6 +490,54 @@ export type LayoutConfig = {
   readonly nodes: readonly PeerConfig[];
 };
 
+/** What nodes have counted for a link since they started. */
+export type LinkCounters = {
+  /** GETs that needed no remote, and those that did. */
+  readonly hits: number;
+  readonly misses: number;
+  readonly evictions: number;
+  readonly uploadedObjects: number;
+  readonly uploadedBytes: number;
+  readonly downloadedBytes: number;
+  /** Requests to the remote, by outcome. A 404 or a 412 counts as succeeded. */
+  readonly succeededRequests: number;
+  readonly throttledRequests: number;
+  readonly failedRequests: number;
+};
+
+/** A linked bucket. */
+export type LinkReport = {
+  readonly name: string;
+  readonly link: RawLink;
+  readonly status: LinkStatus;
+  /** The sum over the nodes that answer. Only if one bucket was asked for. */
+  readonly counters?: LinkCounters | undefined;
+};
+
+/** The state of a link in the whole cluster. */
+export type LinkStatus = {
+  readonly state: 'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking';
+  /** Empty unless something is wrong. */
+  readonly reason: string;
+  readonly pendingObjects: number;
+  readonly pendingDeletes: number;
+  readonly pendingBytes: number;
+  /** All writes before this time have reached the remote. 0: not known of any time yet. */
+  readonly syncedThroughMs: number;
+  /** The age of that recovery point, or of the link. 0 if nothing is pending. */
+  readonly lagSeconds: number;
+  /** Whether the first import is complete. */
+  readonly isImported: boolean;
+  /** What the last periodic import has listed at the remote; during the first one, so far. */
+  readonly remoteObjects: number;
+  readonly remoteBytes: number;
+  /** When that import began. 0: none has ended. */
+  readonly importedMs: number;
+  readonly stuckCount: number;
+  /** The first ten. */
+  readonly stuckKeys: readonly StuckUpload[];
+};
+
 /** The second argument of `reload`. */
 export type LiveConfig = {
   readonly s3Tls?: S3TlsConfig | undefined;
@@ -590,6 +638,14 @@ export type NativeMemory = {
 export type NodeCache = {
   readonly bucket: string;
   readonly counters: CacheCounters;
+};
+
+/** A linked bucket on this node. */
+export type NodeLink = {
+  readonly bucket: string;
+  readonly counters: LinkCounters;
+  /** Only on the link's leader. */
+  readonly status?: LinkStatus | undefined;
 };
 
 /** An unsolicited message of the data plane. */
@@ -773,6 +829,27 @@ export type RawHead = {
   readonly cacheWrite?: 'stored' | 'declined' | undefined;
 };
 
+/** The link of a bucket to a prefix of a remote bucket. */
+export type RawLink = {
+  readonly remote: string;
+  readonly bucket: string;
+  /** Empty, or ends in a slash. */
+  readonly prefix: string;
+  readonly mode: 'Backup' | 'ReadOnly' | 'WriteBack';
+  /** Only for `Backup`. `WriteBack` always does. */
+  readonly mirrorsDeletes: boolean;
+  /** 0: no limit. */
+  readonly maxBytes: number;
+  /** 0: no limit. */
+  readonly maxPendingBytes: number;
+  /** 0: only on request. */
+  readonly syncIntervalSeconds: number;
+  /** Suffixes of keys. */
+  readonly uploadLast: readonly string[];
+  /** Prefixes that are never evicted. */
+  readonly pins: readonly string[];
+};
+
 /** A change of a version's legal hold or retention. */
 export type RawLockChange = {
   /** If present, only the legal hold changes. */
@@ -841,6 +918,28 @@ export type RawSettings = {
   readonly text: string;
   /** 32 hex digits. */
   readonly etag: string;
+};
+
+/** The progress of an operation after a step. */
+export type RawStep = {
+  /** For the next step; URL-safe. Absent: the operation is complete. */
+  readonly token?: string | undefined;
+  /** The operation of which this step was a part: `warm` begins with a `sync`. */
+  readonly phase: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  /** All steps of the phase so far. Not for `flush`, whose progress is the link's status. */
+  readonly objects: number;
+  readonly bytes: number;
+};
+
+/** One step of an operation on a linked bucket. */
+export type RawStepRequest = {
+  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  /** Only for `sync`, `warm` and `evict`. */
+  readonly prefix: string;
+  /** That of the previous step. */
+  readonly token?: string | undefined;
+  /** Only for `unlink`. */
+  readonly isForced: boolean;
 };
 
 /** Both lists are key, value, key, value, ... */
@@ -970,6 +1069,12 @@ export type StuckKey = {
   readonly reason: string;
 };
 
+/** A key that cannot be uploaded. */
+export type StuckUpload = {
+  readonly key: string;
+  readonly reason: string;
+};
+
 /** The usage of one bucket or of all. */
 export type Usage = {
   readonly buckets: readonly BucketUsage[];
@@ -1014,6 +1119,12 @@ export type WriteOffConfig = {
 
 /** A running engine. After `release` every call is refused. */
 export type NativeEngine = {
+  /** Links a bucket, or changes the options of its link. */
+  linkBucket(call: number, bucket: string, link: RawLink): void;
+  /** The link of one bucket, or those of all, with their status. A bucket without a link has no entry. */
+  readLinks(call: number, bucket?: string | undefined | null): void;
+  /** Works on an operation for a few seconds. */
+  linkStep(call: number, bucket: string, request: RawStepRequest): void;
   /** All events since the last call. */
   take(): RawBatch;
   /** Signals that the control plane is responsive, and lets the allocator return free memory. */
@@ -1084,12 +1195,6 @@ export type NativeEngine = {
   createCacheBucket(call: number, bucket: string, cache: RawCache): void;
   /** Replaces the limits of a cache bucket. */
   resizeCache(call: number, bucket: string, cache: RawCache): void;
-  /** Links a bucket, or changes the options of its link. */
-  linkBucket(call: number, bucket: string, link: RawLink): void;
-  /** The link of one bucket, or those of all, with their status. A bucket without a link has no entry. */
-  readLinks(call: number, bucket?: string | undefined | null): void;
-  /** Works on an operation for a few seconds. */
-  linkStep(call: number, bucket: string, request: RawStepRequest): void;
   /** Deletes a bucket. */
   deleteBucket(call: number, bucket: string): void;
   /** A page of buckets. */
@@ -1163,109 +1268,4 @@ export type NativeModule = {
   verifyDrive(path: string): Promise<DriveVerification>;
   /** Erases what is at a path; a drive only if `confirmed` is its ID. Resolves with what was there. */
   wipePlace(path: string, confirmed?: string | undefined | null): Promise<DrivePlace>;
-};
-
-/** The link of a bucket to a prefix of a remote bucket. */
-export type RawLink = {
-  readonly remote: string;
-  readonly bucket: string;
-  /** Empty, or ends in a slash. */
-  readonly prefix: string;
-  readonly mode: 'Backup' | 'ReadOnly' | 'WriteBack';
-  /** Only for `Backup`. `WriteBack` always does. */
-  readonly mirrorsDeletes: boolean;
-  /** 0: no limit. */
-  readonly maxBytes: number;
-  /** 0: no limit. */
-  readonly maxPendingBytes: number;
-  /** 0: only on request. */
-  readonly syncIntervalSeconds: number;
-  /** Suffixes of keys. */
-  readonly uploadLast: readonly string[];
-  /** Prefixes that are never evicted. */
-  readonly pins: readonly string[];
-};
-
-/** A key that cannot be uploaded. */
-export type StuckUpload = {
-  readonly key: string;
-  readonly reason: string;
-};
-
-/** The state of a link in the whole cluster. */
-export type LinkStatus = {
-  readonly state: 'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking';
-  /** Empty unless something is wrong. */
-  readonly reason: string;
-  readonly pendingObjects: number;
-  readonly pendingDeletes: number;
-  readonly pendingBytes: number;
-  /** All writes before this time have reached the remote. 0: not known of any time yet. */
-  readonly syncedThroughMs: number;
-  /** The age of that recovery point, or of the link. 0 if nothing is pending. */
-  readonly lagSeconds: number;
-  /** Whether the first import is complete. */
-  readonly isImported: boolean;
-  /** What the last periodic import has listed at the remote; during the first one, so far. */
-  readonly remoteObjects: number;
-  readonly remoteBytes: number;
-  /** When that import began. 0: none has ended. */
-  readonly importedMs: number;
-  readonly stuckCount: number;
-  /** The first ten. */
-  readonly stuckKeys: readonly StuckUpload[];
-};
-
-/** What nodes have counted for a link since they started. */
-export type LinkCounters = {
-  /** GETs that needed no remote, and those that did. */
-  readonly hits: number;
-  readonly misses: number;
-  readonly evictions: number;
-  readonly uploadedObjects: number;
-  readonly uploadedBytes: number;
-  readonly downloadedBytes: number;
-  /** Requests to the remote, by outcome. A 404 or a 412 counts as succeeded. */
-  readonly succeededRequests: number;
-  readonly throttledRequests: number;
-  readonly failedRequests: number;
-};
-
-/** A linked bucket. */
-export type LinkReport = {
-  readonly name: string;
-  readonly link: RawLink;
-  readonly status: LinkStatus;
-  /** The sum over the nodes that answer. Only if one bucket was asked for. */
-  readonly counters?: LinkCounters | undefined;
-};
-
-/** A linked bucket on this node. */
-export type NodeLink = {
-  readonly bucket: string;
-  readonly counters: LinkCounters;
-  /** Only on the link's leader. */
-  readonly status?: LinkStatus | undefined;
-};
-
-/** One step of an operation on a linked bucket. */
-export type RawStepRequest = {
-  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
-  /** Only for `sync`, `warm` and `evict`. */
-  readonly prefix: string;
-  /** That of the previous step. */
-  readonly token?: string | undefined;
-  /** Only for `unlink`. */
-  readonly isForced: boolean;
-};
-
-/** The progress of an operation after a step. */
-export type RawStep = {
-  /** For the next step; URL-safe. Absent: the operation is complete. */
-  readonly token?: string | undefined;
-  /** The operation of which this step was a part: `warm` begins with a `sync`. */
-  readonly phase: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
-  /** All steps of the phase so far. Not for `flush`, whose progress is the link's status. */
-  readonly objects: number;
-  readonly bytes: number;
 };

@@ -35,6 +35,8 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Bucket record', '../../../object/src/bucket/record'],
   ['Bucket setting', '../../../object/src/bucket/settings'],
   ['Object metadata', '../../../object/src/metadata'],
+  ['Link mark', '../../../object/src/metadata/link_mark'],
+  ['Linked buckets', '../../../object/src/link/state'],
   ['Part manifest', '../../../object/src/multipart/manifest'],
   ['Wrapped data key', '../../../encryption/src/envelope'],
   ['Key of a record copy', '../../../object/src/bucket/copies/place'],
@@ -82,7 +84,7 @@ Nodes write the records of a format only once the [cluster version](protocol.md#
 | 1 | objects, multipart uploads, bucket records |
 | 2 | noncurrent versions and delete markers; tags, retention and legal holds in object metadata; wrapped data keys of form 1; bucket settings such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record per access key and role; usage counters in the checkpoint manifest |
 | 3 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0048-opaque-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\`; handoff records (feature 2); [cache buckets](cache.md) |
-| 4 | [\`openlake-lost\`](protocol.md#unrecoverable-versions); further pages of unrecoverable keys |
+| 4 | [\`openlake-lost\`](protocol.md#unrecoverable-versions); further pages of unrecoverable keys; [linked buckets](#linked-buckets) |
 `;
 
 /** The page as it should be. */

@@ -94,15 +94,17 @@ impl DeletedRanges {
         if self.ranges.len() <= most {
             return;
         }
-        let is_for_pending = self.is_for_pending;
-        let worth = |from: &Key, end: &RangeEnd| match is_for_pending {
+        let worth = |(place, (from, end)): (usize, (&Key, &RangeEnd))| match self.is_for_pending {
             // The longer the common prefix of its ends, the fewer keys a range is likely to have.
-            true => u64::MAX - from.name.iter().zip(&end.to).take_while(|(one, other)| one == other).count() as u64,
-            false => end.used,
+            true => (
+                u64::MAX - from.name.iter().zip(&end.to).take_while(|(one, other)| one == other).count() as u64,
+                place,
+            ),
+            false => (end.used, 0),
         };
-        let mut worths: Vec<u64> = self.ranges.iter().map(|(from, end)| worth(from, end)).collect();
-        let median = *worths.select_nth_unstable(most / 2).1;
-        self.ranges.retain(|from, end| worth(from, end) > median);
+        let worths: Vec<(u64, usize)> = self.ranges.iter().enumerate().map(worth).collect();
+        let (median, mut worths) = (*worths.clone().select_nth_unstable(most / 2).1, worths.into_iter());
+        self.ranges.retain(|_, _| worths.next() > Some(median));
     }
 }
 

@@ -24,7 +24,11 @@ impl Shows {
             Shows::Markers => kind == Kind::Data || may_be_delete_marker(metadata),
             Shows::Pending { link } => {
                 let marked = value_of(metadata, LINK_MARK).and_then(split_link_mark);
-                (kind == Kind::Data || origin.clock > link) && marked.is_none_or(|(known, _)| known != link)
+                match kind {
+                    Kind::Data => marked.is_none_or(|(known, _)| known != link),
+                    // One that replaced a stub of an earlier link must never delete anything.
+                    Kind::Tombstone => marked.is_none() && origin.clock > link,
+                }
             }
         }
     }

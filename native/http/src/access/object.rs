@@ -46,12 +46,13 @@ pub(crate) fn authorize_read(request: &Request<'_>, object: &Metadata, decrypts:
     }
 }
 
-/// Whether a read of a cache bucket needs [`screen_read`], because its object decides whether it is denied.
+/// Whether a read that may pin or fetch its object needs [`screen_read`], because its object decides whether it is denied.
 pub(crate) fn needs_screening(request: &Request<'_>, bucket: BucketView, customer: Option<&CustomerKey>) -> bool {
     let may_lack_key = |evaluator: Evaluator<'_, '_>| {
         request.caller.is_anonymous() || Evaluator { bucket: None, ..evaluator }.is_mentioned(PolicyDecision::ExplicitDeny, DECRYPT)
     };
     bucket.cache.is_some() && (customer.is_some() || evaluator_of(request).is_some_and(may_lack_key))
+        || bucket.imports() && evaluator_of(request).is_some_and(|evaluator| evaluator.authorization.is_provisional)
 }
 
 /// Makes the checks of a read before the read itself, which would pin and count the object. The read reports a missing one.

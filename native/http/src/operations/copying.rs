@@ -49,8 +49,8 @@ pub(crate) async fn open_source<O: Objects>(
         )
     };
     let customer = encryption::customer_key_of_source(&request.fields)?;
-    // Opening a cached source pins and counts it.
-    if bucket.cache.is_some()
+    // Opening a cached source pins and counts it, and opening a stub fetches it.
+    if (bucket.cache.is_some() || bucket.imports())
         && let Ok(info) = state.objects.peek(bucket, &source.key, source.version).await
     {
         authorize_source(state, request, source, &info.metadata).await?;
@@ -134,7 +134,7 @@ pub(crate) fn body<O: Objects>(state: &ServerState<O>, source: &Source, reader: 
     let (info, length) = (&source.info, source.length);
     let has_crc_etag = CrcEtag::is_etag_of(info);
     let is_plain = (info.etag_parts == 0 || has_crc_etag) && length == info.size;
-    let digest = (is_plain && !info.metadata.has_opaque_etag()).then_some(info.etag);
+    let digest = (is_plain && !info.metadata.has_opaque_etag() && !info.has_remote_etag()).then_some(info.etag);
     let md5 = digest.filter(|_| !has_crc_etag);
     let known_checksums = || {
         let md5 = md5.map(|md5| (Algorithm::Md5.header_name().to_owned(), base64(&md5)));

@@ -147,6 +147,8 @@ pub(super) async fn serve_request<O: Objects>(
         sending: output.sending.get(),
     };
     let limit = Duration::from_millis(settings.tables.limits.slow_request_ms.into());
+    // The steps of an operation on a linked bucket work for seconds on purpose.
+    let is_slow = kind.is_operation() && times.are_slow(limit, input.body_bytes + response_bytes) && !operation.ends_with("BucketRemote");
     let sample = Sample {
         kind,
         operation,
@@ -155,7 +157,7 @@ pub(super) async fn serve_request<O: Objects>(
         request_bytes: input.body_bytes,
         response_bytes,
         times,
-        is_slow: kind.is_operation() && times.are_slow(limit, input.body_bytes + response_bytes),
+        is_slow,
     };
     state.counters.count(&sample);
     log.end(state, &settings, &sample, input);

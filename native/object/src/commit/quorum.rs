@@ -24,7 +24,7 @@ pub(crate) async fn commit(operation: &Rc<Operation>, draft: Proposal, rules: &W
     }
     match rules.condition == Condition::None && !rules.depends_on_found {
         true => write(operation, draft, rules, bounds).await,
-        false => Box::pin(write_if(operation, draft, rules, bounds)).await,
+        false => Box::pin(write_if(operation, draft.into_conditional(), rules, bounds)).await,
     }
 }
 

@@ -15,7 +15,6 @@ use crate::link::settings::{LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
 use bytes::Bytes;
-use openlake_drive::Ballot;
 use openlake_peer::JOBS_SINCE;
 use openlake_remote::{Mode, Target};
 use std::rc::Rc;
@@ -72,19 +71,18 @@ impl Context {
                 .await
             {
                 Err(StoreError::ConditionalConflict) => {}
-                set => return set.map(drop),
+                set => return set,
             }
         }
         Err(StoreError::ConditionalConflict)
     }
 
-    /// Replaces the link in this record, and returns the new revision once it is in effect.
-    pub async fn set_link(&self, name: &str, old: &BucketRecord, link: Option<LinkView>) -> Result<Ballot, StoreError> {
+    /// Replaces the link in this record, and returns once that is in effect.
+    pub async fn set_link(&self, name: &str, old: &BucketRecord, link: Option<LinkView>) -> Result<(), StoreError> {
         let buckets = &self.store.buckets;
         check_change(&buckets.coordinator, &[&record_name(name)]).await?;
         let new = replace_as(buckets, name, old, BucketView { link, ..old.view }, BucketState::Live).await?;
-        bring_into_force(buckets, name, new.view).await.map_err(StoreError::after_a_write)?;
-        Ok(new.view.revision)
+        bring_into_force(buckets, name, new.view).await.map_err(StoreError::after_a_write)
     }
 
     async fn has_objects(&self, bucket: BucketView) -> Result<bool, StoreError> {
@@ -99,7 +97,7 @@ impl Context {
         Ok(false)
     }
 
-    /// Finds a wrong address, bucket or key while somebody is there to correct it.
+    /// Finds a wrong address, bucket or key while the caller can still correct it.
     async fn probe(&self, name: &str, target: &Target) -> Result<(), StoreError> {
         let listed = async { self.remotes.open(name, target).await?.list("", "", 1).await };
         match listed.await.map_err(Failure::from) {

@@ -1,5 +1,6 @@
 //! What one core knows of links, and how it has other nodes work for them.
 
+use crate::body::memory::BodyBudget;
 use crate::bucket::settings;
 use crate::error::StoreError;
 use crate::link::failure::{Cause, Failure};
@@ -27,6 +28,7 @@ use std::time::Duration;
 
 /// Transfers end by their own timeouts long before, and a link to a node that is silent fails within seconds.
 const JOB_TIMEOUT: Duration = Duration::from_secs(3600);
+const KEPT_BYTES: usize = 192 << 20;
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 const NODES_KNOWN_FOR: Duration = Duration::from_millis(250);
 
@@ -38,6 +40,8 @@ pub(super) struct Context {
     pub leases: RefCell<BTreeMap<u64, Rc<Lease>>>,
     /// The most objects that a round keeps in memory.
     pub plan_keys: Cell<usize>,
+    /// Bounds what uploads take of the memory for bodies, as a slow remote makes them hold it for long.
+    pub kept: Rc<BodyBudget>,
     links: RefCell<HashMap<u64, Rc<Link>>>,
     counters: RefCell<HashMap<u64, Arc<Counters>>>,
     reachable: RefCell<(Instant, Rc<[u32]>)>,
@@ -71,6 +75,7 @@ impl Context {
             remotes,
             leases: RefCell::default(),
             plan_keys: Cell::new(50_000),
+            kept: BodyBudget::new(KEPT_BYTES),
             links: RefCell::default(),
             counters: RefCell::default(),
             reachable: RefCell::new((Instant(0), Rc::default())),

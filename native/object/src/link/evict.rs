@@ -6,7 +6,7 @@ use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::Outcome;
 use crate::link::node::{Count, Reads};
-use crate::link::records::PAGE;
+use crate::link::records::{PAGE, own_row};
 use crate::link::step::Progress;
 use crate::list::page::{Listing, Walk, walk};
 use crate::list::set_cursor::after;
@@ -144,14 +144,15 @@ impl Link {
     }
 
     /// Evicts the least recently read objects, until the bucket is a tenth below its limit and has given its share for `pressure`.
-    pub async fn make_room(&self, pressure: u64) -> Result<(), Failure> {
+    /// False: that was needed, and nothing gave way.
+    pub async fn make_room(&self, pressure: u64) -> Result<bool, Failure> {
         let limit = self.size_limit().await;
         if limit == u64::MAX && pressure == 0 {
-            return Ok(());
+            return Ok(true);
         }
         let usage = sum(self.coordinator(), Some(self.bucket.id)).await.of(self.bucket.id);
         if usage.bytes + usage.loose_parts().1 <= limit && pressure == 0 {
-            return Ok(());
+            return Ok(true);
         }
         // Other loose parts belong to clients' uploads, or are about to be removed.
         let partial = if usage.loose_parts().1 > 0 {
@@ -162,7 +163,7 @@ impl Link {
         let used = usage.bytes + partial.iter().map(|(.., bytes)| bytes).sum::<u64>();
         let wanted = (used / 1000 * pressure).max(if used > limit { used - limit / 10 * 9 } else { 0 });
         if wanted == 0 {
-            return Ok(());
+            return Ok(true);
         }
         let mut reads = Reads::default();
         for report in self.reports(true).await {
@@ -185,17 +186,13 @@ impl Link {
         while let Some(after) = next {
             let (rows, end) = self.page("", &after).await?;
             for (key, head) in rows.into_iter().filter(|(key, head)| self.is_evictable(key, head)) {
-                // A row shares the memory of its whole page.
-                let (own, metadata) = (Bytes::copy_from_slice(&key), Bytes::copy_from_slice(&head.metadata));
-                offer(
-                    &key,
-                    head.origin,
-                    head.size,
-                    Victim::Object(own, Box::new(Head { metadata, ..head })),
-                );
+                let (own, head) = own_row(&key, &head);
+                offer(&key, head.origin, head.size, Victim::Object(own, Box::new(head)));
             }
             next = end;
         }
-        self.evict_all(coldest.into_values().collect()).await.map(drop)
+        self.evict_all(coldest.into_values().collect())
+            .await
+            .map(|(objects, _)| objects > 0)
     }
 }

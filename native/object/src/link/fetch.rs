@@ -4,7 +4,6 @@ use crate::admission::Intent;
 use crate::body::encryption::AskedEncryption;
 use crate::body::stream::{Body, Finish};
 use crate::bucket::quota_ledger::{Admission, Amount};
-use crate::commit::call_mark::in_same_call;
 use crate::commit::condition::Condition;
 use crate::commit::rules::WriteRules;
 use crate::error::{BodyError, StoreError};
@@ -132,7 +131,7 @@ impl Link {
         };
         let mut body = Fetched::new(download, stub.size);
         (body.metadata, body.data_key) = self.clean_metadata(key, stub, &metadata).await?;
-        let (operation, write_id) = (self.operation(key).await?, in_same_call(stub, self.coordinator().new_write_id()));
+        let (operation, write_id) = (self.operation(key).await?, self.coordinator().new_write_id());
         let received = receive_object(&operation, write_id, &mut body).await;
         let mut received = received.map_err(|error| body.failure.take().unwrap_or_else(|| error.into()))?;
         self.counters.add(Count::DownloadedBytes, stub.size);

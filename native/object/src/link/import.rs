@@ -5,7 +5,7 @@ use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::records::PAGE;
 use crate::link::state::Import;
-use crate::list::page::Listing;
+use crate::list::page::{Listing, list_heads};
 use crate::metadata::link_mark::Residency;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -74,13 +74,10 @@ impl Link {
             },
             _ => {}
         }
-        Box::pin(self.refresh(key)).await?;
-        // A lost race must not leave a gap in the listing.
-        let is_missing = ours.is_none() && self.current(key).await?.is_none() && Box::pin(self.refresh(key)).await?;
-        if is_missing && self.current(key).await?.is_none() {
-            Err(Failure::superseded())
-        } else {
-            Ok(())
+        match Box::pin(self.refresh(key)).await {
+            // One key that the remote refuses to describe must not keep all later ones from being imported.
+            Err(failure) if failure.cause == Cause::Rejected && ours.is_some() => Ok(()),
+            refreshed => refreshed.map(drop),
         }
     }
 
@@ -94,16 +91,16 @@ impl Link {
         if state.imported.is_some() || *done > *prefix && !done.starts_with(&*prefix) {
             return Ok(());
         }
-        let after = String::from_utf8_lossy(&listing.after).into_owned().max(done);
-        let (mut import, until) = (
-            Import {
-                after,
-                ..Import::default()
-            },
-            self.coordinator().after(LIST_WAIT),
-        );
+        let (mut import, until) = (Import::default(), self.coordinator().after(LIST_WAIT));
+        import.after = String::from_utf8_lossy(&listing.after).into_owned().max(done);
+        // Longer than the client's page, which reaches further if keys are deleted meanwhile.
+        let longer = Listing {
+            limit: listing.limit + PAGE,
+            ..listing.clone()
+        };
         while self.coordinator().runtime.now() < until {
-            if self.import_page(&prefix, &mut import).await? {
+            let end = list_heads(self.coordinator(), self.bucket, &longer).await?.next;
+            if end.is_some_and(|end| end <= import.after) || self.import_page(&prefix, &mut import).await? {
                 return Ok(());
             }
         }

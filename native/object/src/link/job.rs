@@ -1,4 +1,16 @@
-//! The work that a node does for another one, and its outcome (wire-protocol.md, "Jobs").
+//! The work that a node does for another one, and its outcome.
+//!
+//! ```text
+//! job      bucket text, link u64, key bytes, task
+//! task     1 upload   head, choice u8, deadline u64      2 upload part  head, upload id text, number u16
+//!          3 delete   head, marks u8, deadline u64       4 refresh
+//!          5 fetch    stub 16, number u16                6 flush        term u64, round u64
+//!          7 report   with reads u8
+//! outcome  1 done                                        2 failed       cause u8, in doubt u8, text
+//!          3 deleted  head                               4 sent         etag text
+//!          5 fetched  write id 16, metadata bytes        6 flushing     round u64, done u8
+//!          7 report   counters list u64, fill u32, reads list u64
+//! ```
 
 use crate::link::failure::Failure;
 use bytes::Bytes;

@@ -9,6 +9,7 @@ use crate::link::state::Import;
 use crate::link::window::Window;
 use futures_util::FutureExt;
 use futures_util::future::select_all;
+use openlake_peer::MAX_SKEW_MS;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -123,7 +124,7 @@ impl Leader {
             });
             let synced = match ending {
                 Ending::Complete => Some((number, began_ms)),
-                Ending::Through(cut_ms) => Some((if previous.1 < cut_ms { previous.0 } else { 0 }, cut_ms)),
+                Ending::Through(cut_ms) => Some((if previous.1 + MAX_SKEW_MS < cut_ms { previous.0 } else { 0 }, cut_ms)),
                 _ => None,
             };
             if let Some((number, through_ms)) = synced {
@@ -181,7 +182,7 @@ impl Leader {
     }
 
     async fn imports(&self) {
-        let mut failures = 0;
+        let (mut failures, mut ended_ms) = (0, 0);
         loop {
             let link = self.link();
             let (now_ms, interval_ms) = (link.coordinator().wall_ms(), link.settings.sync_interval_seconds * 1000);
@@ -190,7 +191,7 @@ impl Leader {
                 let is_due = state
                     .imported
                     .as_ref()
-                    .is_none_or(|last| interval_ms > 0 && now_ms >= last.began_ms + interval_ms);
+                    .is_none_or(|last| interval_ms > 0 && now_ms >= last.began_ms.max(ended_ms) + interval_ms);
                 state.importing.clone().or(is_due.then(|| Import {
                     began_ms: now_ms,
                     ..Import::default()
@@ -201,7 +202,7 @@ impl Leader {
                 continue;
             };
             let imported = link.import_page("", &mut import).await;
-            failures = if imported.is_ok() { 0 } else { failures + 1 };
+            (failures, ended_ms) = (if imported.is_ok() { 0 } else { failures + 1 }, link.coordinator().wall_ms());
             {
                 let mut state = self.lease.state.borrow_mut();
                 state.import_failure = imported.as_ref().err().cloned();
@@ -240,7 +241,12 @@ impl Leader {
             ticks_to_pressure -= 1;
             let began = link.coordinator().runtime.now();
             let made = Box::pin(link.make_room(pressure)).await;
-            pause = (TICK * if made.is_ok() { 1 } else { 5 }).max(link.coordinator().runtime.now().since(began));
+            let took = link.coordinator().runtime.now().since(began);
+            pause = if made == Ok(true) {
+                TICK.max(took)
+            } else {
+                (TICK * 3).max(took * 20)
+            };
         }
     }
 }

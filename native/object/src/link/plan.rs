@@ -3,14 +3,14 @@
 
 use crate::error::StoreError;
 use crate::link::context::Link;
-use crate::link::records::PAGE;
+use crate::link::records::{PAGE, own_row};
 use crate::link::state::Backlog;
 use crate::list::page::list_pending;
+use crate::metadata::info::last_modified_ms;
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
 use openlake_peer::MAX_SKEW_MS;
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 
 pub(super) type Versions = BTreeMap<Bytes, Head>;
 
@@ -29,29 +29,40 @@ pub(super) struct Plan {
     pub backlog: Backlog,
 }
 
-/// The versions of the keys in the folder of `key`, at any depth.
-pub(super) fn beside<'all>(all: &'all Versions, key: &Bytes) -> impl Iterator<Item = &'all Head> {
-    let folder = key.slice(..key.iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1));
-    let below = all.range(folder.clone()..).take_while(move |(key, _)| key.starts_with(&folder));
-    below.map(|(_, head)| head)
-}
+/// The times of the versions below folders.
+pub(super) struct Folders<'all>(&'all Versions, BTreeMap<Bytes, Option<(u64, u64)>>);
 
-/// Whether a version may have been written before another one. Their nodes' clocks differ.
-pub(super) fn may_precede(one: &Head, other: &Head) -> bool {
-    one.origin.time_ms() <= other.origin.time_ms() + MAX_SKEW_MS
+impl Folders<'_> {
+    pub fn of(all: &Versions) -> Folders<'_> {
+        Folders(all, BTreeMap::new())
+    }
+    /// The earliest and the latest one in the folder of `key`, at any depth.
+    fn times_ms(&mut self, key: &Bytes) -> Option<(u64, u64)> {
+        let folder = key.slice(..key.iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1));
+        *self.1.entry(folder).or_insert_with_key(|folder| {
+            let below = self.0.range(folder.clone()..).take_while(|(key, _)| key.starts_with(folder));
+            let times = below.map(|(_, head)| last_modified_ms(head));
+            times.clone().min().zip(times.max())
+        })
+    }
+    /// Whether one in the folder of a key may have been written before it. The clocks of nodes differ.
+    pub fn has_earlier(&mut self, key: &Bytes, head: &Head) -> bool {
+        self.times_ms(key)
+            .is_some_and(|(earliest, _)| earliest <= last_modified_ms(head) + MAX_SKEW_MS)
+    }
+    pub fn has_later(&mut self, key: &Bytes, head: &Head) -> bool {
+        self.times_ms(key)
+            .is_some_and(|(_, latest)| last_modified_ms(head) <= latest + MAX_SKEW_MS)
+    }
 }
 
 impl Link {
-    /// Visits the pending keys that follow `after`. Returns the key at which `visit` stopped.
-    pub async fn each_pending(
-        &self,
-        after: Bytes,
-        visit: &mut dyn FnMut(&Bytes, &Head) -> ControlFlow<()>,
-    ) -> Result<Option<Bytes>, StoreError> {
+    /// Visits the pending keys that follow `after` while `visit` returns true. Returns the key at which it did not.
+    async fn each_pending(&self, after: Bytes, visit: &mut dyn FnMut(&Bytes, &Head) -> bool) -> Result<Option<Bytes>, StoreError> {
         let mut next = Some(after);
         while let Some(after) = next {
             let page = Box::pin(list_pending(self.coordinator(), self.bucket, &after, PAGE)).await?;
-            if let Some((key, _)) = page.rows.iter().find(|(key, head)| visit(key, head).is_break()) {
+            if let Some((key, _)) = page.rows.iter().find(|(key, head)| !visit(key, head)) {
                 return Ok(Some(key.clone()));
             }
             next = page.next;
@@ -59,23 +70,31 @@ impl Link {
         Ok(None)
     }
 
-    /// `None`: more than `most` keys are pending.
+    /// As many of the pending versions that `selects` as a plan holds, and the key after which more may follow.
+    pub async fn select(&self, after: Bytes, selects: &dyn Fn(&Bytes, &Head) -> bool) -> Result<(Versions, Option<Bytes>), StoreError> {
+        let mut versions = Versions::new();
+        let mut add = |key: &Bytes, head: &Head| {
+            versions.extend(selects(key, head).then(|| own_row(key, head)));
+            versions.len() < self.context.plan_keys.get()
+        };
+        let next = self.each_pending(after, &mut add).await?;
+        Ok((versions, next))
+    }
+
+    /// `None`: `most` keys or more are pending.
     pub async fn count_pending(&self, mut most: usize) -> Result<Option<Backlog>, StoreError> {
         let mut backlog = Backlog::default();
         let mut count = |_: &Bytes, head: &Head| {
             backlog.add(self.view, head);
-            most = most.saturating_sub(1);
-            if most == 0 {
-                ControlFlow::Break(())
-            } else {
-                ControlFlow::Continue(())
-            }
+            most -= 1;
+            most > 0
         };
         let stopped = self.each_pending(Bytes::new(), &mut count).await?;
         Ok(stopped.is_none().then_some(backlog))
     }
 
-    pub async fn plan(&self) -> Result<Plan, StoreError> {
+    /// `cut_ms`: a version with an earlier time was begun before the round.
+    pub async fn plan(&self, cut_ms: u64) -> Result<Plan, StoreError> {
         let (mut plan, most) = (Plan::default(), self.context.plan_keys.get());
         for listing in 1..=3 {
             // Whether a key was found that needs the next listing for what was written before it.
@@ -85,28 +104,26 @@ impl Link {
                 if listing == 1 {
                     plan.backlog.add(self.view, head);
                 }
+                let is_known = |versions: &Versions| versions.get(key).is_some_and(|known| known.origin == head.origin);
                 let (versions, is_full) = match head.kind {
                     Kind::Tombstone if listing == 1 => (&mut plan.deletes, &mut plan.has_more_deletes),
-                    Kind::Tombstone if plan.has_more_deletes || plan.deletes.get(key).is_some_and(|known| known.origin == head.origin) => {
-                        return ControlFlow::Continue(());
-                    }
+                    // A delete that did not fit is told from a new one by its time.
+                    Kind::Tombstone if is_known(&plan.deletes) || plan.has_more_deletes && head.origin.time_ms() < cut_ms => return true,
                     Kind::Tombstone => {
                         plan.has_lost_last |= is_last && listing == 2;
-                        (&mut plan.new_deletes, &mut plan.has_more_deletes)
+                        (&mut plan.new_deletes, &mut plan.has_more_objects)
                     }
-                    Kind::Data if is_last && listing == 3 => return ControlFlow::Continue(()),
+                    Kind::Data if is_last && listing == 3 => return true,
                     Kind::Data if is_last => (&mut plan.last, &mut plan.has_more_objects),
                     Kind::Data => (&mut plan.objects, &mut plan.has_more_objects),
                 };
                 if versions.len() >= most && !versions.contains_key(key) {
                     *is_full = true;
-                } else if versions.get(key).is_none_or(|known| known.origin != head.origin) {
+                } else if !is_known(versions) {
                     needs_next |= if head.kind == Kind::Data { is_last } else { listing == 1 };
-                    // A row shares the memory of its whole page.
-                    let metadata = Bytes::copy_from_slice(&head.metadata);
-                    versions.insert(Bytes::copy_from_slice(key), Head { metadata, ..head.clone() });
+                    versions.extend([own_row(key, head)]);
                 }
-                ControlFlow::Continue(())
+                true
             };
             self.each_pending(Bytes::new(), &mut add).await?;
             if !needs_next || plan.has_more_objects {

@@ -47,8 +47,8 @@ struct Reader {
     fetches: BTreeMap<(Ballot, u16), oneshot::Receiver<Result<Outcome, Failure>>>,
     /// The bytes that were left at the last call, and how often in a row.
     stalled: (u64, u32),
-    /// For the write of a copy.
-    _memory: Option<Hold>,
+    /// Of a copy: for its reads and its write.
+    memory: Option<Hold>,
 }
 
 impl Context {
@@ -124,7 +124,7 @@ impl Context {
                 end: first + length,
                 fetches: BTreeMap::new(),
                 stalled: (0, 0),
-                _memory: None,
+                memory: None,
             });
             let body = match is_miss {
                 false => body,
@@ -143,17 +143,24 @@ impl Reader {
     /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
     async fn begin(&mut self, first: u64, purpose: Purpose) -> Result<ObjectBody, Failure> {
         let body = self.open_stub(first).await?;
-        if purpose == Purpose::Copy {
-            let store = &self.context.store;
-            let operation = store.operation(self.bucket, &self.key, Intent::Read).await?;
-            self._memory = Some(
-                store
-                    .coordinator
-                    .admit(needed_to_store(&operation, encrypted_length(self.end - first)))
-                    .await?,
-            );
+        if purpose != Purpose::Copy {
+            return Ok(body);
         }
-        Ok(body)
+        // A copy takes all its memory at once, and must hold none while it waits for that.
+        drop(body);
+        let store = &self.context.store;
+        let operation = store.operation(self.bucket, &self.key, Intent::Read).await?;
+        let needed = LEAST_BYTES + needed_to_store(&operation, encrypted_length(self.end - first));
+        self.memory = Some(store.coordinator.admit(needed).await?);
+        Ok(ObjectBody::empty())
+    }
+
+    async fn admit(&self, length: u64) -> Result<Hold, StoreError> {
+        self.context
+            .store
+            .coordinator
+            .admit(if self.memory.is_some() { 0 } else { length.min(LEAST_BYTES) })
+            .await
     }
 
     /// `Superseded`: the key has another record, as it has after the fetch of a small object.
@@ -200,7 +207,7 @@ impl Reader {
             }],
         );
         let opening = Opening::of(&coordinator.keys, &object_key(self.bucket, &self.key), &metadata).await?;
-        let place = coordinator.admit(length.min(LEAST_BYTES)).await?;
+        let place = self.admit(length).await?;
         let operation = link.store().operation(self.bucket, &self.key, Intent::Read).await?;
         let reader = PartReader::open(
             &operation,
@@ -221,7 +228,7 @@ impl Reader {
         if lacks_headers(&self.head) {
             self.head.metadata = with_headers(&self.head.metadata, &download.object);
         }
-        let place = link.coordinator().admit(LEAST_BYTES.min(self.end - first)).await?;
+        let place = self.admit(self.end - first).await?;
         Ok(ObjectBody::new(Source::Remote(download.content), None, place))
     }
 

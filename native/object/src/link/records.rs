@@ -47,6 +47,12 @@ pub(super) fn has_same_bytes(one: &Head, other: &Head) -> bool {
     (one.kind, one.size, one.etag, one.etag_parts) == (other.kind, other.size, other.etag, other.etag_parts)
 }
 
+/// A row of a listing that does not keep the memory of its whole page.
+pub(super) fn own_row(key: &Bytes, head: &Head) -> (Bytes, Head) {
+    let metadata = Bytes::copy_from_slice(&head.metadata);
+    (Bytes::copy_from_slice(key), Head { metadata, ..head.clone() })
+}
+
 /// The metadata of an object with the remote's headers in place of its own.
 pub(super) fn with_headers(metadata: &Bytes, object: &RemoteObject) -> Bytes {
     let mut metadata = with_pairs(&Bytes::new(), pairs_of(metadata).filter(|(name, _)| !travels(name)));
@@ -210,9 +216,6 @@ impl Link {
         let nothing = Bytes::new();
         following(async || {
             let (operation, write_id) = (self.operation(key).await?, self.coordinator().new_write_id());
-            let write_id = expected
-                .filter(|head| head.etag == label.etag)
-                .map_or(write_id, |head| in_same_call(head, write_id));
             put_payload_under(
                 &operation,
                 write_id,

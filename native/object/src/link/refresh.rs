@@ -9,9 +9,22 @@ use bytes::Bytes;
 use openlake_drive::{Head, Kind, LINK_MARK};
 use openlake_remote::RemoteObject;
 
+const RACES: u32 = 4;
+
 impl Link {
-    /// Returns false if neither side has the key.
+    /// Returns false if neither side has the key. It begins again after a lost race, which must not leave the key without a record.
     pub async fn refresh(&self, key: &Bytes) -> Result<bool, Failure> {
+        for _ in 0..RACES {
+            match self.try_refresh(key).await {
+                Err(failure) if failure.cause == Cause::Superseded => {}
+                refreshed => return refreshed,
+            }
+        }
+        let text = format!("the remote's responses for {} contradict each other", String::from_utf8_lossy(key));
+        Err(Failure::new(Cause::Rejected, text))
+    }
+
+    async fn try_refresh(&self, key: &Bytes) -> Result<bool, Failure> {
         let found = self.current(key).await?;
         let Ok(name) = self.settings.remote_key(key) else {
             return Ok(false);
@@ -29,18 +42,14 @@ impl Link {
                 // A HEAD gets the same 404 if the remote bucket is missing.
                 let page = self.retrying(async || self.counted(remote.list(name, "", 1)).await).await?;
                 if page.objects.first().is_some_and(|first| first.key == name) {
-                    return Err(Failure::new(
-                        Cause::Unavailable,
-                        format!("the remote lists {name}, but does not return it"),
-                    ));
+                    return Err(failure);
                 }
                 let Some(head) = object else { return Ok(false) };
                 self.put_tombstone(key, head, &Bytes::new()).await
             }
             Err(failure) => Err(failure),
         };
-        changed.or_else(|failure| if failure.cause == Cause::Superseded { Ok(()) } else { Err(failure) })?;
-        Ok(true)
+        changed.map(|()| true)
     }
 
     /// For a key that has a stub or a clean object.

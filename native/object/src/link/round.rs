@@ -4,10 +4,11 @@ use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::Outcome;
 use crate::link::lease::Lease;
-use crate::link::plan::{Plan, Versions, beside, may_precede};
+use crate::link::plan::{Folders, Plan, Versions};
 use crate::link::send::{Sender, abort_uploads};
 use crate::link::state::KeyNote;
 use crate::link::window::Window;
+use crate::metadata::info::last_modified_ms;
 use crate::write::copy_version::is_inline;
 use bytes::Bytes;
 use futures_util::{StreamExt, future, stream};
@@ -16,7 +17,6 @@ use openlake_io::Instant;
 use openlake_peer::MAX_SKEW_MS;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::time::Duration;
 
 /// The versions that one write of the state record logs.
@@ -26,6 +26,9 @@ const MAX_OUTAGES: u32 = 8;
 const MAX_DOUBTS: usize = 8192;
 /// After this many rounds, a last key no longer waits for deletes in its folder to end.
 const MAX_WAITS: u32 = 3;
+const CHANGING: &str = "objects in its folder are being deleted";
+/// A key that was replaced before its upload in this many rounds counts as stuck.
+const MAX_SUPERSEDED: u32 = 30;
 const STUCK_SHOWN: usize = 10;
 
 /// A key that a round could not send.
@@ -66,8 +69,8 @@ struct Round<'leader> {
 
 /// `stuck`: the keys of the previous round, and then of this one.
 pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut BTreeMap<Bytes, Stuck>) -> Result<Ending, Failure> {
-    let began_ms = link.coordinator().wall_ms();
-    let plan = Box::pin(link.plan()).await?;
+    let cut_ms = link.coordinator().wall_ms().saturating_sub(2 * MAX_SKEW_MS);
+    let plan = Box::pin(link.plan(cut_ms)).await?;
     lease.state.borrow_mut().backlog = plan.backlog;
     let remote = link.remote().await;
     if plan.objects.is_empty() && plan.last.is_empty() && plan.deletes.is_empty() {
@@ -97,11 +100,9 @@ pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
         failure: RefCell::default(),
         outages: Cell::new(0),
     };
-    // A version with an earlier time was begun before this round, whatever its node's clock says.
-    let cut_ms = began_ms.saturating_sub(2 * MAX_SKEW_MS);
     let ending = match plan.has_more_objects {
         false => Box::pin(round.send_plan(plan, cut_ms)).await?,
-        true => Box::pin(round.send_backlog(plan, cut_ms)).await?,
+        true => Box::pin(round.send_backlog(plan.last.len() >= link.context.plan_keys.get(), cut_ms)).await?,
     };
     let (failure, has_stopped) = (round.failure.take(), round.sender.has_stopped.get());
     let ending = if has_stopped {
@@ -135,30 +136,15 @@ impl Round<'_> {
     }
 
     async fn send_plan(&self, plan: Plan, cut_ms: u64) -> Result<Ending, Failure> {
-        let Plan {
-            objects,
-            last,
-            deletes,
-            new_deletes,
-            ..
-        } = plan;
-        let settings = &self.sender.link.settings;
-        self.send(objects, true).await;
+        self.send(plan.objects, true).await;
         // A folder that is being deleted may lack objects that never reached the remote. It must not look newer than a complete one.
-        let is_deleted_in = |deletes: &Versions, key: &Bytes, head: &Head| beside(deletes, key).any(|delete| may_precede(head, delete));
-        let (mut intact, mut damaged) = (Versions::new(), Versions::new());
-        for (key, head) in last {
-            let (is_changing, waits) = (
-                is_deleted_in(&new_deletes, &key, &head),
-                self.earlier.get(&key).map_or(0, |stuck| stuck.rounds),
-            );
-            if is_changing && waits < MAX_WAITS {
-                self.fail(
-                    &key,
-                    &head,
-                    Failure::new(Cause::Superseded, "objects in its folder are being deleted"),
-                );
-            } else if is_changing || is_deleted_in(&deletes, &key, &head) {
+        let (mut deleted, mut being_deleted) = (Folders::of(&plan.deletes), Folders::of(&plan.new_deletes));
+        let (changing, mut intact, mut damaged) = (Failure::new(Cause::Superseded, CHANGING), Versions::new(), Versions::new());
+        for (key, head) in plan.last {
+            let is_changing = being_deleted.has_later(&key, &head);
+            if is_changing && self.rounds_of(&key, &changing) < MAX_WAITS {
+                self.fail(&key, &head, changing.clone());
+            } else if is_changing || plan.has_more_deletes || deleted.has_later(&key, &head) {
                 damaged.insert(key, head);
             } else {
                 intact.insert(key, head);
@@ -170,16 +156,15 @@ impl Round<'_> {
         }
         self.send_last(damaged).await;
         // A checkpoint loses its last key first, so that it never looks complete when it is not.
-        let (last, others) = deletes.into_iter().partition(|(key, _)| settings.is_last(key));
-        for (is_last, versions) in [(true, last), (false, others)] {
-            if !self.has_failed() {
-                self.send(versions, true).await;
-            }
-            if !self.has_failed() && plan.has_more_deletes {
-                self.send_all(&|key, head| {
-                    head.kind == Kind::Tombstone && settings.is_last(key) == is_last && head.origin.time_ms() < cut_ms
-                })
-                .await?;
+        let is_last = |key: &Bytes| self.sender.link.settings.is_last(key);
+        let (last, others) = plan.deletes.into_iter().partition(|(key, _)| is_last(key));
+        for (of_last, versions) in [(true, last), (false, others)] {
+            let is_old =
+                |key: &Bytes, head: &Head| head.kind == Kind::Tombstone && is_last(key) == of_last && head.origin.time_ms() < cut_ms;
+            match plan.has_more_deletes {
+                _ if self.has_failed() => {}
+                true => self.send_all(&is_old).await?,
+                false => self.send(versions, true).await,
             }
         }
         if !self.has_failed() {
@@ -193,31 +178,22 @@ impl Round<'_> {
         })
     }
 
-    /// Works off more objects than a plan can hold. Deletes wait for a round that has a plan.
-    async fn send_backlog(&self, plan: Plan, cut_ms: u64) -> Result<Ending, Failure> {
-        let settings = &self.sender.link.settings;
-        let (deletes, has_more_deletes) = (plan.deletes, plan.has_more_deletes);
-        drop((plan.objects, plan.last));
-        self.send_all(&|key, head| head.kind == Kind::Data && !settings.is_last(key))
+    /// Works off more objects than a plan can hold. Deletes, and the last keys of their folders, wait for a round that has a plan.
+    /// `must_send_last`: there would never be one, because the last keys alone are too many.
+    async fn send_backlog(&self, must_send_last: bool, cut_ms: u64) -> Result<Ending, Failure> {
+        let link = self.sender.link;
+        self.send_all(&|key, head| head.kind == Kind::Data && !link.settings.is_last(key))
             .await?;
-        let has_deletes = Cell::new(has_more_deletes || !deletes.is_empty() || !self.vanished.borrow().is_empty());
-        let mut note = |_: &Bytes, head: &Head| {
-            has_deletes.set(has_deletes.get() || head.kind == Kind::Tombstone);
-            if has_deletes.get() {
-                ControlFlow::Break(())
-            } else {
-                ControlFlow::Continue(())
-            }
-        };
-        self.sender.link.each_pending(Bytes::new(), &mut note).await?;
-        // Only a plan can tell whether a delete has damaged a folder, but too many last keys would never fit one.
-        let may_send =
-            |key: &Bytes, head: &Head| settings.is_last(key) && head.origin.time_ms() < cut_ms && beside(&deletes, key).next().is_none();
-        self.send_all(&|key, head| head.kind == Kind::Data && may_send(key, head)).await?;
-        Ok(if has_deletes.get() {
-            Ending::Unfinished
-        } else {
+        let (deletes, more) = link.select(Bytes::new(), &|_, head| head.kind == Kind::Tombstone).await?;
+        let deleted = RefCell::new(Folders::of(&deletes));
+        let is_intact = |key: &Bytes, head: &Head| more.is_none() && !deleted.borrow_mut().has_later(key, head);
+        let is_old = |key: &Bytes, head: &Head| head.kind == Kind::Data && link.settings.is_last(key) && last_modified_ms(head) < cut_ms;
+        self.send_all(&|key, head| is_old(key, head) && (must_send_last || is_intact(key, head)))
+            .await?;
+        Ok(if deletes.is_empty() {
             Ending::Through(cut_ms)
+        } else {
+            Ending::Unfinished
         })
     }
 
@@ -225,23 +201,12 @@ impl Round<'_> {
     async fn send_all(&self, selects: &dyn Fn(&Bytes, &Head) -> bool) -> Result<(), Failure> {
         let (link, mut next) = (self.sender.link, Some(Bytes::new()));
         while let Some(after) = next.filter(|_| !self.sender.has_stopped.get()) {
-            let mut versions = Versions::new();
-            let mut add = |key: &Bytes, head: &Head| {
-                if selects(key, head) {
-                    versions.insert(key.clone(), head.clone());
-                }
-                if versions.len() >= link.context.plan_keys.get() {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
-            };
-            next = link.each_pending(after, &mut add).await?;
-            let (last, others) = versions
-                .into_iter()
-                .partition(|(key, head)| head.kind == Kind::Data && link.settings.is_last(key));
+            let (versions, more) = link.select(after, selects).await?;
+            let is_last = |(key, head): &(Bytes, Head)| head.kind == Kind::Data && link.settings.is_last(key);
+            let (last, others) = versions.into_iter().partition(is_last);
             self.send(others, true).await;
             self.send_last(last).await;
+            next = more;
         }
         Ok(())
     }
@@ -256,8 +221,11 @@ impl Round<'_> {
                 .insert(key, head);
         }
         for versions in by_depth.into_values().rev() {
-            let waits = |(key, head): &(Bytes, Head)| beside(&self.missing.borrow(), key).any(|missing| may_precede(missing, head));
-            let (waiting, ready): (Versions, Versions) = versions.into_iter().partition(waits);
+            let (waiting, ready): (Versions, Versions) = {
+                let missing = self.missing.borrow();
+                let mut folders = Folders::of(&missing);
+                versions.into_iter().partition(|(key, head)| folders.has_earlier(key, head))
+            };
             for (key, head) in &waiting {
                 self.fail(
                     key,
@@ -282,7 +250,7 @@ impl Round<'_> {
         for (key, head) in &versions {
             match self.earlier.get(key).filter(|stuck| stuck.origin == head.origin) {
                 Some(stuck) if now < stuck.retry_at && !is_flush => self.note(key, head, stuck.clone()),
-                // Keys that fail every time must not use up a round's patience, and those that keep changing must not wait.
+                // Keys that fail every time must not stop a round before the others, and those that keep changing must not wait.
                 stuck => due.push((stuck.map_or(0, |stuck| stuck.rounds), !self.earlier.contains_key(key), key, head)),
             }
         }
@@ -337,8 +305,23 @@ impl Round<'_> {
         }
     }
 
+    /// In how many rounds in a row a key has failed in this way.
+    fn rounds_of(&self, key: &Bytes, failure: &Failure) -> u32 {
+        let is_same = |known: &Failure| known.cause == failure.cause && (known.text == CHANGING) == (failure.text == CHANGING);
+        self.earlier
+            .get(key)
+            .filter(|stuck| is_same(&stuck.failure))
+            .map_or(0, |stuck| stuck.rounds)
+    }
+
     fn fail(&self, key: &Bytes, head: &Head, failure: Failure) {
-        let rounds = self.earlier.get(key).map_or(0, |stuck| stuck.rounds) + 1;
+        let rounds = self.rounds_of(key, &failure) + 1;
+        if failure == Failure::superseded() && rounds >= MAX_SUPERSEDED {
+            self.failure.replace(Some(Failure::new(
+                Cause::Rejected,
+                format!("{}: it is overwritten faster than it can be uploaded", String::from_utf8_lossy(key)),
+            )));
+        }
         let pause = match failure.cause {
             Cause::Rejected => Duration::from_secs(1 << rounds.min(5)),
             _ => Duration::ZERO,

@@ -87,10 +87,9 @@ impl LinkSettings {
             text.len() <= most && !text.bytes().all(|byte| byte == b'/') && !text.split('/').any(|segment| matches!(segment, "." | ".."))
         };
         std::str::from_utf8(key).ok().filter(is_valid).ok_or_else(|| {
-            let key = String::from_utf8_lossy(key);
-            let text = format!(
-                "The key is {key:?}, expected at most {most} bytes without a . or .. segment, and not only slashes, in a linked bucket."
-            );
+            let (bytes, start) = (key.len(), String::from_utf8_lossy(&key[..key.len().min(100)]));
+            let expected = format!("at most {most} bytes without a . or .. segment, and not only slashes");
+            let text = format!("The key has {bytes} bytes and begins with {start:?}. A linked bucket expects {expected}.");
             Failure::new(Cause::Rejected, text)
         })
     }

@@ -1,4 +1,16 @@
-//! The state record of a link, which only its leader writes (on-disk-format.md, "Linked buckets"), and the status that it shows.
+//! The state record of a link, which only its leader writes, and the status that it shows.
+//!
+//! Its key is `link/ID` in the reserved bucket, with the bucket's id. It has no copies. Its payload has the forms of the wire protocol:
+//!
+//! ```text
+//! state    format u8 (1), link u64, leader u32, term u64, renewed u64, doubts list, open uploads list note, synced through u64,
+//!          pending objects, deletes and bytes 3 u64, of uploads and of imports 2 option failure, stuck count u64, stuck list note,
+//!          write-offs u32, last and running 2 option import
+//! doubt    hash of the key u64, origin 16, until u64
+//! note     key text, upload id or reason text
+//! failure  cause u8, in doubt u8, text
+//! import   began u64, last key text, objects u64, bytes u64
+//! ```
 
 use crate::bucket::reserved::{at_home, read_stored};
 use crate::commit::condition::Condition;
@@ -234,5 +246,44 @@ impl State {
             stuck_count: self.stuck_count,
             stuck_keys: self.stuck.iter().map(|note| (note.key.clone(), note.text.clone())).collect(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::link::wire::hash;
+    use openlake_checksum::hex;
+
+    #[test]
+    fn the_stored_form_is_pinned() {
+        let note = KeyNote {
+            key: "k".to_owned(),
+            text: "u".to_owned(),
+        };
+        let state = State {
+            link: 1,
+            leader: 2,
+            doubts: vec![Doubt {
+                key_hash: hash(0, b"k"),
+                origin: Ballot::ZERO,
+                until_ms: 3,
+            }],
+            uploads: vec![note],
+            upload_failure: Some(Failure::new(Cause::Denied, "no")),
+            imported: Some(Import {
+                objects: 4,
+                ..Import::default()
+            }),
+            ..State::default()
+        };
+        let stored = encode(&state);
+        assert_eq!(
+            hex(&stored),
+            "0100000000000000020000000000000000000000000000000000000001000000602e45f1abfa518b0000000000000000000000000000000003000000\
+             0000000001000000010000006b01000000750000000000000000000000000000000000000000000000000000000000000000010600020000006e6f00\
+             00000000000000000000000000000000010000000000000000000000000400000000000000000000000000000000"
+        );
+        assert_eq!(decode::<State>(&stored).map(|state| encode(&state)), Some(stored));
     }
 }

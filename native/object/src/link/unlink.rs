@@ -1,6 +1,7 @@
 //! Removes a link, so that an ordinary bucket remains. It first stops new stubs, then looks for the existing ones.
 
 use crate::bucket::lookup::live_record;
+use crate::bucket::revision::bring_into_force;
 use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
@@ -47,8 +48,8 @@ impl Link {
             if !is_forced && self.state().await?.imported.is_none() {
                 return refuse("has not imported all keys of its remote yet. Wait for that and warm it".to_owned()).await;
             }
-            if progress.version != record.view.revision.clock || !self.view.is_unlinking {
-                let revision = context
+            if !self.view.is_unlinking {
+                context
                     .set_link(
                         name,
                         &record,
@@ -58,11 +59,13 @@ impl Link {
                         }),
                     )
                     .await?;
-                *progress = Progress {
-                    version: revision.clock,
-                    ..Progress::new(progress.link, progress.phase)
-                };
                 return Ok(false);
+            }
+            // The link may have made stubs again between two revisions.
+            if progress.version != record.view.revision.clock {
+                bring_into_force(&self.store().buckets, name, record.view).await?;
+                *progress = Progress::new(progress.link, progress.phase);
+                progress.version = record.view.revision.clock;
             }
             let (rows, end) = self.page("", &progress.after).await?;
             let stubs: Vec<_> = rows.iter().filter(|(_, head)| is_stub(head)).collect();

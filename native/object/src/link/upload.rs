@@ -163,7 +163,8 @@ impl Link {
             Box::pin(open_range(operation, (located, None), (first, length), Purpose::Reply)).await
         };
         let mut body = open(located).await?;
-        let room = coordinator.body_budget.take(length as usize);
+        let room = self.context.kept.take(length as usize);
+        let room = room.and_then(|kept| Some((kept, coordinator.body_budget.take(length as usize)?)));
         let (keeps, mut pieces, mut md5) = (room.is_some() || length <= ALWAYS_KEPT_BYTES, VecDeque::new(), Md5::new());
         while let Some(bytes) = body.next().await.transpose()? {
             if length > ALWAYS_KEPT_BYTES {

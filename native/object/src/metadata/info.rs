@@ -51,6 +51,10 @@ impl ObjectInfo {
             cache_write: None,
         }
     }
+    /// Whether its ETag may be a remote's, which need not be a digest of its bytes.
+    pub fn has_remote_etag(&self) -> bool {
+        self.metadata.get(LINK_MARK).is_some()
+    }
     /// The parts that a client can read by number; 0 if its ETag has no count. What came from a remote is one part.
     pub fn parts_count(&self) -> u16 {
         let is_from_remote = self.metadata.get(FETCHED).is_some() || self.metadata.get(LINK_MARK).is_some_and(is_stub_mark);

@@ -47,6 +47,11 @@ impl Proposal {
         self.template.metadata = metadata;
         self
     }
+    /// The same as a consequence of what its key held, so that no concurrent write counts as overwritten by it.
+    pub fn into_conditional(mut self) -> Proposal {
+        self.template.unconditional = false;
+        self
+    }
     /// A version found, to be re-proposed as its own coordinator wrote it.
     pub fn of_head(head: &Head, shards: Vec<Option<Shard>>) -> Proposal {
         Proposal::new(record_of(head, 0, Shard::None), shards)

@@ -116,7 +116,7 @@ impl BucketView {
         })
     }
     /// Whether remote objects appear in it.
-    pub(crate) fn imports(self) -> bool {
+    pub fn imports(self) -> bool {
         self.link.is_some_and(|link| link.mode.imports())
     }
     pub(crate) fn is_read_only(self) -> bool {

@@ -1,6 +1,6 @@
 //! The calls of the control plane for linked buckets.
 
-use crate::NativeEngine;
+use crate::engine::NativeEngine;
 use crate::link_status::{RawLink, RawStep, report_object};
 use crate::queue::{Failure, Payload};
 use napi::{Error, Result};
