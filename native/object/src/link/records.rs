@@ -226,7 +226,15 @@ impl Link {
             )
             .await
         })
-        .await?;
-        Ok(())
+        .await
+        .map(drop)
+        // Two imports of one key can preempt each other. Callers read the record again in any case.
+        .map_err(|error| {
+            if matches!(error, StoreError::Unknown(_)) {
+                Failure::superseded()
+            } else {
+                error.into()
+            }
+        })
     }
 }
