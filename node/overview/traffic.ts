@@ -8,6 +8,8 @@ export const HISTORY_MS = 300_000;
 
 /** Probes, preflights and the cluster API, so that watching an idle cluster shows no traffic. */
 const NOT_TRAFFIC = new Set(['Live', 'Preflight', 'Refused', 'GetClusterStatus', 'ListBucketUsage', 'GetPermissions']);
+/** The steps of operations on linked buckets take seconds by design. */
+const LINK_STEP = /^(Flush|Sync|Warm|Evict|Delete)BucketRemote$/;
 /** All operations of the control plane share these counters. Their bodies are not object data. */
 const CONTROL = 'Control';
 
@@ -26,7 +28,7 @@ export function sum<Item>(items: readonly Item[], of: (item: Item) => number): n
 export function totalsOf({ operations, latencies }: Pick<EngineStatus, 'operations' | 'latencies'>, atMs: number): Totals {
   const counted = operations.filter(({ name }) => !NOT_TRAFFIC.has(name));
   const data = counted.filter(({ name }) => name !== CONTROL);
-  const histograms = latencies.operations.filter(({ operation }) => !NOT_TRAFFIC.has(operation));
+  const histograms = latencies.operations.filter(({ operation }) => !NOT_TRAFFIC.has(operation) && !LINK_STEP.test(operation));
   // The last bucket has no bound, and JSON has no infinity.
   const boundsUs = [...latencies.boundsUs, 2 * (latencies.boundsUs.at(-1) ?? 0)];
   return {

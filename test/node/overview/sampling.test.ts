@@ -32,6 +32,12 @@ test('probes and the cluster API are no traffic, and counters that fall give non
   assert.deepEqual([history.lostPeers(4000), history.lostPeers(6000)], [[], [1]]);
 });
 
+test('the steps of a flush do not count toward latency', () => {
+  const history = new History();
+  for (const [step, requests] of [{}, { GetObject: 5, FlushBucketRemote: 3 }].entries()) history.add(sampled(requests), 2000 * step);
+  assert.deepEqual(history.trafficAfter(0)[0]?.latencies, [[1000, 5]]);
+});
+
 test('growth is known after five minutes, and history is bounded', () => {
   const history = new History();
   for (let minute = 0; minute <= 2000; minute += 1) {

@@ -59,6 +59,9 @@ function fetchFacts({
   ];
 }
 
+/** A reason may quote a key of 1,024 bytes. */
+const shortened = (reason: string): string => reason.replace(/^(.{120}).{60,}(.{120})$/su, '$1…$2');
+
 function StuckKeys({ link: { stuckCount, stuckKeys } }: Props): JSX.Element {
   const share = stuckCount > stuckKeys.length ? ` (${stuckKeys.length} of ${formatCount(stuckCount)})` : '';
   return (
@@ -76,7 +79,7 @@ function StuckKeys({ link: { stuckCount, stuckKeys } }: Props): JSX.Element {
               <UserText isTruncated>{key}</UserText>
             </Table.Td>
             <Table.Td>
-              <UserText>{reason}</UserText>
+              <UserText>{shortened(reason)}</UserText>
             </Table.Td>
           </Table.Tr>
         ))}
@@ -91,7 +94,7 @@ export function LinkSection({ link }: Props): JSX.Element {
   return (
     <Section title="Remote" description={<UserText>{`${remote}/${bucket}/${prefix}`}</UserText>}>
       <Stack gap="sm">
-        {reason !== '' && (
+        {reason !== '' && !(link.state === 'Stuck' && link.stuckKeys.length > 0) && (
           <Text role="status" c={`var(--${TONES[link.state]}-text)`}>
             <UserText>{reason}</UserText>
           </Text>
