@@ -10,7 +10,6 @@ use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::{BodyError, StoreError};
 use crate::link::context::Context;
-use crate::link::failure::{Cause, Failure};
 use crate::link::settings::{LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
@@ -99,11 +98,11 @@ impl Context {
 
     /// Finds a wrong address, bucket or key while the caller can still correct it.
     async fn probe(&self, name: &str, target: &Target) -> Result<(), StoreError> {
-        let listed = async { self.remotes.open(name, target).await?.list("", "", 1).await };
-        match listed.await.map_err(Failure::from) {
+        match self
+            .retrying(async || Ok(self.remotes.open(name, target).await?.list("", "", 1).await?))
+            .await
+        {
             Ok(_) => Ok(()),
-            // A backup needs no permission to list.
-            Err(failure) if failure.cause == Cause::Rejected && !target.mode.imports() => Ok(()),
             Err(failure) if failure.is_transient() => Err(failure.into()),
             Err(failure) => Err(StoreError::Body(BodyError::new("InvalidRequest", failure.text))),
         }

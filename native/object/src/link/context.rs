@@ -6,7 +6,7 @@ use crate::error::StoreError;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Job, Outcome, PART_BYTES, Task};
 use crate::link::lease::Lease;
-use crate::link::node::{Count, Counters, Node};
+use crate::link::node::{Count, Counters, LinkCounters, Node, Reads};
 use crate::link::settings::{LinkSettings, setting_name};
 use crate::link::state::State;
 use crate::link::window::Window;
@@ -163,6 +163,28 @@ impl Context {
         let best = self.reachable().iter().copied().max_by_key(|node| hash(work, &node.to_le_bytes()));
         best.unwrap_or(self.store.coordinator.node)
     }
+    /// Waits before another attempt, longer each time and with jitter.
+    pub async fn back_off(&self, attempt: u32) {
+        let (runtime, most_ms) = (&self.store.coordinator.runtime, 100_u64 << attempt.min(7));
+        runtime
+            .sleep(Duration::from_millis(most_ms / 2 + runtime.random_u64() % most_ms / 2))
+            .await;
+    }
+    /// Repeats a read from the remote while that may help, and a client can be expected to wait.
+    pub async fn retrying<T>(&self, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+        let until = self.store.coordinator.after(Duration::from_secs(5));
+        for round in 0.. {
+            let most = |cause| if cause == Cause::Throttled { 6 } else { 2 };
+            match attempt().await {
+                Err(Failure {
+                    cause: cause @ (Cause::Throttled | Cause::Unavailable),
+                    ..
+                }) if round < most(cause) && self.store.coordinator.runtime.now() < until => self.back_off(round).await,
+                result => return result,
+            }
+        }
+        Err(Failure::superseded())
+    }
     /// Runs a job on the core of this node that it belongs to.
     pub fn submit(&self, job: Job) -> impl Future<Output = Outcome> + use<> {
         let affinity = match job.task {
@@ -236,36 +258,20 @@ impl Link {
             outcome => outcome,
         }
     }
-    /// The reports of all nodes that answer.
-    pub async fn reports(&self, with_reads: bool) -> impl Iterator<Item = Outcome> + use<> {
-        let (nodes, key) = (self.context.reachable(), Bytes::new());
-        let reports = join_all(nodes.iter().map(|node| self.run_on(*node, &key, Task::Report { with_reads }))).await;
-        reports.into_iter().flatten()
+    /// Of all nodes that answer: their counters, the use of the fullest drive in thousandths, and on request the recent reads.
+    pub async fn reports(&self, with_reads: bool) -> (LinkCounters, u32, Reads) {
+        let (nodes, key, mut all) = (self.context.reachable(), Bytes::new(), <(LinkCounters, u32, Reads)>::default());
+        for report in join_all(nodes.iter().map(|node| self.run_on(*node, &key, Task::Report { with_reads }))).await {
+            if let Ok(Outcome::Report { counters, fill, reads }) = report {
+                all.0.iter_mut().zip(counters).for_each(|(sum, count)| *sum += count);
+                all.1 = all.1.max(fill);
+                all.2.merge(&reads);
+            }
+        }
+        all
     }
     /// As how many requests the transfer of an object, or of one of its parts, counts. Few nodes must not get many large ones.
     pub fn weight_of(&self, size: u64) -> usize {
         1 + (size.min(PART_BYTES) >> 20) as usize / self.context.reachable().len()
-    }
-    /// Waits before another attempt, longer each time and with jitter.
-    pub async fn back_off(&self, attempt: u32) {
-        let (runtime, most_ms) = (&self.coordinator().runtime, 100_u64 << attempt.min(7));
-        runtime
-            .sleep(Duration::from_millis(most_ms / 2 + runtime.random_u64() % most_ms / 2))
-            .await;
-    }
-    /// Repeats a read from the remote while that may help, and a client can be expected to wait.
-    pub async fn retrying<T>(&self, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
-        let until = self.coordinator().after(Duration::from_secs(5));
-        for round in 0.. {
-            let most = |cause| if cause == Cause::Throttled { 6 } else { 2 };
-            match attempt().await {
-                Err(Failure {
-                    cause: cause @ (Cause::Throttled | Cause::Unavailable),
-                    ..
-                }) if round < most(cause) && self.coordinator().runtime.now() < until => self.back_off(round).await,
-                result => return result,
-            }
-        }
-        Err(Failure::superseded())
     }
 }

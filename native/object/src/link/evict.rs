@@ -4,8 +4,7 @@ use crate::bucket::usage::sum;
 use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
-use crate::link::job::Outcome;
-use crate::link::node::{Count, Reads};
+use crate::link::node::Count;
 use crate::link::records::{PAGE, own_row};
 use crate::link::step::Progress;
 use crate::list::page::{Listing, Walk, walk};
@@ -21,9 +20,6 @@ use std::collections::BTreeMap;
 const KEYS_AT_ONCE: usize = 32;
 /// The most objects that one pass evicts.
 const MAX_VICTIMS: usize = 100_000;
-/// The use of a drive, in thousandths, above which eviction begins, and that it aims for.
-const HIGH_FILL: u32 = 850;
-const LOW_FILL: u32 = 750;
 
 /// What can give way.
 enum Victim {
@@ -53,7 +49,7 @@ impl Link {
 
     async fn evict_object(&self, key: &Bytes, head: &Head) -> Result<(), Failure> {
         let (remote, name) = (self.remote().await?, self.settings.remote_key(key)?);
-        let theirs = self.retrying(async || self.counted(remote.head(name)).await).await?;
+        let theirs = self.context.retrying(async || self.counted(remote.head(name)).await).await?;
         match self.mark_of(head) {
             Some(mark) if (mark.etag, head.size) == (&theirs.etag, theirs.size) => {
                 self.put_stub(key, head, &head.metadata, mark.etag).await
@@ -129,13 +125,6 @@ impl Link {
             .await
     }
 
-    /// By how much the drives are too full, in thousandths of what they hold.
-    pub async fn drive_pressure(&self) -> u64 {
-        let fill = |report| if let Outcome::Report { fill, .. } = report { fill } else { 0 };
-        let fill = self.reports(false).await.map(fill).max().filter(|fill| *fill > HIGH_FILL);
-        fill.map_or(0, |fill| u64::from((fill - LOW_FILL) * 1000 / fill))
-    }
-
     /// The size above which the bucket evicts. Clean objects must leave room in a quota for writes.
     pub async fn size_limit(&self) -> u64 {
         let quota = self.store().quotas.quota_of(self.bucket, Some(&self.name)).await.bytes;
@@ -143,7 +132,7 @@ impl Link {
         limits.into_iter().filter(|limit| *limit > 0).min().unwrap_or(u64::MAX)
     }
 
-    /// Evicts the least recently read objects, until the bucket is a tenth below its limit and has given its share for `pressure`.
+    /// Evicts the least recently read objects, until the bucket is a tenth below its limit and has given up `pressure` thousandths.
     /// False: that was needed, and nothing gave way.
     pub async fn make_room(&self, pressure: u64) -> Result<bool, Failure> {
         let limit = self.size_limit().await;
@@ -165,12 +154,7 @@ impl Link {
         if wanted == 0 {
             return Ok(true);
         }
-        let mut reads = Reads::default();
-        for report in self.reports(true).await {
-            if let Outcome::Report { reads: of_node, .. } = report {
-                reads.merge(&of_node);
-            }
-        }
+        let (.., reads) = self.reports(true).await;
         let (mut coldest, mut bytes) = (BTreeMap::new(), 0);
         let mut offer = |key: &Bytes, since: Ballot, size: u64, victim: Victim| {
             coldest.insert((since.time_ms().max(reads.last_ms(self.bucket.id, key)), since), (size, victim));

@@ -13,7 +13,7 @@ use crate::link::job::{Outcome, Parts};
 use crate::link::node::Count;
 use crate::link::records::with_headers;
 use crate::metadata::encryption::{ENCRYPTION, SERVICE_KEY};
-use crate::metadata::link_mark::{Residency, as_fetched, is_stub};
+use crate::metadata::link_mark::{Residency, as_fetched, is_stub, lacks_headers};
 use crate::metadata::{Metadata, value_of, with_pairs, without_pairs};
 use crate::multipart::part::{CompletePart, PartRange};
 use crate::multipart::record::{Upload, UploadState};
@@ -72,11 +72,16 @@ impl Link {
     pub async fn fetch(&self, key: &Bytes, origin: Ballot, number: u16) -> Result<Outcome, Failure> {
         let stub = self.current(key).await?.filter(|head| head.origin == origin && is_stub(head));
         let stub = stub.ok_or_else(Failure::superseded)?;
-        self.retrying(async || match Parts::of(stub.size) {
-            None => Box::pin(self.fetch_whole(key, &stub)).await.map(|()| Outcome::Done),
-            Some(parts) => Box::pin(self.fetch_part(key, &stub, parts, number)).await,
-        })
-        .await
+        self.settings.remote_key(key)?;
+        if number > 0 && lacks_headers(&stub) {
+            return Box::pin(self.refresh(key)).await.and(Err(Failure::superseded()));
+        }
+        self.context
+            .retrying(async || match Parts::of(stub.size) {
+                None => Box::pin(self.fetch_whole(key, &stub)).await.map(|()| Outcome::Done),
+                Some(parts) => Box::pin(self.fetch_part(key, &stub, parts, number)).await,
+            })
+            .await
     }
 
     /// Opens the remote's object that a record stands for. If the remote has another one, the record follows it.
@@ -125,7 +130,7 @@ impl Link {
     async fn fetch_whole(&self, key: &Bytes, stub: &Head) -> Result<(), Failure> {
         let _admission = self.admit_fetch(key, Amount::of_object(stub.size)).await?;
         let download = self.download(key, stub, None).await?;
-        let metadata = match self.mark_of(stub).is_some_and(|mark| mark.residency == Residency::Listed) {
+        let metadata = match lacks_headers(stub) {
             true => with_headers(&stub.metadata, &download.object),
             false => stub.metadata.clone(),
         };

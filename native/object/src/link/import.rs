@@ -35,6 +35,7 @@ impl Link {
         let remote = self.remote().await?;
         let (ours, our_end) = self.page(prefix, &import.after).await?;
         let theirs = self
+            .context
             .retrying(async || self.counted(remote.list(prefix, &import.after, PAGE)).await)
             .await?;
         let their_end = theirs.objects.last().filter(|_| theirs.is_truncated).map(|last| last.key.clone());
@@ -43,11 +44,7 @@ impl Link {
         for (key, head) in ours {
             keys.entry(key).or_default().0 = Some(head);
         }
-        for listed in theirs
-            .objects
-            .into_iter()
-            .filter(|listed| self.settings.remote_key(listed.key.as_bytes()).is_ok())
-        {
+        for listed in theirs.objects {
             keys.entry(listed.key.into()).or_default().1 = Some(listed.object);
         }
         keys.retain(|key, _| end.as_ref().is_none_or(|end| key <= end));

@@ -2,15 +2,18 @@
 
 use crate::error::StoreError;
 use crate::link::context::{Context, Link, not_linked};
+use crate::link::failure::Failure;
 use crate::link::lease::Lease;
+use crate::link::node::Count;
 use crate::link::round::{self, Ending};
 use crate::link::send::abort_uploads;
 use crate::link::state::Import;
 use crate::link::window::Window;
 use futures_util::FutureExt;
 use futures_util::future::select_all;
+use openlake_io::Instant;
 use openlake_peer::MAX_SKEW_MS;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,12 +24,18 @@ const STANDBY_TICKS: u32 = 20;
 /// An idle link lists each erasure set once in this time, or in a tick if that is longer.
 const PAUSE_PER_SET: Duration = Duration::from_millis(20);
 /// Freed space shows in the drives' use only after readers had their time.
-const PRESSURE_TICKS: (u32, u32) = (5, 30);
+const RELIEF_TAKES: Duration = Duration::from_secs(30);
+const REPORT_EVERY: Duration = Duration::from_secs(3);
+/// The use of a drive, in thousandths, above which eviction begins, and that it aims for.
+const HIGH_FILL: u32 = 850;
+const LOW_FILL: u32 = 750;
 
 struct Leader {
     lease: Rc<Lease>,
     /// As of the newest revision.
     link: RefCell<Rc<Link>>,
+    /// The use of the cluster's fullest drive, in thousandths.
+    fill: Cell<u32>,
 }
 
 /// Leads the link with this id whenever no other node does. Returns when the link has ended.
@@ -41,8 +50,8 @@ pub(super) async fn stand_by(context: Rc<Context>, name: String, id: u64) {
         if let Some(link) = link.filter(|_| context.node_for(id) == coordinator.node || tick % STANDBY_TICKS == STANDBY_TICKS - 1)
             && let Ok(Some(lease)) = Lease::acquire(coordinator, link.bucket.id, id).await
         {
-            let link = RefCell::new(link);
-            Box::pin(Leader { lease, link }.lead()).await;
+            let (link, fill) = (RefCell::new(link), Cell::new(0));
+            Box::pin(Leader { lease, link, fill }.lead()).await;
         }
         coordinator.runtime.sleep(TICK).await;
     }
@@ -77,6 +86,7 @@ impl Leader {
             self.counts().boxed_local(),
             self.imports().boxed_local(),
             self.evictions().boxed_local(),
+            self.watch().boxed_local(),
         ];
         let ((), ended, others) = select_all(work.into_iter().chain(more)).await;
         drop(others);
@@ -203,42 +213,59 @@ impl Leader {
             };
             let imported = link.import_page("", &mut import).await;
             (failures, ended_ms) = (if imported.is_ok() { 0 } else { failures + 1 }, link.coordinator().wall_ms());
-            {
+            if let Ok(is_done) = imported {
                 let mut state = self.lease.state.borrow_mut();
-                state.import_failure = imported.as_ref().err().cloned();
-                match imported {
-                    Ok(true) => {
-                        (state.imported, state.importing) = (
-                            Some(Import {
-                                after: String::new(),
-                                ..import
-                            }),
-                            None,
-                        )
-                    }
-                    Ok(false) => state.importing = Some(import),
-                    Err(_) => {}
+                state.importing = Some(import);
+                if is_done {
+                    state.imported = state.importing.take();
                 }
             }
-            self.lease.publish();
+            self.note_import_failure(imported.err());
             self.sleep(TICK * failures.min(10)).await;
         }
     }
 
+    fn note_import_failure(&self, failure: Option<Failure>) {
+        self.lease.state.borrow_mut().import_failure = failure;
+        self.lease.publish();
+    }
+
+    /// Collects the nodes' reports. Once a request has failed anywhere, it probes the remote until that answers again.
+    async fn watch(&self) {
+        let mut known_failures = 0;
+        loop {
+            self.sleep(REPORT_EVERY).await;
+            let link = self.link();
+            if !link.view.mode.imports() {
+                continue;
+            }
+            let (counters, fill, _) = link.reports(false).await;
+            self.fill.set(fill);
+            let failures = counters[Count::FailedRequests as usize] + counters[Count::ThrottledRequests as usize];
+            let is_suspect =
+                std::mem::replace(&mut known_failures, failures) < failures || self.lease.state.borrow().import_failure.is_some();
+            if is_suspect && self.lease.state.borrow().importing.is_none() {
+                let probed = link
+                    .context
+                    .retrying(async || Ok(link.remote().await?.list("", "", 1).await?))
+                    .await;
+                self.note_import_failure(probed.err());
+            }
+        }
+    }
+
     async fn evictions(&self) {
-        let (mut pause, mut ticks_to_pressure) = (TICK, 0_u32);
+        let (mut pause, mut relieved_at) = (TICK, Instant(0));
         loop {
             self.sleep(pause).await;
             let link = self.link();
             if !link.view.mode.imports() || link.view.is_unlinking {
                 continue;
             }
-            let mut pressure = 0;
-            if ticks_to_pressure == 0 {
-                pressure = link.drive_pressure().await;
-                ticks_to_pressure = if pressure == 0 { PRESSURE_TICKS.0 } else { PRESSURE_TICKS.1 };
+            let (fill, mut pressure) = (self.fill.get(), 0);
+            if fill > HIGH_FILL && link.coordinator().runtime.now() >= relieved_at {
+                (pressure, relieved_at) = (u64::from((fill - LOW_FILL) * 1000 / fill), link.coordinator().after(RELIEF_TAKES));
             }
-            ticks_to_pressure -= 1;
             let began = link.coordinator().runtime.now();
             let made = Box::pin(link.make_room(pressure)).await;
             let took = link.coordinator().runtime.now().since(began);

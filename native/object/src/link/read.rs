@@ -222,6 +222,7 @@ impl Reader {
     /// Passes the rest through without storing it.
     async fn stream(&mut self, link: &Link, first: u64) -> Result<ObjectBody, Failure> {
         let download = link
+            .context
             .retrying(async || link.download(&self.key, &self.head, Some(first..self.end)).await)
             .await?;
         link.counters.add(Count::DownloadedBytes, self.end - first);

@@ -33,14 +33,14 @@ impl Link {
             return Ok(true);
         }
         let (remote, object) = (self.remote().await?, found.as_ref().filter(|head| head.kind == Kind::Data));
-        let changed = match self.retrying(async || self.counted(remote.head(name)).await).await {
+        let changed = match self.context.retrying(async || self.counted(remote.head(name)).await).await {
             Ok(theirs) => match object {
                 Some(head) => self.follow(key, head, &theirs).await,
                 None => self.put_stub_of(key, found.as_ref(), &theirs, Residency::Stub).await,
             },
             Err(failure) if failure.cause == Cause::Superseded => {
                 // A HEAD gets the same 404 if the remote bucket is missing.
-                let page = self.retrying(async || self.counted(remote.list(name, "", 1)).await).await?;
+                let page = self.context.retrying(async || self.counted(remote.list(name, "", 1)).await).await?;
                 if page.objects.first().is_some_and(|first| first.key == name) {
                     return Err(failure);
                 }

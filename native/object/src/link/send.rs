@@ -110,7 +110,7 @@ impl Sender<'_> {
             if attempt >= if is_patient { PATIENT_ATTEMPTS } else { most } || is_slow && !is_patient {
                 return Err(failure);
             }
-            self.link.back_off(attempt - 1).await;
+            self.link.context.back_off(attempt - 1).await;
         }
     }
 

@@ -84,11 +84,13 @@ impl LinkSettings {
     pub(super) fn remote_key<'key>(&self, key: &'key [u8]) -> Result<&'key str, Failure> {
         let most = MAX_KEY_BYTES.saturating_sub(self.target.prefix.len());
         let is_valid = |text: &&str| {
-            text.len() <= most && !text.bytes().all(|byte| byte == b'/') && !text.split('/').any(|segment| matches!(segment, "." | ".."))
+            // Some stores drop a leading slash, and would overwrite another key.
+            let is_ambiguous = text.starts_with('/') && (self.target.prefix.is_empty() || text.bytes().all(|byte| byte == b'/'));
+            text.len() <= most && !is_ambiguous && !text.split('/').any(|segment| matches!(segment, "." | ".."))
         };
         std::str::from_utf8(key).ok().filter(is_valid).ok_or_else(|| {
             let (bytes, start) = (key.len(), String::from_utf8_lossy(&key[..key.len().min(100)]));
-            let expected = format!("at most {most} bytes without a . or .. segment, and not only slashes");
+            let expected = format!("at most {most} bytes without a leading slash and without a . or .. segment");
             let text = format!("The key has {bytes} bytes and begins with {start:?}. A linked bucket expects {expected}.");
             Failure::new(Cause::Rejected, text)
         })

@@ -2,14 +2,16 @@
 
 use crate::error::StoreError;
 use crate::link::context::Link;
-use crate::link::failure::Cause;
-use crate::link::job::Outcome;
+use crate::link::failure::{Cause, Failure};
 use crate::link::node::LinkCounters;
 use crate::link::settings::LinkSettings;
 use crate::link::state::{Backlog, LinkStatus};
+use std::time::Duration;
 
 /// A backlog of up to this many keys is counted for each report. The leader's count of a larger one is some seconds old.
 const COUNTED_KEYS: usize = 4096;
+/// A refusal of the link is quick. A slow name server must not delay a report.
+const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkReport {
@@ -31,22 +33,16 @@ impl Link {
                 (state.upload_failure, state.stuck_count, state.stuck) = (None, 0, Vec::new());
             }
         }
-        if let Some(failure) = self
-            .remote()
-            .await
-            .err()
-            .filter(|failure| matches!(failure.cause, Cause::Suspended | Cause::Denied))
+        let opened = self.coordinator().runtime.timeout(OPEN_TIMEOUT, self.remote()).await;
+        if let Ok(Err(
+            failure @ Failure {
+                cause: Cause::Suspended, ..
+            },
+        )) = opened
         {
             state.upload_failure = Some(failure);
         }
-        let mut counters = with_counters.then(LinkCounters::default);
-        if let Some(sums) = &mut counters {
-            for report in self.reports(false).await {
-                if let Outcome::Report { counters, .. } = report {
-                    sums.iter_mut().zip(counters).for_each(|(sum, count)| *sum += count);
-                }
-            }
-        }
+        let counters = if with_counters { Some(self.reports(false).await.0) } else { None };
         Ok(LinkReport {
             name: self.name.clone(),
             settings: self.settings.clone(),

@@ -45,6 +45,8 @@ pub(super) struct Progress {
     pub bytes: u64,
     /// Of the object that follows `after`.
     pub partial_bytes: u64,
+    /// The last object that a warm-up had to skip, and why.
+    pub refusal: String,
 }
 
 wire_struct!(Progress {
@@ -55,7 +57,8 @@ wire_struct!(Progress {
     count,
     objects,
     bytes,
-    partial_bytes
+    partial_bytes,
+    refusal
 });
 
 impl Progress {
@@ -69,6 +72,7 @@ impl Progress {
             objects: 0,
             bytes: 0,
             partial_bytes: 0,
+            refusal: String::new(),
         }
     }
     pub fn parse(token: &str, link: u64) -> Result<Progress, StoreError> {

@@ -17,6 +17,8 @@ struct Piece {
     object: Rc<(Bytes, Head)>,
     /// 0: all of it.
     number: u16,
+    /// Why the remote refuses it.
+    refusal: Option<String>,
 }
 
 impl Link {
@@ -30,9 +32,13 @@ impl Link {
             .timeout(STEP, Box::pin(self.warm_all(prefix, most, progress)))
             .await;
         match warmed {
-            Ok(Ok(())) => Ok(true),
+            Ok(Ok(())) if progress.refusal.is_empty() => Ok(true),
+            Ok(Ok(())) => Err(StoreError::invalid_state(format!(
+                "Some objects cannot be fetched, such as {}",
+                progress.refusal
+            ))),
             Ok(Err(failure)) if failure.cause == Cause::Superseded => {
-                self.back_off(0).await;
+                self.context.back_off(0).await;
                 Ok(false)
             }
             // The next step meets the failure again, if it lasts.
@@ -57,12 +63,18 @@ impl Link {
                 Ok::<_, Failure>(Piece {
                     object: object.clone(),
                     number,
+                    refusal: None,
                 })
             })
         });
         let mut fetched = pin!(pieces.try_flatten().map_ok(|piece| self.fetch_piece(piece)).try_buffered(most));
-        while let Some(Piece { object, number }) = fetched.try_next().await? {
+        while let Some(Piece { object, number, refusal }) = fetched.try_next().await? {
             let (key, head) = &*object;
+            if let Some(text) = refusal {
+                progress.after = String::from_utf8_lossy(key).into_owned();
+                progress.refusal = format!("{}: {text}", progress.after);
+                continue;
+            }
             let parts = Parts::of(head.size).filter(|_| number > 0);
             if let Some(parts) = parts.filter(|parts| number < parts.count()) {
                 let (first, length) = parts.span(number);
@@ -88,12 +100,17 @@ impl Link {
         if !lacks_headers(&head) || Parts::of(head.size).is_none() {
             return Ok((key, head));
         }
-        self.window.run(1, self.run_joined(&key, Task::Refresh)).await?;
+        match self.window.run(1, self.run_joined(&key, Task::Refresh)).await {
+            Err(failure) if failure.cause != Cause::Rejected => return Err(failure),
+            // Its fetch reports why.
+            refreshed if refreshed.is_err() || self.settings.remote_key(&key).is_err() => return Ok((key, head)),
+            _ => {}
+        }
         let head = self.current(&key).await?.filter(|head| head.size > 0 && !lacks_headers(head));
         Ok((key, head.ok_or_else(Failure::superseded)?))
     }
 
-    async fn fetch_piece(&self, piece: Piece) -> Result<Piece, Failure> {
+    async fn fetch_piece(&self, mut piece: Piece) -> Result<Piece, Failure> {
         let ((key, head), number) = (&*piece.object, piece.number);
         if !is_stub(head) {
             return Ok(piece);
@@ -102,6 +119,10 @@ impl Link {
         match self.window.run(weight, self.run_joined(key, Task::Fetch { stub, number })).await {
             // An earlier step's fetch has ended meanwhile.
             Err(failure) if failure.cause == Cause::Superseded && self.current(key).await?.is_none_or(|head| !is_stub(&head)) => Ok(piece),
+            Err(failure) if failure.cause == Cause::Rejected => {
+                piece.refusal = Some(failure.text);
+                Ok(piece)
+            }
             fetched => fetched.map(|_| piece),
         }
     }
