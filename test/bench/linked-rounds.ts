@@ -3,6 +3,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { join } from 'node:path';
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { type AwsRequest, parseResponse } from '../../node/client/aws-client.ts';
+import { type LinkOperation, runOperation, type Send } from '../../node/client/link-requests.ts';
 import type { RemoteConfig } from '../../node/config/remotes.ts';
 import type { XmlElement } from '../../node/xml/reader.ts';
 import { s5cmdPath } from '../provision/bench-peer.mjs';
@@ -10,7 +11,7 @@ import { type Relay, startRelay } from './delay-relay.ts';
 import { FLUSHED_KEYS, type LinkedWork, type RemoteName, ROUND_TRIP_MS } from './linked-workloads.ts';
 import { MIB, wordsOf } from './loads.ts';
 import { type Figures, fill, measure, measureClient, OVERRUN_SECONDS, runClient, type Store, settle } from './measure.ts';
-import { cancellation } from './processes.ts';
+import { cancellation, pause } from './processes.ts';
 import { CLIENT_PROCESSOR, pin, processorTimeUs, SERVER_PROCESSOR } from './processor-time.ts';
 import { type RunningStore, startOpenLake } from './stores.ts';
 import { FOUR_NODES, type Workload } from './workloads.ts';
@@ -21,18 +22,18 @@ type Link = { readonly remote: RemoteName; readonly bucket: string; readonly mod
 /** What a link uses too: 256 requests, and parts of 16 MiB. */
 const S5CMD_OPTIONS = ['--numworkers', '256', '--log', 'error', 'cp', '--concurrency', '8', '--part-size', '16'];
 
-async function call(store: Store, request: AwsRequest): Promise<XmlElement> {
-  cancellation.signal.throwIfAborted();
-  return parseResponse((await sendS3(s3Access(store.env, { endpoint: store.endpoints[0] }), request)).body);
+function senderTo(store: Store): Send {
+  return (request) => sendS3(s3Access(store.env, { endpoint: store.endpoints[0] }), request, cancellation.signal);
 }
 
-/** Runs an operation to its end, as `openlake remote` does, without the start of a process. */
-async function operate(store: Store, request: AwsRequest): Promise<void> {
-  let next = '';
-  do {
-    const [token] = (await call(store, { ...request, query: `${request.query}${next}` })).texts('NextContinuationToken');
-    next = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`;
-  } while (next !== '');
+async function call(store: Store, request: AwsRequest): Promise<XmlElement> {
+  return parseResponse((await senderTo(store)(request)).body);
+}
+
+/** As `openlake remote` does it, without the start of a process. Only `unlink` is forced. */
+async function operate(store: Store, operation: LinkOperation['operation'], bucket: string): Promise<void> {
+  const session = { send: senderTo(store), nowMs: () => performance.now(), sleep: pause, signal: cancellation.signal };
+  await runOperation(session, { bucket, operation, isForced: operation === 'unlink' }, () => {});
 }
 
 async function assertHolds(store: Store, bucket: string, { objects }: Workload): Promise<void> {
@@ -102,17 +103,17 @@ export class LinkedRounds implements AsyncDisposable {
     const load = { ...workload, words: [...workload.words, '--bucket', bucket] };
     if (remote === undefined) return await measure(store, load, seconds);
     await this.#link(store, bucket, { remote, bucket: await this.#create(this.#remote), mode: 'WriteBack' });
-    await operate(store, { method: 'POST', path: `/${bucket}`, query: 'remote-sync' });
+    await operate(store, 'sync', bucket);
     await using stack = new AsyncDisposableStack();
     if (remote === 'gone') {
       this.#relays.gone.close();
       stack.defer(this.#relays.gone.listen);
     }
-    stack.defer(() => this.#unlink(store, bucket));
+    stack.defer(() => operate(store, 'unlink', bucket));
     const beforeUs = processorTimeUs(store.pids);
     const figures = await measure(store, load, seconds);
     if (workload.count === undefined) return figures;
-    await this.#flush(store, bucket);
+    await operate(store, 'flush', bucket);
     return {
       ...figures,
       processorUs: (processorTimeUs(store.pids) - beforeUs) / (workload.count * workload.unitsEach),
@@ -135,12 +136,12 @@ export class LinkedRounds implements AsyncDisposable {
       } else {
         const link = kind === 'upload' ? { bucket: target, mode: 'Backup' } : { bucket: source, mode: 'ReadOnly' };
         await this.#link(store, local, { remote, ...link });
-        await operate(store, { method: 'POST', path: `/${local}`, query: kind === 'upload' ? 'remote-flush' : 'remote-warm' });
+        await operate(store, kind === 'upload' ? 'flush' : 'warm', local);
       }
       return workload.objects * workload.unitsEach;
     });
     // A forced unlink drops the stubs, so the listing shows what was fetched.
-    if (tool === 'link') await this.#unlink(store, local);
+    if (tool === 'link') await operate(store, 'unlink', local);
     await assertHolds(to, target, workload);
     return figures;
   }
@@ -150,7 +151,7 @@ export class LinkedRounds implements AsyncDisposable {
     const bucket = await this.#once(workload.work, async () => {
       const filled = await this.#filled(store, workload);
       await this.#link(store, filled, { remote: 'near', bucket: await this.#create(this.#remote), mode: 'Backup' });
-      await this.#flush(store, filled);
+      await operate(store, 'flush', filled);
       await settle(store, 5000);
       return filled;
     });
@@ -160,7 +161,7 @@ export class LinkedRounds implements AsyncDisposable {
       let flushed = 0;
       for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; flushed += keys.length) {
         await Promise.all(keys.map((key) => call(store, { method: 'PUT', path: `/${bucket}/${prefix}${key}`, body: 'new' })));
-        await this.#flush(store, bucket);
+        await operate(store, 'flush', bucket);
       }
       return flushed;
     });
@@ -199,7 +200,7 @@ export class LinkedRounds implements AsyncDisposable {
   async #warmed(store: Store, link: Link): Promise<string> {
     const bucket = await this.#create(store);
     await this.#link(store, bucket, link);
-    await operate(store, { method: 'POST', path: `/${bucket}`, query: 'remote-warm' });
+    await operate(store, 'warm', bucket);
     await settle(store, 5000);
     return bucket;
   }
@@ -207,14 +208,6 @@ export class LinkedRounds implements AsyncDisposable {
   async #link(store: Store, local: string, { remote, bucket, mode }: Link): Promise<void> {
     const body = `<RemoteConfiguration><Remote>${remote}</Remote><Bucket>${bucket}</Bucket><Mode>${mode}</Mode></RemoteConfiguration>`;
     await call(store, { method: 'PUT', path: `/${local}`, query: 'remote', body });
-  }
-
-  #flush(store: Store, bucket: string): Promise<void> {
-    return operate(store, { method: 'POST', path: `/${bucket}`, query: 'remote-flush' });
-  }
-
-  #unlink(store: Store, bucket: string): Promise<void> {
-    return operate(store, { method: 'DELETE', path: `/${bucket}`, query: 'remote&force=true' });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -134,6 +134,14 @@ export function fetchCases(linked: LinkedCluster): void {
     assert.ok((await pair.fetchedFor(others)).length >= 6);
   });
 
+  void test('an object above the quota is served, but not stored', async () => {
+    const objects = { key: randomBytes(2 * MIB) };
+    const pair = await Pair.create(linked, 'limited', objects);
+    await pair.link('ReadOnly');
+    await pair.local.configure('quota', `<QuotaConfiguration><MaxBytes>${MIB}</MaxBytes></QuotaConfiguration>`);
+    assert.deepEqual([await pair.fetchedFor(objects), await pair.fetchedFor(objects)], [['key'], ['key']]);
+  });
+
   void test('a fetch that ends late does not land in a new bucket of the same name', async () => {
     const pair = await Pair.create(linked, 'recreated', { key: 'of the old bucket' });
     const { local } = pair;

@@ -183,6 +183,16 @@ await sideBySide('a faulty remote', () => {
     );
   });
 
+  test('deleting a rejected key ends the state Stuck', async () => {
+    const pair = await Pair.create(linked, 'abandoned');
+    await pair.link('WriteBack');
+    pair.inject(isUpload, refuse(400, 'InvalidRequest'));
+    await pair.local.put({ key: 'unwanted' });
+    await pair.waitForStatus({ State: 'Stuck' });
+    await pair.local.must('DELETE', 'key');
+    await pair.waitForStatus({ State: 'Synced', StuckCount: '0' });
+  });
+
   test('writes slow down at the pending limit, and none is dropped', async () => {
     const pair = await Pair.create(linked, 'backlog');
     await pair.link('Backup', '--max-pending', '1MiB');
