@@ -2,18 +2,19 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  type LinkedBucket,
   type LinkOperation,
   type LinkSession,
   putLinkRequest,
   readLink,
+  requireLink,
+  retryingSend,
   runOperation,
   type Send,
   waitForImport,
 } from '../client/link-requests.ts';
 import { formatDuration } from '../text/duration.ts';
 import { printable } from '../text/escape.ts';
-import { imports, type LinkOptions, optionsOf } from '../text/link-options.ts';
+import { imports, type Link, type LinkOptions, optionsOf, readMode } from '../text/link-options.ts';
 import { messageOf } from '../text/message-of.ts';
 import { mapConcurrently, runEndpointCommand } from './endpoint-command.ts';
 import { progressLine } from './progress-line.ts';
@@ -28,14 +29,7 @@ function sessionOf(access: S3Access, signal?: AbortSignal): LinkSession {
   return { send: (request) => sendS3(access, request, signal), nowMs: () => performance.now(), sleep, onRetry, signal };
 }
 
-async function requireLink(send: Send, bucket: string): Promise<LinkedBucket> {
-  const found = await readLink(send, bucket);
-  if (found === undefined) throw new Error(`bucket ${bucket} is not linked to a remote`);
-  return found;
-}
-
-async function status({ access, bucket, json }: Invocation): Promise<string> {
-  const { send } = sessionOf(access);
+async function status({ access, bucket, json }: Invocation, send = sessionOf(access).send): Promise<string> {
   if (bucket !== undefined) {
     const found = { name: bucket, ...(await requireLink(send, bucket)) };
     return json ? JSON.stringify({ buckets: [found] }) : describeLink(found);
@@ -53,20 +47,27 @@ async function status({ access, bucket, json }: Invocation): Promise<string> {
   return json ? JSON.stringify({ buckets: all.flat() }) : describeLinks(all.flat());
 }
 
-/** PutBucketRemote replaces all options, so those that are not given are read first. */
+/** PutBucketRemote replaces all options, so those that are not given are kept, if they apply to the new mode. */
+function changeLink(current: Link | undefined, given: LinkOptions): Link {
+  const fitting = current === undefined ? {} : optionsOf({ ...current, mode: readMode(given.mode ?? current.mode) });
+  const kept = Object.entries(current === undefined ? {} : optionsOf(current)).filter(([option]) => option in fitting);
+  const options: LinkOptions = { ...Object.fromEntries(kept), ...given };
+  if (options.mode !== 'Backup' || options.maxBytes === undefined) return checkLinkOptions(options);
+  console.error('Note: --max-size has no effect, because the mode Backup evicts nothing.');
+  return checkLinkOptions({ ...options, maxBytes: undefined });
+}
+
 async function writeLink(send: Send, bucket: string, given: LinkOptions): Promise<void> {
   const current = await readLink(send, bucket).catch((error: unknown) => {
     if (errorResponseOf(error)?.code !== 'NoSuchBucket') throw error;
     return 'missing' as const;
   });
-  // WriteBack always mirrors deletes.
-  const { deletes, ...kept } = typeof current === 'object' ? optionsOf(current.link) : ({} as LinkOptions);
-  const options = { ...kept, ...(given.mode !== 'WriteBack' && { deletes }), ...given };
-  const changesKind = typeof current === 'object' && ![undefined, 'WriteBack', current.link.mode].includes(given.mode?.toString());
-  if (changesKind) throw new Error(`bucket ${bucket} is linked as ${current.link.mode}, and can change only to WriteBack: unlink it first`);
-  const request = putLinkRequest(bucket, optionsOf(checkLinkOptions(options)));
+  const request = putLinkRequest(bucket, optionsOf(changeLink(current === 'missing' ? undefined : current?.link, given)));
   if (current !== 'missing') return void (await send(request));
-  await send({ method: 'PUT', path: `/${bucket}` });
+  await send({ method: 'PUT', path: `/${bucket}` }).catch((error: unknown) => {
+    // The response to an earlier attempt was lost.
+    if (errorResponseOf(error)?.code !== 'BucketAlreadyOwnedByYou') throw error;
+  });
   try {
     await send(request);
   } catch (error) {
@@ -80,13 +81,14 @@ async function writeLink(send: Send, bucket: string, given: LinkOptions): Promis
 
 async function link(invocation: Invocation, bucket: string): Promise<string> {
   const session = sessionOf(invocation.access);
-  await writeLink(session.send, bucket, invocation.options);
-  if (invocation.waits && imports((await requireLink(session.send, bucket)).link)) {
+  const send = retryingSend(session);
+  await writeLink(send, bucket, invocation.options);
+  if (invocation.waits && imports((await requireLink(send, bucket)).link)) {
     await waitForImport(session, bucket, (now) => progress.show(describeImport(now))).catch((error: unknown) => {
       throw new Error(`bucket ${bucket} is linked, but its import is not complete: ${messageOf(error)}`, { cause: error });
     });
   }
-  return await status(invocation);
+  return await status(invocation, send);
 }
 
 async function operate({ access, timeoutMs, json }: Invocation, operation: LinkOperation): Promise<string> {

@@ -37,6 +37,8 @@ export type LinkSession = {
 
 /** Long enough for a node to restart, or for another one to take over as the leader. */
 const RETRY_MS = 60_000;
+/** Somebody waits for a link, and its remote may be mistyped. */
+const LINK_RETRY_MS = 15_000;
 /** An endpoint that has never responded is more likely mistyped than restarting. */
 const FIRST_CONTACT_MS = 3000;
 const BLOCKED_MS = 30_000;
@@ -61,7 +63,13 @@ export async function readLink(send: Send, bucket: string): Promise<LinkedBucket
   return { link: readLinkOptions(readLinkElements(document)), status: readStatus(document.only('Status')) };
 }
 
-/** One step of an operation. `token`: that of the previous step. */
+export async function requireLink(send: Send, bucket: string): Promise<LinkedBucket> {
+  const found = await readLink(send, bucket);
+  if (found === undefined) throw new Error(`bucket ${bucket} is not linked to a remote`);
+  return found;
+}
+
+/** One step of an operation. `token`: that of the previous step. Read the link before an unlink: other stores may delete the bucket. */
 export async function sendStep(send: Send, { bucket, operation, prefix, isForced }: LinkOperation, token?: string): Promise<LinkProgress> {
   const parameters = Object.entries({ prefix, force: isForced === true ? 'true' : undefined, 'continuation-token': token });
   const pairs = parameters.flatMap(([name, value = '']) => (value === '' ? [] : [`${name}=${uriEncode(value)}`]));
@@ -76,22 +84,47 @@ export async function sendStep(send: Send, { bucket, operation, prefix, isForced
   };
 }
 
-/** Repeats a request after a server's or a connection's failure, for a bounded time. `isFirst`: nothing has been received yet. */
-async function retrying<Result>(session: LinkSession, isFirst: boolean, request: (isRetry: boolean) => Promise<Result>): Promise<Result> {
-  let [failedMs, hasResponded] = [Number.POSITIVE_INFINITY, !isFirst];
-  for (let attempt = 0; ; attempt += 1) {
-    try {
-      return await request(attempt > 0);
-    } catch (error) {
-      const status = responseOf(error)?.status;
-      hasResponded ||= status !== undefined;
-      failedMs = Math.min(failedMs, session.nowMs());
-      const isOver = session.signal?.aborted === true || session.nowMs() - failedMs >= (hasResponded ? RETRY_MS : FIRST_CONTACT_MS);
-      if (isOver || ![undefined, 502, 503, 504].includes(status)) throw error;
-      session.onRetry?.(error);
-      await session.sleep(Math.min(POLL_MS * 2 ** attempt, 2000));
+/** Repeats requests after a server's or a connection's failure, until `limitMs` after the first failure since the last reset. */
+class Retries {
+  readonly #session: LinkSession;
+  readonly #limitMs: number;
+  #failedMs = Number.POSITIVE_INFINITY;
+  #hasResponded: boolean;
+
+  constructor(session: LinkSession, limitMs: number, hasResponded = false) {
+    this.#session = session;
+    this.#limitMs = limitMs;
+    this.#hasResponded = hasResponded;
+  }
+
+  reset(): void {
+    this.#failedMs = Number.POSITIVE_INFINITY;
+  }
+
+  async run<Result>(request: (isRetry: boolean) => Promise<Result>): Promise<Result> {
+    const { nowMs, signal, onRetry, sleep } = this.#session;
+    for (let attempt = 0; ; attempt += 1) {
+      try {
+        const result = await request(attempt > 0);
+        this.#hasResponded = true;
+        return result;
+      } catch (error) {
+        const status = responseOf(error)?.status;
+        this.#hasResponded ||= status !== undefined;
+        if (![undefined, 502, 503, 504].includes(status)) throw error;
+        this.#failedMs = Math.min(this.#failedMs, nowMs());
+        if (signal?.aborted === true || nowMs() - this.#failedMs >= (this.#hasResponded ? this.#limitMs : FIRST_CONTACT_MS)) throw error;
+        onRetry?.(error);
+        await sleep(Math.min(POLL_MS * 2 ** attempt, 2000));
+      }
     }
   }
+}
+
+/** For the idempotent requests that make a link. */
+export function retryingSend(session: LinkSession): Send {
+  const retries = new Retries(session, LINK_RETRY_MS);
+  return (request) => retries.run(() => session.send(request)).finally(() => retries.reset());
 }
 
 /** Returns a check that throws, with the reason, once the link has been in these states for too long. */
@@ -110,8 +143,10 @@ export async function runOperation(
   onProgress: (progress: LinkProgress) => void,
 ): Promise<LinkProgress> {
   const check = blockedBy(['Stuck', 'Denied', 'Suspended'], session);
+  const retries = new Retries(session, RETRY_MS);
+  if (operation.operation === 'unlink') await requireLink((request) => retries.run(() => session.send(request)), operation.bucket);
   const step = (previous?: LinkProgress): Promise<LinkProgress> =>
-    retrying(session, previous === undefined, (isRetry) =>
+    retries.run((isRetry) =>
       sendStep(session.send, operation, previous?.token).catch(async (error: unknown) => {
         // The attempt whose response was lost may have been the last step.
         const mayBeDone = isRetry && operation.operation === 'unlink' && responseOf(error)?.code === 'InvalidBucketState';
@@ -120,7 +155,18 @@ export async function runOperation(
       }),
     );
   let progress = await step();
+  let best: LinkProgress | undefined;
   while (progress.token !== undefined) {
+    // While the remote stalls, steps that achieve nothing alternate with those that fail. A flush waits for the remote.
+    if (
+      operation.operation === 'flush' ||
+      best?.phase !== progress.phase ||
+      progress.objects > best.objects ||
+      progress.bytes > best.bytes
+    ) {
+      best = progress;
+      retries.reset();
+    }
     onProgress(progress);
     check(progress.status);
     // A flush only waits, and a step of a blocked link may return at once.
@@ -134,7 +180,7 @@ export async function runOperation(
 export async function waitForImport(session: LinkSession, bucket: string, onProgress: (status: RemoteStatus) => void): Promise<void> {
   const check = blockedBy(['Unavailable', 'Denied', 'Suspended'], session);
   for (;;) {
-    const found = await retrying(session, false, () => readLink(session.send, bucket));
+    const found = await new Retries(session, RETRY_MS, true).run(() => readLink(session.send, bucket));
     if (found === undefined) throw new Error(`bucket ${bucket} was unlinked during its import`);
     if (found.status.imported) return;
     onProgress(found.status);

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import threading
 import uuid
+from types import SimpleNamespace
 
 import pytest
 from local_cluster import OPENLAKE, ROOT, LocalCluster
@@ -183,6 +184,24 @@ def test_another_store_is_named_as_the_cause(remote, status, code):
     with Client("http", endpoint_url=remote.url) as client, pytest.raises(OpenLakeError, match="does not support flush") as raised:
         client.flush("s3://bucket")
     assert raised.value.code == "NotImplemented"
+
+
+def test_warm_gives_up_if_its_steps_between_failures_achieve_nothing(proxy, proxied, monkeypatch):
+    stalled = "<IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken><Phase>warm</Phase><Bytes>1</Bytes>"
+    # Each run of failures is longer than the client's attempts.
+    replies = [*[stalled, *[None] * 4] * 5, "<IsTruncated>false</IsTruncated>"]
+    # Only the steps that succeed take time.
+    monkeypatch.setattr(_links, "time", SimpleNamespace(monotonic=lambda: -40 * replies.count(stalled), sleep=lambda seconds: None))
+
+    def step(exchange):
+        if (reply := replies.pop(0)) is None:
+            return answer(exchange, 503, "ServiceUnavailable")
+        exchange.status, exchange.reply = 200, f"<RemoteOperationResult>{reply}</RemoteOperationResult>".encode()
+
+    proxy.before = step
+    with pytest.raises(OpenLakeError, match="injected"):
+        proxied.warm("s3://bucket")
+    assert replies.count(stalled) == 2
 
 
 def test_a_failed_step_is_repeated_with_its_token(proxy, proxied):

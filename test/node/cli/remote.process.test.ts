@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import type { Primitives } from '../../../node/engine/primitives.ts';
+import { S3Error } from '../../../node/s3/errors.ts';
 import { openlake } from '../../cluster/cluster.ts';
 import { listen } from '../listen.ts';
 import { linkRouter, sampleLink } from '../s3/link-fixture.ts';
@@ -35,6 +36,19 @@ test('link creates the bucket, and a later link keeps the options that it does n
   assert.match((await endpoint.run('bucket')).stdout, /REMOTE\ndata .* origin\/corp\/a\/b\/ \(WriteBack, Synced\)/);
 });
 
+test('link outlasts a 503, ignores a size for Backup, and leaves a change of the mode to the server', async () => {
+  const buckets = new Map<string, MemoryBucket>([['data', { ...emptyBucket(), link: sampleLink({ maxBytes: '1GiB', pins: ['a'] }) }]]);
+  const modes: string[] = [];
+  await using endpoint = await serve(buckets, {
+    async linkBucket(_, { mode }) {
+      throw modes.push(mode) === 1 ? new S3Error('ServiceUnavailable', 'Not now.') : new S3Error('InvalidBucketState', 'Unlink it first.');
+    },
+  });
+  const { code, stderr } = await endpoint.run('remote link data --mode Backup --max-size 1TiB');
+  assert.deepEqual([code, modes], [1, ['Backup', 'Backup']]);
+  assert.match(stderr, /--max-size has no effect.*Unlink it first/s);
+});
+
 test('a failed link leaves no bucket behind, and usage errors name the option', async () => {
   const buckets = new Map<string, MemoryBucket>();
   await using endpoint = await serve(buckets);
@@ -42,7 +56,7 @@ test('a failed link leaves no bucket behind, and usage errors name the option', 
     ['link data --to orgin/corp --mode Backup', 1, /"orgin" is not declared/],
     ['link data --to s3://corp/a --mode Backup', 2, /--to is 's3:\/\/corp\/a': expected REMOTE\/REMOTE-BUCKET/],
     ['link data --to origin/corp', 2, /--mode is missing: expected Backup, ReadOnly or WriteBack/],
-    ['link data --to origin/corp --mode Backup --max-size 1TiB', 2, /--max-size is '1TiB': .* mode Backup/],
+    ['link data --to origin/corp --mode Backup --pin a', 2, /--pin is 'a': .* mode Backup/],
     ['unlink data/a', 2, /expected no prefix/],
     ['evict data --force', 2, /--force applies only to unlink/],
   ] as const) {
@@ -60,7 +74,7 @@ test('an operation shows its progress on stderr and its result on stdout', async
   assert.deepEqual([warm.stderr, warm.stdout], ['Warming: 1 object, 1.0 KiB\n', 'Warmed data/a+b/: 2 objects, 2.0 KiB.\n']);
   const evict = await endpoint.run('remote evict data --json');
   assert.deepEqual(JSON.parse(evict.stdout), { name: 'data', operation: 'evict', objects: 3, bytes: 3072 });
-  assert.equal((await endpoint.run('remote unlink data')).stdout, 'Unlinked data.\n');
+  assert.equal((await endpoint.run('remote unlink data/')).stdout, 'Unlinked data.\n');
   assert.match((await endpoint.run('remote status data')).stderr, /bucket data is not linked/);
 });
 

@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AwsError } from '../../../node/client/aws-client.ts';
-import { type LinkSession, readLink, runOperation, waitForImport } from '../../../node/client/link-requests.ts';
+import {
+  type LinkSession,
+  putLinkRequest,
+  readLink,
+  retryingSend,
+  runOperation,
+  waitForImport,
+} from '../../../node/client/link-requests.ts';
 import { buildXml, type XmlContent } from '../../../node/xml/writer.ts';
 
 const failure = (status: number, code: string): AwsError => new AwsError({ status, code, message: `${code}: the reason` });
@@ -48,6 +55,31 @@ test('retries end after a minute, or early for a refusal or an endpoint that nev
   }
 });
 
+test('steps that achieve nothing do not prolong the retries, except those of a flush', async () => {
+  const warmed = (Bytes: number): string =>
+    buildXml('RemoteOperationResult', { IsTruncated: true, NextContinuationToken: 't', Phase: 'warm', Bytes });
+  const session = (bytesOf: (index: number) => number): LinkSession =>
+    scripted(...Array.from({ length: 100 }, (_, index) => [warmed(bytesOf(index)), UNAVAILABLE]).flat(), step());
+  const [advancing, stalled] = [(index: number) => index, (index: number) => index % 2];
+  await runOperation(session(advancing), { bucket: 'b', operation: 'warm' }, ignore);
+  await runOperation(session(stalled), { bucket: 'b', operation: 'flush' }, ignore);
+  await assert.rejects(runOperation(session(stalled), { bucket: 'b', operation: 'warm' }, ignore), UNAVAILABLE);
+});
+
+test('a request that links is repeated for 15 seconds', async () => {
+  const request = putLinkRequest('b', {});
+  await retryingSend(scripted(new Error('ECONNRESET'), UNAVAILABLE, ''))(request);
+  const session = scripted(UNAVAILABLE);
+  await assert.rejects(retryingSend(session)(request), UNAVAILABLE);
+  assert.ok(session.nowMs() >= 15_000 && session.nowMs() <= 20_000, `after ${session.nowMs()} ms`);
+});
+
+test('an unlink sends no DELETE to a store that shows no link', async () => {
+  const session = scripted(buildXml('ListBucketResult', { Name: 'b' }));
+  await assert.rejects(runOperation(session, { bucket: 'b', operation: 'unlink', isForced: true }, ignore), /bucket b is not linked/);
+  assert.deepEqual(session.queries, ['remote']);
+});
+
 test('a flush outlasts an outage and a short block, and reports a long block', async () => {
   const steps = (count: number, State: string): string[] => Array<string>(count).fill(step('t', { State, Reason: 'the key was refused' }));
   const flush = { bucket: 'b', operation: 'flush' } as const;
@@ -58,9 +90,9 @@ test('a flush outlasts an outage and a short block, and reports a long block', a
 test('an unlink whose last response was lost has succeeded', async () => {
   const [refused, absent] = [failure(409, 'InvalidBucketState'), failure(404, 'NoSuchConfiguration')];
   const unlink = { bucket: 'b', operation: 'unlink' } as const;
-  await runOperation(scripted(UNAVAILABLE, refused, absent), unlink, ignore);
-  await assert.rejects(runOperation(scripted(UNAVAILABLE, refused, linked({})), unlink, ignore), refused);
-  await assert.rejects(runOperation(scripted(refused, absent), unlink, ignore), refused);
+  await runOperation(scripted(linked({}), UNAVAILABLE, refused, absent), unlink, ignore);
+  await assert.rejects(runOperation(scripted(linked({}), UNAVAILABLE, refused, linked({})), unlink, ignore), refused);
+  await assert.rejects(runOperation(scripted(linked({}), refused, absent), unlink, ignore), refused);
 });
 
 test('the wait for an import reports its progress, and gives up on a remote that stays down', async () => {

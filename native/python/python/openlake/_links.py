@@ -31,7 +31,7 @@ def _steps(engine_of: Callable[[], Engine], url: str, operation: str, check: Cal
         watch_engine(0)
         check()
 
-    token, failing_since = None, math.inf
+    token, failing_since, phase, best = None, math.inf, "", (0, 0)
     while True:
         engine = engine_of()
         watch_engine = engine.start()
@@ -55,7 +55,10 @@ def _steps(engine_of: Callable[[], Engine], url: str, operation: str, check: Cal
         yield result
         if _text(result, "IsTruncated") == "false":
             return
-        token, failing_since = _text(result, "NextContinuationToken"), math.inf
+        token, done = _text(result, "NextContinuationToken"), (int(_text(result, "Objects") or 0), int(_text(result, "Bytes") or 0))
+        # While the remote stalls, steps that achieve nothing alternate with those that fail. A flush waits for the remote.
+        if operation == "flush" or _text(result, "Phase") != phase or done > best:
+            failing_since, phase, best = math.inf, _text(result, "Phase"), done
 
 
 def _unsupported(engine: Engine, url: str, operation: str) -> OpenLakeError:
