@@ -158,7 +158,7 @@ const table = {
   SettingRefused: { place: 'Bucket', impact: 'the rejected setting keeps its previous value; the others are applied' },
   BucketNotEmpty: { place: 'Bucket', impact: 'the bucket and the resource remain until the bucket is empty' },
   LinkSuspended: { place: 'Bucket', impact: 'nothing is uploaded or fetched; pending writes are retained' },
-  Importing: { place: 'Bucket', impact: 'listings fail with 503 until it is complete' },
+  Importing: { place: 'Bucket', impact: 'listings are slower, and may fail with 503' },
   RemoteUnavailable: { place: 'Bucket', impact: 'the link is not made or changed; the operator retries' },
   Unlinking: { place: 'Bucket', impact: 'none' },
   UnlinkRefused: { place: 'Bucket', impact: 'the bucket stays linked; the operator retries' },

@@ -52,6 +52,8 @@ const IDLE_UPDATE_MS = 300_000;
 const TROUBLED: readonly string[] = ['Stuck', 'Unavailable', 'Denied'];
 /** Older nodes take the request for a CreateBucket. */
 const TOO_OLD: readonly string[] = ['NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou'];
+/** In the 503 of a newer node, while the cluster has older ones (native/object/src/link/change.rs). */
+const HAS_OLDER_NODES = 'does not support linked buckets';
 
 /** Links, changes or unlinks. A failure is part of the outcome, so that the bucket's other settings are still applied. */
 export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
@@ -67,7 +69,8 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
     known = found && [status.remote?.target, wanted && targetOf(wanted)].includes(target) ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
     if (wanted === undefined) return known === undefined ? { status: undefined, events: [] } : await unlink(known, pass);
-    if (found !== undefined && isDeepStrictEqual(found.link, wanted)) return outcomeOf(found, pass);
+    // Linking again cancels an unlink that has begun.
+    if (found !== undefined && isDeepStrictEqual(found.link, wanted) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
     if (target !== undefined && target !== targetOf(wanted)) {
       const remedy = known === undefined ? `ask an administrator to run 'openlake remote unlink ${name}'` : 'remove spec.remote first';
       throw new AwsError({ status: 409, code: 'InvalidBucketState', message: `the bucket is linked to ${target}: ${remedy}` });
@@ -169,7 +172,7 @@ function describeLink({ link, status }: LinkedBucket, { bucket, nowMs }: LinkPas
 function explain(error: unknown, { remote }: BucketSpec): [Finding, number] {
   if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
   if (remote === undefined) return [no('UnlinkRefused', `spec.remote was removed, but the bucket stays linked: ${error.message}`), POLL_MS];
-  if (error instanceof AwsError && TOO_OLD.includes(error.code))
+  if (error instanceof AwsError && (TOO_OLD.includes(error.code) || error.message.includes(HAS_OLDER_NODES)))
     return [no('NodesTooOld', `spec.remote: not all nodes of the cluster support linked buckets: ${error.message}`), POLL_MS];
   if (error instanceof NoAnswer || error.status >= 500) return [no('RemoteUnavailable', `spec.remote: ${error.message}`), POLL_MS];
   return [no('SettingRefused', `spec.remote: ${error.message}`), REFUSED_MS];

@@ -1,6 +1,7 @@
 /** Passes over an OpenLakeBucket with `spec.remote`, against a real node whose remote is another one. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { AwsError, type AwsRequest } from '../../../node/client/aws-client.ts';
 import { putLinkRequest, readLink, sendStep } from '../../../node/client/link-requests.ts';
 import type { BucketSpec, BucketStatus, LinkSpec } from '../../../operator/api/bucket.ts';
 import { bucketKind } from '../../../operator/tenants/bucket/bucket.ts';
@@ -35,12 +36,13 @@ after(() => stack.disposeAsync());
 
 const send: Parameters<typeof readLink>[0] = async (request) => ({ body: await storage.s3(request) });
 const put = (client: StorageClient, path: string): Promise<string> => client.s3({ method: 'PUT', path, body: 'content' });
+const isLinking = ({ method, query }: AwsRequest): boolean => method === 'PUT' && new URLSearchParams(query).has('remote');
 const has = async (key: string): Promise<boolean> => (await origin.storage.s3({ method: 'GET', path: '/corp' })).includes(`<Key>${key}<`);
 
 /** A resource whose status carries over from pass to pass. The operator's clock stands still. */
-function resource(name: string, { isHome = false } = {}) {
+function resource(name: string, { isHome = false, client = storage } = {}) {
   const kind = bucketKind({ findRival: () => undefined, nowMs: () => 0 });
-  const cluster = { storage, isHome, endpoint: '', region: '', caBundle: undefined };
+  const cluster = { storage: client, isHome, endpoint: '', region: '', caBundle: undefined };
   let status: BucketStatus = {};
   const tenant = (spec: Partial<BucketSpec> = {}) => {
     const whole: BucketSpec = { clusterRef: { name: 'lake' }, deletionPolicy: 'Delete', ...spec };
@@ -97,6 +99,29 @@ test('a link is made once, changed, and ended only when nothing would be left be
     return (await pass({})).reason === 'InForce';
   });
   assert.equal(await readLink(send, 'sets'), undefined);
+});
+
+test('restoring spec.remote cancels an unlink that has begun', async () => {
+  // Only a large bucket takes more than one step, so the state is simulated.
+  let isUnlinking = false;
+  const s3: StorageClient['s3'] = async (request) => {
+    isUnlinking &&= !isLinking(request);
+    const body = await storage.s3(request);
+    return isUnlinking ? body.replace(/<State>\w+/, '<State>Unlinking') : body;
+  };
+  const { pass, link, until } = resource('back', { client: { ...storage, s3 } });
+  await until(link('ReadOnly'), 'InForce');
+  isUnlinking = true;
+  await pass(link('ReadOnly'));
+  assert.equal(isUnlinking, false);
+});
+
+test('a cluster with older nodes is not taken for a remote that is down', async () => {
+  const message = 'a node runs a release that does not support linked buckets, or has not been reached yet';
+  const refusal = new AwsError({ status: 503, code: 'ServiceUnavailable', message });
+  const s3: StorageClient['s3'] = (request) => (isLinking(request) ? Promise.reject(refusal) : storage.s3(request));
+  const { pass, link } = resource('mixed', { client: { ...storage, s3 } });
+  assert.equal((await pass(link('Backup'))).reason, 'NodesTooOld');
 });
 
 test("an administrator's link is neither ended nor emptied through", async () => {
