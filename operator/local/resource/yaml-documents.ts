@@ -4,7 +4,19 @@
  * The YAML library compares each key with all others to find duplicates, and overflows its stack on deeply nested text. So size and depth
  * are checked first, while the text is split into tokens, and duplicate keys are found here.
  */
-import { type Document, isAlias, isMap, isPair, isScalar, isSeq, Lexer, LineCounter, Parser, parseAllDocuments } from 'yaml';
+import {
+  type Document,
+  type ErrorCode,
+  isAlias,
+  isMap,
+  isPair,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  Parser,
+  parseAllDocuments,
+} from 'yaml';
 
 /** Levels of nesting. A resource has about ten. */
 const MAX_DEPTH = 64;
@@ -14,6 +26,13 @@ const MAX_TOKENS = 200_000;
 const MAX_ALIASES = 64;
 /** The token before a scalar. A scalar may begin with `*`, as an alias does. */
 const SCALAR_FOLLOWS = '\u001f';
+/** The library's messages for these errors may quote the text, which can be a secret key. */
+const UNQUOTED: Readonly<Partial<Record<ErrorCode, string>>> = {
+  BAD_DIRECTIVE: 'Invalid directive',
+  BAD_DQ_ESCAPE: 'Invalid escape sequence',
+  TAG_RESOLVE_FAILED: 'Invalid tag',
+  UNEXPECTED_TOKEN: 'Unexpected characters',
+};
 
 export type YamlDocument = {
   /** The line where it begins, from 1. */
@@ -27,11 +46,14 @@ export function readYamlDocuments(source: string): YamlDocument[] {
   const text = source.replaceAll('\r', '\n');
   checkSize(text);
   const lines = new LineCounter();
-  const parsed = parseAllDocuments(text, { lineCounter: lines, uniqueKeys: false });
+  const parsed = parseAllDocuments(text, { lineCounter: lines, uniqueKeys: false, prettyErrors: false, logLevel: 'error' });
   const documents = Array.isArray(parsed) ? parsed : [];
   return documents.flatMap((document) => {
     const [error] = document.errors;
-    if (error !== undefined) throw new Error(error.message);
+    if (error !== undefined) {
+      const { line, col } = lines.linePos(error.pos[0]);
+      throw new Error(`${UNQUOTED[error.code] ?? error.message} at line ${line}, column ${col}`);
+    }
     if (document.contents === null) return [];
     refuseAmbiguity(document, lines);
     const value: unknown = document.toJS();
@@ -59,15 +81,16 @@ function checkSize(text: string): void {
   }
 }
 
-/** Rejects duplicate keys and recursive aliases. */
+/** Rejects duplicate keys, and unknown or recursive aliases. */
 function refuseAmbiguity(document: Document.Parsed, lines: LineCounter): void {
   const nodes: unknown[] = [document.contents];
   for (let node = nodes.pop(); node !== undefined; node = nodes.pop()) {
     if (isPair(node)) nodes.push(node.value, node.key);
     if (isSeq(node)) nodes.push(...node.items);
     if (isAlias(node)) {
-      const [from = 0, to = 0] = node.resolve(document)?.range ?? [];
-      const at = node.range?.[0] ?? 0;
+      const [target, at] = [node.resolve(document), node.range?.[0] ?? 0];
+      if (target === undefined) throw new Error(`the alias (*NAME) of line ${lines.linePos(at).line} has no anchor before it`);
+      const [from = 0, to = 0] = target.range ?? [];
       if (from <= at && at < to)
         throw new Error(`the alias *${node.source} of line ${lines.linePos(at).line} refers to a node that contains it`);
     }

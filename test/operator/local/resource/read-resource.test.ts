@@ -59,6 +59,12 @@ const refused: readonly (readonly [string, string | Uint8Array, RegExp])[] = [
   ['many wrong keys', Array.from({ length: 500 }, (_, index) => `k${index}: 1`).join('\n'), /problems\n(.*\n){20} {2}and \d+ more$/],
 ];
 
+test('a syntax error gives its place, and quotes no secret', () => {
+  for (const value of ['hidden: x', '"hidden', '|hidden', '*hidden', '!a!hidden', '"\\Uhidden"', '"a" hidden', ']hidden']) {
+    assert.throws(() => read(`stringData:\n  key: ${value}`), /^(?!.*hidden).*line 2/s, value);
+  }
+});
+
 for (const [name, content, message] of refused) {
   test(`${name}: refused by name`, () => {
     assert.throws(
