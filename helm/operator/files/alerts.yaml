@@ -177,6 +177,15 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: the link of bucket {{ $labels.bucket }} is denied, suspended or stuck"
           runbook_url: RUNBOOK_URL#a-link-is-blocked
+      - alert: OpenLakeLinkUnavailable
+        # A link without pending writes has no lag. The range bridges a change of the leader.
+        expr: max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_state{state="Unavailable"}[5m])) == 1
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: the remote of bucket {{ $labels.bucket }} is unavailable"
+          runbook_url: RUNBOOK_URL#a-remote-is-unavailable
       - alert: OpenLakeCertificateExpired
         # Older nodes report 0 if there is no certificate.
         expr: (openlake_peer_certificate_not_after_seconds > 0) < time()

@@ -147,6 +147,8 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     samples: { [linkIn('Stuck')]: untilFailure(1), [linkIn('Denied', 2)]: afterTakeover(1) },
     fires: ['OpenLakeLinkBlocked'],
   },
+  { name: 'a remote that stays down', samples: { [linkIn('Unavailable')]: steady(1) }, fires: ['OpenLakeLinkUnavailable'] },
+  { name: 'a short outage of a remote', samples: { [linkIn('Unavailable')]: `0x${MINUTES - 11} 1x10` }, fires: [] },
   { name: 'a link that is denied for a moment', samples: { [linkIn('Denied')]: `0x${MINUTES - 7} 1x1 0x4` }, fires: [] },
   {
     name: 'a replacement in progress',
