@@ -876,11 +876,6 @@ spec:
                             description: Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.
                             required:
                               - name
-                          roleArn:
-                            type: string
-                            pattern: ^arn:[!-~]+$
-                            maxLength: 2048
-                            description: Role that nodes assume with their ServiceAccount's token, whose audience is `sts.amazonaws.com`.
                           anonymous:
                             type: boolean
                             description: If `true`, requests are not signed, as for a public dataset.
@@ -950,8 +945,8 @@ spec:
                     x-kubernetes-validations:
                       - rule: has(self.endpoint) || self.provider in ['AWS', 'GCS']
                         message: expected an endpoint, which only the providers AWS and GCS can omit
-                      - rule: "[has(self.credentials.secretRef), has(self.credentials.roleArn), has(self.credentials.anonymous) && self.credentials.anonymous].exists_one(given, given)"
-                        message: "expected credentials with exactly one of secretRef, roleArn and anonymous: true"
+                      - rule: has(self.credentials.secretRef) != (has(self.credentials.anonymous) && self.credentials.anonymous)
+                        message: "expected credentials with either secretRef or anonymous: true"
                   maxItems: 64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -26,7 +26,6 @@ export const REMOTE_BUCKET = {
 };
 export const REMOTE_KEY = { pattern: '^[ -~]{1,1024}$', expected: 'up to 1024 printable ASCII characters' };
 export const SESSION_TOKEN = { pattern: '^[!-~]{1,8192}$', expected: 'a session token without spaces' };
-export const ROLE_ARN = { pattern: '^arn:[!-~]{1,2044}$', expected: 'an ARN such as arn:aws:iam::123456789012:role/openlake' };
 
 /** Sensitive, because an invalid value may be the secret itself. */
 const SecretPath = Type.String({ pattern: '^/', maxLength: 4096, expected: 'an absolute path of a file', sensitive: true });
@@ -67,12 +66,6 @@ export const Remote = Type.Object(
     session_token: Type.Optional(Type.String({ ...SESSION_TOKEN, sensitive: true })),
     /** A file that contains the session token. */
     session_token_file: Type.Optional(SecretPath),
-    /** The role that the node assumes with `AssumeRoleWithWebIdentity`. Requires `web_identity_token_file`. */
-    role_arn: Type.Optional(Type.String(ROLE_ARN)),
-    /** A file that contains the OIDC token for `role_arn`. */
-    web_identity_token_file: Type.Optional(SecretPath),
-    /** The URL of the STS service for `role_arn`. If absent, that of the region for `AWS`, otherwise `endpoint`. */
-    sts_endpoint: Type.Optional(Type.String(REMOTE_ENDPOINT)),
     /** If `true`, requests are not signed, as for a public dataset. */
     anonymous: Type.Optional(Type.Boolean()),
     /** The CA bundle that verifies the service (PEM). If absent, the CAs that Node.js includes. */
@@ -99,17 +92,9 @@ export function regionOf({ provider, region }: RemoteConfig): string {
 /** Empty if the provider has no default. */
 export function endpointOf(remote: RemoteConfig): string {
   if (remote.endpoint !== undefined) return remote.endpoint;
-  if (remote.provider === 'AWS') return awsEndpoint('s3', remote);
-  return remote.provider === 'GCS' ? 'https://storage.googleapis.com' : '';
-}
-
-export function stsEndpointOf(remote: RemoteConfig): string {
-  return remote.sts_endpoint ?? (remote.provider === 'AWS' ? awsEndpoint('sts', remote) : endpointOf(remote));
-}
-
-function awsEndpoint(service: string, remote: RemoteConfig): string {
   const region = regionOf(remote);
-  return `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  if (remote.provider === 'AWS') return `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  return remote.provider === 'GCS' ? 'https://storage.googleapis.com' : '';
 }
 
 /** The cross-field rules (rules.ts). */
@@ -124,10 +109,8 @@ export function remotesAreComplete({ remotes = [] }: { readonly remotes?: readon
 }
 
 function endpointProblems(remote: RemoteConfig): Problem[] {
-  if (endpointOf(remote) === '') return [{ path: '.endpoint', value: undefined, expected: REMOTE_ENDPOINT.expected }];
-  return (['endpoint', 'sts_endpoint'] as const)
-    .filter((key) => remote[key] !== undefined && !URL.canParse(remote[key]))
-    .map((key) => ({ path: `.${key}`, value: remote[key], expected: 'a valid URL' }));
+  const expected = remote.endpoint === undefined ? REMOTE_ENDPOINT.expected : 'a valid URL';
+  return URL.canParse(endpointOf(remote)) ? [] : [{ path: '.endpoint', value: remote.endpoint, expected }];
 }
 
 function wrongKeys(keys: readonly string[], expected: string): Problem[] {
@@ -140,12 +123,8 @@ function credentialProblems(remote: RemoteConfig): Problem[] {
   const doubled = (['access_key', 'secret_key', 'session_token', 'ca'] as const).map(forms).find((keys) => keys.length > 1);
   if (doubled !== undefined) return wrongKeys(doubled, 'one of them');
   const keys = [...forms('access_key'), ...forms('secret_key'), ...forms('session_token')];
-  const role = given('role_arn', 'web_identity_token_file', 'sts_endpoint');
-  const ways = [keys, role, given('anonymous')].flatMap((way) => way.slice(0, 1));
-  if (ways.length !== 1) return wrongKeys(ways, 'exactly one of access_key with secret_key, role_arn, and anonymous = true');
-  const missing = [
-    ...(keys.length === 0 ? [] : (['access_key', 'secret_key'] as const).filter((key) => forms(key).length === 0)),
-    ...(role.length === 0 ? [] : ['role_arn', 'web_identity_token_file'].filter((key) => !role.includes(key))),
-  ];
+  const ways = [...keys.slice(0, 1), ...given('anonymous')];
+  if (ways.length !== 1) return wrongKeys(ways, 'either access_key with secret_key, or anonymous = true');
+  const missing = keys.length === 0 ? [] : (['access_key', 'secret_key'] as const).filter((key) => forms(key).length === 0);
   return missing.map((key) => ({ path: `.${key}`, value: undefined, expected: `a value, because ${ways.join()} is set` }));
 }

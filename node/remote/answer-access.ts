@@ -9,8 +9,7 @@ import { joinEndpoint } from '../config/check.ts';
 import { DEFAULT_REMOTE_REQUESTS, DEFAULT_REMOTE_TIMEOUT_MS, endpointOf, type RemoteConfig, regionOf } from '../config/remotes.ts';
 import { messageOf } from '../text/message-of.ts';
 import { checkLink, type LinkTarget } from './check-link.ts';
-import { AccessError, type Credentials, readCa, readKeys } from './secrets.ts';
-import { WebIdentity } from './web-identity.ts';
+import { AccessError, readCa, readKeys } from './secrets.ts';
 
 type Reply = { readonly status: number; readonly headers: Readonly<Record<string, string>>; readonly body: string };
 type Wanted = LinkTarget & { readonly localBucket: string; readonly knownService: string };
@@ -30,8 +29,6 @@ const LOOKUP_TTL_MS = 5_000;
 
 export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHost }: AccessOptions): (wanted: Wanted) => Promise<Reply> {
   const lookups = new Map<string, Lookup>();
-  /** A reload replaces the configuration's objects, and with them the sessions. */
-  const identities = new WeakMap<RemoteConfig, WebIdentity>();
 
   /** Concurrent callers share one lookup. While the resolver fails, the last addresses stay in use. */
   const addressesOf = (host: string): Promise<readonly string[]> => {
@@ -50,13 +47,6 @@ export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHo
     return addresses;
   };
 
-  const credentialsOf = async (remote: RemoteConfig): Promise<Credentials | undefined> => {
-    if (remote.role_arn === undefined) return readKeys(remote);
-    const identity = identities.get(remote) ?? new WebIdentity(remote, nowMs);
-    identities.set(remote, identity);
-    return await identity.credentials();
-  };
-
   const grant = async (remote: RemoteConfig, { bucket, knownService }: Wanted): Promise<Reply> => {
     const url = new URL(endpointOf(remote));
     const isVirtualHosted = remote.provider === 'AWS' && /\.amazonaws\.com(\.cn)?$/.test(url.hostname) && /^[-a-z0-9]{3,63}$/.test(bucket);
@@ -66,7 +56,7 @@ export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHo
     const service = createHash('sha256')
       .update(JSON.stringify([url.origin, ca]))
       .digest('hex');
-    const [addresses, credentials] = await Promise.all([addressesOf(name), credentialsOf(remote)]);
+    const [credentials, addresses] = [readKeys(remote), await addressesOf(name)];
     const headers = {
       service,
       addresses: addresses.map((address) => joinEndpoint(address, Number(url.port || (isSecure ? 443 : 80)))).join(),

@@ -3,7 +3,7 @@ import type { RemoteConfig } from '../config/remotes.ts';
 import { messageOf } from '../text/message-of.ts';
 import { readTextLossily } from '../text/text-file.ts';
 
-export type Credentials = { readonly accessKey: string; readonly secretKey: string; readonly sessionToken: string | undefined };
+type Credentials = { readonly accessKey: string; readonly secretKey: string; readonly sessionToken: string | undefined };
 
 /** Why a remote cannot be used. `denied` needs an administrator. The message has no secrets. */
 export class AccessError extends Error {
@@ -32,8 +32,7 @@ export function readCa(remote: RemoteConfig): string | undefined {
   return remote.ca ?? readFile(remote, 'ca_file');
 }
 
-/** Throws AccessError. */
-export function readSecret(remote: RemoteConfig, key: FileKey): string | undefined {
+function readSecret(remote: RemoteConfig, key: FileKey): string | undefined {
   const text = readFile(remote, key)?.trim();
   if (text === undefined || /^[ -~]+$/.test(text)) return text;
   throw new AccessError('denied', `the content of ${key} is not valid: expected one line of printable ASCII characters`);

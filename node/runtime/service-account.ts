@@ -8,9 +8,6 @@ export const SERVICE_ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceacc
 /** In that folder: a token with Vault's audience, which the API server does not accept. */
 export const VAULT_TOKEN_FILE = 'vault-token';
 
-/** In that folder: a token for the STS service of a remote. */
-export const REMOTE_TOKEN_FILE = 'remote-token';
-
 export type ApiServer = { readonly url: string; readonly token: string; readonly ca: string };
 
 /** Undefined outside Kubernetes. Not cached, because the token is rotated every hour. */

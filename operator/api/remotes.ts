@@ -10,7 +10,6 @@ import {
   REMOTE_ENDPOINT,
   REMOTE_NAME,
   REMOTE_REGION,
-  ROLE_ARN,
 } from '../../node/config/remotes.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
 import { SecretField } from './encryption.ts';
@@ -27,15 +26,6 @@ const Credentials = Type.Object(
         { name: SecretField('', '').properties.name },
         { ...closed, description: 'Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.' },
       ),
-    ),
-    roleArn: Type.Optional(
-      Type.String({
-        // The API server allows no more than 1000 repetitions in a pattern.
-        pattern: '^arn:[!-~]+$',
-        maxLength: 2048,
-        expected: ROLE_ARN.expected,
-        description: "Role that nodes assume with their ServiceAccount's token, whose audience is `sts.amazonaws.com`.",
-      }),
     ),
     anonymous: Type.Optional(Type.Boolean({ description: 'If `true`, requests are not signed, as for a public dataset.' })),
   },

@@ -208,12 +208,10 @@ export const remoteRules: readonly Rule<RemoteSpec>[] = [
       endpoint !== undefined || provider === 'AWS' || provider === 'GCS' ? undefined : { field: 'endpoint', value: undefined },
   },
   {
-    cel:
-      '[has(self.credentials.secretRef), has(self.credentials.roleArn), has(self.credentials.anonymous) && self.credentials.anonymous]' +
-      '.exists_one(given, given)',
-    expected: 'credentials with exactly one of secretRef, roleArn and anonymous: true',
+    cel: 'has(self.credentials.secretRef) != (has(self.credentials.anonymous) && self.credentials.anonymous)',
+    expected: 'credentials with either secretRef or anonymous: true',
     broken: ({ credentials }) =>
-      Object.values(credentials).filter((value) => value !== false).length === 1 ? undefined : { field: 'credentials', value: credentials },
+      (credentials.secretRef !== undefined) !== (credentials.anonymous === true) ? undefined : { field: 'credentials', value: credentials },
   },
 ];
 

@@ -16,7 +16,7 @@ import type {
   V1VolumeMount,
   V1VolumeProjection,
 } from '@kubernetes/client-node';
-import { REMOTE_TOKEN_FILE, SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../../node/runtime/service-account.ts';
+import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../../node/runtime/service-account.ts';
 import { RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';
@@ -89,7 +89,7 @@ function podSpec(input: DesiredInput, pool: PoolSpec): V1PodSpec {
       { name: 'config', secret: { secretName: configSecretName(cluster), defaultMode: 0o400 } },
       // In memory, as it holds a copy of the configuration with its secrets.
       { name: 'state', emptyDir: { medium: 'Memory' } },
-      { name: 'service-account', projected: { sources: [...serviceAccountFiles, remoteToken, ...vaultToken(cluster.spec)] } },
+      { name: 'service-account', projected: { sources: [...serviceAccountFiles, ...vaultToken(cluster.spec)] } },
       ...driveVolumes(pool),
     ],
   };
@@ -103,11 +103,6 @@ const serviceAccountFiles: V1VolumeProjection[] = [
   { serviceAccountToken: { path: 'token', expirationSeconds: 3600 } },
   { configMap: { name: 'kube-root-ca.crt', items: [{ key: 'ca.crt', path: 'ca.crt' }], optional: true } },
 ];
-
-/** For the `roleArn` of remotes. Every pod has it, so that adding a role restarts none. */
-const remoteToken: V1VolumeProjection = {
-  serviceAccountToken: { path: REMOTE_TOKEN_FILE, audience: 'sts.amazonaws.com', expirationSeconds: 3600 },
-};
 
 /** For Vault's Kubernetes auth method. Its audience keeps Vault from using it against the API server. */
 function vaultToken({ encryption }: ClusterSpec): V1VolumeProjection[] {

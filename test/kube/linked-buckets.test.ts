@@ -16,10 +16,7 @@ test('a tenant links within allow, is refused outside it, and a withdrawn rule s
   await using origin = await startOrigin(`${cluster.network.block}.254`);
   const namespace = await cluster.addNamespace();
   const declare = (allow: readonly object[]): Promise<void> => {
-    const remotes = [
-      { name: 'origin', endpoint: origin.endpoint, credentials: { secretRef: { name: 'origin' } }, allow },
-      { name: 'role', endpoint: origin.endpoint, credentials: { roleArn: 'arn:aws:iam::123456789012:role/lake' } },
-    ];
+    const remotes = [{ name: 'origin', endpoint: origin.endpoint, credentials: { secretRef: { name: 'origin' } }, allow }];
     const io = { memory: '128Mi', cores: 1 };
     return cluster.apply({ version: '0.1.0', pools: FOUR_NODE_POOLS, io, allowedNamespaces: { from: 'All' }, remotes });
   };

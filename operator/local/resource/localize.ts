@@ -19,7 +19,7 @@ export function localize(
   const notes: string[] = [];
   const nodes = cluster.spec.pools.reduce((sum, pool) => sum + pool.nodes.count, 0);
   const pools = cluster.spec.pools.map((pool) => localizePool(pool, notes));
-  const { io, credentials, adopt, encryption, remotes = [], ...spec } = cluster.spec;
+  const { io, credentials, adopt, encryption, ...spec } = cluster.spec;
   const { kms, ...masterKey } = encryption;
   const { ingress: _ingress, oidc, ...webConsole } = spec.console;
   const cores = io.cores === 'Auto' ? Math.max(1, Math.floor(machine.cores / nodes)) : io.cores;
@@ -33,8 +33,6 @@ export function localize(
   if (oidc?.clientSecretRef !== undefined) notes.push('console.oidc.clientSecretRef is ignored: Secrets exist only on Kubernetes');
   if (kms !== undefined) notes.push('encryption.kms is ignored: Secrets exist only on Kubernetes');
   if (credentials.root !== undefined) notes.push('root credentials are generated; Secrets exist only on Kubernetes');
-  const withRoles = remotes.filter((remote) => remote.credentials.roleArn !== undefined);
-  for (const { name } of withRoles) notes.push(`remote ${name} is ignored: its roleArn needs the token of a Kubernetes ServiceAccount`);
   return {
     cluster: {
       ...cluster,
@@ -44,7 +42,6 @@ export function localize(
         credentials: {},
         console: { ...webConsole, ...(oidc !== undefined && { oidc: asPublicClient(oidc) }) },
         encryption: masterKey,
-        ...(remotes.length > 0 && { remotes: remotes.filter((remote) => !withRoles.includes(remote)) }),
         io: { ...io, cores, memory: `${Math.min(asked, share)}Mi` },
       },
     },

@@ -5,7 +5,6 @@
  */
 import { check, describeProblem } from '../../../node/config/check.ts';
 import { REMOTE_KEY, Remote, type RemoteConfig, remotesAreComplete, SESSION_TOKEN } from '../../../node/config/remotes.ts';
-import { REMOTE_TOKEN_FILE, SERVICE_ACCOUNT_FOLDER } from '../../../node/runtime/service-account.ts';
 import { rewriteChain } from '../../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { RemoteSpec } from '../../api/remotes.ts';
@@ -48,7 +47,7 @@ export function describeUnusable({ name, message, isKept }: RemotesPlan['problem
 /** The settings without `allow`, or what is wrong. */
 function resolve(remote: RemoteSpec, secrets: Sources['secrets']): RemoteConfig | string {
   const { name, provider, endpoint, region, credentials, caSecretRef, timeoutSeconds, maxRequests } = remote;
-  const { secretRef, roleArn } = credentials;
+  const { secretRef } = credentials;
   const config: RemoteConfig = {
     name,
     provider,
@@ -56,7 +55,6 @@ function resolve(remote: RemoteSpec, secrets: Sources['secrets']): RemoteConfig 
     ...(region !== undefined && { region }),
     ...(timeoutSeconds !== undefined && { timeout_ms: timeoutSeconds * 1000 }),
     ...(maxRequests !== undefined && { max_requests: maxRequests }),
-    ...(roleArn !== undefined && { role_arn: roleArn, web_identity_token_file: `${SERVICE_ACCOUNT_FOLDER}/${REMOTE_TOKEN_FILE}` }),
     ...(credentials.anonymous === true && { anonymous: true }),
   };
   const dataOf = (reference: { readonly name: string }): ObservedSecret['data'] | undefined =>

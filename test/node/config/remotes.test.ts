@@ -27,11 +27,10 @@ test('a host declares remotes, which are rendered and reloaded', () => {
 
 test('a mistake is named, and no secret is shown', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
-    [ORIGIN, /^remotes\[0\] has no credentials: expected exactly one of/],
+    [ORIGIN, /^remotes\[0\] has no credentials: expected either/],
     [`${ORIGIN}${KEYS}anonymous = true`, /^remotes\[0\] has access_key and anonymous: /],
     [`${ORIGIN}${KEYS}secret_key_file = "/hidden"`, /^remotes\[0\] has secret_key and secret_key_file: expected one of them/],
     [`${ORIGIN}access_key = "hidden"`, /^remotes\[0\]\.secret_key is missing: expected a value, because access_key is set/],
-    [`${ORIGIN}role_arn = "arn:aws:iam::1:role/r"`, /^remotes\[0\]\.web_identity_token_file is missing/],
     [`${ORIGIN}access_key = "a"\nsecret_key_file = "hidden"`, /^remotes\[0\]\.secret_key_file = .*expected an absolute path/],
     [`${ORIGIN}${KEYS}secretkey = "hidden"`, /^remotes\[0\]\.secretkey is an unknown key/],
     [`${ORIGIN}${KEYS}timeout_ms = 999`, /^remotes\[0\]\.timeout_ms = 999: expected an integer from 1000/],

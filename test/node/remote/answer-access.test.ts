@@ -1,14 +1,11 @@
-/** What the data plane is told about a remote: addresses, CAs, and credentials from files and from STS. */
+/** What the data plane is told about a remote: addresses, CAs, and credentials from files. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import type { RemoteConfig } from '../../../node/config/remotes.ts';
 import { accessAnswers } from '../../../node/remote/answer-access.ts';
-import { listen } from '../listen.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'openlake-remote-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -81,43 +78,4 @@ test('changed files and a changed namespace take effect', async () => {
   assert.ok(status === 401 && body.startsWith('secret_key_file cannot be read') && !body.includes(folder), body);
   state.namespace = 'vision';
   assert.equal((await ask()).status, 403);
-});
-
-test('a role is assumed once, renewed early, and used while STS is down', async (context) => {
-  const forms: URLSearchParams[] = [];
-  let failure: readonly [number, string] | undefined;
-  const server = createServer((request, response) => {
-    void text(request).then((body) => {
-      const token = new URLSearchParams(body).get('WebIdentityToken');
-      forms.push(new URLSearchParams(body));
-      const keys = `<AccessKeyId>for-${token}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`;
-      const granted = `<R><Credentials>${keys}<Expiration>2030-01-01T01:00:00Z</Expiration></Credentials></R>`;
-      response.writeHead(failure?.[0] ?? 200, { date: 'Tue, 01 Jan 2030 00:00:00 GMT' });
-      response.end(failure ? `<R><Error><Code>${failure[1]}</Code><Message>bad ${token}</Message></Error></R>` : granted);
-    });
-  });
-  context.after(() => server.close());
-  const role = { role_arn: 'arn:aws:iam::1:role/r', web_identity_token_file: write('token', 'jwt1\n') };
-  const { state, ask } = node({ endpoint: `http://127.0.0.1:${await listen(server)}`, ...role });
-  const keyAt = async (minutes: number): Promise<string | undefined> => {
-    state.nowMs = minutes * 60_000;
-    return (await ask()).headers['access-key'];
-  };
-  assert.deepEqual([...(await Promise.all([keyAt(0), keyAt(0)])), await keyAt(29)], ['for-jwt1', 'for-jwt1', 'for-jwt1']);
-  assert.deepEqual(
-    forms.map((form) => [form.get('Action'), form.get('RoleArn')]),
-    [['AssumeRoleWithWebIdentity', role.role_arn]],
-  );
-  write('token', 'jwt2');
-  assert.equal(await keyAt(31), 'for-jwt1');
-  assert.equal(await keyAt(55), 'for-jwt2');
-  failure = [500, 'InternalFailure'];
-  assert.equal(await keyAt(70), 'for-jwt2');
-  assert.equal(await keyAt(100), undefined);
-  assert.equal((await ask()).status, 503);
-  failure = [400, 'InvalidIdentityToken'];
-  state.nowMs += 5000;
-  const { status, body } = await ask();
-  assert.equal(status, 401);
-  assert.match(body, /for arn:aws:iam::1:role\/r: status 400 InvalidIdentityToken bad \(the token\)$/);
 });

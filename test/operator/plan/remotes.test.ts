@@ -28,22 +28,16 @@ function passWith(remotes: readonly object[], given: Secrets = {}, previous?: Pa
 
 const remotesOf = (pass: Pass): readonly RemoteConfig[] => structuredClone(readAppliedSecrets(filesOf(pass))?.remotes ?? []);
 
-test('nodes get keys, roles and CA bundles without a restart, and older ones get nothing that they refuse', () => {
+test('nodes get keys and CA bundles without a restart, and older ones get nothing that they refuse', () => {
   const [ca = ''] = rootCertificates;
   const allow = [{ namespace: 'vision', bucket: 'corp', prefix: '"a" \\ \u00e9/', modes: ['Backup'] }];
-  const roleArn = 'arn:aws:iam::123456789012:role/lake';
-  const pass = passWith(
-    [
-      { ...origin, caSecretRef: { name: 'ca' }, timeoutSeconds: 5, maxRequests: 8, allow },
-      { name: 'aws', provider: 'AWS', credentials: { roleArn } },
-    ],
-    { origin: { ...KEYS, AWS_SECRET_ACCESS_KEY: 'hidden-key\r\n', AWS_SESSION_TOKEN: 'token\n' }, ca: { 'ca.crt': `# ours\n${ca}` } },
-  );
-  const [{ ca: bundle = '', ...first } = assert.fail(), second] = remotesOf(pass);
+  const pass = passWith([{ ...origin, caSecretRef: { name: 'ca' }, timeoutSeconds: 5, maxRequests: 8, allow }], {
+    origin: { ...KEYS, AWS_SECRET_ACCESS_KEY: 'hidden-key\r\n', AWS_SESSION_TOKEN: 'token\n' },
+    ca: { 'ca.crt': `# ours\n${ca}` },
+  });
+  const [{ ca: bundle = '', ...first } = assert.fail()] = remotesOf(pass);
   assert.deepEqual(first, { ...RENDERED, session_token: 'token', timeout_ms: 5000, max_requests: 8, allow });
   assert.equal(bundle.replace(/\s/g, ''), ca.replace(/\s/g, ''));
-  assert.equal(second?.role_arn, roleArn);
-  assert.ok(JSON.stringify(pass.actions).includes(`"path":"${second.web_identity_token_file?.split('/').at(-1)}","audience":"sts.`));
 
   const without = passWith([]);
   assert.deepEqual([revisionsOf(pass), filesOf(pass)[SHARED_FILE]], [revisionsOf(without), filesOf(without)[SHARED_FILE]]);
@@ -82,8 +76,8 @@ test('an invalid remote is refused by its field', () => {
     [[origin, origin], /^spec.remotes\[1\].name = "origin"/],
     [[{ name: 'r2', provider: 'R2', credentials: { anonymous: true } }], /^spec.remotes\[0\].endpoint is missing/],
     [[{ ...origin, endpoint: 'https://s3.example.com/bucket' }], /expected a URL without a path/],
-    [[{ ...origin, credentials: { anonymous: false } }], /exactly one of/],
-    [[{ ...origin, credentials: { ...origin.credentials, anonymous: true } }], /exactly one of/],
+    [[{ ...origin, credentials: { anonymous: false } }], /either secretRef or/],
+    [[{ ...origin, credentials: { ...origin.credentials, anonymous: true } }], /either secretRef or/],
   ] as const) {
     const result = validateCluster(sampleDocument(({ spec }) => Object.assign(spec, { remotes })));
     assert.match(result.kind === 'ok' ? 'valid' : result.problems.map(describeProblem).join(), message);
