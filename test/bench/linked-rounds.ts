@@ -157,12 +157,15 @@ export class LinkedRounds implements AsyncDisposable {
     });
     // Spread over the whole bucket, and named as `openlake bench` names them.
     const keys = Array.from({ length: FLUSHED_KEYS }, (_, index) => String(Math.floor((index * objects) / FLUSHED_KEYS)).padStart(10, '0'));
+    const overwrite = async (): Promise<void> => {
+      await Promise.all(keys.map((key) => call(store, { method: 'PUT', path: `/${bucket}/${prefix}${key}`, body: 'new' })));
+      await operate(store, 'flush', bucket);
+    };
+    // The first round after the bucket's upload still visits the keys that were pending then.
+    await overwrite();
     return await timed(store, workload, async () => {
       let flushed = 0;
-      for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; flushed += keys.length) {
-        await Promise.all(keys.map((key) => call(store, { method: 'PUT', path: `/${bucket}/${prefix}${key}`, body: 'new' })));
-        await operate(store, 'flush', bucket);
-      }
+      for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; flushed += keys.length) await overwrite();
       return flushed;
     });
   }
