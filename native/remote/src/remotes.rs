@@ -19,7 +19,7 @@ const RETRY: Duration = Duration::from_secs(1);
 /// How long an answer is used while no other comes, and how long callers wait before they fall back on it.
 const GRACE: Duration = Duration::from_secs(60);
 const FALLBACK_DELAY: Duration = Duration::from_millis(500);
-/// Longer than the control plane's timeouts for DNS and STS.
+/// Longer than the control plane's timeout for DNS.
 const DEADLINE: Duration = Duration::from_secs(20);
 
 type Opened = Result<Rc<S3Bucket>, RemoteError>;

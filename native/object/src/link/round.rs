@@ -26,7 +26,6 @@ const MAX_OUTAGES: u32 = 8;
 const MAX_DOUBTS: usize = 8192;
 /// After this many rounds, a last key no longer waits for deletes in its folder to end.
 const MAX_WAITS: u32 = 3;
-const CHANGING: &str = "objects in its folder are being deleted";
 /// A key that was replaced before its upload in this many rounds counts as stuck.
 const MAX_SUPERSEDED: u32 = 30;
 const STUCK_SHOWN: usize = 10;
@@ -36,8 +35,20 @@ const STUCK_SHOWN: usize = 10;
 pub(super) struct Stuck {
     origin: Ballot,
     failure: Failure,
+    waits_for_deletes: bool,
     rounds: u32,
     retry_at: Instant,
+}
+
+impl Stuck {
+    /// An outage is the state of the whole link, not a fault of its keys.
+    fn is_reported(&self) -> bool {
+        match self.failure.cause {
+            Cause::Rejected => true,
+            Cause::Superseded | Cause::Local => self.rounds > MAX_WAITS,
+            Cause::Lost | Cause::Throttled | Cause::Unavailable | Cause::Denied | Cause::Suspended => false,
+        }
+    }
 }
 
 /// How far a round has come.
@@ -116,11 +127,7 @@ pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
 }
 
 fn publish(lease: &Lease, stuck: &BTreeMap<Bytes, Stuck>, failure: Option<Failure>) {
-    let rejected = || {
-        stuck
-            .iter()
-            .filter(|(_, stuck)| stuck.failure.cause == Cause::Rejected || stuck.rounds > MAX_WAITS)
-    };
+    let rejected = || stuck.iter().filter(|(_, stuck)| stuck.is_reported());
     let note = |(key, stuck): (&Bytes, &Stuck)| KeyNote {
         key: String::from_utf8_lossy(key).into_owned(),
         text: stuck.failure.text.clone(),
@@ -139,11 +146,12 @@ impl Round<'_> {
         self.send(plan.objects, true).await;
         // A folder that is being deleted may lack objects that never reached the remote. It must not look newer than a complete one.
         let (mut deleted, mut being_deleted) = (Folders::of(&plan.deletes), Folders::of(&plan.new_deletes));
-        let (changing, mut intact, mut damaged) = (Failure::new(Cause::Superseded, CHANGING), Versions::new(), Versions::new());
+        let (mut intact, mut damaged) = (Versions::new(), Versions::new());
         for (key, head) in plan.last {
             let is_changing = being_deleted.has_later(&key, &head);
-            if is_changing && self.rounds_of(&key, &changing) < MAX_WAITS {
-                self.fail(&key, &head, changing.clone());
+            if is_changing && self.rounds_of(&key, Cause::Superseded, true) < MAX_WAITS {
+                let failure = Failure::new(Cause::Superseded, "objects in its folder are being deleted");
+                self.postpone(&key, &head, failure, true);
             } else if is_changing || plan.has_more_deletes || deleted.has_later(&key, &head) {
                 damaged.insert(key, head);
             } else {
@@ -306,16 +314,19 @@ impl Round<'_> {
     }
 
     /// In how many rounds in a row a key has failed in this way.
-    fn rounds_of(&self, key: &Bytes, failure: &Failure) -> u32 {
-        let is_same = |known: &Failure| known.cause == failure.cause && (known.text == CHANGING) == (failure.text == CHANGING);
+    fn rounds_of(&self, key: &Bytes, cause: Cause, waits_for_deletes: bool) -> u32 {
         self.earlier
             .get(key)
-            .filter(|stuck| is_same(&stuck.failure))
+            .filter(|stuck| stuck.failure.cause == cause && stuck.waits_for_deletes == waits_for_deletes)
             .map_or(0, |stuck| stuck.rounds)
     }
 
     fn fail(&self, key: &Bytes, head: &Head, failure: Failure) {
-        let rounds = self.rounds_of(key, &failure) + 1;
+        self.postpone(key, head, failure, false);
+    }
+
+    fn postpone(&self, key: &Bytes, head: &Head, failure: Failure, waits_for_deletes: bool) {
+        let rounds = self.rounds_of(key, failure.cause, waits_for_deletes) + 1;
         if failure == Failure::superseded() && rounds >= MAX_SUPERSEDED {
             self.failure.replace(Some(Failure::new(
                 Cause::Rejected,
@@ -333,6 +344,7 @@ impl Round<'_> {
             Stuck {
                 origin,
                 failure,
+                waits_for_deletes,
                 rounds,
                 retry_at,
             },
