@@ -37,7 +37,7 @@ export type LinkSession = {
 
 /** Long enough for a node to restart, or for another one to take over as the leader. */
 const RETRY_MS = 60_000;
-/** Somebody waits for a link, and its remote may be mistyped. */
+/** The user waits for a link, and its remote may be mistyped. */
 const LINK_RETRY_MS = 15_000;
 /** An endpoint that has never responded is more likely mistyped than restarting. */
 const FIRST_CONTACT_MS = 3000;

@@ -86,6 +86,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`Unavailable`': [linkResumes],
     '`Syncing`': [{ neverRun: 'raising the bandwidth to a remote' }],
   },
+  'A remote is unavailable': { text: [linkResumes] },
   'A link is blocked': {
     '`Denied`': [linkResumes],
     '`Suspended`': [linkResumes],

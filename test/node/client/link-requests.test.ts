@@ -55,9 +55,10 @@ test('retries end after a minute, or early for a refusal or an endpoint that nev
   }
 });
 
+const warmed = (Bytes: number): string =>
+  buildXml('RemoteOperationResult', { IsTruncated: true, NextContinuationToken: 't', Phase: 'warm', Bytes });
+
 test('steps that achieve nothing do not prolong the retries, except those of a flush', async () => {
-  const warmed = (Bytes: number): string =>
-    buildXml('RemoteOperationResult', { IsTruncated: true, NextContinuationToken: 't', Phase: 'warm', Bytes });
   const session = (bytesOf: (index: number) => number): LinkSession =>
     scripted(...Array.from({ length: 100 }, (_, index) => [warmed(bytesOf(index)), UNAVAILABLE]).flat(), step());
   const [advancing, stalled] = [(index: number) => index, (index: number) => index % 2];
