@@ -2,7 +2,7 @@
 
 use super::harness::*;
 use crate::drive::Drive;
-use crate::protocol::{Answer, Covers, Kind, Record, Request, Shard, Space, behind_prefix, common_prefix_bytes};
+use crate::protocol::{Answer, Covers, Kind, Record, Request, Shard, Shows, Space, behind_prefix, common_prefix_bytes};
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_io::Runtime;
@@ -43,17 +43,16 @@ async fn write(drive: &Drive, runtime: &Runtime, name: (&String, bool), id: u64)
     write_with(drive, runtime, name, id, b"").await;
 }
 
-/// `metadata`: that of a tombstone.
 async fn write_with(drive: &Drive, runtime: &Runtime, (name, is_there): (&String, bool), id: u64, metadata: &'static [u8]) {
     let ballot = ballot(runtime.wall_ms(), id);
     let mut record = record(ballot, id, b"x");
+    record.metadata = Bytes::from_static(metadata);
     if !is_there {
         record = Record {
             kind: Kind::Tombstone,
             size: 0,
             payload_size: 0,
             shard: Shard::None,
-            metadata: Bytes::from_static(metadata),
             ..record
         };
     }
@@ -79,7 +78,7 @@ fn shown(names: &Names, prefix: &str, delimiter: &str, from: &str) -> Vec<String
     shown
 }
 
-async fn list(drive: &Drive, (prefix, delimiter): (&str, &str), from: &str, limit: usize, shows_markers: bool) -> (Vec<String>, Covers) {
+async fn list(drive: &Drive, (prefix, delimiter): (&str, &str), from: &str, limit: usize, shows: Shows) -> (Vec<String>, Covers) {
     let request = Request::List {
         bucket: key("").bucket,
         space: Space::Object,
@@ -87,11 +86,7 @@ async fn list(drive: &Drive, (prefix, delimiter): (&str, &str), from: &str, limi
         delimiter: Bytes::copy_from_slice(delimiter.as_bytes()),
         from: Bytes::copy_from_slice(from.as_bytes()),
         limit: limit as u32,
-        shows: if shows_markers {
-            crate::Shows::Markers
-        } else {
-            crate::Shows::Objects
-        },
+        shows,
     };
     let Answer::Page { rows, covers, .. } = drive.handle(request).await else {
         panic!("no page")
@@ -119,7 +114,8 @@ async fn check(drive: &Drive, names: &Names, dice: &mut Dice) {
             for limit in [7, 1000] {
                 let (mut reported, mut from) = (Vec::new(), from.to_owned());
                 loop {
-                    let (page, covers) = list(drive, (prefix, delimiter), &from, limit, dice.below(2) == 0).await;
+                    let shows = [Shows::Markers, Shows::Objects][dice.below(2) as usize];
+                    let (page, covers) = list(drive, (prefix, delimiter), &from, limit, shows).await;
                     assert!(page.len() <= limit);
                     reported.extend(page);
                     let Covers::UpTo(end) = covers else { break };
@@ -185,10 +181,10 @@ fn a_list_that_jumps_shows_what_a_look_at_every_key_shows() {
 }
 
 /// The names of a whole list, and its cost in requests and in bytes read from the device.
-async fn list_all(drive: &Drive, delimiter: &str, shows_markers: bool) -> (Vec<String>, u64, u64) {
+async fn list_all(drive: &Drive, delimiter: &str, shows: Shows) -> (Vec<String>, u64, u64) {
     let (mut names, mut from, mut requests, before) = (Vec::new(), String::new(), 0, drive.status().read_bytes);
     loop {
-        let (page, covers) = list(drive, ("", delimiter), &from, 1000, shows_markers).await;
+        let (page, covers) = list(drive, ("", delimiter), &from, 1000, shows).await;
         names.extend(page);
         requests += 1;
         let Covers::UpTo(end) = covers else {
@@ -216,18 +212,52 @@ fn deleted_keys_are_passed_once_and_then_skipped() {
                 settle_down(&drive).await;
                 drive.parts().checkpoints.checkpoint().await.expect("a checkpoint");
             }
-            for (shows_markers, expected) in [(false, vec![live.clone()]), (true, vec![marker.clone(), live.clone()])] {
-                let (names, requests, first_bytes) = list_all(&drive, "", shows_markers).await;
+            for (shows, expected) in [
+                (Shows::Objects, vec![live.clone()]),
+                (Shows::Markers, vec![marker.clone(), live.clone()]),
+            ] {
+                let (names, requests, first_bytes) = list_all(&drive, "", shows).await;
                 assert_eq!((&names, requests), (&expected, 2), "a request passes at most 16,384 rows");
                 for delimiter in ["", "/"] {
-                    let (names, requests, bytes) = list_all(&drive, delimiter, shows_markers).await;
+                    let (names, requests, bytes) = list_all(&drive, delimiter, shows).await;
                     assert_eq!((&names, requests), (&expected, 1));
                     assert!(!is_in_runs || bytes * 4 < first_bytes, "{bytes} bytes after {first_bytes}");
                 }
             }
             write(&drive, &runtime, (&deleted[19_000], true), 4).await;
-            let (names, requests, _) = list_all(&drive, "", false).await;
+            let (names, requests, _) = list_all(&drive, "", Shows::Objects).await;
             assert_eq!((names, requests), (vec![deleted[19_000].clone(), live], 1));
+        });
+    }
+}
+
+#[test]
+fn clean_keys_of_a_link_are_passed_once_and_then_skipped() {
+    const CLEAN: &[u8] = b"\x01\x0f\x00openlake-remote\x16\x000000000000000001 clean";
+    for is_in_runs in [false, true] {
+        let (folder, runtime) = (Folder::new("clean"), runtime());
+        runtime.run(async {
+            let (drive, pending) = (open(&runtime, folder.path()).await, Shows::Pending { link: 1 });
+            let clean: Vec<String> = (0..20_000).map(|number| format!("{number:05}")).collect();
+            for some in clean.chunks(500) {
+                join_all(some.iter().map(|name| write_with(&drive, &runtime, (name, true), 1, CLEAN))).await;
+            }
+            if is_in_runs {
+                settle_down(&drive).await;
+                drive.parts().checkpoints.checkpoint().await.expect("a checkpoint");
+            }
+            let (names, requests, first_bytes) = list_all(&drive, "", pending).await;
+            assert_eq!((names.len(), requests), (0, 2), "a request passes at most 16,384 rows");
+
+            let changed = [clean[7].clone(), clean[19_000].clone()];
+            write(&drive, &runtime, (&changed[0], true), 2).await;
+            write(&drive, &runtime, (&changed[1], false), 3).await;
+            let (names, requests, bytes) = list_all(&drive, "", pending).await;
+            assert_eq!((&names[..], requests), (&changed[..], 1));
+            assert!(!is_in_runs || bytes * 4 < first_bytes, "{bytes} bytes after {first_bytes}");
+
+            let (names, ..) = list_all(&drive, "", Shows::Pending { link: 2 }).await;
+            assert_eq!(names, clean, "the marks and the ranges of an earlier link mean nothing to the next");
         });
     }
 }
