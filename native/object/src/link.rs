@@ -4,8 +4,8 @@
 //! links                                   starts a core's part; the public API
 //! leader   requests   worker   status     a link's background work; clients' requests; jobs of any node; reports
 //! round    warm   unlink   flush   read
-//! plan  send   import   evict   fetch  upload
-//! refresh   change
+//! send   import   evict   fetch
+//! plan   upload   refresh   change
 //! records   context                       changes of a key's record; what a core knows, and its way to other nodes
 //! lease  node  job  state  settings  step  window  failure  signal  wire
 //! ```

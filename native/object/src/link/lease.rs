@@ -108,8 +108,8 @@ impl Lease {
     async fn write(&self) -> Result<(), StoreError> {
         let now_ms = self.coordinator.wall_ms();
         let not_after_ms = self.not_after_ms.get().max(now_ms + LEASE_MS + self.doubt_ms.get());
-        self.doubts.borrow_mut().retain(|_, until_ms| *until_ms > now_ms);
         let mut doubts = self.doubts.borrow().clone();
+        doubts.retain(|_, until_ms| *until_ms > now_ms);
         for (key_hash, origin) in self.sending.borrow().iter() {
             let until_ms = doubts.entry((*key_hash, *origin)).or_default();
             *until_ms = self.end_of_doubt_ms(not_after_ms).max(*until_ms);
@@ -127,6 +127,8 @@ impl Lease {
         let unchanged = self.unchanged.borrow().clone();
         self.unchanged
             .replace(state.write(&self.coordinator, self.bucket, &unchanged).await?);
+        // Only now: drives refuse the write if this node's clock is far ahead.
+        self.doubts.borrow_mut().retain(|_, until_ms| *until_ms > now_ms);
         self.not_after_ms.set(not_after_ms);
         Ok(())
     }

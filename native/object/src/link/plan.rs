@@ -7,17 +7,28 @@ use crate::link::records::{PAGE, own_row};
 use crate::link::state::Backlog;
 use crate::list::page::list_pending;
 use crate::metadata::info::last_modified_ms;
+use crate::read::locate::Need;
+use crate::read::version::Located;
+use crate::set::operation::Operation;
+use crate::write::copy_version::is_inline;
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
 use openlake_peer::MAX_SKEW_MS;
 use std::collections::BTreeMap;
+use std::rc::Rc;
+
+/// The most last keys whose bytes a plan holds.
+const MAX_HELD: usize = 64;
 
 pub(super) type Versions = BTreeMap<Bytes, Head>;
+pub(super) type Held = BTreeMap<Bytes, (Rc<Operation>, Located)>;
 
 #[derive(Default)]
 pub(super) struct Plan {
     pub objects: Versions,
     pub last: Versions,
+    /// Small last keys with their bytes. Drives drop those when a key is overwritten, which may happen during every round.
+    pub held: Held,
     pub deletes: Versions,
     /// Tombstones that only a later listing has.
     pub new_deletes: Versions,
@@ -94,7 +105,8 @@ impl Link {
     }
 
     /// `cut_ms`: a version with an earlier time was begun before the round.
-    pub async fn plan(&self, cut_ms: u64) -> Result<Plan, StoreError> {
+    /// `has_failed`: whether the previous round could not send a key.
+    pub async fn plan(&self, cut_ms: u64, has_failed: &dyn Fn(&Bytes) -> bool) -> Result<Plan, StoreError> {
         let (mut plan, most) = (Plan::default(), self.context.plan_keys.get());
         for listing in 1..=3 {
             // Whether a key was found that needs the next listing for what was written before it.
@@ -129,7 +141,19 @@ impl Link {
             if !needs_next || plan.has_more_objects {
                 break;
             }
+            // After the deletes that it may replace were listed, and before its objects are.
+            let small = plan
+                .last
+                .iter()
+                .filter(|(key, head)| listing == 1 && is_inline(head) && has_failed(key));
+            for (key, _) in small.take(MAX_HELD) {
+                let found = self.locate(key, Need::Data { first: 0, count: 1 }).await.ok().flatten();
+                let found = found.filter(|(_, located)| located.head.kind == Kind::Data && self.is_pending(&located.head));
+                plan.held.extend(found.map(|found| (key.clone(), found)));
+            }
         }
+        plan.last
+            .extend(plan.held.iter().map(|(key, (_, located))| (key.clone(), located.head.clone())));
         plan.deletes
             .retain(|key, _| !plan.objects.contains_key(key) && !plan.last.contains_key(key));
         Ok(plan)

@@ -81,7 +81,7 @@ struct Round<'leader> {
 /// `stuck`: the keys of the previous round, and then of this one.
 pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut BTreeMap<Bytes, Stuck>) -> Result<Ending, Failure> {
     let cut_ms = link.coordinator().wall_ms().saturating_sub(2 * MAX_SKEW_MS);
-    let plan = Box::pin(link.plan(cut_ms)).await?;
+    let mut plan = Box::pin(link.plan(cut_ms, &|key| stuck.contains_key(key))).await?;
     lease.state.borrow_mut().backlog = plan.backlog;
     let remote = link.remote().await;
     if plan.objects.is_empty() && plan.last.is_empty() && plan.deletes.is_empty() {
@@ -102,6 +102,7 @@ pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
             lease,
             window,
             remote,
+            held: std::mem::take(&mut plan.held),
             has_stopped: Cell::new(false),
         },
         earlier: stuck,

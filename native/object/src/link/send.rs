@@ -5,6 +5,7 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Choice, Outcome, Parts, Task};
 use crate::link::lease::Lease;
 use crate::link::node::Count;
+use crate::link::plan::Held;
 use crate::link::records::STAMP;
 use crate::link::state::KeyNote;
 use crate::link::window::Window;
@@ -24,6 +25,7 @@ pub(super) struct Sender<'leader> {
     pub lease: &'leader Lease,
     pub window: &'leader Window,
     pub remote: Rc<dyn RemoteBucket>,
+    pub held: Held,
     /// The round gives up: no further request begins.
     pub has_stopped: Cell<bool>,
 }
@@ -41,6 +43,11 @@ impl Sender<'_> {
         }
         let has_failed = Cell::new(false);
         let request = async |not_after_ms| {
+            if let Some((operation, located)) = self.held.get(key).filter(|(_, held)| held.head.origin == listed.origin) {
+                return link
+                    .until(not_after_ms, Box::pin(link.upload_version(key, operation, located.clone())))
+                    .await;
+            }
             let choice = match link.settings.is_last(key) {
                 _ if !lease.in_doubt(key).is_empty() => Choice::Unchanged,
                 true => Choice::Listed,

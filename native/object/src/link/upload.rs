@@ -95,6 +95,10 @@ impl Link {
             false if choice == Choice::Unchanged => return Err(Failure::superseded()),
             false => everywhere(&operation, listed),
         };
+        self.upload_version(key, &operation, located).await
+    }
+
+    pub async fn upload_version(&self, key: &Bytes, operation: &Rc<Operation>, located: Located) -> Result<Outcome, Failure> {
         let head = located.head.clone();
         let (name, remote) = (self.check_uploadable(key, &head)?, self.remote().await?);
         let headers = self.headers_to_send(&head);
@@ -102,7 +106,7 @@ impl Link {
             let Payload { length, md5, content } = payload;
             self.counted(remote.put(name, &headers, Payload { length, md5, content })).await
         };
-        let etag = match self.send_range(&operation, located, (0, head.size), put).await {
+        let etag = match self.send_range(operation, located, (0, head.size), put).await {
             Err(failure) if failure.cause == Cause::Superseded => {
                 let tombstone = self.current(key).await?.filter(|head| head.kind == Kind::Tombstone);
                 return tombstone.map(|tombstone| Outcome::Deleted { tombstone }).ok_or(failure);
