@@ -367,7 +367,7 @@ spec:
                         minLength: 1
                         maxLength: 255
                       maxItems: 32
-                      description: "Suffixes of keys that are uploaded after all earlier writes. Defaults to `.metadata` and `_SUCCESS`. `[]`: none."
+                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. Defaults to `.metadata` and `_SUCCESS`. `[]`: none."
                     pins:
                       type: array
                       items:

@@ -903,7 +903,7 @@ spec:
                         type: integer
                         minimum: 1
                         maximum: 4096
-                        description: Maximum number of concurrent transfers of a link. Defaults to 256.
+                        description: Maximum number of concurrent uploads of a link, or downloads of a `warm`. Defaults to 256.
                       allow:
                         type: array
                         items:

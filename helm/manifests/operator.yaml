@@ -427,7 +427,7 @@ spec:
                         minLength: 1
                         maxLength: 255
                       maxItems: 32
-                      description: "Suffixes of keys that are uploaded after all earlier writes. Defaults to `.metadata` and `_SUCCESS`. `[]`: none."
+                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. Defaults to `.metadata` and `_SUCCESS`. `[]`: none."
                     pins:
                       type: array
                       items:
@@ -1490,7 +1490,7 @@ spec:
                         type: integer
                         minimum: 1
                         maximum: 4096
-                        description: Maximum number of concurrent transfers of a link. Defaults to 256.
+                        description: Maximum number of concurrent uploads of a link, or downloads of a `warm`. Defaults to 256.
                       allow:
                         type: array
                         items:

@@ -77,7 +77,7 @@ export const Remote = Type.Object(
       Type.Integer({
         minimum: 1,
         maximum: 4096,
-        description: `Maximum number of concurrent transfers of a link. Defaults to ${DEFAULT_REMOTE_REQUESTS}.`,
+        description: `Maximum number of concurrent uploads of a link, or downloads of a \`warm\`. Defaults to ${DEFAULT_REMOTE_REQUESTS}.`,
       }),
     ),
     allow: Type.Optional(

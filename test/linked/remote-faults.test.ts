@@ -193,6 +193,24 @@ await sideBySide('a faulty remote', () => {
     await pair.waitForStatus({ State: 'Synced', StuckCount: '0' });
   });
 
+  test('a delete that was to stay local does not reach the remote when deletes begin to be mirrored', async () => {
+    const pair = await Pair.create(linked, 'kept');
+    await pair.link('Backup');
+    await pair.local.put({ deleted: 'kept' });
+    await pair.run('flush');
+    {
+      using _ = pair.inject(isUpload, refuse(400, 'InvalidRequest'));
+      await pair.local.put({ rejected: 'holds up deletes' });
+      await pair.waitForStatus({ State: 'Stuck' });
+      await pair.local.must('DELETE', 'deleted');
+      assert.match(await pair.refused('link', ...pair.target('Backup'), '--deletes', 'Mirror'), /delete of deleted is pending/);
+    }
+    await pair.waitForStatus({ State: 'Synced' });
+    await pair.link('Backup', '--deletes', 'Mirror');
+    await pair.run('flush');
+    await pair.remote.assertHolds({ deleted: 'kept', rejected: 'holds up deletes' });
+  });
+
   test('writes slow down at the pending limit, and none is dropped', async () => {
     const pair = await Pair.create(linked, 'backlog');
     await pair.link('Backup', '--max-pending', '1MiB');

@@ -9,11 +9,12 @@ use crate::bucket::revision::bring_into_force;
 use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::{BodyError, StoreError};
-use crate::link::context::Context;
+use crate::link::context::{Context, Link};
 use crate::link::settings::{LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
 use bytes::Bytes;
+use openlake_drive::Kind;
 use openlake_peer::JOBS_SINCE;
 use openlake_remote::{Mode, Target};
 use std::rc::Rc;
@@ -36,6 +37,9 @@ impl Context {
                     return bring_into_force(buckets, name, first).await;
                 }
                 check_target(name, &known.settings.target, &wanted.target)?;
+                if wanted.mirrors_deletes && !view.mirrors_deletes && view.mode.uploads() {
+                    require_settled_deletes(&known).await?;
+                }
                 view.id
             }
             None if mode == Mode::ReadOnly && self.has_objects(first).await? => {
@@ -107,6 +111,16 @@ impl Context {
             Err(failure) => Err(StoreError::Body(BodyError::new("InvalidRequest", failure.text))),
         }
     }
+}
+
+/// A delete that was made to stay local must not reach the remote after a change of the link.
+async fn require_settled_deletes(link: &Link) -> Result<(), StoreError> {
+    let (deletes, _) = link.select(Bytes::new(), &|_, head| head.kind == Kind::Tombstone).await?;
+    deletes.keys().next().map_or(Ok(()), |key| {
+        let key = String::from_utf8_lossy(key);
+        let reason = format!("the delete of {key} is pending, and would now reach the remote. Flush the bucket first");
+        Err(StoreError::Unavailable(reason))
+    })
 }
 
 fn check_kind(name: &str, bucket: BucketView, mode: Mode) -> Result<(), StoreError> {
