@@ -10,12 +10,13 @@ use crate::history::History;
 use crate::interceptor::Interceptor;
 use crate::node::{self, Membership, NodeOptions, Serving, drive_path};
 use crate::places::{address, endpoint, layout};
+use crate::remote::Remote;
 use crate::shape::Shape;
 use openlake_drive::Drive;
 use openlake_fabric::{SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime, SimOptions, SimWorld};
 use openlake_object::{HealOptions, NodeState, RebalanceOptions};
-use openlake_peer::{ClusterLayout, SlotId, TlsOptions};
+use openlake_peer::{ClusterLayout, SlotId, TlsOptions, Versions};
 pub use pools::Pool;
 use std::cell::{Cell, RefCell};
 use std::future::Future;
@@ -74,6 +75,9 @@ pub struct Cluster {
     tls: Option<TlsOptions>,
     memory: Option<SimMemory>,
     interceptor: Option<Rc<Interceptor>>,
+    pub remote: Remote,
+    is_remote_declared: bool,
+    versions: Versions,
     listener: ServingListener,
 }
 
@@ -98,6 +102,7 @@ impl Cluster {
             ..Machine::default()
         };
         Cluster {
+            remote: Remote::new(world.clone(), history.clone()),
             world,
             shape,
             cores,
@@ -117,6 +122,8 @@ impl Cluster {
             tls: None,
             memory: None,
             interceptor: None,
+            is_remote_declared: false,
+            versions: Versions::SPOKEN,
             listener: Rc::new(|_, _, _| ()),
         }
     }
@@ -169,6 +176,14 @@ impl Cluster {
     pub fn intercept(&mut self) -> Rc<Interceptor> {
         self.interceptor.get_or_insert_default().clone()
     }
+    /// Nodes that start from now on run links to the remote.
+    pub fn declare_remote(&mut self) {
+        self.is_remote_declared = true;
+    }
+    /// Nodes that start from now on speak no newer protocol version, like an earlier release.
+    pub fn set_newest_version(&mut self, newest: u8) {
+        self.versions.newest = newest;
+    }
     /// From now on transfers by RDMA arrive.
     pub fn repair_nics(&self) {
         if let Some(memory) = &self.memory {
@@ -212,6 +227,8 @@ impl Cluster {
             tls: self.tls.clone(),
             memory: self.memory.clone(),
             interceptor: self.interceptor.clone(),
+            remote: self.is_remote_declared.then(|| self.remote.clone()),
+            versions: self.versions,
         };
         let runtime = self.world.start_node(self.host(node), address(self.host(node) as usize));
         for slot in &options.slots {

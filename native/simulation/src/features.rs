@@ -22,11 +22,15 @@ pub enum Feature {
     NearlyFull,
     /// One version or part is damaged on all drives.
     Damage,
+    /// The archive is linked in the mode `Backup`, with deletes.
+    Backup,
+    /// A second bucket is linked in the mode `WriteBack`.
+    WriteBack,
 }
 
 impl Feature {
     /// Each with the percentage of seeds that use it.
-    pub const ALL: [(u64, Feature); 9] = [
+    pub const ALL: [(u64, Feature); 11] = [
         (60, Feature::Undeletes),
         (60, Feature::SelfCopies),
         (50, Feature::Tags),
@@ -36,6 +40,8 @@ impl Feature {
         (30, Feature::Quota),
         (20, Feature::NearlyFull),
         (30, Feature::Damage),
+        (35, Feature::Backup),
+        (35, Feature::WriteBack),
     ];
 }
 

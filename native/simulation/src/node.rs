@@ -4,10 +4,11 @@
 
 use crate::history::History;
 use crate::interceptor::{InterceptedSlots, Interceptor};
+use crate::remote::Remote;
 use openlake_drive::{Adoption, Drive, DriveOptions, MountCheck, Tuning};
 use openlake_fabric::{RegionPool, SimMemory, SimRegions};
 use openlake_io::Runtime;
-use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, RebalanceOptions, Slots, Store, StoreOptions};
+use openlake_object::{HealOptions, Links, LocalSlot, MasterKey, NodeState, RebalanceOptions, Slots, Store, StoreOptions};
 use openlake_peer::{
     Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, IncarnationMap, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId,
     TlsOptions, Versions,
@@ -73,6 +74,9 @@ pub struct NodeOptions {
     /// The fabric for bulk transfers; none: they use the links.
     pub memory: Option<SimMemory>,
     pub interceptor: Option<Rc<Interceptor>>,
+    /// None: the node runs no links.
+    pub remote: Option<Remote>,
+    pub versions: Versions,
 }
 
 /// What serves once a node has joined. Ends with the node's process.
@@ -83,6 +87,8 @@ pub struct Serving {
     pub store: Store,
     /// Those of all cores.
     pub stores: Vec<Store>,
+    /// Those of all cores, if a remote is declared.
+    pub links: Vec<Links>,
     pub drives: Vec<Drive>,
     pub mesh: Mesh,
     /// Memory of clients at this node, if there is RDMA.
@@ -139,7 +145,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
             cluster: options.cluster,
             node: options.node,
             boot,
-            versions: Versions::SPOKEN,
+            versions: options.versions,
             budget_bytes: DEFAULT_BUDGET_BYTES,
             port: openlake_peer::SharedPort::new(None),
             regions: remote_memory.as_ref().map(|memory| memory.others.clone()),
@@ -219,6 +225,8 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
     let store = Store::over(&runtime, way_to_slots, options_of_store);
     let stores: Vec<Store> = std::iter::once(store.clone()).chain(others).collect();
     store.drives.set_rebalance(options.rebalance.get());
+    let start_links = |store| Some(Links::start(store, options.remote.as_ref()?.access(&runtime, options.node)));
+    let links = stores.iter().filter_map(start_links).collect();
     let settling = store.clone();
     runtime.spawn(async move { settling.reconciler.resolve_loop().await });
     for store in stores.clone() {
@@ -235,6 +243,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
     Some(Serving {
         store,
         stores,
+        links,
         drives,
         mesh,
         memory: options.memory.map(|memory| memory.of_node(&runtime)),

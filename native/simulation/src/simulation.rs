@@ -56,8 +56,8 @@ pub fn run(plan: &Plan, verbose: bool) -> Report {
     if plan.faults.kinds.contains(&Fault::Replace) || plan.script.is_some() || plan.scenario.is_some() {
         cluster.allow_replacements();
     }
-    if plan.scenario.is_some() {
-        features::equip(&mut cluster);
+    if let Some(scenario) = &plan.scenario {
+        features::equip(&mut cluster, scenario);
     }
     let memory = SimMemory::default();
     if plan.transfers.is_some() {

@@ -22,6 +22,8 @@ fn count_of(feature: Feature) -> &'static str {
         Feature::Quota => "quotas enforced",
         Feature::NearlyFull => "pools nearly filled",
         Feature::Damage => "keys damaged",
+        Feature::Backup => "backups compared",
+        Feature::WriteBack => "linked keys evicted",
     }
 }
 

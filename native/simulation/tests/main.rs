@@ -16,6 +16,7 @@ mod hung_drives;
 mod incast;
 mod lifecycle;
 mod linearizability;
+mod linked_buckets;
 mod loss_of_power;
 mod lost_index;
 mod mutations;

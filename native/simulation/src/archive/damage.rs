@@ -18,7 +18,14 @@ const DAMAGED_BYTES: u64 = LARGE_BYTES;
 
 impl Archive {
     /// Adds a key, and corrupts the first block of its payload on all drives. These must be restarted, since they may have cached it.
-    pub(crate) fn damage(&mut self, cluster: &mut Cluster, scenario: &Scenario, mut random: Random) -> Result<(), String> {
+    /// `while_intact` runs between the two.
+    pub(crate) fn damage(
+        &mut self,
+        cluster: &mut Cluster,
+        scenario: &Scenario,
+        mut random: Random,
+        while_intact: impl FnOnce(&mut Cluster) -> Result<(), String>,
+    ) -> Result<(), String> {
         let size = DAMAGED_BYTES;
         let uploads = u64::from(scenario.has(Feature::Uploads));
         let firsts = [
@@ -46,6 +53,7 @@ impl Archive {
             }
             Ok(key)
         })?;
+        while_intact(cluster)?;
         cluster.run_for(SETTLED);
         let (mut samples, bucket) = (Vec::new(), self.contents.bucket.id);
         for node in cluster.members().collect::<Vec<_>>() {

@@ -86,6 +86,10 @@ impl Archive {
         Ok(())
     }
 
+    pub(crate) fn bucket_id(&self) -> u64 {
+        self.contents.bucket.id
+    }
+
     /// Expects these keys to be gone, and the others to be listed as before.
     pub(crate) fn forget(&mut self, is_lost: impl Fn(u64, &[u8]) -> bool) {
         let Archive { contents, listed, .. } = self;

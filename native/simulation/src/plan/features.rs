@@ -18,7 +18,12 @@ impl Plan {
         let mut random = Random::new(seed ^ 0xfea7_04e5);
         let drawn = shape(&mut random);
         let first = first.unwrap_or(drawn);
-        let features = Feature::ALL.into_iter().filter(|(percent, _)| random.percent(*percent));
+        // Links have a stream of their own, so that seeds keep their events.
+        let mut for_links = Random::new(seed ^ 0x11_4ced);
+        let features = Feature::ALL.into_iter().filter(|(percent, feature)| match feature {
+            Feature::Backup | Feature::WriteBack => for_links.percent(*percent),
+            _ => random.percent(*percent),
+        });
         let features: Vec<Feature> = features.map(|(_, feature)| feature).collect();
         let events = events(first, features.contains(&Feature::NearlyFull), &mut random);
         let mut plan = Plan::mixed(seed, Some(first));

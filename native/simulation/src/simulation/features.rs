@@ -9,6 +9,7 @@ use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
 use crate::faults::{Fault, Faults};
 use crate::features::{Event, Feature, Scenario};
 use crate::linearizability::When;
+use crate::linked::Linked;
 use crate::node::usual_healing;
 use crate::operator::{Operator, PASS, Step};
 use crate::random::Random;
@@ -31,7 +32,10 @@ const SPACE_LIMIT: Duration = Duration::from_secs(20 * 60);
 const COPIED: Duration = Duration::from_secs(60);
 
 /// Before any node has started.
-pub(super) fn equip(cluster: &mut Cluster) {
+pub(super) fn equip(cluster: &mut Cluster, scenario: &Scenario) {
+    if scenario.has(Feature::Backup) || scenario.has(Feature::WriteBack) {
+        cluster.declare_remote();
+    }
     cluster.set_capacity_bytes(CAPACITY_BYTES);
     cluster.set_segment_bytes(SEGMENT_BYTES);
     // The run has much data and long waits.
@@ -66,7 +70,8 @@ impl Run<'_> {
     pub(super) fn combine_features(&self, cluster: &mut Cluster, random: &mut Random, scenario: &Scenario) -> Option<()> {
         // Shards are shared only once the cluster version has risen.
         cluster.run_for(CALM);
-        let written = write_archive(cluster, random, scenario);
+        let linked = &Linked::new(cluster, scenario);
+        let written = write_archive(cluster, random, scenario, linked);
         let mut archive = self.expect(cluster, written)?;
         if scenario.has(Feature::Damage) {
             (0..cluster.nodes()).for_each(|node| cluster.restart(node));
@@ -80,10 +85,11 @@ impl Run<'_> {
                 shift: Rc::default(),
                 ..self.clone()
             };
-            run.undergo(cluster, (&mut operator, &mut archive), random, (scenario, event))?;
+            run.undergo(cluster, (&mut operator, &mut archive, linked), random, (scenario, event))?;
         }
         self.check_cache(cluster);
         let emptied = archive.empty(cluster, random.percent(50));
+        let emptied = emptied.and_then(|()| linked.empty(cluster));
         self.expect(cluster, emptied)?;
         self.check_settled(cluster, &archive, "after the archive was emptied")?;
         self.check_moved(cluster, &archive, "after the archive was emptied")
@@ -92,7 +98,7 @@ impl Run<'_> {
     fn undergo(
         &self,
         cluster: &mut Cluster,
-        (operator, archive): (&mut Operator, &mut Archive),
+        (operator, archive, linked): (&mut Operator, &mut Archive, &Linked),
         random: &mut Random,
         (scenario, event): (&Scenario, Event),
     ) -> Option<()> {
@@ -128,17 +134,19 @@ impl Run<'_> {
                     fault_plan.kinds.push(Fault::Wipe);
                 }
             }
-            Event::WriteOff => self.write_off(cluster, archive, *random.pick(&pools)?)?,
+            Event::WriteOff => self.write_off(cluster, (archive, linked), *random.pick(&pools)?)?,
         }
         self.employ_clients(cluster, random.bits());
         let is_changed = event == Event::Outage || random.percent(50);
         let changes = is_changed.then(|| archive.change(cluster, writer, (scenario, self.shift.clone()), random.split()));
+        linked.disturb(cluster, self.shift.clone(), random.split());
         let mut faults = Faults::new(fault_plan, random.split(), cluster, plan.world.reset_probability);
         let until_ms = cluster.now_ms() + plan.load_ms;
         operate(cluster, (operator, archive), plan.load_ms, |cluster, ms| faults.run(cluster, ms));
         faults.run(cluster, until_ms);
         operator.deliver_all(cluster);
         self.shift.end();
+        linked.repair();
         self.repair(cluster, &mut faults)?;
         self.clients_end(cluster)?;
 
@@ -159,6 +167,8 @@ impl Run<'_> {
             let accepted = archive.accept(cluster, changes);
             self.expect(cluster, accepted)?;
         }
+        let compared = linked.check(cluster).map_err(|problem| format!("{when}: {problem}"));
+        self.expect(cluster, compared)?;
         self.check_moved(cluster, archive, &when)?;
         let mut checked = archive.check_damaged(cluster);
         if scenario.has(Feature::Quota) {
@@ -182,11 +192,12 @@ impl Run<'_> {
     }
 
     /// Clients delete their lost keys, which makes the loss a part of each history.
-    fn write_off(&self, cluster: &mut Cluster, archive: &mut Archive, pool: usize) -> Option<()> {
+    fn write_off(&self, cluster: &mut Cluster, (archive, linked): (&mut Archive, &Linked), pool: usize) -> Option<()> {
         cluster.run_for(COPIED);
         let (lost, sets) = (cluster.pools()[pool].sets.start, cluster.layout().sets.clone());
         let is_lost = move |bucket: u64, key: &[u8]| place(bucket, key, &sets).is_some_and(|position| sets[position].id == lost);
         archive.forget(&is_lost);
+        linked.forget(|key| is_lost(archive.bucket_id(), key));
         cluster.write_off(lost);
         self.all_serve(cluster, "after a write-off")?;
         let client = Client::at(cluster, &self.values, cluster.first_member())?;
@@ -212,7 +223,7 @@ impl Run<'_> {
     }
 }
 
-fn write_archive(cluster: &mut Cluster, random: &mut Random, scenario: &Scenario) -> Result<Archive, String> {
+fn write_archive(cluster: &mut Cluster, random: &mut Random, scenario: &Scenario, linked: &Linked) -> Result<Archive, String> {
     let mut archive = Archive::write(cluster, 0, |_| 0)?;
     for _ in 0..random.between(4, 8) {
         archive.add_key(cluster, scenario, random.split())?;
@@ -223,8 +234,10 @@ fn write_archive(cluster: &mut Cluster, random: &mut Random, scenario: &Scenario
     cluster
         .history()
         .count_many("pools nearly filled", usize::from(scenario.has(Feature::NearlyFull)));
+    linked.link(cluster)?;
     if scenario.has(Feature::Damage) {
-        archive.damage(cluster, scenario, random.split())?;
+        // An unreadable version that is pending would hold up every flush.
+        archive.damage(cluster, scenario, random.split(), |cluster| linked.check(cluster))?;
     }
     if scenario.has(Feature::Quota) {
         archive.set_quota(cluster, random.between(90, 150))?;

@@ -1,0 +1,119 @@
+//! The objects and open uploads of the simulated remote.
+
+use crate::value::{first_wrong_byte, value_of};
+use bytes::Bytes;
+use openlake_checksum::{hex, md5};
+use openlake_object::{LEAST_PART_BYTES, Metadata};
+use openlake_remote::RemoteObject;
+use std::collections::BTreeMap;
+
+/// 2020-01-01. Nothing may depend on the remote's clock.
+const MODIFIED_MS: u64 = 1_577_836_800_000;
+
+pub type Objects = BTreeMap<String, StoredObject>;
+pub(super) type Headers = Vec<(String, String)>;
+
+#[derive(Clone)]
+pub struct StoredObject {
+    pub bytes: Bytes,
+    pub etag: String,
+    pub headers: Headers,
+}
+
+impl StoredObject {
+    pub(super) fn new(bytes: Bytes, headers: Headers) -> StoredObject {
+        let etag = hex(&md5::digest(&bytes));
+        StoredObject { bytes, etag, headers }
+    }
+    /// The value that its metadata names.
+    pub fn value(&self) -> Option<u64> {
+        value_of(&Metadata {
+            pairs: self.headers.clone(),
+        })
+    }
+    /// Whether it has the bytes of that value.
+    pub fn is_intact(&self) -> bool {
+        self.value().is_some_and(|value| first_wrong_byte(value, 0, &self.bytes).is_none())
+    }
+    pub(super) fn attributes(&self) -> RemoteObject {
+        RemoteObject {
+            size: self.bytes.len() as u64,
+            etag: self.etag.clone(),
+            last_modified_ms: MODIFIED_MS,
+            headers: self.headers.clone(),
+        }
+    }
+}
+
+/// What a request changes. Uploads are named by their ids.
+pub(super) enum Effect {
+    Put(String, StoredObject),
+    Delete(String),
+    CreateUpload { id: String, key: String, headers: Headers },
+    PutPart { id: String, number: u16, part: StoredObject },
+    CompleteUpload(String, StoredObject),
+    AbortUpload(String),
+}
+
+struct Upload {
+    key: String,
+    headers: Headers,
+    parts: BTreeMap<u16, StoredObject>,
+}
+
+#[derive(Default)]
+pub(super) struct Contents {
+    pub objects: Objects,
+    uploads: BTreeMap<String, Upload>,
+}
+
+impl Contents {
+    pub fn open_uploads(&self) -> usize {
+        self.uploads.len()
+    }
+    pub fn has_upload(&self, id: &str) -> bool {
+        self.uploads.contains_key(id)
+    }
+
+    /// The object of these parts. `None` unless they exist, and all but the last are large enough and equal in size, as R2 requires.
+    pub fn joined(&self, id: &str, etags: &[String]) -> Option<StoredObject> {
+        let upload = self.uploads.get(id)?;
+        let part = |(number, etag): (u16, &String)| upload.parts.get(&number).filter(|part| part.etag == *etag);
+        let parts: Vec<&StoredObject> = (1..).zip(etags).map(part).collect::<Option<_>>()?;
+        let (size, leading) = (parts.first()?.bytes.len(), parts.split_last()?.1);
+        let is_regular = |part: &&StoredObject| part.bytes.len() == size && size as u64 >= LEAST_PART_BYTES;
+        leading.iter().all(is_regular).then(|| StoredObject {
+            bytes: parts.iter().map(|part| &part.bytes[..]).collect::<Vec<_>>().concat().into(),
+            etag: format!("{}-{}", hex(&md5::digest(etags.concat().as_bytes())), etags.len()),
+            headers: upload.headers.clone(),
+        })
+    }
+
+    /// Returns the key of the object that has changed.
+    pub fn apply(&mut self, effect: Effect) -> Option<String> {
+        match effect {
+            Effect::Put(key, object) => {
+                self.objects.insert(key.clone(), object);
+                Some(key)
+            }
+            Effect::Delete(key) => self.objects.remove(&key).map(|_| key),
+            Effect::CreateUpload { id, key, headers } => {
+                let parts = BTreeMap::new();
+                self.uploads.insert(id, Upload { key, headers, parts });
+                None
+            }
+            Effect::PutPart { id, number, part } => {
+                self.uploads.get_mut(&id)?.parts.insert(number, part);
+                None
+            }
+            Effect::CompleteUpload(id, object) => {
+                let key = self.uploads.remove(&id)?.key;
+                self.apply(Effect::Put(key, object))
+            }
+            Effect::AbortUpload(id) => {
+                self.uploads.remove(&id);
+                None
+            }
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! Linked buckets on simulated nodes, against a simulated remote.
+
+mod backlog;
+mod checkpoints;
+mod reads;
+mod scene;
+mod uploads;
