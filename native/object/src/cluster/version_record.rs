@@ -17,20 +17,33 @@ const RECORD: &str = "cluster-version";
 const FIELD: &str = "version";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Lets the node know the recorded version. Returns the condition for replacing the record.
+async fn read(coordinator: &Rc<Coordinator>) -> Result<Condition, StoreError> {
+    match read_head(coordinator, RECORD).await {
+        Ok(head) => {
+            let recorded = Metadata::decode(&head.metadata).get(FIELD).and_then(|text| text.parse().ok());
+            coordinator.raise_cluster_version(recorded.unwrap_or(0));
+            Ok(Condition::Matches { etag: head.etag, parts: 0 })
+        }
+        Err(StoreError::NoSuchKey) => Ok(Condition::Absent),
+        Err(error) => Err(error),
+    }
+}
+
+/// For healing, which begins before the node has joined and read the record. False also if the record cannot be read.
+pub(crate) async fn has_reached(coordinator: &Rc<Coordinator>, version: u8) -> bool {
+    if coordinator.cluster_version() < version {
+        let _ = Box::pin(read(coordinator)).await;
+    }
+    coordinator.cluster_version() >= version
+}
+
 /// Reads the record, and raises it if all nodes speak the newest version.
 pub(crate) async fn synchronize(coordinator: &Rc<Coordinator>, state: &NodeState) -> Result<(), StoreError> {
     if state.cluster_version.get() >= NEWEST_CLUSTER_VERSION {
         return Ok(());
     }
-    let unchanged = match read_head(coordinator, RECORD).await {
-        Ok(head) => {
-            let recorded = Metadata::decode(&head.metadata).get(FIELD).and_then(|text| text.parse().ok());
-            state.cluster_version.raise(recorded.unwrap_or(0));
-            Condition::Matches { etag: head.etag, parts: 0 }
-        }
-        Err(StoreError::NoSuchKey) => Condition::Absent,
-        Err(error) => return Err(error),
-    };
+    let unchanged = read(coordinator).await?;
     if state.cluster_version.get() < NEWEST_CLUSTER_VERSION && coordinator.slots.all_speak(NEWEST_CLUSTER_VERSION) {
         write_record(coordinator, RECORD, &[(FIELD, NEWEST_CLUSTER_VERSION.to_string())], &unchanged).await?;
         state.cluster_version.raise(NEWEST_CLUSTER_VERSION);

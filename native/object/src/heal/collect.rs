@@ -16,7 +16,6 @@ use crate::write::traces::finish_removal;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Ballot, Head, Key, KeyState, Kind, Request, Shows, Space};
-use openlake_peer::JOBS_SINCE;
 
 /// One walk over the drive's own keys.
 pub(super) async fn collect(healer: &Healer) -> Result<(), HealError> {
@@ -90,7 +89,7 @@ impl Collector<'_> {
     async fn pending_in(&self, bucket: u64, space: Space) -> Result<Shows, StoreError> {
         let coordinator = &self.context.coordinator;
         let view = match self.context.healing.bucket_names.name_of(bucket) {
-            _ if space != Space::Object || bucket == RESERVED_BUCKET || coordinator.cluster_version() < JOBS_SINCE => None,
+            _ if space != Space::Object || bucket == RESERVED_BUCKET => None,
             Some(_) => match coordinator.renewed_view(bucket).await {
                 Err(StoreError::NoSuchBucket) => None,
                 view => Some(view?).filter(|view| view.id == bucket),

@@ -1,6 +1,7 @@
 //! Lets a healed record share the shard of a duplicate that the drive holds already (protocol.md, "Shared shards").
 
 use crate::body::stripe::geometry_of;
+use crate::cluster::version_record::has_reached;
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::rebuild::{for_each_span, rebuild_span};
@@ -35,7 +36,7 @@ pub(super) async fn stage_duplicate(
     located: &Located,
     is_damaged: bool,
 ) -> Result<Option<Shard>, HealError> {
-    if context.coordinator.cluster_version() < SHARING_SINCE || is_on(Mutation::HealUnshared) {
+    if !has_reached(&context.coordinator, SHARING_SINCE).await || is_on(Mutation::HealUnshared) {
         return Ok(None);
     }
     let (head, slot) = (&located.head, context.slot.slot);

@@ -139,6 +139,9 @@ impl Coordinator {
     pub fn cluster_version(&self) -> u8 {
         self.cluster_version.current(&*self.slots)
     }
+    pub fn raise_cluster_version(&self, recorded: u8) {
+        self.cluster_version.raise(recorded);
+    }
     pub fn after(&self, duration: Duration) -> Instant {
         self.runtime.now().after(duration)
     }
