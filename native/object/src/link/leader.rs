@@ -2,7 +2,7 @@
 
 use crate::error::StoreError;
 use crate::link::context::{Context, Link, not_linked};
-use crate::link::failure::Failure;
+use crate::link::failure::{Cause, Failure};
 use crate::link::lease::Lease;
 use crate::link::node::Count;
 use crate::link::round::{self, Ending};
@@ -62,6 +62,12 @@ async fn current(context: &Rc<Context>, name: &str, id: u64) -> Result<Option<Rc
     match context.link(name).await {
         Err(error) if error == StoreError::NoSuchBucket || error == not_linked(name) => Ok(None),
         link => Ok(Some(link?).filter(|link| link.view.id == id)),
+    }
+}
+
+impl Link {
+    async fn probe(&self) -> Result<(), Failure> {
+        Ok(self.remote().await?.list("", "", 1).await.map(drop)?)
     }
 }
 
@@ -151,15 +157,37 @@ impl Leader {
             }
             lease.round_ended.notify();
             (previous, outages) = ((number, began_ms), if ending == Ending::Stopped { outages + 1 } else { 0 });
-            let is_awaited = lease.flushed_round.get() > lease.synced_round.get();
             let pause = match ending {
                 _ if lease.flushed_round.get() > number => continue,
                 Ending::Through(_) | Ending::Unfinished => TICK / 20,
-                Ending::Stopped if !is_awaited => TICK * outages.min(10),
+                Ending::Stopped => {
+                    self.await_remote(outages).await;
+                    continue;
+                }
                 Ending::Complete if coordinator.runtime.now().since(began) > TICK => TICK / 20,
                 _ => TICK.max(PAUSE_PER_SET * coordinator.slots.layout().sets.len() as u32),
             };
             lease.round_wanted.wait(&coordinator.runtime, pause).await;
+        }
+    }
+
+    /// Pauses after a round that has stopped, and for as long as the remote is unavailable: each round would list the growing backlog,
+    /// and read objects in vain. A new flush ends the wait. `outages`: the rounds in a row that have stopped.
+    async fn await_remote(&self, outages: u32) {
+        let lease = &self.lease;
+        let is_unavailable = |failure: &Failure| failure.cause == Cause::Unavailable;
+        for pauses in outages.. {
+            let link = self.link();
+            let is_awaited = lease.flushed_round.get() > lease.synced_round.get();
+            let pause = if is_awaited { TICK } else { TICK * pauses.min(10) };
+            lease.round_wanted.wait(&link.coordinator().runtime, pause).await;
+            let is_wanted = || lease.flushed_round.get() > lease.round.get();
+            if is_wanted() || !lease.state.borrow().upload_failure.as_ref().is_some_and(is_unavailable) {
+                return;
+            }
+            if !link.probe().await.is_err_and(|failure| is_unavailable(&failure)) || is_wanted() {
+                return;
+            }
         }
     }
 
@@ -245,10 +273,7 @@ impl Leader {
             let is_suspect =
                 std::mem::replace(&mut known_failures, failures) < failures || self.lease.state.borrow().import_failure.is_some();
             if is_suspect && self.lease.state.borrow().importing.is_none() {
-                let probed = link
-                    .context
-                    .retrying(async || Ok(link.remote().await?.list("", "", 1).await?))
-                    .await;
+                let probed = link.context.retrying(async || link.probe().await).await;
                 self.note_import_failure(probed.err());
             }
         }

@@ -2,7 +2,7 @@
 
 use super::scene::{BUCKET, NODES, Scene, seconds};
 use futures_util::{StreamExt, stream};
-use openlake_object::{LinkOperation, LinkSettings, Mode, StoreError};
+use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode, StoreError};
 use openlake_remote::Fault;
 use openlake_simulation::interceptor::Action;
 use openlake_simulation::linked::client::settings;
@@ -132,4 +132,23 @@ fn writes_slow_down_at_the_limit_of_pending_bytes_and_none_is_dropped() {
     scene.await_that("writes", |scene| {
         scene.run(async |client| client.put("later", 0, 100).await).is_ok()
     });
+}
+
+#[test]
+fn during_an_outage_the_backlog_is_counted_but_not_sent() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Unavailable));
+    (0..50).for_each(|number| scene.put(&format!("key-{number}"), number, 100));
+    scene.cluster.run_for(seconds(60));
+    let uploads = scene.remote.count(Operation::Put);
+    scene.put("later", 50, 100);
+    scene.cluster.run_for(seconds(60));
+    assert_eq!(scene.remote.count(Operation::Put), uploads);
+    let status = scene.status();
+    assert_eq!(
+        (status.state, status.pending_objects, status.stuck_count),
+        (LinkState::Unavailable, 51, 0)
+    );
+    scene.remote.repair();
+    scene.await_that("uploads without a flush", |scene| scene.remote.objects().len() == 51);
 }
