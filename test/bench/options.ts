@@ -16,7 +16,7 @@ All servers share one CPU and the client has another. The stores alternate in ea
   --seconds N        length of a round; half of it in the tables cache and linked (default: 3)
   --rounds N         rounds per row (default: 3 in the tables client and main, otherwise 2)
   --quick            one round of 1 s, and smaller data sets
-  --minutes N        time limit of the run; rows that it cuts off are reported (default: 30)
+  --minutes N        time limit of the run; rows that it cuts off are reported (default: 45)
   --fill-seconds N   time limit for writing one data set (default: 90)
   --keys N           keys in the listed bucket (default: ${MINIMUM_KEYS})
   --peer-keys N      the same for MinIO, whose pages are as full with fewer keys (default: ${MINIMUM_KEYS})
@@ -92,7 +92,7 @@ export function parseOptions(words: readonly string[]): Options {
     quick,
     seconds: positive('--seconds', values.seconds ?? (quick ? '1' : '3')),
     rounds: { main: rounds ?? 3, others: rounds ?? 2 },
-    minutes: positive('--minutes', values.minutes ?? '30'),
+    minutes: positive('--minutes', values.minutes ?? '45'),
     fillSeconds: positive('--fill-seconds', values['fill-seconds'] ?? '90'),
     keys: numberOption('--keys', values.keys ?? String(MINIMUM_KEYS), MINIMUM_KEYS),
     peerKeys: numberOption('--peer-keys', values['peer-keys'] ?? String(MINIMUM_KEYS), MINIMUM_KEYS),
