@@ -12,6 +12,8 @@ use crate::format::{
     block_count, decode_state_record, peek_record,
 };
 use crate::ownership::known_owners::decode_owners;
+use crate::protocol::metadata::{LINK_MARK, pairs_of, value_of};
+use crate::protocol::{Ballot, Kind, Shows};
 use crate::repair::scrub_progress::ScrubProgress;
 use crate::repair::unrecoverable::decode_unrecoverable;
 use crate::space::{ShardStart, decode_shares, encode_shares};
@@ -130,6 +132,29 @@ fn of_format() -> Vec<Target> {
             decode: |bytes| {
                 let is_leftover = name_leftover(bytes, bytes.len() as u64).is_some();
                 is_empty_table(bytes) && name_mark(bytes).is_some() && !is_leftover
+            },
+            sealed: None,
+            seal: None,
+        },
+        Target {
+            name: "metadata",
+            covers: &[
+                "protocol/metadata.rs take_field",
+                "protocol/metadata.rs take_text",
+                "protocol/metadata.rs value_of",
+                "protocol/shows.rs admits",
+            ],
+            encode: |random| {
+                let other = "x".repeat(random.below(300) as usize);
+                let fields = ["content-type", other.as_str(), LINK_MARK, "0000000000000007 clean"];
+                let encoded = fields.map(|field| [&(field.len() as u16).to_le_bytes(), field.as_bytes()].concat());
+                [vec![1], encoded.concat()].concat()
+            },
+            decode: |bytes| {
+                if let Some((_, mark)) = pairs_of(bytes).find(|(name, _)| *name == LINK_MARK) {
+                    assert_eq!(value_of(bytes, LINK_MARK), Some(mark));
+                }
+                !Shows::Pending { link: 7 }.admits(Kind::Data, Ballot::ZERO, bytes)
             },
             sealed: None,
             seal: None,
