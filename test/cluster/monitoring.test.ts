@@ -30,7 +30,7 @@ const TARGET_LABELS = ['namespace', 'instance', 'openlake_cluster', 'node_name',
 const ELSEWHERE = ['up', 'openlake_peer_certificate_not_after_seconds', 'openlake_s3_certificate_not_after_seconds'];
 
 /** A link exports only its current state. test/console/links.test.ts brings about these. */
-const LINK_FAULTS: readonly LinkStatus['state'][] = ['Denied', 'Suspended', 'Stuck'];
+const LINK_FAULTS: readonly LinkStatus['state'][] = ['Denied', 'Suspended', 'Stuck', 'Unavailable'];
 
 type Exported = ReadonlyMap<string, ReadonlyMap<string, ReadonlySet<string>>>;
 
