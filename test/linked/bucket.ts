@@ -107,8 +107,10 @@ export class Bucket {
     return keys;
   }
 
-  async openUploads(): Promise<readonly string[]> {
-    return parseResponse((await this.must('GET', '', { query: 'uploads' })).body.toString()).texts('Key');
+  /** Their IDs. MinIO takes only a whole key as the prefix, and without one it lists the uploads of all buckets. */
+  async openUploads(key: string): Promise<readonly string[]> {
+    const query = `prefix=${encodeURIComponent(this.#prefix + key)}&uploads`;
+    return parseResponse((await this.must('GET', '', { query })).body.toString()).texts('UploadId');
   }
 
   /** The listing has exactly these keys, and each has these bytes. */

@@ -49,7 +49,7 @@ await test('when the leader is killed during uploads, another node finishes them
   assert.equal(flushed.code, 0, flushed.stderr);
   const objects = { ...theirs, ...ours, 'ours-0': 'newer' };
   await pair.remote.assertHolds(objects);
-  await eventually(async () => (await pair.remote.openUploads()).length === 0);
+  await eventually(async () => (await pair.remote.openUploads('ours-large')).length === 0);
   await cluster.startNode(leader.name);
   await cluster.waitRedundant();
   await pair.local.assertHolds(objects);

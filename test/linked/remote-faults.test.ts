@@ -269,7 +269,7 @@ await sideBySide('a faulty remote', () => {
     await pair.run('flush');
     assert.deepEqual(completions, []);
     await pair.remote.assertHolds(objects);
-    await eventually(async () => (await pair.remote.openUploads()).length === 0);
+    await eventually(async () => (await pair.remote.openUploads('large')).length === 0);
   });
 
   for (const [name, method, left] of [

@@ -50,7 +50,7 @@ export function uploadCases(linked: LinkedCluster): void {
     await remote.assertHolds(all);
     for (const key of ['described', 'large']) await assertHeaders(remote, 'HEAD', key);
     assert.equal(await local.header('large', 'etag'), etag);
-    assert.deepEqual(await remote.openUploads(), []);
+    assert.deepEqual(await remote.openUploads('large'), []);
     assert.equal(await local.statusOf('GET', 'foreign'), 404);
 
     await local.must('DELETE', 'old');
