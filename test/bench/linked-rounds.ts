@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { join } from 'node:path';
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { type AwsRequest, parseResponse } from '../../node/client/aws-client.ts';
-import { type LinkOperation, runOperation, type Send } from '../../node/client/link-requests.ts';
+import { type LinkOperation, requireLink, runOperation, type Send } from '../../node/client/link-requests.ts';
 import type { RemoteConfig } from '../../node/config/remotes.ts';
 import type { XmlElement } from '../../node/xml/reader.ts';
 import { s5cmdPath } from '../provision/bench-peer.mjs';
@@ -11,7 +11,7 @@ import { type Relay, startRelay } from './delay-relay.ts';
 import { FLUSHED_KEYS, type LinkedWork, type RemoteName, ROUND_TRIP_MS } from './linked-workloads.ts';
 import { MIB, wordsOf } from './loads.ts';
 import { type Figures, fill, measure, measureClient, OVERRUN_SECONDS, runClient, type Store, settle } from './measure.ts';
-import { cancellation, pause } from './processes.ts';
+import { cancellation, pause, waitForStart } from './processes.ts';
 import { CLIENT_PROCESSOR, pin, processorTimeUs, SERVER_PROCESSOR } from './processor-time.ts';
 import { type RunningStore, startOpenLake } from './stores.ts';
 import { FOUR_NODES, type Workload } from './workloads.ts';
@@ -21,6 +21,9 @@ type Link = { readonly remote: RemoteName; readonly bucket: string; readonly mod
 
 /** What a link uses too: 256 requests, and parts of 16 MiB. */
 const S5CMD_OPTIONS = ['--numworkers', '256', '--log', 'error', 'cp', '--concurrency', '8', '--part-size', '16'];
+
+/** More than the eight failed keys after which a link only probes its remote. */
+const OUTAGE_KEYS = 16;
 
 function senderTo(store: Store): Send {
   return (request) => sendS3(s3Access(store.env, { endpoint: store.endpoints[0] }), request, cancellation.signal);
@@ -45,6 +48,14 @@ async function assertHolds(store: Store, bucket: string, { objects }: Workload):
     next = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`;
   } while (next !== '');
   if (found !== objects) throw new Error(`${bucket} has ${found} of ${objects} objects`);
+}
+
+/** Until a link has detected an outage, it reads and hashes objects to upload them. The rows "with its upload" measure that work. */
+async function waitForOutage(store: Store, bucket: string): Promise<void> {
+  const keys = Array.from({ length: OUTAGE_KEYS }, (_, index) => `outage/${index}`);
+  await Promise.all(keys.map((key) => call(store, { method: 'PUT', path: `/${bucket}/${key}`, body: 'pending' })));
+  await waitForStart(`The outage of ${bucket}`, async () => (await requireLink(senderTo(store), bucket)).status.state === 'Unavailable');
+  await settle(store, 5000);
 }
 
 /** Times work whose amount is known. It has no latencies. */
@@ -110,6 +121,7 @@ export class LinkedRounds implements AsyncDisposable {
       stack.defer(this.#relays.gone.listen);
     }
     stack.defer(() => operate(store, 'unlink', bucket));
+    if (remote === 'gone') await waitForOutage(store, bucket);
     const beforeUs = processorTimeUs(store.pids);
     const figures = await measure(store, load, seconds);
     if (workload.count === undefined) return figures;
