@@ -29,7 +29,8 @@ All servers share one CPU and the client has another. The stores alternate in ea
   --markdown FILE    write all tables as Markdown
   --json             print JSON at the end; rows then go to standard error
 
-Drives are directories in $TMPDIR, which needs ${NEEDED_DISK_GIB} GiB. Exit codes: 0 success, 1 a row failed or was cut off, 2 usage error.`;
+Drives are directories in $TMPDIR, which needs ${NEEDED_DISK_GIB} GiB, and more with further rounds.
+Exit codes: 0 success, 1 a row failed or was cut off, 2 usage error.`;
 
 export type Options = Selection &
   Scale & {
