@@ -37,6 +37,7 @@ await test('when the leader is killed during uploads, another node finishes them
     using _ = pair.inject((request) => request.query.has('partNumber') || (isUpload(request) && request.key.endsWith('-0')), fault);
     await local.put({ 'ours-large': ours['ours-large'] });
     await eventually(() => held.length > 0);
+    assert.notDeepEqual(await pair.remote.openUploads('ours-large'), []);
     await local.put(ours);
     await cluster.stopNode(leader.name);
   }
