@@ -45,6 +45,8 @@ import { watchStatus } from './watchers/status-watch.ts';
 
 /** Time for the drives to flush after the last request. */
 const STOP_TIMEOUT_MS = 10_000;
+/** A drive that hangs must not hold up the shutdown. */
+const LAYOUT_TIMEOUT_MS = 3_000;
 
 const waitingFor = {
   starting: 'starting: opening drives',
@@ -215,6 +217,7 @@ export class StorageNode {
         if (needsRestart) return endForLayout(next, this.#options);
         this.#reloadEngine(next, this.#good);
         this.#config = next;
+        this.#layout.refresh();
       },
     };
   }
@@ -272,6 +275,7 @@ export class StorageNode {
     // Its drives may have been replaced in between, which they check only when they are opened.
     const isReincarnated = (next.node.incarnation ?? 0) !== (current.node.incarnation ?? 0);
     if (isReincarnated || writesOff(current, next)) this.#options.onRestartNeeded();
+    else this.#layout.refresh();
   }
 
   /** Saves files sequentially, in the background. A failure does not stop the node. */
@@ -306,7 +310,9 @@ export class StorageNode {
     const engine = this.#engine;
     if (engine !== undefined) {
       log.info('draining');
+      const layoutStored = within(LAYOUT_TIMEOUT_MS, this.#layout.flush());
       if (wasServing) await letClientsLeave(engine, { limits: this.#config.limits, hurry: this.#hurry.promise, log });
+      await layoutStored;
       const stopped = await within(
         STOP_TIMEOUT_MS,
         engine.stop().catch((error: unknown) => log.error(messageOf(error))),

@@ -15,19 +15,24 @@ import type { Log } from './log.ts';
 const POLL_MS = 500;
 /** A drive that was busy or missing may be readable later. */
 const SURVEY_EVERY_MS = 10_000;
-/** Within this time a new layout, or a new drive, gets its record. */
+/** Within this time a new drive, or one that failed to store it, gets its record. */
 const REFRESH_EVERY_MS = 5_000;
 /** A drive that hangs must not hold up the start. */
 const READ_TIMEOUT_MS = 5_000;
 
 type Drives = Pick<Engine, 'readLayout' | 'writeLayout'>;
+type Wanted = { readonly config: NodeConfig; readonly record: Buffer };
 type Options = { readonly config: () => NodeConfig; readonly isWanted: () => boolean; readonly log: Log };
 
 export class StoredLayout {
   readonly #options: Options;
   #surveys: Survey[] | undefined;
   #waiting = '';
-  readonly #busy = new Set<number>();
+  /** Undefined until the node has joined. */
+  #drives: Drives | undefined;
+  /** By drive index: the record to store next, and the work in progress. */
+  readonly #due = new Map<number, Wanted>();
+  readonly #stores = new Map<number, Promise<void>>();
   /** By drive index, so that each problem is logged once. */
   readonly #problems = new Map<number, string>();
 
@@ -80,30 +85,45 @@ export class StoredLayout {
   /** Refreshes the records until the node ends. Only for a node that has joined: its cluster has then accepted its layout. */
   keepCurrent(drives: Drives): void {
     if (!this.#options.isWanted()) return;
-    void this.refresh(drives);
+    this.#drives = drives;
+    this.refresh();
     later(REFRESH_EVERY_MS, () => this.keepCurrent(drives));
   }
 
-  /** Brings the record of each drive up to date. A drive that fails, or is not open, is tried again with the next call. */
-  async refresh(drives: Drives): Promise<void> {
+  /** Starts to bring the record of each drive up to date. A drive that fails, or is not open, is tried again with the next call. */
+  refresh(): void {
+    const drives = this.#drives;
+    if (drives === undefined || !this.#options.isWanted()) return;
     const config = this.#options.config();
-    const record = encodeLayoutRecord(layoutRecordOf(config));
-    const store = async (index: number): Promise<void> => {
-      const stored = await drives.readLayout(index).catch(() => undefined);
-      if (stored !== undefined && record.equals(stored)) return;
-      const conflict = conflictOf(config, index, stored);
-      if (conflict !== undefined) return this.#warn(index, conflict);
-      await drives.writeLayout(index, record);
-      this.#options.log.info('stored the layout', { drive: index, epoch: config.layout.epoch });
-    };
-    const stores = config.drives.map(async (_, index) => {
-      if (this.#busy.has(index)) return;
-      this.#busy.add(index);
+    const wanted = { config, record: encodeLayoutRecord(layoutRecordOf(config)) };
+    for (const index of config.drives.keys()) {
+      this.#due.set(index, wanted);
+      if (!this.#stores.has(index)) this.#stores.set(index, this.#storeDue(drives, index));
+    }
+  }
+
+  /** Resolves when every drive has stored the last record, or failed to. */
+  async flush(): Promise<void> {
+    await Promise.all(this.#stores.values());
+  }
+
+  /** A drive stores one record at a time. */
+  async #storeDue(drives: Drives, index: number): Promise<void> {
+    for (let wanted = this.#due.get(index); wanted !== undefined; wanted = this.#due.get(index)) {
+      this.#due.delete(index);
       // The state of the drive is logged elsewhere.
-      await store(index).catch((error: unknown) => this.#options.log.debug(messageOf(error), { drive: index }));
-      this.#busy.delete(index);
-    });
-    await Promise.all(stores);
+      await this.#store(drives, index, wanted).catch((error: unknown) => this.#options.log.debug(messageOf(error), { drive: index }));
+    }
+    this.#stores.delete(index);
+  }
+
+  async #store(drives: Drives, index: number, { config, record }: Wanted): Promise<void> {
+    const stored = await drives.readLayout(index).catch(() => undefined);
+    if (stored !== undefined && record.equals(stored)) return;
+    const conflict = conflictOf(config, index, stored);
+    if (conflict !== undefined) return this.#warn(index, conflict);
+    await drives.writeLayout(index, record);
+    this.#options.log.info('stored the layout', { drive: index, epoch: config.layout.epoch });
   }
 
   #warn(index: number, problem: string): void {

@@ -51,8 +51,11 @@ export function changePools(
 }
 
 function record(draft: Draft, { resource, decision }: { readonly resource: OpenLakeCluster; readonly decision: PoolsDecision }): void {
-  const { snapshot, status, events } = draft;
+  const { snapshot, status, findings, events } = draft;
   const { members, layout } = decision;
+  // The nodes were compared with the previous epoch. Until they have the new one, their drives do not know a pool's new state.
+  if (layout.epoch !== status.layout?.epoch)
+    findings.ConfigApplied ??= no('ConfigPending', `no member has applied layout epoch ${layout.epoch} yet`);
   const before = new Map(status.members.map((observed) => [observed.member.id, observed]));
   const added = members.filter(({ id }) => !before.has(id));
   status.members = members.flatMap((member) => {

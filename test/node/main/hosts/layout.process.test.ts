@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { ConfigView, SurveyView } from '../../../../node/admin/schemas.ts';
 import type { NodeConfig } from '../../../../node/config/schema.ts';
+import { surveyDrives } from '../../../../node/engine/drive-survey.ts';
 import { layoutHash } from '../../../../node/layout/hash.ts';
 import { validateCluster } from '../../../../operator/api/validate.ts';
 import { type Finished, runProgram } from '../../../cluster/cluster.ts';
@@ -127,4 +128,23 @@ test('a set of weight 0 joins while nodes of both epochs serve, and the drives a
   await start(stack, cwd, grown.slice(2, 4).map(formed));
   await Promise.all([stale.ready(), guessed.ready()]);
   assert.deepEqual(await readAll(guessed), KEYS);
+});
+
+test('a node that stops right after a change of layout has stored the new one', async () => {
+  using folder = temporaryFolder();
+  await using stack = new AsyncDisposableStack();
+  const all = await clusterConfigs(folder.path, { nodes: 8, drivesPerNode: 1, capacityBytes: CAPACITY_BYTES });
+  const sets = twoSets(0);
+  const small = all.slice(0, 4).map((config) => withSets({ ...config, nodes: config.nodes.slice(0, 4) }, 1, sets.slice(0, 1)));
+  const nodes = await start(stack, folder.path, small);
+  await untilStored(nodes, 1);
+  const epochs = nodes.map(async (node) => {
+    const { id } = node.config.node;
+    node.writeConfig(withSets(all[id] ?? node.config, 2, sets));
+    await until(async () => (await configView(node)).epoch === 2, 'the new epoch');
+    await stop([node]);
+    const surveys = await surveyDrives(node.config.drives.map((drive) => drive.path ?? ''));
+    return surveys.map(({ record }) => record?.epoch);
+  });
+  assert.deepEqual(await Promise.all(epochs), [[2], [2], [2], [2]]);
 });

@@ -14,7 +14,7 @@ import { planPass } from '../../../../operator/plan/pass.ts';
 import type { Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { wholeConfigs } from '../../sample-cluster.ts';
 import { answersOf, carryOut, configHashes, revisionsOf, runningSnapshot, samplePod } from '../../sample-snapshot.ts';
-import { withSpec } from '../pass-views.ts';
+import { condition, withSpec } from '../pass-views.ts';
 
 const DRIVE_BYTES = 1e12;
 
@@ -57,7 +57,10 @@ export class GrowingFleet {
     );
   }
 
-  /** Enough passes for every step that is due. Each checks that no pod restarts, and that only a recorded epoch is rendered. */
+  /**
+   * Enough passes for every step that is due. Each checks that no pod restarts, that only a recorded epoch is rendered, and that a new one
+   * does not count as applied.
+   */
   run(): void {
     for (let turn = 0; turn < 14; turn += 1) {
       const recordedEpoch = this.status.layout?.epoch;
@@ -67,6 +70,7 @@ export class GrowingFleet {
       this.#load();
       assert.ok(this.last.actions.every(({ kind }) => kind !== 'delete-pod') && this.status.rollout === undefined);
       assert.ok([...this.configs.values()].every(({ layout }) => layout.epoch === recordedEpoch));
+      if (this.status.layout?.epoch !== recordedEpoch) assert.match(condition(this.status, 'ConfigApplied'), /^False/);
     }
   }
 
