@@ -110,6 +110,8 @@ pub trait RemoteBucket {
     fn timeout(&self) -> Duration;
     /// The most concurrent uploads of a link, and the most downloads of a warm-up.
     fn max_requests(&self) -> usize;
+    /// Whether it is a cache bucket of OpenLake, which may drop any object.
+    fn is_cache(&self) -> Call<'_, bool>;
     fn head<'a>(&'a self, key: &'a str) -> Call<'a, RemoteObject>;
     /// Reads a range, or the whole object. `Changed` unless the object has the ETag.
     fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download>;

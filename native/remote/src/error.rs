@@ -12,7 +12,7 @@ pub enum Fault {
     Throttled,
     /// No connection, a timeout, a malformed or truncated response, or another 5xx.
     Unavailable,
-    /// The remote refuses all requests: invalid credentials or certificate, `NoSuchBucket`, or a redirect.
+    /// The remote refuses all requests: invalid credentials or certificate, `NoSuchBucket`, or a redirect. Also a write to a cache bucket.
     Denied,
     /// The remote refuses this request: another 4xx.
     Rejected,

@@ -18,6 +18,9 @@ const MAX_KEYS: usize = 1000;
 const MAX_LISTING_BYTES: usize = 8 << 20;
 /// S3 returns empty pages while it skips delete markers.
 const MAX_EMPTY_PAGES: usize = 10_000;
+/// The headers of a cache bucket's responses to HeadBucket and to a write, which succeeds even if nothing is stored.
+const CACHE_SIZE: &str = "x-openlake-cache-max-bytes";
+const CACHE_WRITE: &str = "x-openlake-cache-write";
 
 pub(crate) struct S3Bucket {
     pub service: Rc<Service>,
@@ -111,6 +114,10 @@ impl S3Bucket {
                 let text = response.read_all(MAX_DOCUMENT_BYTES).await.map_err(in_doubt)?;
                 match ErrorDocument::read(&text) {
                     Some(document) => Err(refusal(&response.head, Some(&document), request.method)),
+                    None if response.head.get(CACHE_WRITE).is_some() => Err(RemoteError::new(
+                        Fault::Denied,
+                        "it is a cache bucket, which may drop any object, expected a durable one",
+                    )),
                     None => read(&response, &text).map_err(in_doubt),
                 }
             };
@@ -242,6 +249,10 @@ impl RemoteBucket for S3Bucket {
     }
     fn max_requests(&self) -> usize {
         self.access.max_requests
+    }
+    fn is_cache(&self) -> Call<'_, bool> {
+        let read = async |mut response: Response| response.next().await.map(|_| response.head.get(CACHE_SIZE).is_some());
+        Box::pin(async move { self.read(&self.request("HeadBucket", "HEAD", None), read).await })
     }
     fn head<'a>(&'a self, key: &'a str) -> Call<'a, RemoteObject> {
         Box::pin(async move { self.read(&self.request("HeadObject", "HEAD", Some(key)), read_head).await })

@@ -52,6 +52,9 @@ impl Context {
                 buckets.coordinator.next_ballot(first.revision).clock
             }
         };
+        if mode.uploads() && !first.link.is_some_and(|view| view.mode.uploads()) {
+            self.require_durable_remote(name, &wanted.target).await?;
+        }
         settings::write(buckets, name, &setting_name(id), Some(wanted.encode().into()), &Condition::None).await?;
         let (mirrors_deletes, is_unlinking) = (wanted.mirrors_deletes, false);
         for _ in 0..MAX_RACES {
@@ -110,6 +113,18 @@ impl Context {
             Err(failure) if failure.is_transient() => Err(failure.into()),
             Err(failure) => Err(StoreError::Body(BodyError::new("InvalidRequest", failure.text))),
         }
+    }
+
+    /// A failed request is ignored, as credentials that are limited to a prefix may not send it. Uploads detect a cache bucket too.
+    async fn require_durable_remote(&self, name: &str, target: &Target) -> Result<(), StoreError> {
+        let is_cache = async { self.remotes.open(name, target).await?.is_cache().await };
+        if is_cache.await != Ok(true) {
+            return Ok(());
+        }
+        let (Target { remote, bucket, .. }, mode) = (target, target.mode.name());
+        let message =
+            format!("{remote}/{bucket} is a cache bucket, which may drop any object, expected a durable one for the mode {mode}.");
+        Err(StoreError::Body(BodyError::new("InvalidRequest", message)))
     }
 }
 

@@ -151,6 +151,9 @@ impl RemoteBucket for Client {
     fn max_requests(&self) -> usize {
         MAX_REQUESTS
     }
+    fn is_cache(&self) -> Call<'_, bool> {
+        Box::pin(async { Ok(false) })
+    }
     fn head<'a>(&'a self, key: &'a str) -> Call<'a, RemoteObject> {
         Box::pin(async move { Ok(self.begin(Operation::Head, key).await?.object().await?.attributes()) })
     }
