@@ -16,11 +16,12 @@ from sglang.srt.mem_cache.hicache_storage import (
     PoolTransferResult,
     l3_page_span,
 )
-from sglang.srt.runtime_context import get_context, get_lora, get_server_args
+from sglang.srt.runtime_context import get_context, get_lora, get_model, get_server_args, get_spec
 from sglang.version import __version__ as sglang_version
 
 from ._blocks import BlockStore, leading_hits
 from ._buffers import Buffer
+from ._copy import is_url
 from ._errors import failed
 from ._fingerprint import describe_adapter, describe_files, describe_model, fields_of, fingerprint
 from ._process_bound import ProcessBound
@@ -54,9 +55,12 @@ def _describe_server() -> dict[str, object]:
         _log.warning("SGLang's arguments were not found, so the keys omit the model's weights, revision, quantization and overrides")
         return {}
     arguments, lora = get_server_args(), get_lora()
-    draft = arguments.speculative_draft_model_path
+    model, draft = arguments.model_path, arguments.speculative_draft_model_path
+    # A URL says nothing about its weights. The name of the folder that stands for it depends on their ETags.
+    model = get_model().model_path if is_url(model) else model
+    draft = get_spec().speculative_draft_model_path if is_url(draft) else draft
     return {
-        **describe_model(arguments.model_path, revision=arguments.revision),
+        **describe_model(model, revision=arguments.revision),
         **fields_of(arguments, _SERVER_FIELDS),
         "version": sglang_version,
         "has_random_weights": arguments.load_format == "dummy",

@@ -18,6 +18,7 @@ from sglang.srt.server_args import ServerArgs
 
 from openlake import OpenLakeError
 from openlake.sglang import _SERVER_FIELDS
+from openlake.sglang_plugin import _use_local_folders
 
 PAGE_TOKENS = 16
 KEYS = [f"{number:064x}" for number in range(4)]
@@ -122,6 +123,26 @@ def test_other_weights_and_arguments_miss(attach, tmp_path, request):
     variants = [{"revision": "v2"}, {"quantization": "fp8"}, {"dtype": "float16"}, {"json_model_override_args": '{"rms_norm_eps": 0.1}'}]
     assert [variant for variant in variants if server(**variant).batch_exists(KEYS)] == []
     model_folder(tmp_path, weights=b"tuned")
+    assert server().batch_exists(KEYS) == 0
+
+
+@pytest.mark.parametrize("replaced", ["model", "draft"])
+def test_new_weights_at_the_same_url_miss(attach, s3, bucket, replaced, tmp_path, request, monkeypatch):
+    def server():
+        urls = {"model_path": f"s3://{bucket}/model", "speculative_draft_model_path": f"s3://{bucket}/draft"}
+        arguments = ServerArgs(device="cpu", load_format="openlake", **urls)
+        _use_local_folders(arguments, lambda _: None)
+        get_context().set_server_args(arguments)
+        return attach()
+
+    request.addfinalizer(reset_context)
+    monkeypatch.setenv("SGLANG_CACHE_DIR", str(tmp_path))
+    monkeypatch.setenv("OPENLAKE_SGLANG_MODELS", "{}")
+    for name in ("model", "draft"):
+        s3.put_object(Bucket=bucket, Key=f"{name}/model.safetensors", Body=b"base")
+    assert server().batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
+    assert server().batch_exists(KEYS) == 4
+    s3.put_object(Bucket=bucket, Key=f"{replaced}/model.safetensors", Body=b"tuned")
     assert server().batch_exists(KEYS) == 0
 
 
