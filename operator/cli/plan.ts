@@ -23,6 +23,7 @@ import { adminAccess } from '../local/status.ts';
 import { fetchReports } from '../observe/admin-client.ts';
 import { previewPools } from '../plan/pools/preview.ts';
 import { describeRebalance } from '../plan/pools/states.ts';
+import { publicSettings } from '../plan/secrets/remotes.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
 
 /** Replaces every secret, so that a plan can be shared. */
@@ -126,6 +127,12 @@ export function hiddenSecrets(cluster: OpenLakeCluster): ClusterSecrets & { read
     credentials: [{ accessKey: 'HIDDEN', secretKey: HIDDEN }],
     peerTls: hiddenPeerTls(cluster),
     s3Tls: hiddenS3Tls(cluster),
+    remotes: cluster.spec.remotes?.map((remote) => ({
+      ...publicSettings(remote),
+      ...(remote.credentials.secretRef && { access_key: 'HIDDEN', secret_key: HIDDEN }),
+      ...(remote.caSecretRef && { ca: HIDDEN }),
+      allow: remote.allow ?? [],
+    })),
   };
 }
 

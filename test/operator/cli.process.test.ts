@@ -81,3 +81,20 @@ test('openlake plan prints members, layout and objects, and no secrets', async (
   const json = await openlake('plan', '--file', minimal, '--json');
   assert.equal((parse(json.output) as { objects: unknown[] }).objects.length, 7);
 });
+
+test('openlake plan shows the remotes of the nodes without their keys', async () => {
+  using folder = temporaryFolder();
+  const file = path.join(folder.path, 'lake.yaml');
+  const cluster = parse(readFileSync(minimal, 'utf8')) as { readonly spec: object };
+  const access = { credentials: { secretRef: { name: 'origin' } }, caSecretRef: { name: 'ca' } };
+  const remotes = [{ name: 'origin', provider: 'Other', endpoint: 'https://127.0.0.1:9500', region: 'us-east-1', ...access }];
+  const stringData = { AWS_ACCESS_KEY_ID: 'private-id', AWS_SECRET_ACCESS_KEY: 'private-key' };
+  const documents = [
+    { ...cluster, spec: { ...cluster.spec, remotes } },
+    { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'origin' }, stringData },
+  ];
+  writeFileSync(file, documents.map((document) => JSON.stringify(document)).join('\n---\n'));
+  const { output, errors } = await openlake('plan', '--file', file);
+  assert.match(output, /\[\[remotes\]\]\s+access_key = "HIDDEN".*endpoint = "https:\/\/127\.0\.0\.1:9500"\s+name = "origin"/s, errors);
+  assert.doesNotMatch(output, /private-/);
+});

@@ -44,11 +44,9 @@ export function describeUnusable({ name, message, isKept }: RemotesPlan['problem
   return `remote ${name} ${isKept ? 'keeps its previous settings' : 'is not available'}: ${message}`;
 }
 
-/** The settings without `allow`, or what is wrong. */
-function resolve(remote: RemoteSpec, secrets: Sources['secrets']): RemoteConfig | string {
-  const { name, provider, endpoint, region, credentials, caSecretRef, timeoutSeconds, maxRequests } = remote;
-  const { secretRef } = credentials;
-  const config: RemoteConfig = {
+/** The settings without `allow` and without those that come from Secrets. */
+export function publicSettings({ name, provider, endpoint, region, credentials, timeoutSeconds, maxRequests }: RemoteSpec): RemoteConfig {
+  return {
     name,
     provider,
     ...(endpoint !== undefined && { endpoint }),
@@ -57,6 +55,13 @@ function resolve(remote: RemoteSpec, secrets: Sources['secrets']): RemoteConfig 
     ...(maxRequests !== undefined && { max_requests: maxRequests }),
     ...(credentials.anonymous === true && { anonymous: true }),
   };
+}
+
+/** The settings without `allow`, or what is wrong. */
+function resolve(remote: RemoteSpec, secrets: Sources['secrets']): RemoteConfig | string {
+  const { caSecretRef } = remote;
+  const { secretRef } = remote.credentials;
+  const config = publicSettings(remote);
   const dataOf = (reference: { readonly name: string }): ObservedSecret['data'] | undefined =>
     secrets.find((secret) => secret.name === reference.name)?.data;
   const missing = [secretRef, caSecretRef].find((reference) => reference !== undefined && dataOf(reference) === undefined);
