@@ -2,6 +2,8 @@
 
 mod backlog;
 mod checkpoints;
+mod node_faults;
 mod reads;
 mod scene;
+mod unrecoverable;
 mod uploads;

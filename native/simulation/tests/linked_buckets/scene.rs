@@ -1,5 +1,6 @@
 //! A cluster with one linked bucket. The remote has its keys below `b/`.
 
+use openlake_drive::{Answer, Head, Key, Request, Space, Want};
 use openlake_io::SimOptions;
 use openlake_object::{HealOptions, LinkOperation, LinkSettings, LinkStatus, Mode, Step, StoreError};
 use openlake_simulation::cluster::Cluster;
@@ -161,6 +162,16 @@ impl Scene {
             .expect("a listing")
             .into_keys()
             .collect()
+    }
+    /// What a node's drive holds of a key.
+    pub fn records(&mut self, node: usize, key: &'static str) -> Vec<Head> {
+        self.on(node, async move |client| {
+            let key = Key::new(client.bucket().await.expect("the bucket").id, Space::Object, key.into());
+            match client.serving.drives[0].handle_own(Request::Read { key, want: Want::Heads }).await {
+                Answer::State { state, .. } => state.records.to_vec(),
+                other => panic!("{other:?}"),
+            }
+        })
     }
     pub fn flush_and_compare(&mut self) {
         let remote = self.remote.clone();

@@ -1,0 +1,112 @@
+//! A node that does not know the cluster version, or the time, loses no delete and reorders no request.
+
+use super::scene::{BUCKET, NODES, Scene, rare_healing, seconds};
+use openlake_drive::Request;
+use openlake_object::{HealOptions, LinkStatus, Mode};
+use openlake_remote::Fault;
+use openlake_simulation::interceptor::Action;
+use openlake_simulation::linked::client::settings;
+use openlake_simulation::remote::{Fate, Operation, TIMEOUT};
+use openlake_simulation::shape::Shape;
+use std::time::Duration;
+
+const DOUBT: Duration = TIMEOUT.saturating_mul(2);
+const HOUR_MS: i64 = 3_600_000;
+
+#[test]
+fn a_node_that_has_not_joined_keeps_pending_tombstones() {
+    // Node 0 collects the tombstones. Node 4 is outside their set.
+    let mut scene = Scene::of(1, Shape::new(2, 2, 5, 1), |cluster| {
+        cluster.intercept();
+        cluster.set_healing(HealOptions {
+            grace: seconds(20),
+            collect_every: seconds(5),
+            ..rare_healing()
+        });
+    });
+    scene.link(settings(BUCKET, Mode::Backup));
+    scene.put("clean", 1, 100);
+    scene.put("pending", 2, 100);
+    scene.delete("clean");
+    scene.flush_and_compare();
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Unavailable));
+    scene.delete("pending");
+    scene.cluster.run_for(seconds(2));
+    let have_records = |scene: &mut Scene| ["clean", "pending"].map(|key| !scene.records(1, key).is_empty());
+    assert_eq!(have_records(&mut scene), [true, true]);
+
+    // A node learns the cluster version from its record, or from connections to all other nodes.
+    scene.cluster.kill(4);
+    let unreadable = scene.cluster.intercept().add(Action::Lose, |call| {
+        call.from == 0 && matches!(call.request, Request::Read { key, .. } if key.name == "cluster" || key.name == "cluster-version")
+    });
+    scene.cluster.restart(0);
+    scene.cluster.run_for(seconds(60));
+    assert!(scene.cluster.serving(0).is_none(), "node 0 has joined");
+    assert_eq!(have_records(&mut scene), [false, true], "it collects only the clean tombstone");
+
+    unreadable.end();
+    scene.start_all();
+    scene.remote.repair();
+    scene.flush_and_compare();
+    assert_eq!(scene.remote.value("b/pending"), None);
+}
+
+/// Loses an upload, deletes its key, and calls `jump` with the leader. The delete must wait for as long as the upload is in doubt.
+fn assert_doubt_outlasts(shape: Shape, jump: impl FnOnce(&mut Scene, usize)) {
+    let mut scene = Scene::of(1, shape, |cluster| drop(cluster.intercept()));
+    scene.link(settings(BUCKET, Mode::Backup));
+    let leader = scene.leader();
+    scene.once(Operation::Put, Fate::Lost);
+    scene.put("key", 1, 100);
+    scene.await_request(Operation::Put);
+    let lost_at = scene.cluster.now();
+    scene.flush_and_compare();
+    scene.delete("key");
+    scene.await_that("a round with the delete", |scene| status_at(scene, leader).pending_deletes == 1);
+    jump(&mut scene, leader);
+    let left = DOUBT.checked_sub(scene.cluster.now().since(lost_at));
+    scene
+        .cluster
+        .run_for(left.expect("the jump ends before the doubt") - Duration::from_millis(100));
+    assert_eq!(scene.remote.count(Operation::Delete), 0, "the delete may be overtaken");
+    scene.flush_and_compare();
+}
+
+/// By the leader's own clock.
+fn status_at(scene: &Scene, leader: usize) -> LinkStatus {
+    let link = scene.client(leader).serving.links[0].of_node().pop();
+    link.and_then(|link| link.status).expect("the node leads")
+}
+
+#[test]
+fn a_doubt_outlasts_a_jump_of_the_leaders_clock() {
+    assert_doubt_outlasts(Shape::one_set(2, 2), |scene, leader| {
+        scene.cluster.set_clock_offset_ms(leader, HOUR_MS);
+    });
+}
+
+/// A leader distrusts a clock that is far ahead of the majority. Here it is in the majority, and only the drives of its record disagree.
+#[test]
+fn a_doubt_outlasts_a_jump_that_the_leader_believes() {
+    assert_doubt_outlasts(Shape::new(2, 2, 7, 1), |scene, leader| {
+        // Nodes 4 to 6 are outside the set.
+        let wrong = [if leader < NODES { leader } else { 0 }, 4, 5, 6];
+        // After a longer jump, drives would refuse its ballots until another node has taken over.
+        let jump_ms = DOUBT.as_millis() as u64;
+        wrong
+            .iter()
+            .for_each(|node| scene.cluster.set_clock_offset_ms(*node, jump_ms as i64));
+        scene.await_that("the doubt to look expired", |scene| status_at(scene, leader).lag_ms > jump_ms);
+        let renewal = scene.cluster.intercept().add(Action::Pass, move |call| {
+            call.from as usize == leader && matches!(call.request, Request::Prepare { key, .. } if key.name.starts_with(b"link/"))
+        });
+        scene.cluster.run_for(Duration::from_millis(500));
+        assert!(renewal.has_matched(), "it did not try to write its record");
+        wrong.iter().for_each(|node| scene.cluster.set_clock_offset_ms(*node, 0));
+        // Only the doubt holds the delete back now: the same leader sends again.
+        scene.on(1, async |client| client.put("other", 2, 100).await).expect("a write");
+        scene.await_that("another upload", |scene| scene.remote.value("b/other").is_some());
+        assert_eq!(scene.leader(), leader);
+    });
+}

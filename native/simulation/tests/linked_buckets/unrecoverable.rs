@@ -1,0 +1,67 @@
+//! A pending object that the drives have lost is reported, and holds up no other upload.
+
+use super::scene::{BULK_BYTES, NODES, PART_BYTES, Scene, seconds};
+use openlake_drive::{Ballot, Key, Space};
+use openlake_object::{LinkOperation, LinkState, Mode, StoreError};
+use openlake_remote::Fault;
+use openlake_simulation::remote::Fate;
+
+/// It is listed before the other keys.
+const KEY: &str = "a-lost";
+
+/// `lose` makes an object unrecoverable that was written during an outage of the remote, which has its previous version.
+fn assert_stuck_alone(size: u64, lose: impl FnOnce(&mut Scene, Key)) {
+    let mut scene = Scene::linked(Mode::WriteBack, &[(KEY, 100)]);
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Unavailable));
+    scene.put(KEY, 2, size);
+    // Healing leaves a recent version to its writer.
+    scene.cluster.run_for(seconds(10));
+    let bucket = scene.run(async |client| client.bucket().await).expect("the bucket");
+    lose(&mut scene, Key::new(bucket.id, Space::Object, KEY.into()));
+    scene.remote.repair();
+    scene.await_status("the stuck key", |status| status.state == LinkState::Stuck && status.stuck_count > 0);
+    let before = scene.status();
+    assert_eq!(Vec::from_iter(before.stuck_keys.iter().map(|(key, _)| key.as_str())), [KEY]);
+
+    for value in 3..6 {
+        scene.put("other", value, BULK_BYTES);
+        scene.cluster.run_for(seconds(5));
+        assert_eq!(scene.remote.value("b/other"), Some(value));
+    }
+    let flushed = scene.run(async |client| client.operate(LinkOperation::Flush).await);
+    assert!(
+        matches!(&flushed, Err(StoreError::Invalid(why)) if why.contains("does not end")),
+        "{flushed:?}"
+    );
+    let after = scene.status();
+    assert_eq!(
+        (after.state, after.pending_objects, after.synced_through_ms),
+        (LinkState::Stuck, 1, before.synced_through_ms)
+    );
+    let read = scene.get(KEY);
+    assert!(read.is_err(), "neither the previous version nor a 404: {read:?}");
+    assert_eq!(scene.remote.value("b/a-lost"), Some(1));
+
+    scene.delete(KEY);
+    scene.flush_and_compare();
+    assert_eq!(scene.status().state, LinkState::Synced);
+}
+
+#[test]
+fn a_pending_object_that_is_marked_as_lost_is_stuck_alone() {
+    for size in [BULK_BYTES, PART_BYTES + 1000] {
+        // A write quorum of drives no longer knows the key, so healing marks its record.
+        assert_stuck_alone(size, |scene, key| {
+            for node in 1..NODES {
+                let key = key.clone();
+                let noted = scene.on(node, async |client| {
+                    let (clock, node, boot) = (client.serving.runtime.wall_ms() << 16, 9, 1);
+                    let drive = &client.serving.drives[0];
+                    drive.note_lost();
+                    drive.note_unrecoverable(vec![(key, Ballot { clock, node, boot })], 1).await
+                });
+                assert_eq!(noted, Ok(true));
+            }
+        });
+    }
+}
