@@ -26,11 +26,13 @@ pub enum Feature {
     Backup,
     /// A second bucket is linked in the mode `WriteBack`.
     WriteBack,
+    /// A third bucket is linked in the mode `ReadOnly`.
+    ReadOnly,
 }
 
 impl Feature {
     /// Each with the percentage of seeds that use it.
-    pub const ALL: [(u64, Feature); 11] = [
+    pub const ALL: [(u64, Feature); 12] = [
         (60, Feature::Undeletes),
         (60, Feature::SelfCopies),
         (50, Feature::Tags),
@@ -42,7 +44,12 @@ impl Feature {
         (30, Feature::Damage),
         (35, Feature::Backup),
         (35, Feature::WriteBack),
+        (35, Feature::ReadOnly),
     ];
+
+    pub fn is_link(self) -> bool {
+        matches!(self, Feature::Backup | Feature::WriteBack | Feature::ReadOnly)
+    }
 }
 
 /// What makes the cluster copy or drop stored data.

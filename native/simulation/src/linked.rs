@@ -1,8 +1,10 @@
 //! Linked buckets in the theme `Features`: a backup of the archive, and a bucket in the mode `WriteBack` whose clients write, read, evict and
 //! flush while the remote is unreliable. No acknowledged write is lost, the remote never goes back, and after a flush both sides are equal.
+//! A third bucket has the mode `ReadOnly`.
 
 pub mod client;
 mod ledger;
+mod read_only;
 
 use crate::archive::{self, at_some_node, patiently};
 use crate::cluster::Cluster;
@@ -35,6 +37,15 @@ fn key_of(number: usize) -> String {
 
 fn keys() -> impl Iterator<Item = String> {
     (0..CLIENTS * KEYS_PER_CLIENT).map(key_of)
+}
+
+/// Whether a request may fail like this while nodes, drives and the remote do.
+fn is_excused(error: &StoreError) -> bool {
+    match error {
+        StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::Busy | StoreError::Moved => true,
+        StoreError::Body(error) => error.code == "SlowDown",
+        _ => false,
+    }
 }
 
 /// The links of a run. Without the features it does nothing.
@@ -74,13 +85,18 @@ impl Linked {
         if !self.scenario.has(feature) {
             return Ok(());
         }
-        let (linked, name) = (self.clone(), if feature == Feature::Backup { archive::NAME } else { NAME });
+        let name = match feature {
+            Feature::Backup => archive::NAME,
+            Feature::ReadOnly => read_only::NAME,
+            _ => NAME,
+        };
+        let linked = self.clone();
         at_some_node(cluster, async move |serving: Serving| {
             task(linked, LinkClient::new(serving, name)).await
         })
     }
 
-    /// Links the archive, which has objects by now, and a new bucket, whose remote has some.
+    /// Links the archive, which has objects by now, and new buckets, whose remotes have some.
     pub fn link(&self, cluster: &mut Cluster) -> Result<(), String> {
         self.with(cluster, Feature::Backup, async |_, client: LinkClient| {
             let link = async || client.links.link(client.name, settings(client.name, Mode::Backup)).await;
@@ -94,13 +110,14 @@ impl Linked {
                 linked.remote.write(&format!("{NAME}/{key}"), value, size);
                 linked.ledger.borrow_mut().acknowledge(&key, Some(value), false);
             }
-            let created = patiently(&client.serving, async || linked.create(&client).await).await;
+            let created = patiently(&client.serving, async || linked.create(&client, Mode::WriteBack, QUOTA_BYTES).await).await;
             created.map_err(|error| format!("linking a bucket: {error:?}"))
-        })
+        })?;
+        self.with(cluster, Feature::ReadOnly, Linked::link_read_only)
     }
 
-    async fn create(&self, client: &LinkClient) -> Result<(), StoreError> {
-        match client.store.catalog.create_bucket(NAME).await {
+    async fn create(&self, client: &LinkClient, mode: Mode, quota_bytes: u64) -> Result<(), StoreError> {
+        match client.store.catalog.create_bucket(client.name).await {
             Ok(_) | Err(StoreError::PreconditionFailed) => {}
             Err(error) => return Err(error),
         }
@@ -108,9 +125,9 @@ impl Linked {
             client.set("encryption", "AES256\n".to_owned()).await?;
         }
         if self.scenario.has(Feature::Quota) {
-            client.set("quota", format!("bytes {QUOTA_BYTES}\n")).await?;
+            client.set("quota", format!("bytes {quota_bytes}\n")).await?;
         }
-        client.links.link(NAME, settings(NAME, Mode::WriteBack)).await
+        client.links.link(client.name, settings(client.name, mode)).await
     }
 
     /// Makes the remote unreliable, and starts clients that work until the shift is over or their node dies.
@@ -123,6 +140,12 @@ impl Linked {
                 serving
                     .runtime
                     .spawn(self.clone().work(client, number, shift.clone(), random.split()));
+            }
+        }
+        for _ in (0..read_only::CLIENTS).filter(|_| self.scenario.has(Feature::ReadOnly)) {
+            if let Some(serving) = random.pick(&nodes) {
+                let client = LinkClient::new(serving.clone(), read_only::NAME);
+                serving.runtime.spawn(self.clone().read(client, shift.clone(), random.split()));
             }
         }
     }
@@ -154,9 +177,8 @@ impl Linked {
             };
             self.history.event(runtime.now(), &format!("linked {key}: {done:?}"));
             match done {
-                Err(StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::Busy | StoreError::Moved) | Ok(()) => {}
-                Err(StoreError::QuotaExceeded(_) | StoreError::Full) => {}
-                Err(StoreError::Body(error)) if error.code == "SlowDown" => {}
+                Err(StoreError::QuotaExceeded(_) | StoreError::Full) | Ok(()) => {}
+                Err(error) if is_excused(&error) => {}
                 Err(error) => self
                     .history
                     .problem(runtime.now(), format!("a client of the linked key {key}: {error:?}")),
@@ -184,7 +206,7 @@ impl Linked {
         Ok(())
     }
 
-    /// A write-off loses these keys of the archive without deleting them. The other bucket gets its keys back from the remote.
+    /// A write-off loses these keys of the archive without deleting them. The other buckets get their keys back from the remote.
     pub fn forget(&self, is_lost: impl Fn(&[u8]) -> bool) {
         for key in self.remote.objects().keys() {
             if key
@@ -198,6 +220,13 @@ impl Linked {
 
     /// Once nothing is broken and clients have ended. It leaves every key fetched that fits, because stubs would hide leaked space.
     pub fn check(&self, cluster: &mut Cluster) -> Result<(), String> {
+        self.with(cluster, Feature::ReadOnly, async |linked: Linked, client: LinkClient| {
+            linked.follow_remote(&client, Linked::vary_remote).await
+        })?;
+        self.check_uploads(cluster)
+    }
+
+    fn check_uploads(&self, cluster: &mut Cluster) -> Result<(), String> {
         self.with(cluster, Feature::Backup, async |linked: Linked, client: LinkClient| {
             linked.history.count("backups compared");
             client.flush_and_compare(&linked.remote).await
@@ -216,8 +245,11 @@ impl Linked {
         })
     }
 
-    /// Deletes all keys of the second bucket, and checks both.
+    /// Deletes all keys of the second and third bucket, and checks all three.
     pub fn empty(&self, cluster: &mut Cluster) -> Result<(), String> {
+        self.with(cluster, Feature::ReadOnly, async |linked: Linked, client: LinkClient| {
+            linked.follow_remote(&client, Linked::empty_remote).await
+        })?;
         self.with(cluster, Feature::WriteBack, async |linked: Linked, client: LinkClient| {
             for key in keys() {
                 let deleted = patiently(&client.serving, async || linked.change(&client, &key, None, false).await).await;
@@ -225,6 +257,6 @@ impl Linked {
             }
             Ok(())
         })?;
-        self.check(cluster)
+        self.check_uploads(cluster)
     }
 }

@@ -24,6 +24,7 @@ fn count_of(feature: Feature) -> &'static str {
         Feature::Damage => "keys damaged",
         Feature::Backup => "backups compared",
         Feature::WriteBack => "linked keys evicted",
+        Feature::ReadOnly => "read-only requests checked",
     }
 }
 

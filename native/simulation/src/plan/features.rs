@@ -20,9 +20,9 @@ impl Plan {
         let first = first.unwrap_or(drawn);
         // Links have a stream of their own, so that seeds keep their events.
         let mut for_links = Random::new(seed ^ 0x11_4ced);
-        let features = Feature::ALL.into_iter().filter(|(percent, feature)| match feature {
-            Feature::Backup | Feature::WriteBack => for_links.percent(*percent),
-            _ => random.percent(*percent),
+        let features = Feature::ALL.into_iter().filter(|(percent, feature)| match feature.is_link() {
+            true => for_links.percent(*percent),
+            false => random.percent(*percent),
         });
         let features: Vec<Feature> = features.map(|(_, feature)| feature).collect();
         let events = events(first, features.contains(&Feature::NearlyFull), &mut random);

@@ -33,7 +33,7 @@ const COPIED: Duration = Duration::from_secs(60);
 
 /// Before any node has started.
 pub(super) fn equip(cluster: &mut Cluster, scenario: &Scenario) {
-    if scenario.has(Feature::Backup) || scenario.has(Feature::WriteBack) {
+    if scenario.features.iter().any(|feature| feature.is_link()) {
         cluster.declare_remote();
     }
     cluster.set_capacity_bytes(CAPACITY_BYTES);
