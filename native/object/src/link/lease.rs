@@ -7,6 +7,7 @@ use crate::link::state::{Doubt, State};
 use crate::link::wire::hash;
 use crate::set::coordinator::Coordinator;
 use openlake_drive::Ballot;
+use openlake_io::Instant;
 use openlake_peer::MAX_SKEW_MS;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -27,7 +28,8 @@ pub(super) struct Lease {
     pub doubt_ms: Cell<u64>,
     /// The versions that may be sent, by the hash of their key.
     sending: RefCell<BTreeMap<u64, Ballot>>,
-    doubts: RefCell<BTreeMap<(u64, Ballot), u64>>,
+    /// When each doubt ends, by the monotonic clock: a step of the wall clock must not end it early.
+    doubts: RefCell<BTreeMap<(u64, Ballot), Instant>>,
     /// No request is sent after this time, as the stored record says.
     not_after_ms: Cell<u64>,
     unchanged: RefCell<Condition>,
@@ -52,11 +54,14 @@ impl Lease {
             return Ok(None);
         }
         (state.leader, state.term) = (coordinator.node, coordinator.runtime.random_u64().max(1));
+        // A clock that is behind must not prolong them.
+        let now_ms = coordinator.wall_ms().max(state.renewed_ms);
+        let end_of = |doubt: &Doubt| coordinator.after(Duration::from_millis(doubt.until_ms.saturating_sub(now_ms)));
         let doubts = std::mem::take(&mut state.doubts).into_iter();
         let lease = Lease {
             coordinator: coordinator.clone(),
             bucket,
-            doubts: RefCell::new(doubts.map(|doubt| ((doubt.key_hash, doubt.origin), doubt.until_ms)).collect()),
+            doubts: RefCell::new(doubts.map(|doubt| ((doubt.key_hash, doubt.origin), end_of(&doubt))).collect()),
             state: RefCell::new(state),
             doubt_ms: Cell::new(0),
             sending: RefCell::default(),
@@ -106,10 +111,12 @@ impl Lease {
     }
 
     async fn write(&self) -> Result<(), StoreError> {
-        let now_ms = self.coordinator.wall_ms();
+        let (now, now_ms) = (self.coordinator.runtime.now(), self.coordinator.wall_ms());
         let not_after_ms = self.not_after_ms.get().max(now_ms + LEASE_MS + self.doubt_ms.get());
-        let mut doubts = self.doubts.borrow().clone();
-        doubts.retain(|_, until_ms| *until_ms > now_ms);
+        self.doubts.borrow_mut().retain(|_, end| *end > now);
+        // A successor's clock may be ahead.
+        let stored = |(id, end): (&(u64, Ballot), &Instant)| (*id, now_ms + MAX_SKEW_MS + end.since(now).as_millis() as u64);
+        let mut doubts: BTreeMap<_, _> = self.doubts.borrow().iter().map(stored).collect();
         for (key_hash, origin) in self.sending.borrow().iter() {
             let until_ms = doubts.entry((*key_hash, *origin)).or_default();
             *until_ms = self.end_of_doubt_ms(not_after_ms).max(*until_ms);
@@ -128,7 +135,6 @@ impl Lease {
         self.unchanged
             .replace(state.write(&self.coordinator, self.bucket, &unchanged).await?);
         // Only now: drives refuse the write if this node's clock is far ahead.
-        self.doubts.borrow_mut().retain(|_, until_ms| *until_ms > now_ms);
         self.not_after_ms.set(not_after_ms);
         Ok(())
     }
@@ -148,14 +154,9 @@ impl Lease {
     }
     /// Removes the record of a link that has ended, once it protects no later one from a late request.
     pub async fn release(&self) {
-        let ends = self.doubts.borrow().values().copied().max().unwrap_or_default();
-        let sent = if self.sending.borrow().is_empty() {
-            0
-        } else {
-            self.end_of_doubt_ms(self.not_after_ms.get())
-        };
-        let left = Duration::from_millis(ends.max(sent).saturating_sub(self.coordinator.wall_ms()));
-        self.coordinator.runtime.sleep(left).await;
+        let sent = (!self.sending.borrow().is_empty()).then(|| self.end_of_doubt(Some(self.not_after_ms.get())));
+        let (runtime, end) = (&self.coordinator.runtime, self.doubts.borrow().values().copied().chain(sent).max());
+        runtime.sleep(end.map_or(Duration::ZERO, |end| end.since(runtime.now()))).await;
         let unchanged = self.unchanged.borrow().clone();
         let _ = State::remove(&self.coordinator, self.bucket, &unchanged).await;
     }
@@ -179,23 +180,23 @@ impl Lease {
         // Another node's clock measures the deadline.
         ended_ms + MAX_SKEW_MS + self.doubt_ms.get()
     }
+    fn end_of_doubt(&self, deadline_ms: Option<u64>) -> Instant {
+        let left_ms = deadline_ms.map_or(0, |at| self.end_of_doubt_ms(at).saturating_sub(self.coordinator.wall_ms()));
+        self.coordinator.after(Duration::from_millis(left_ms.max(self.doubt_ms.get())))
+    }
     /// Notes a request whose outcome is unknown. `deadline_ms`: its own, if it may still be running.
     pub fn doubt(&self, key: &[u8], origin: Ballot, deadline_ms: Option<u64>) {
-        let ends_ms = deadline_ms.map_or(self.coordinator.wall_ms() + self.doubt_ms.get(), |at| self.end_of_doubt_ms(at));
-        let mut doubts = self.doubts.borrow_mut();
-        let until_ms = doubts.entry((hash(0, key), origin)).or_default();
-        *until_ms = ends_ms.max(*until_ms);
+        let (end, mut doubts) = (self.end_of_doubt(deadline_ms), self.doubts.borrow_mut());
+        let known = doubts.entry((hash(0, key), origin)).or_insert(end);
+        *known = end.max(*known);
     }
     /// The versions of a key that may still take effect.
     pub fn in_doubt(&self, key: &[u8]) -> Vec<Ballot> {
-        let (key_hash, now_ms, doubts) = (hash(0, key), self.coordinator.wall_ms(), self.doubts.borrow());
+        let (key_hash, now, doubts) = (hash(0, key), self.coordinator.runtime.now(), self.doubts.borrow());
         let of_key = doubts
             .range((key_hash, Ballot::ZERO)..)
             .take_while(|((known, _), _)| *known == key_hash);
-        of_key
-            .filter(|(_, until_ms)| **until_ms > now_ms)
-            .map(|((_, origin), _)| *origin)
-            .collect()
+        of_key.filter(|(_, end)| **end > now).map(|((_, origin), _)| *origin).collect()
     }
     pub fn doubts(&self) -> usize {
         self.doubts.borrow().len()

@@ -110,3 +110,37 @@ fn a_doubt_outlasts_a_jump_that_the_leader_believes() {
         assert_eq!(scene.leader(), leader);
     });
 }
+
+#[test]
+fn a_doubt_outlasts_a_small_step_of_the_leaders_clock() {
+    assert_doubt_outlasts(Shape::one_set(2, 2), |scene, leader| {
+        scene.cluster.set_clock_offset_ms(leader, 4_000);
+    });
+}
+
+#[test]
+fn a_doubt_outlasts_a_jump_of_all_clocks() {
+    assert_doubt_outlasts(Shape::one_set(2, 2), |scene, _| {
+        (0..NODES).for_each(|node| scene.cluster.set_clock_offset_ms(node, 60_000));
+    });
+}
+
+#[test]
+fn a_doubt_outlasts_the_correction_of_a_slow_clock() {
+    for offset_ms in [-4_500, -HOUR_MS] {
+        let mut scene = Scene::linked(Mode::Backup, &[]);
+        let leader = scene.leader();
+        scene.cluster.set_clock_offset_ms(leader, offset_ms);
+        scene.once(Operation::Put, Fate::LandsLate(TIMEOUT - Duration::from_millis(100)));
+        scene
+            .on((leader + 1) % NODES, async |client| client.put("key", 1, 100).await)
+            .expect("a write");
+        scene.await_request(Operation::Put);
+        scene.cluster.run_for(Duration::from_millis(500));
+        scene.cluster.set_clock_offset_ms(leader, 0);
+        scene.put("key", 2, 100);
+        scene.flush_and_compare();
+        scene.cluster.run_for(TIMEOUT);
+        assert_eq!(scene.remote.value("b/key"), Some(2), "{offset_ms} ms");
+    }
+}
