@@ -1,5 +1,6 @@
 //! The leader's side of one key's upload or delete: chooses nodes, retries, and notes which requests are in doubt.
 
+use crate::error::UNRECOVERABLE;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Choice, Outcome, Parts, Task};
@@ -105,6 +106,9 @@ impl Sender<'_> {
                 })
             });
             let failure = match sent.await {
+                Err(failure) if failure.cause == Cause::Local && failure.text.contains(UNRECOVERABLE) => {
+                    return Err(Failure::new(Cause::Rejected, failure.text));
+                }
                 Err(failure) if failure.is_transient() => failure,
                 result => return result,
             };

@@ -2,7 +2,7 @@
 //! others of the same stripe.
 
 use crate::body::stripe::{Geometry, geometry_of, shards_needed};
-use crate::error::StoreError;
+use crate::error::{StoreError, UNRECOVERABLE};
 use crate::metadata::lost::LostRanges;
 use crate::read::fetches::Fetches;
 use crate::set::operation::Operation;
@@ -107,8 +107,8 @@ impl Version {
         if self.is_copied || !self.lost.overlaps(&(first..first.saturating_add(length.max(1)))) {
             return Ok(());
         }
-        let text = "read: the version is unrecoverable: too few intact shards were left of these bytes";
-        Err(ReadError::Failed(StoreError::Unavailable(text.to_owned())))
+        let text = format!("read: {UNRECOVERABLE}: too few intact shards were left of these bytes");
+        Err(ReadError::Failed(StoreError::Unavailable(text)))
     }
 
     /// The data slot that was not asked because a local parity shard replaces it. It probably holds the version too.
@@ -381,7 +381,11 @@ impl Version {
             return ReadError::Vanished;
         }
         let had = stripe.have.iter().flatten().count();
-        let text = format!("read of stripe {}: {had} of the {needed} intact blocks needed", stripe.index);
+        let mut text = format!("read of stripe {}: {had} of the {needed} intact blocks needed", stripe.index);
+        let may_have = |(slot, block): &(u8, &Option<Bytes>)| block.is_some() || stripe.damaged & bit(*slot) == 0;
+        if (0..).zip(&stripe.have).filter(may_have).count() < needed {
+            text = format!("{text}, so {UNRECOVERABLE}");
+        }
         ReadError::Failed(self.operation.unavailable(&text))
     }
 }

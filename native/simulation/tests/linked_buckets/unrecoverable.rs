@@ -1,8 +1,9 @@
 //! A pending object that the drives have lost is reported, and holds up no other upload.
 
 use super::scene::{BULK_BYTES, NODES, PART_BYTES, Scene, seconds};
-use openlake_drive::{Ballot, Key, Space};
+use openlake_drive::{Answer, Ballot, Key, Request, Space};
 use openlake_object::{LinkOperation, LinkState, Mode, StoreError};
+use openlake_peer::SlotId;
 use openlake_remote::Fault;
 use openlake_simulation::remote::Fate;
 
@@ -64,4 +65,34 @@ fn a_pending_object_that_is_marked_as_lost_is_stuck_alone() {
             }
         });
     }
+}
+
+/// Corrupts the first block of every shard.
+fn corrupt(scene: &mut Scene, key: Key) {
+    for node in 0..NODES {
+        let request = Request::Blocks {
+            key: key.clone(),
+            write_id: scene.records(node, KEY).last().expect("a record").write_id,
+            first: 0,
+            count: 1,
+        };
+        let Answer::Blocks(shard) = scene.on(node, async |client| client.serving.drives[0].handle_own(request).await) else {
+            panic!("no blocks")
+        };
+        let (slot, block) = (SlotId { set: 0, slot: node as u8 }, shard.blocks[0].as_ref().expect("a block"));
+        assert_eq!(scene.cluster.corrupt_occurrences(node, slot, &block.bytes[..32]), 1);
+    }
+    // Drives may have cached it.
+    (0..NODES).for_each(|node| scene.cluster.restart(node));
+    scene.start_all();
+}
+
+#[test]
+fn a_pending_object_with_damaged_blocks_is_stuck_alone() {
+    assert_stuck_alone(BULK_BYTES, corrupt);
+}
+
+#[test]
+fn a_large_pending_object_with_damaged_blocks_is_stuck_alone() {
+    assert_stuck_alone(PART_BYTES + 1000, corrupt);
 }
