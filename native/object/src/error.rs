@@ -6,9 +6,6 @@ use std::fmt;
 /// An operation in flight. Boxed, or each crate that awaits it would compile it again.
 pub type Pending<'a, T> = LocalBoxFuture<'a, Result<T, StoreError>>;
 
-/// Part of the text of a read that no later attempt can serve. Clients get a 503 all the same.
-pub(crate) const UNRECOVERABLE: &str = "the version is unrecoverable";
-
 /// Errors as clients see them (docs/concepts/consistency.md, "Response semantics").
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreError {

@@ -32,6 +32,8 @@ pub(super) struct Lease {
     doubts: RefCell<BTreeMap<(u64, Ballot), Instant>>,
     /// No request is sent after this time, as the stored record says.
     not_after_ms: Cell<u64>,
+    /// The latest of those times so far, by the monotonic clock.
+    last_deadline: Cell<Instant>,
     unchanged: RefCell<Condition>,
     /// Counts the requests to write the record, and those that a write has served.
     wanted: Cell<u64>,
@@ -54,9 +56,9 @@ impl Lease {
             return Ok(None);
         }
         (state.leader, state.term) = (coordinator.node, coordinator.runtime.random_u64().max(1));
-        // A clock that is behind must not prolong them.
-        let now_ms = coordinator.wall_ms().max(state.renewed_ms);
-        let end_of = |doubt: &Doubt| coordinator.after(Duration::from_millis(doubt.until_ms.saturating_sub(now_ms)));
+        // All the time that was left at the last renewal: the clocks may have been stepped since.
+        let renewed_ms = state.renewed_ms;
+        let end_of = |doubt: &Doubt| coordinator.after(Duration::from_millis(doubt.until_ms.saturating_sub(renewed_ms)));
         let doubts = std::mem::take(&mut state.doubts).into_iter();
         let lease = Lease {
             coordinator: coordinator.clone(),
@@ -66,6 +68,7 @@ impl Lease {
             doubt_ms: Cell::new(0),
             sending: RefCell::default(),
             not_after_ms: Cell::new(0),
+            last_deadline: Cell::new(Instant(0)),
             unchanged: RefCell::new(unchanged),
             wanted: Cell::new(0),
             saved: Cell::new(0),
@@ -112,19 +115,18 @@ impl Lease {
 
     async fn write(&self) -> Result<(), StoreError> {
         let (now, now_ms) = (self.coordinator.runtime.now(), self.coordinator.wall_ms());
-        let not_after_ms = self.not_after_ms.get().max(now_ms + LEASE_MS + self.doubt_ms.get());
+        let ahead_ms = LEASE_MS + self.doubt_ms.get();
+        let last_deadline = self.last_deadline.get().max(now.after(Duration::from_millis(ahead_ms)));
         self.doubts.borrow_mut().retain(|_, end| *end > now);
-        // A successor's clock may be ahead.
-        let stored = |(id, end): (&(u64, Ballot), &Instant)| (*id, now_ms + MAX_SKEW_MS + end.since(now).as_millis() as u64);
-        let mut doubts: BTreeMap<_, _> = self.doubts.borrow().iter().map(stored).collect();
+        let (mut doubts, sent) = (self.doubts.borrow().clone(), self.end_of_doubt(last_deadline));
         for (key_hash, origin) in self.sending.borrow().iter() {
-            let until_ms = doubts.entry((*key_hash, *origin)).or_default();
-            *until_ms = self.end_of_doubt_ms(not_after_ms).max(*until_ms);
+            let end = doubts.entry((*key_hash, *origin)).or_insert(sent);
+            *end = sent.max(*end);
         }
-        let doubts = doubts.into_iter().map(|((key_hash, origin), until_ms)| Doubt {
+        let doubts = doubts.into_iter().map(|((key_hash, origin), end)| Doubt {
             key_hash,
             origin,
-            until_ms,
+            until_ms: now_ms + end.since(now).as_millis() as u64,
         });
         let state = State {
             renewed_ms: now_ms,
@@ -135,7 +137,8 @@ impl Lease {
         self.unchanged
             .replace(state.write(&self.coordinator, self.bucket, &unchanged).await?);
         // Only now: drives refuse the write if this node's clock is far ahead.
-        self.not_after_ms.set(not_after_ms);
+        self.not_after_ms.set(now_ms + ahead_ms);
+        self.last_deadline.set(last_deadline);
         Ok(())
     }
 
@@ -154,7 +157,7 @@ impl Lease {
     }
     /// Removes the record of a link that has ended, once it protects no later one from a late request.
     pub async fn release(&self) {
-        let sent = (!self.sending.borrow().is_empty()).then(|| self.end_of_doubt(Some(self.not_after_ms.get())));
+        let sent = (!self.sending.borrow().is_empty()).then(|| self.end_of_doubt(self.last_deadline.get()));
         let (runtime, end) = (&self.coordinator.runtime, self.doubts.borrow().values().copied().chain(sent).max());
         runtime.sleep(end.map_or(Duration::ZERO, |end| end.since(runtime.now()))).await;
         let unchanged = self.unchanged.borrow().clone();
@@ -176,17 +179,17 @@ impl Lease {
     pub fn not_after_ms(&self) -> u64 {
         self.not_after_ms.get()
     }
-    fn end_of_doubt_ms(&self, ended_ms: u64) -> u64 {
-        // Another node's clock measures the deadline.
-        ended_ms + MAX_SKEW_MS + self.doubt_ms.get()
+    /// Of a request that may run until this deadline, which another node's clock measures.
+    fn end_of_doubt(&self, deadline: Instant) -> Instant {
+        deadline.after(Duration::from_millis(MAX_SKEW_MS + self.doubt_ms.get()))
     }
-    fn end_of_doubt(&self, deadline_ms: Option<u64>) -> Instant {
-        let left_ms = deadline_ms.map_or(0, |at| self.end_of_doubt_ms(at).saturating_sub(self.coordinator.wall_ms()));
-        self.coordinator.after(Duration::from_millis(left_ms.max(self.doubt_ms.get())))
-    }
-    /// Notes a request whose outcome is unknown. `deadline_ms`: its own, if it may still be running.
-    pub fn doubt(&self, key: &[u8], origin: Ballot, deadline_ms: Option<u64>) {
-        let (end, mut doubts) = (self.end_of_doubt(deadline_ms), self.doubts.borrow_mut());
+    /// Notes a request whose outcome is unknown.
+    pub fn doubt(&self, key: &[u8], origin: Ballot, may_be_running: bool) {
+        let mut end = self.coordinator.after(Duration::from_millis(self.doubt_ms.get()));
+        if may_be_running {
+            end = end.max(self.end_of_doubt(self.last_deadline.get()));
+        }
+        let mut doubts = self.doubts.borrow_mut();
         let known = doubts.entry((hash(0, key), origin)).or_insert(end);
         *known = end.max(*known);
     }

@@ -1,6 +1,5 @@
 //! The leader's side of one key's upload or delete: chooses nodes, retries, and notes which requests are in doubt.
 
-use crate::error::UNRECOVERABLE;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Choice, Outcome, Parts, Task};
@@ -10,6 +9,7 @@ use crate::link::plan::Held;
 use crate::link::records::STAMP;
 use crate::link::state::KeyNote;
 use crate::link::window::Window;
+use crate::read::version::DAMAGED;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
@@ -97,16 +97,15 @@ impl Sender<'_> {
                 if self.has_stopped.get() {
                     return Err(Failure::superseded());
                 }
-                let not_after_ms = self.lease.not_after_ms();
-                request(not_after_ms).await.inspect_err(|failure| {
+                request(self.lease.not_after_ms()).await.inspect_err(|failure| {
                     if let Some((key, head)) = publishes.filter(|_| failure.is_in_doubt || failure.cause == Cause::Lost) {
-                        self.lease
-                            .doubt(key, head.origin, (failure.cause == Cause::Lost).then_some(not_after_ms));
+                        self.lease.doubt(key, head.origin, failure.cause == Cause::Lost);
                     }
                 })
             });
             let failure = match sent.await {
-                Err(failure) if failure.cause == Cause::Local && failure.text.contains(UNRECOVERABLE) => {
+                // Not at once, because a failed read of a device looks the same.
+                Err(failure) if attempt + 1 >= ATTEMPTS && failure.cause == Cause::Local && failure.text.contains(DAMAGED) => {
                     return Err(Failure::new(Cause::Rejected, failure.text));
                 }
                 Err(failure) if failure.is_transient() => failure,

@@ -26,7 +26,7 @@ use std::rc::Rc;
 
 const FORMAT: u8 = 1;
 
-/// A request for this version of a key may take effect at the remote until this time.
+/// A request for this version of a key may take effect at the remote until this time. Only its distance from `renewed_ms` counts.
 #[derive(Clone, Debug)]
 pub(super) struct Doubt {
     pub key_hash: u64,
@@ -186,7 +186,10 @@ impl State {
             return Err(StoreError::Unavailable("the bucket was linked again".to_owned()));
         }
         if state.link != link {
-            let doubts = state.doubts;
+            let mut doubts = state.doubts;
+            for doubt in &mut doubts {
+                doubt.until_ms = doubt.until_ms.saturating_sub(state.renewed_ms);
+            }
             state = State {
                 link,
                 doubts,

@@ -2,7 +2,7 @@
 //! others of the same stripe.
 
 use crate::body::stripe::{Geometry, geometry_of, shards_needed};
-use crate::error::{StoreError, UNRECOVERABLE};
+use crate::error::StoreError;
 use crate::metadata::lost::LostRanges;
 use crate::read::fetches::Fetches;
 use crate::set::operation::Operation;
@@ -16,6 +16,9 @@ use smallvec::{SmallVec, smallvec};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
+
+/// In the error of a read that would also fail if every drive answered.
+pub(crate) const DAMAGED: &str = "too many are damaged";
 
 /// The version that an operation decided on.
 #[derive(Clone, Debug)]
@@ -107,8 +110,8 @@ impl Version {
         if self.is_copied || !self.lost.overlaps(&(first..first.saturating_add(length.max(1)))) {
             return Ok(());
         }
-        let text = format!("read: {UNRECOVERABLE}: too few intact shards were left of these bytes");
-        Err(ReadError::Failed(StoreError::Unavailable(text)))
+        let text = "read: the version is unrecoverable: too few intact shards were left of these bytes";
+        Err(ReadError::Failed(StoreError::Unavailable(text.to_owned())))
     }
 
     /// The data slot that was not asked because a local parity shard replaces it. It probably holds the version too.
@@ -384,7 +387,7 @@ impl Version {
         let mut text = format!("read of stripe {}: {had} of the {needed} intact blocks needed", stripe.index);
         let may_have = |(slot, block): &(u8, &Option<Bytes>)| block.is_some() || stripe.damaged & bit(*slot) == 0;
         if (0..).zip(&stripe.have).filter(may_have).count() < needed {
-            text = format!("{text}, so {UNRECOVERABLE}");
+            text = format!("{text}, {DAMAGED}");
         }
         ReadError::Failed(self.operation.unavailable(&text))
     }

@@ -144,3 +144,12 @@ fn a_doubt_outlasts_the_correction_of_a_slow_clock() {
         assert_eq!(scene.remote.value("b/key"), Some(2), "{offset_ms} ms");
     }
 }
+
+#[test]
+fn a_doubt_outlasts_a_jump_of_all_clocks_during_a_change_of_leader() {
+    assert_doubt_outlasts(Shape::one_set(2, 2), |scene, leader| {
+        scene.cluster.kill(leader);
+        (0..NODES).for_each(|node| scene.cluster.set_clock_offset_ms(node, 60_000));
+        scene.start_all();
+    });
+}
