@@ -37,6 +37,7 @@ mod signal;
 pub(crate) mod state;
 pub(crate) mod status;
 pub(crate) mod step;
+mod stuck;
 mod unlink;
 mod upload;
 mod warm;

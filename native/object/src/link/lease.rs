@@ -177,7 +177,9 @@ impl Lease {
     }
     /// The deadline of a request that is sent now.
     pub fn not_after_ms(&self) -> u64 {
-        self.not_after_ms.get()
+        // The clocks may have been set back since the record was written.
+        let left = self.last_deadline.get().since(self.coordinator.runtime.now());
+        self.not_after_ms.get().min(self.coordinator.wall_ms() + left.as_millis() as u64)
     }
     /// Of a request that may run until this deadline, which another node's clock measures.
     fn end_of_doubt(&self, deadline: Instant) -> Instant {

@@ -7,49 +7,23 @@ use crate::link::lease::Lease;
 use crate::link::plan::{Folders, Plan, Versions};
 use crate::link::send::{Sender, abort_uploads};
 use crate::link::state::KeyNote;
+use crate::link::stuck::{MAX_WAITS, Stuck, Wait};
 use crate::link::window::Window;
 use crate::metadata::info::last_modified_ms;
 use crate::write::copy_version::is_inline;
 use bytes::Bytes;
 use futures_util::{StreamExt, future, stream};
-use openlake_drive::{Ballot, Head, Kind};
-use openlake_io::Instant;
+use openlake_drive::{Head, Kind};
 use openlake_peer::MAX_SKEW_MS;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 /// The versions that one write of the state record logs.
 const LOGGED_AT_ONCE: usize = 512;
 /// A round gives up after this many keys in a row have met an outage, or with this many requests in doubt.
 const MAX_OUTAGES: u32 = 8;
 const MAX_DOUBTS: usize = 8192;
-/// After this many rounds, a last key no longer waits for deletes in its folder to end.
-const MAX_WAITS: u32 = 3;
-/// A key that was replaced before its upload in this many rounds counts as stuck.
-const MAX_SUPERSEDED: u32 = 30;
 const STUCK_SHOWN: usize = 10;
-
-/// A key that a round could not send.
-#[derive(Clone)]
-pub(super) struct Stuck {
-    origin: Ballot,
-    failure: Failure,
-    waits_for_deletes: bool,
-    rounds: u32,
-    retry_at: Instant,
-}
-
-impl Stuck {
-    /// An outage is the state of the whole link, not a fault of its keys.
-    fn is_reported(&self) -> bool {
-        match self.failure.cause {
-            Cause::Rejected => true,
-            Cause::Superseded | Cause::Local => self.rounds > MAX_WAITS,
-            Cause::Lost | Cause::Throttled | Cause::Unavailable | Cause::Denied | Cause::Suspended => false,
-        }
-    }
-}
 
 /// How far a round has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -150,9 +124,9 @@ impl Round<'_> {
         let (mut intact, mut damaged) = (Versions::new(), Versions::new());
         for (key, head) in plan.last {
             let is_changing = being_deleted.has_later(&key, &head);
-            if is_changing && self.rounds_of(&key, Cause::Superseded, true) < MAX_WAITS {
+            if is_changing && self.rounds_of(&key, Cause::Superseded, Some(Wait::Deletes)) < MAX_WAITS {
                 let failure = Failure::new(Cause::Superseded, "objects in its folder are being deleted");
-                self.postpone(&key, &head, failure, true);
+                self.postpone(&key, &head, failure, Some(Wait::Deletes));
             } else if is_changing || plan.has_more_deletes || deleted.has_later(&key, &head) {
                 damaged.insert(key, head);
             } else {
@@ -258,7 +232,12 @@ impl Round<'_> {
         let is_flush = lease.flushed_round.get() == lease.round.get();
         for (key, head) in &versions {
             match self.earlier.get(key).filter(|stuck| stuck.origin == head.origin) {
-                Some(stuck) if now < stuck.retry_at && !is_flush => self.note(key, head, stuck.clone()),
+                Some(stuck) if now < stuck.retry_at() && !is_flush => self.note(key, head, stuck.clone()),
+                // Before the log: for the next leader, every logged version is in doubt.
+                _ if lease.in_doubt(key).iter().any(|origin| *origin != head.origin) => {
+                    let text = "an earlier request for the key has an unknown outcome, and may still take effect";
+                    self.postpone(key, head, Failure::new(Cause::Local, text), Some(Wait::Doubt));
+                }
                 // Keys that fail every time must not stop a round before the others, and those that keep changing must not wait.
                 stuck => due.push((stuck.map_or(0, |stuck| stuck.rounds), !self.earlier.contains_key(key), key, head)),
             }
@@ -273,7 +252,8 @@ impl Round<'_> {
             .flatten()
             .for_each_concurrent(remote.max_requests(), async |(.., key, head)| {
                 if !has_stopped.get() {
-                    self.note_outcome(key, head, self.sender.send(key, head, marks).await);
+                    let may_be_unreadable = self.rounds_of(key, Cause::Local, None) > 0;
+                    self.note_outcome(key, head, self.sender.send(key, head, marks, may_be_unreadable).await);
                 }
                 lease.unlog(key);
             });
@@ -315,56 +295,38 @@ impl Round<'_> {
     }
 
     /// In how many rounds in a row a key has failed in this way.
-    fn rounds_of(&self, key: &Bytes, cause: Cause, waits_for_deletes: bool) -> u32 {
+    fn rounds_of(&self, key: &Bytes, cause: Cause, wait: Option<Wait>) -> u32 {
         self.earlier
             .get(key)
-            .filter(|stuck| stuck.failure.cause == cause && stuck.waits_for_deletes == waits_for_deletes)
+            .filter(|stuck| stuck.failure.cause == cause && stuck.wait == wait)
             .map_or(0, |stuck| stuck.rounds)
     }
 
     fn fail(&self, key: &Bytes, head: &Head, failure: Failure) {
-        self.postpone(key, head, failure, false);
+        self.postpone(key, head, failure, None);
     }
 
-    fn postpone(&self, key: &Bytes, head: &Head, failure: Failure, waits_for_deletes: bool) {
-        let rounds = self.rounds_of(key, failure.cause, waits_for_deletes) + 1;
-        if failure == Failure::superseded() && rounds >= MAX_SUPERSEDED {
-            self.failure.replace(Some(Failure::new(
-                Cause::Rejected,
-                format!("{}: it is overwritten faster than it can be uploaded", String::from_utf8_lossy(key)),
-            )));
-        }
-        let pause = match failure.cause {
-            Cause::Rejected => Duration::from_secs(1 << rounds.min(5)),
-            _ => Duration::ZERO,
+    fn postpone(&self, key: &Bytes, head: &Head, failure: Failure, wait: Option<Wait>) {
+        let stuck = Stuck {
+            origin: head.origin,
+            rounds: self.rounds_of(key, failure.cause, wait) + 1,
+            failure,
+            wait,
+            failed_at: self.sender.link.coordinator().runtime.now(),
         };
-        let (origin, retry_at) = (head.origin, self.sender.link.coordinator().after(pause));
-        self.note(
-            key,
-            head,
-            Stuck {
-                origin,
-                failure,
-                waits_for_deletes,
-                rounds,
-                retry_at,
-            },
-        );
+        self.note(key, head, stuck);
     }
 
     fn note(&self, key: &Bytes, head: &Head, stuck: Stuck) {
-        let severity = |failure: &Failure| failure.cause as u8;
+        let (failure, severity) = (stuck.failure_of_link(), |failure: &Failure| failure.cause as u8);
         if self
             .failure
             .borrow()
             .as_ref()
-            .is_none_or(|known| severity(known) < severity(&stuck.failure))
+            .is_none_or(|known| severity(known) < severity(&failure))
         {
-            let text = format!("{}: {}", String::from_utf8_lossy(key), stuck.failure.text);
-            self.failure.replace(Some(Failure {
-                text,
-                ..stuck.failure.clone()
-            }));
+            let text = format!("{}: {}", String::from_utf8_lossy(key), failure.text);
+            self.failure.replace(Some(Failure { text, ..failure }));
         }
         if self.stuck.borrow().len() >= self.sender.link.context.plan_keys.get() {
             return self.sender.has_stopped.set(true);

@@ -9,7 +9,6 @@ use crate::link::plan::Held;
 use crate::link::records::STAMP;
 use crate::link::state::KeyNote;
 use crate::link::window::Window;
-use crate::read::version::DAMAGED;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
@@ -32,15 +31,15 @@ pub(super) struct Sender<'leader> {
 }
 
 impl Sender<'_> {
-    /// Sends a version that was logged. `marks`: whether a tombstone becomes clean.
-    pub async fn send(&self, key: &Bytes, listed: &Head, marks: bool) -> Result<Outcome, Failure> {
+    /// Sends a version that was logged, while no other version of its key is in doubt. `marks`: whether a tombstone becomes clean.
+    /// `may_be_unreadable`: patience with its parts would only hold up the round.
+    pub async fn send(&self, key: &Bytes, listed: &Head, marks: bool, may_be_unreadable: bool) -> Result<Outcome, Failure> {
         let (link, lease) = (self.link, self.lease);
-        if lease.in_doubt(key).iter().any(|origin| *origin != listed.origin) {
-            let text = "an earlier request for the key has an unknown outcome, and may still take effect";
-            return Err(Failure::new(Cause::Local, text));
-        }
         if let Some(parts) = Parts::of(listed.size) {
-            return Box::pin(self.send_parts(key, listed, parts)).await.map(|()| Outcome::Done);
+            let attempts = if may_be_unreadable { ATTEMPTS } else { PATIENT_ATTEMPTS };
+            return Box::pin(self.send_parts(key, listed, parts, attempts))
+                .await
+                .map(|()| Outcome::Done);
         }
         let has_failed = Cell::new(false);
         let request = async |not_after_ms| {
@@ -104,16 +103,13 @@ impl Sender<'_> {
                 })
             });
             let failure = match sent.await {
-                // Not at once, because a failed read of a device looks the same.
-                Err(failure) if attempt + 1 >= ATTEMPTS && failure.cause == Cause::Local && failure.text.contains(DAMAGED) => {
-                    return Err(Failure::new(Cause::Rejected, failure.text));
-                }
                 Err(failure) if failure.is_transient() => failure,
                 result => return result,
             };
             attempt += 1;
             let is_slow = self.link.coordinator().runtime.now().since(began) >= self.remote.timeout();
-            if attempt >= ATTEMPTS || is_slow {
+            // A local failure must not hide that the last round left the link `Stuck`.
+            if (attempt >= ATTEMPTS || is_slow) && (failure.cause != Cause::Local || self.lease.state.borrow().upload_failure.is_none()) {
                 self.lease.state.borrow_mut().upload_failure = Some(failure.clone());
             }
             let is_patient = most == PATIENT_ATTEMPTS || failure.cause == Cause::Throttled;
@@ -124,7 +120,7 @@ impl Sender<'_> {
         }
     }
 
-    async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts) -> Result<(), Failure> {
+    async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts, part_attempts: u32) -> Result<(), Failure> {
         let (link, remote) = (self.link, &self.remote);
         let (name, stamp) = (link.check_uploadable(key, listed)?, link.stamp(listed));
         // An earlier attempt may have succeeded unnoticed.
@@ -152,7 +148,7 @@ impl Sender<'_> {
                 number,
             };
             let request = async |_| link.run_on(self.any_node(), key, task.clone()).await;
-            match self.attempts(PATIENT_ATTEMPTS, listed.size, None, request).await? {
+            match self.attempts(part_attempts, listed.size, None, request).await? {
                 Outcome::Sent { etag } => Ok((number, etag)),
                 _ => Err(Failure::superseded()),
             }

@@ -11,6 +11,8 @@
 //! failure  cause u8, in doubt u8, text
 //! import   began u64, last key text, objects u64, bytes u64
 //! ```
+//!
+//! A new leader keeps each doubt for `until` minus `renewed` milliseconds.
 
 use crate::bucket::reserved::{at_home, read_stored};
 use crate::commit::condition::Condition;

@@ -42,7 +42,7 @@ impl Link {
                 Ok(false)
             }
             // The next step meets the failure again, if it lasts.
-            Ok(Err(failure)) if before == (progress.objects, progress.count) => Err(failure.into()),
+            Ok(Err(failure)) if progress.objects == before.0 && progress.count <= before.1 => Err(failure.into()),
             Ok(Err(_)) | Err(_) => Ok(false),
         }
     }
@@ -84,9 +84,9 @@ impl Link {
             // Any failure from here on begins the object again, as parts may have been evicted.
             (progress.version, progress.count, progress.partial_bytes) = (0, 0, 0);
             if let Some(parts) = parts {
-                let _ = self.complete_fetch(key, head.origin, parts).await;
+                let completed = self.complete_fetch(key, head.origin, parts).await;
                 if self.current(key).await?.is_some_and(|current| is_stub(&current)) {
-                    return Err(Failure::superseded());
+                    return Err(completed.err().unwrap_or_else(Failure::superseded));
                 }
             }
             progress.after = String::from_utf8_lossy(key).into_owned();

@@ -17,9 +17,6 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// In the error of a read that would also fail if every drive answered.
-pub(crate) const DAMAGED: &str = "too many are damaged";
-
 /// The version that an operation decided on.
 #[derive(Clone, Debug)]
 pub(crate) struct Located {
@@ -384,11 +381,7 @@ impl Version {
             return ReadError::Vanished;
         }
         let had = stripe.have.iter().flatten().count();
-        let mut text = format!("read of stripe {}: {had} of the {needed} intact blocks needed", stripe.index);
-        let may_have = |(slot, block): &(u8, &Option<Bytes>)| block.is_some() || stripe.damaged & bit(*slot) == 0;
-        if (0..).zip(&stripe.have).filter(may_have).count() < needed {
-            text = format!("{text}, {DAMAGED}");
-        }
+        let text = format!("read of stripe {}: {had} of the {needed} intact blocks needed", stripe.index);
         ReadError::Failed(self.operation.unavailable(&text))
     }
 }

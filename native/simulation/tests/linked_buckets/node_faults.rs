@@ -2,7 +2,7 @@
 
 use super::scene::{BUCKET, NODES, Scene, rare_healing, seconds};
 use openlake_drive::Request;
-use openlake_object::{HealOptions, LinkStatus, Mode};
+use openlake_object::{HealOptions, LinkState, LinkStatus, Mode};
 use openlake_remote::Fault;
 use openlake_simulation::interceptor::Action;
 use openlake_simulation::linked::client::settings;
@@ -97,12 +97,13 @@ fn a_doubt_outlasts_a_jump_that_the_leader_believes() {
         wrong
             .iter()
             .for_each(|node| scene.cluster.set_clock_offset_ms(*node, jump_ms as i64));
-        scene.await_that("the doubt to look expired", |scene| status_at(scene, leader).lag_ms > jump_ms);
         let renewal = scene.cluster.intercept().add(Action::Pass, move |call| {
             call.from as usize == leader && matches!(call.request, Request::Prepare { key, .. } if key.name.starts_with(b"link/"))
         });
+        scene.await_that("a renewal while the doubt looks expired", |scene| {
+            renewal.has_matched() && status_at(scene, leader).lag_ms > jump_ms
+        });
         scene.cluster.run_for(Duration::from_millis(500));
-        assert!(renewal.has_matched(), "it did not try to write its record");
         wrong.iter().for_each(|node| scene.cluster.set_clock_offset_ms(*node, 0));
         // Only the doubt holds the delete back now: the same leader sends again.
         scene.on(1, async |client| client.put("other", 2, 100).await).expect("a write");
@@ -152,4 +153,38 @@ fn a_doubt_outlasts_a_jump_of_all_clocks_during_a_change_of_leader() {
         (0..NODES).for_each(|node| scene.cluster.set_clock_offset_ms(node, 60_000));
         scene.start_all();
     });
+}
+
+#[test]
+fn changes_of_the_leader_do_not_prolong_a_doubt() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.once(Operation::Put, Fate::Lost);
+    scene.put("latest", 1, 100);
+    scene.flush_and_compare();
+    // Each leader finds a version that must wait, and is lost long before a doubt about that one would end.
+    for value in 2..10 {
+        scene.put("latest", value, 100);
+        scene.cluster.run_for(seconds(5));
+        let leader = scene.leader();
+        scene.cluster.restart(leader);
+        scene.start_all();
+    }
+    assert!(scene.remote.value("b/latest") > Some(1), "{:?}", scene.status());
+    scene.flush_and_compare();
+}
+
+#[test]
+fn a_key_that_waits_for_a_doubt_is_not_stuck() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.once(Operation::Put, Fate::Lost);
+    scene.put("key", 1, 100);
+    scene.flush_and_compare();
+    scene.put("key", 2, 100);
+    // A new leader waits for long enough that the status names the key.
+    let leader = scene.leader();
+    scene.cluster.restart(leader);
+    scene.start_all();
+    scene.await_status("the waiting key", |status| status.stuck_count > 0);
+    assert_eq!(scene.status().state, LinkState::Syncing);
+    scene.flush_and_compare();
 }

@@ -2,8 +2,10 @@
 
 use super::scene::{BUCKET, BULK_BYTES, NODES, PART_BYTES, Scene, seconds};
 use futures_util::future::join_all;
+use openlake_drive::{Request, Space};
 use openlake_object::{LinkOperation, Listing, Mode, Range, StoreError};
 use openlake_remote::Fault;
+use openlake_simulation::interceptor::Action;
 use openlake_simulation::linked::client::{read_rest, settings};
 use openlake_simulation::random::Random;
 use openlake_simulation::remote::{Fate, Operation};
@@ -154,6 +156,25 @@ fn a_warm_up_is_complete_despite_an_unreliable_remote_and_a_crash() {
     for (value, (key, _)) in (1..).zip(objects) {
         assert_eq!(scene.get(key), Ok(Some(value)), "{key}");
     }
+}
+
+#[test]
+fn a_warm_up_reports_why_it_cannot_store_a_large_object() {
+    let mut scene = Scene::equipped(|cluster| drop(cluster.intercept()));
+    scene.remote.write("b/large", 1, PART_BYTES + 1000);
+    scene.link(settings(BUCKET, Mode::ReadOnly));
+    scene.await_status("the first import", |status| status.is_imported);
+    let completion = scene.cluster.intercept().add(
+        Action::Lose,
+        |call| matches!(call.request, Request::Accept { key, record } if key.space == Space::Object && record.coding.manifest),
+    );
+    let warmed = scene.run(async |client| client.operate(LinkOperation::Warm).await);
+    assert!(
+        completion.has_matched() && matches!(warmed, Err(StoreError::Unavailable(_))),
+        "{warmed:?}"
+    );
+    completion.end();
+    assert_eq!(scene.operate(LinkOperation::Warm).objects, 1);
 }
 
 #[test]

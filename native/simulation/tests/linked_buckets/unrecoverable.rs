@@ -1,24 +1,45 @@
 //! A pending object that the drives have lost is reported, and holds up no other upload.
 
-use super::scene::{BULK_BYTES, NODES, PART_BYTES, Scene, seconds};
+use super::scene::{BUCKET, BULK_BYTES, NODES, PART_BYTES, Scene, seconds};
 use openlake_drive::{Answer, Ballot, Key, Request, Space};
 use openlake_object::{LinkOperation, LinkState, Mode, StoreError};
 use openlake_peer::SlotId;
 use openlake_remote::Fault;
+use openlake_simulation::interceptor::Action;
+use openlake_simulation::linked::client::settings;
 use openlake_simulation::remote::Fate;
+use std::cell::RefCell;
+use std::rc::Rc;
 
 /// It is listed before the other keys.
 const KEY: &str = "a-lost";
 
 /// `lose` makes an object unrecoverable that was written during an outage of the remote, which has its previous version.
-fn assert_stuck_alone(size: u64, lose: impl FnOnce(&mut Scene, Key)) {
-    let mut scene = Scene::linked(Mode::WriteBack, &[(KEY, 100)]);
+/// It gets the key of the record that has the data, in `space`.
+fn assert_stuck_alone(size: u64, space: Space, lose: impl FnOnce(&mut Scene, Key)) {
+    let mut scene = Scene::equipped(|cluster| drop(cluster.intercept()));
+    scene.remote.write(&format!("{BUCKET}/{KEY}"), 1, 100);
+    scene.link(settings(BUCKET, Mode::WriteBack));
+    scene.await_status("the first import", |status| status.is_imported);
     scene.remote.set_rule(|_| Fate::Refused(Fault::Unavailable));
-    scene.put(KEY, 2, size);
+    let bucket = scene.run(async |client| client.bucket().await).expect("the bucket").id;
+    let written = Rc::new(RefCell::new(None));
+    let record = written.clone();
+    scene.cluster.intercept().add(Action::Pass, move |call| match call.request {
+        Request::Accept { key, .. } if (key.bucket, key.space) == (bucket, space) => record.replace(Some(key.clone())).is_some(),
+        _ => false,
+    });
+    match space {
+        Space::Part => drop(
+            scene
+                .run(async move |client| client.put_in_parts(KEY, 2, size).await)
+                .expect("a write"),
+        ),
+        _ => scene.put(KEY, 2, size),
+    }
     // Healing leaves a recent version to its writer.
     scene.cluster.run_for(seconds(10));
-    let bucket = scene.run(async |client| client.bucket().await).expect("the bucket");
-    lose(&mut scene, Key::new(bucket.id, Space::Object, KEY.into()));
+    lose(&mut scene, written.take().expect("a record"));
     scene.remote.repair();
     scene.await_status("the stuck key", |status| status.state == LinkState::Stuck && status.stuck_count > 0);
     let before = scene.status();
@@ -48,23 +69,30 @@ fn assert_stuck_alone(size: u64, lose: impl FnOnce(&mut Scene, Key)) {
     assert_eq!(scene.status().state, LinkState::Synced);
 }
 
+/// A write quorum of drives no longer knows the key, so healing marks its record.
+fn forget(scene: &mut Scene, key: Key) {
+    for node in 1..NODES {
+        let key = key.clone();
+        let noted = scene.on(node, async |client| {
+            let (clock, node, boot) = (client.serving.runtime.wall_ms() << 16, 9, 1);
+            let drive = &client.serving.drives[0];
+            drive.note_lost();
+            drive.note_unrecoverable(vec![(key, Ballot { clock, node, boot })], 1).await
+        });
+        assert_eq!(noted, Ok(true));
+    }
+}
+
 #[test]
 fn a_pending_object_that_is_marked_as_lost_is_stuck_alone() {
     for size in [BULK_BYTES, PART_BYTES + 1000] {
-        // A write quorum of drives no longer knows the key, so healing marks its record.
-        assert_stuck_alone(size, |scene, key| {
-            for node in 1..NODES {
-                let key = key.clone();
-                let noted = scene.on(node, async |client| {
-                    let (clock, node, boot) = (client.serving.runtime.wall_ms() << 16, 9, 1);
-                    let drive = &client.serving.drives[0];
-                    drive.note_lost();
-                    drive.note_unrecoverable(vec![(key, Ballot { clock, node, boot })], 1).await
-                });
-                assert_eq!(noted, Ok(true));
-            }
-        });
+        assert_stuck_alone(size, Space::Object, forget);
     }
+}
+
+#[test]
+fn a_pending_object_with_a_lost_part_is_stuck_alone() {
+    assert_stuck_alone(BULK_BYTES, Space::Part, forget);
 }
 
 /// Corrupts the first block of every shard.
@@ -89,10 +117,10 @@ fn corrupt(scene: &mut Scene, key: Key) {
 
 #[test]
 fn a_pending_object_with_damaged_blocks_is_stuck_alone() {
-    assert_stuck_alone(BULK_BYTES, corrupt);
+    assert_stuck_alone(BULK_BYTES, Space::Object, corrupt);
 }
 
 #[test]
 fn a_large_pending_object_with_damaged_blocks_is_stuck_alone() {
-    assert_stuck_alone(PART_BYTES + 1000, corrupt);
+    assert_stuck_alone(PART_BYTES + 1000, Space::Object, corrupt);
 }
