@@ -124,7 +124,8 @@ impl Round<'_> {
         let (mut intact, mut damaged) = (Versions::new(), Versions::new());
         for (key, head) in plan.last {
             let is_changing = being_deleted.has_later(&key, &head);
-            if is_changing && self.rounds_of(&key, Cause::Superseded, Some(Wait::Deletes)) < MAX_WAITS {
+            let waited = self.previous(&key, Cause::Superseded, Some(Wait::Deletes));
+            if is_changing && waited.is_none_or(|stuck| stuck.rounds < MAX_WAITS) {
                 let failure = Failure::new(Cause::Superseded, "objects in its folder are being deleted");
                 self.postpone(&key, &head, failure, Some(Wait::Deletes));
             } else if is_changing || plan.has_more_deletes || deleted.has_later(&key, &head) {
@@ -238,6 +239,8 @@ impl Round<'_> {
                     let text = "an earlier request for the key has an unknown outcome, and may still take effect";
                     self.postpone(key, head, Failure::new(Cause::Local, text), Some(Wait::Doubt));
                 }
+                // First, so that the link is not `Stuck` during a long round once the key is readable again.
+                Some(stuck) if stuck.is_unreadable() => due.push((0, false, key, head)),
                 // Keys that fail every time must not stop a round before the others, and those that keep changing must not wait.
                 stuck => due.push((stuck.map_or(0, |stuck| stuck.rounds), !self.earlier.contains_key(key), key, head)),
             }
@@ -252,7 +255,7 @@ impl Round<'_> {
             .flatten()
             .for_each_concurrent(remote.max_requests(), async |(.., key, head)| {
                 if !has_stopped.get() {
-                    let may_be_unreadable = self.rounds_of(key, Cause::Local, None) > 0;
+                    let may_be_unreadable = self.previous(key, Cause::Local, None).is_some();
                     self.note_outcome(key, head, self.sender.send(key, head, marks, may_be_unreadable).await);
                 }
                 lease.unlog(key);
@@ -280,7 +283,10 @@ impl Round<'_> {
             Ok(_) => {
                 let mut state = lease.state.borrow_mut();
                 state.backlog.remove(head);
-                state.upload_failure.take_if(|failure| failure.cause != Cause::Rejected);
+                let has_recovered = self.earlier.get(key).is_some_and(Stuck::is_unreadable);
+                state
+                    .upload_failure
+                    .take_if(|failure| failure.cause != Cause::Rejected || has_recovered);
                 self.outages.set(0);
             }
             Err(_) if has_stopped.get() => {}
@@ -294,12 +300,11 @@ impl Round<'_> {
         }
     }
 
-    /// In how many rounds in a row a key has failed in this way.
-    fn rounds_of(&self, key: &Bytes, cause: Cause, wait: Option<Wait>) -> u32 {
+    /// A key's failure in the previous round, if it was of this kind.
+    fn previous(&self, key: &Bytes, cause: Cause, wait: Option<Wait>) -> Option<&Stuck> {
         self.earlier
             .get(key)
             .filter(|stuck| stuck.failure.cause == cause && stuck.wait == wait)
-            .map_or(0, |stuck| stuck.rounds)
     }
 
     fn fail(&self, key: &Bytes, head: &Head, failure: Failure) {
@@ -307,12 +312,17 @@ impl Round<'_> {
     }
 
     fn postpone(&self, key: &Bytes, head: &Head, failure: Failure, wait: Option<Wait>) {
+        let (previous, now) = (
+            self.previous(key, failure.cause, wait),
+            self.sender.link.coordinator().runtime.now(),
+        );
         let stuck = Stuck {
             origin: head.origin,
-            rounds: self.rounds_of(key, failure.cause, wait) + 1,
+            rounds: previous.map_or(0, |stuck| stuck.rounds) + 1,
             failure,
             wait,
-            failed_at: self.sender.link.coordinator().runtime.now(),
+            first_failed_at: previous.map_or(now, |stuck| stuck.first_failed_at),
+            failed_at: now,
         };
         self.note(key, head, stuck);
     }

@@ -20,6 +20,15 @@ use std::rc::Rc;
 const ATTEMPTS: u32 = 4;
 const PATIENT_ATTEMPTS: u32 = 12;
 
+/// Whether a request gets `PATIENT_ATTEMPTS`. One that is throttled always does.
+#[derive(Clone, Copy)]
+enum Retries {
+    Few,
+    Many,
+    /// The object may be unreadable, which would delay every round by a minute.
+    ManyUnlessLocal,
+}
+
 pub(super) struct Sender<'leader> {
     pub link: &'leader Link,
     pub lease: &'leader Lease,
@@ -32,14 +41,16 @@ pub(super) struct Sender<'leader> {
 
 impl Sender<'_> {
     /// Sends a version that was logged, while no other version of its key is in doubt. `marks`: whether a tombstone becomes clean.
-    /// `may_be_unreadable`: patience with its parts would only hold up the round.
+    /// `may_be_unreadable`: its key had a local failure in the previous round.
     pub async fn send(&self, key: &Bytes, listed: &Head, marks: bool, may_be_unreadable: bool) -> Result<Outcome, Failure> {
         let (link, lease) = (self.link, self.lease);
         if let Some(parts) = Parts::of(listed.size) {
-            let attempts = if may_be_unreadable { ATTEMPTS } else { PATIENT_ATTEMPTS };
-            return Box::pin(self.send_parts(key, listed, parts, attempts))
-                .await
-                .map(|()| Outcome::Done);
+            let retries = if may_be_unreadable {
+                Retries::ManyUnlessLocal
+            } else {
+                Retries::Many
+            };
+            return Box::pin(self.send_parts(key, listed, parts, retries)).await.map(|()| Outcome::Done);
         }
         let has_failed = Cell::new(false);
         let request = async |not_after_ms| {
@@ -69,7 +80,7 @@ impl Sender<'_> {
             link.run_on(self.any_node(), key, task).await
         };
         loop {
-            match self.attempts(ATTEMPTS, listed.size, Some((key, listed)), request).await {
+            match self.attempts(Retries::Few, listed.size, Some((key, listed)), request).await {
                 // It was overwritten while it was being read.
                 Err(failure) if failure.cause == Cause::Superseded && !has_failed.replace(true) => {}
                 outcome => return outcome,
@@ -85,7 +96,7 @@ impl Sender<'_> {
     /// Repeats a request while that may help. It gets its deadline. `publishes`: the version that it makes visible at the remote.
     async fn attempts<T>(
         &self,
-        most: u32,
+        retries: Retries,
         size: u64,
         publishes: Option<(&Bytes, &Head)>,
         request: impl AsyncFn(u64) -> Result<T, Failure>,
@@ -112,15 +123,19 @@ impl Sender<'_> {
             if (attempt >= ATTEMPTS || is_slow) && (failure.cause != Cause::Local || self.lease.state.borrow().upload_failure.is_none()) {
                 self.lease.state.borrow_mut().upload_failure = Some(failure.clone());
             }
-            let is_patient = most == PATIENT_ATTEMPTS || failure.cause == Cause::Throttled;
-            if attempt >= if is_patient { PATIENT_ATTEMPTS } else { most } || is_slow && !is_patient {
+            let is_patient = match retries {
+                Retries::Few => failure.cause == Cause::Throttled,
+                Retries::Many => true,
+                Retries::ManyUnlessLocal => failure.cause != Cause::Local,
+            };
+            if attempt >= if is_patient { PATIENT_ATTEMPTS } else { ATTEMPTS } || is_slow && !is_patient {
                 return Err(failure);
             }
             self.link.context.back_off(attempt - 1).await;
         }
     }
 
-    async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts, part_attempts: u32) -> Result<(), Failure> {
+    async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts, retries: Retries) -> Result<(), Failure> {
         let (link, remote) = (self.link, &self.remote);
         let (name, stamp) = (link.check_uploadable(key, listed)?, link.stamp(listed));
         // An earlier attempt may have succeeded unnoticed.
@@ -134,7 +149,7 @@ impl Sender<'_> {
         }
         let headers = link.headers_to_send(listed);
         let create = async |_| link.counted(remote.create_upload(name, &headers)).await;
-        let upload = self.attempts(ATTEMPTS, 0, None, create).await?;
+        let upload = self.attempts(Retries::Few, 0, None, create).await?;
         let note = KeyNote {
             key: name.to_owned(),
             text: upload.clone(),
@@ -148,7 +163,7 @@ impl Sender<'_> {
                 number,
             };
             let request = async |_| link.run_on(self.any_node(), key, task.clone()).await;
-            match self.attempts(part_attempts, listed.size, None, request).await? {
+            match self.attempts(retries, listed.size, None, request).await? {
                 Outcome::Sent { etag } => Ok((number, etag)),
                 _ => Err(Failure::superseded()),
             }
@@ -161,7 +176,7 @@ impl Sender<'_> {
             link.until(not_after_ms, link.counted(remote.complete_upload(name, &upload, &etags)))
                 .await
         };
-        let etag = match self.attempts(PATIENT_ATTEMPTS, 0, Some((key, listed)), complete).await {
+        let etag = match self.attempts(Retries::Many, 0, Some((key, listed)), complete).await {
             Ok(etag) => etag,
             Err(failure) => arrived().await.ok_or(failure)?,
         };

@@ -9,6 +9,9 @@ use std::time::Duration;
 pub(super) const MAX_WAITS: u32 = 3;
 /// A key that was replaced before its upload in this many rounds counts as stuck.
 const MAX_SUPERSEDED: u32 = 30;
+/// A key that the cluster has failed to read for this long counts as stuck, and is then tried less often.
+const UNREADABLE_AFTER: Duration = Duration::from_secs(60);
+const UNREADABLE_PAUSE: Duration = Duration::from_secs(4);
 
 /// Why a key was not even tried.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -24,6 +27,7 @@ pub(super) struct Stuck {
     pub wait: Option<Wait>,
     /// The rounds in a row with this cause and wait.
     pub rounds: u32,
+    pub first_failed_at: Instant,
     pub failed_at: Instant,
 }
 
@@ -37,9 +41,10 @@ impl Stuck {
         }
     }
 
-    /// A lost part or a lost master key fails a read just as a restart does. Only its recurrence tells them apart.
-    fn is_unreadable(&self) -> bool {
-        self.failure.cause == Cause::Local && self.wait.is_none() && self.rounds > MAX_WAITS
+    /// A lost part or a lost master key fails a read just as a restart does. Only the duration distinguishes them.
+    pub fn is_unreadable(&self) -> bool {
+        let has_lasted = self.rounds > MAX_WAITS && self.failed_at.since(self.first_failed_at) >= UNREADABLE_AFTER;
+        self.failure.cause == Cause::Local && self.wait.is_none() && has_lasted
     }
 
     pub fn failure_of_link(&self) -> Failure {
@@ -53,11 +58,10 @@ impl Stuck {
     }
 
     pub fn retry_at(&self) -> Instant {
-        let rounds = match self.failure.cause {
-            Cause::Rejected => self.rounds,
-            _ if self.is_unreadable() => self.rounds - MAX_WAITS,
-            _ => return self.failed_at,
-        };
-        self.failed_at.after(Duration::from_secs(1 << rounds.min(5)))
+        self.failed_at.after(match self.failure.cause {
+            Cause::Rejected => Duration::from_secs(1 << self.rounds.min(5)),
+            _ if self.is_unreadable() => UNREADABLE_PAUSE,
+            _ => Duration::ZERO,
+        })
     }
 }

@@ -124,3 +124,22 @@ fn a_pending_object_with_damaged_blocks_is_stuck_alone() {
 fn a_large_pending_object_with_damaged_blocks_is_stuck_alone() {
     assert_stuck_alone(PART_BYTES + 1000, Space::Object, corrupt);
 }
+
+#[test]
+fn only_a_lasting_read_failure_makes_a_link_stuck_and_its_end_is_noticed() {
+    let mut scene = Scene::equipped(|cluster| drop(cluster.intercept()));
+    scene.link(settings(BUCKET, Mode::Backup));
+    let reads = scene.cluster.intercept().add(
+        Action::Lose,
+        |call| matches!(call.request, Request::Read { key, .. } | Request::Blocks { key, .. } if key.name == KEY),
+    );
+    scene.put(KEY, 1, BULK_BYTES);
+    scene.cluster.run_for(seconds(45));
+    let status = scene.status();
+    assert_eq!((status.state, status.pending_objects), (LinkState::Syncing, 1), "{status:?}");
+    scene.await_status("the stuck key", |status| status.state == LinkState::Stuck);
+    scene.cluster.run_for(seconds(120));
+    reads.end();
+    scene.cluster.run_for(seconds(15));
+    assert_eq!((scene.status().state, scene.remote.value("b/a-lost")), (LinkState::Synced, Some(1)));
+}
