@@ -162,11 +162,12 @@ fn changes_of_the_leader_do_not_prolong_a_doubt() {
     scene.put("latest", 1, 100);
     scene.flush_and_compare();
     // Each leader finds a version that must wait, and is lost long before a doubt about that one would end.
-    for value in 2..10 {
-        scene.put("latest", value, 100);
-        scene.cluster.run_for(seconds(5));
+    scene.put("latest", 2, 100);
+    for value in 3..12 {
+        scene.cluster.run_for(seconds(3));
         let leader = scene.leader();
-        scene.cluster.restart(leader);
+        scene.cluster.kill(leader);
+        scene.put("latest", value, 100);
         scene.start_all();
     }
     assert!(scene.remote.value("b/latest") > Some(1), "{:?}", scene.status());
