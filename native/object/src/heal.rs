@@ -17,6 +17,7 @@ mod error;
 mod healer;
 pub(crate) mod healing;
 mod key;
+mod merge;
 pub(crate) mod options;
 mod plan;
 mod rebuild;

@@ -5,9 +5,12 @@ mod sharing;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use openlake_io::SimOptions;
-use openlake_object::{BucketView, Condition, Metadata, PutTarget, Store, StoreError, VersionId, VersionMarker, VersionRow, Versioning};
+use openlake_object::{
+    BucketView, Condition, HealOptions, Metadata, PutTarget, Store, StoreError, VersionId, VersionMarker, VersionRow, Versioning,
+};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
+use openlake_simulation::node::usual_healing;
 use openlake_simulation::shape::Shape;
 use openlake_simulation::value::{ValueBody, content};
 use std::time::Duration;
@@ -105,8 +108,13 @@ impl Client {
 }
 
 fn start() -> (Cluster, Client) {
+    start_with(usual_healing())
+}
+
+fn start_with(healing: HealOptions) -> (Cluster, Client) {
     let mut cluster = Cluster::new(3, (SHAPE, 1), SimOptions::default(), History::default());
     cluster.set_capacity_bytes(CAPACITY_BYTES);
+    cluster.set_healing(healing);
     cluster.allow_replacements();
     cluster.start_all();
     assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());

@@ -4,7 +4,7 @@ use crate::acceptor::fill::Filling;
 use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::health::Health;
-use crate::protocol::{Answer, Ballot, Key, Record, Want, WriteId};
+use crate::protocol::{Answer, Ballot, Key, Record, ShardName, Want, WriteId};
 use crate::repair::gaps::HealProgress;
 use crate::repair::scrub_progress::ScrubProgress;
 use crate::versions::ReplacedManifest;
@@ -58,6 +58,15 @@ impl Drive {
             }
             let _write = parts.handoff.writes.begin();
             parts.acceptor.fill(key, record, filling).await
+        })
+    }
+    /// Whether the drive holds both shards, and they take the same space.
+    pub fn are_shared<'a>(&'a self, one: &'a ShardName, other: &'a ShardName) -> LocalBoxFuture<'a, Result<bool, Answer>> {
+        Box::pin(async move {
+            self.refuse_unless_serving().map_err(Answer::Failed)?;
+            let queries = &self.parts().queries;
+            let start = queries.shard_start(one).await?;
+            Ok(start.is_some() && start == queries.shard_start(other).await?)
         })
     }
     /// How much the drive still lacks.

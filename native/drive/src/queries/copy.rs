@@ -2,8 +2,9 @@
 //! same object it stages a reference, and copies nothing.
 
 use crate::format::Feature;
-use crate::protocol::{Answer, Chunk, Key, StagePart, WriteId};
+use crate::protocol::{Answer, Chunk, Key, ShardName, StagePart, WriteId};
 use crate::queries::Queries;
+use crate::space::ShardStart;
 use crate::volume::shared::SharedShard;
 use bytes::Bytes;
 
@@ -46,6 +47,11 @@ impl Queries {
             chunk: Chunk { blocks },
         };
         self.acceptor.stage(part).await
+    }
+    /// Where a bulk shard begins, which is the same for all records that share it.
+    pub async fn shard_start(&self, shard: &ShardName) -> Result<Option<ShardStart>, Answer> {
+        let entry = self.held(&shard.key, shard.write_id).await?;
+        Ok(entry.and_then(|entry| entry.extents.as_ref()?.start()))
     }
     /// Stages the whole shard of `source` by reference under `write_id`, which is for `key`. [`Answer::Gone`]: the drive does not hold it,
     /// or it is inline.

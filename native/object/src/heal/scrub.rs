@@ -5,6 +5,7 @@
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
+use crate::heal::merge::Merger;
 use crate::list::set_cursor::after;
 use bytes::Bytes;
 use openlake_drive::{Answer, Key, Kind, Request, ScanRow, ScrubProgress, Space};
@@ -82,8 +83,13 @@ async fn scrub_slice(healer: &Healer, from: Option<Key>) -> Result<Option<Key>, 
     };
     while let Some((space, start)) = spot {
         let (rows, to) = healer.context.pace.step(healer.context.page(space, &start)).await?;
+        let mut merger = Merger::new(&healer.context, &healer.duplicates);
         for row in &rows {
             scrub_row(&healer.context, space, row).await;
+            // Of any two duplicates, one is noncurrent.
+            if space.1 == Space::Version && row.state.records.iter().any(|head| !head.inline) {
+                merger.merge(&Key::new(space.0, space.1, row.name.clone())).await;
+            }
             if healer.context.coordinator.runtime.now() >= until {
                 return Ok(Some(Key::new(space.0, space.1, after(&row.name))));
             }

@@ -57,27 +57,50 @@ pub(super) async fn stage_duplicate(
             if !is_proven && !equals_rebuilt(context, key, located, &shard, &mut suspect).await? {
                 continue;
             }
-            let share = Request::StageShare {
-                key: key.clone(),
-                write_id: head.write_id,
-                source: shard.key,
-                source_write_id: shard.write_id,
-            };
-            context.pace.note_own(1);
-            match context.drive.handle(share).await {
-                Answer::Staged { .. } => {
-                    let length = geometry_of(head.coding, head.payload_size).shard_length(usize::from(slot));
-                    return Ok(Some(Shard::Staged { length }));
-                }
-                Answer::Gone => {}
-                answer => return Err(answer.into()),
+            if let Some(staged) = stage_reference(context, key, head, shard).await? {
+                return Ok(Some(staged));
             }
         }
     }
     Ok(None)
 }
 
-async fn own_versions(context: &DriveContext, bucket: u64, from: &Bytes, limit: usize) -> Result<VersionRows, HealError> {
+/// Stages the drive's shard `source` for a record. `None`: it is gone.
+pub(super) async fn stage_reference(context: &DriveContext, key: &Key, head: &Head, source: ShardName) -> Result<Option<Shard>, HealError> {
+    let share = Request::StageShare {
+        key: key.clone(),
+        write_id: head.write_id,
+        source: source.key,
+        source_write_id: source.write_id,
+    };
+    context.pace.note_own(1);
+    match context.drive.handle(share).await {
+        Answer::Staged { .. } => {
+            let length = geometry_of(head.coding, head.payload_size).shard_length(usize::from(context.slot.slot));
+            Ok(Some(Shard::Staged { length }))
+        }
+        Answer::Gone => Ok(None),
+        answer => Err(answer.into()),
+    }
+}
+
+/// Blocks of a shard of the drive. `None`: one of them is damaged, or the shard is gone.
+pub(super) async fn own_blocks(context: &DriveContext, shard: &ShardName, first: u32, count: u32) -> Result<Option<Vec<Bytes>>, HealError> {
+    let read = Request::Blocks {
+        key: shard.key.clone(),
+        write_id: shard.write_id,
+        first,
+        count,
+    };
+    context.pace.note_own(1);
+    match context.drive.handle_own(read).await {
+        Answer::Blocks(shard) => Ok(shard.blocks.into_iter().map(|block| Some(block?.bytes)).collect()),
+        Answer::Gone => Ok(None),
+        answer => Err(answer.into()),
+    }
+}
+
+pub(super) async fn own_versions(context: &DriveContext, bucket: u64, from: &Bytes, limit: usize) -> Result<VersionRows, HealError> {
     let (rows, to) = context.rows((bucket, Space::Version), from, limit as u32).await?;
     let heads = rows.into_iter().flat_map(|row| {
         let name = row.name;
@@ -122,23 +145,9 @@ async fn compare_span(context: &DriveContext, key: &Key, located: &Located, own:
     if count == 0 {
         return Ok(());
     }
-    let read = Request::Blocks {
-        key: own.key.clone(),
-        write_id: own.write_id,
-        first: stripes.start as u32,
-        count: count as u32,
-    };
-    context.pace.note_own(1);
-    let held = match context.drive.handle_own(read).await {
-        Answer::Blocks(shard) => shard.blocks.into_iter().collect::<Option<Vec<_>>>(),
-        Answer::Gone => None,
-        answer => return Err(HealError::from(answer).into()),
-    };
+    let held = own_blocks(context, own, stripes.start as u32, count as u32).await?;
     let Some(held) = held else { return Err(Mismatch::At(stripes)) };
     let rebuilt = rebuild_span(context, key, located, stripes.clone()).await?;
-    let is_equal = held
-        .iter()
-        .map(|block| &block.bytes)
-        .eq(rebuilt.blocks.iter().map(|block| &block.bytes));
+    let is_equal = held.iter().eq(rebuilt.blocks.iter().map(|block| &block.bytes));
     if is_equal { Ok(()) } else { Err(Mismatch::At(stripes)) }
 }

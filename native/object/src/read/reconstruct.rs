@@ -83,5 +83,9 @@ pub(crate) async fn stage_reconstructed(
             }
         }
     }
+    // They may hold the same bytes for another record, which their healers then share.
+    for slot in operation.slots().filter(|slot| taking & bit(*slot) != 0) {
+        operation.coordinator.hints.note(operation.slot_id(slot), &operation.key);
+    }
     Ok(taking)
 }

@@ -48,20 +48,21 @@ pub(crate) async fn stage_share(operation: &Rc<Operation>, write_id: WriteId, so
     staged.inspect_err(|_| Staged::new(write_id, Vec::new(), Ballot::ZERO).discard(operation))
 }
 
-/// The same on `needed` slots. After an error, the bytes can be staged under the same write id.
+/// The same on `wanted` slots, or on a write quorum if no more answer: a copy would not reach them either. After an error, the bytes
+/// can be staged under the same write id.
 pub(crate) async fn share_or_supply(
     operation: &Rc<Operation>,
     write_id: WriteId,
     source: &StoredBytes,
-    needed: usize,
+    wanted: usize,
 ) -> Result<Staged, ReadError> {
     operation.note_storing();
     let from = operation.sibling(source.key.clone()).map_err(ReadError::Failed)?;
     let mut shares = share(operation, write_id, source).await;
     let located = Located::new(source.head.clone(), shares.staged);
     let version = Version::new(&from, located);
-    let mut supplied = Ok(0);
-    if count(shares.staged) < needed && count(shares.staged | shares.lacking) >= needed {
+    let (mut supplied, needed) = (Ok(0), operation.quorum.write());
+    if count(shares.staged) < wanted && shares.lacking != 0 && count(shares.staged | shares.lacking) >= needed {
         supplied = stage_reconstructed(operation, write_id, &version, shares.lacking).await;
         // References expire sooner than a large shard is reconstructed.
         shares = share(operation, write_id, source).await;

@@ -1,12 +1,15 @@
 //! What fits on a drive fits on its replacement, and what fits in a pool fits in an equal one.
 
-use super::{CAPACITY_BYTES, Client, LIMIT, SHAPE, key, on, start};
+mod merging;
+
+use super::{CAPACITY_BYTES, Client, LIMIT, SHAPE, key, on, start, start_with};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::mutation::{Mutation, switch_on};
-use openlake_object::{Body, BodyError, Finish, StoredBytes, VersionId};
+use openlake_object::{Body, BodyError, Finish, HealOptions, StoredBytes, VersionId};
 use openlake_peer::SlotId;
 use openlake_simulation::cluster::Cluster;
+use openlake_simulation::node::usual_healing;
 use openlake_simulation::operator::{Operator, PASS, Step};
 use openlake_simulation::random::Random;
 use openlake_simulation::shape::Shape;
@@ -132,6 +135,14 @@ fn all_read_as_written(cluster: &mut Cluster, client: &Client, written: &[Writte
     })
 }
 
+/// A scrub would merge what a test wants to see shared at once.
+fn start_without_scrub() -> (Cluster, Client) {
+    start_with(HealOptions {
+        scrub_every: Duration::from_secs(86_400),
+        ..usual_healing()
+    })
+}
+
 fn used_bytes(cluster: &Cluster, node: usize) -> u64 {
     cluster.open_drives(node)[0].status().used_bytes
 }
@@ -167,7 +178,7 @@ fn is_about(used_bytes: u64, expected_bytes: u64) -> bool {
 }
 
 fn replacement_is_as_full(mutation: Option<Mutation>) -> bool {
-    let (mut cluster, client) = start();
+    let (mut cluster, client) = start_without_scrub();
     let written = write_shared(&mut cluster, &client);
     cluster.run_for(SETTLING);
     // Also while the cluster version cannot be learned from all nodes.
@@ -191,7 +202,7 @@ fn a_replacement_shares_what_its_peers_share() {
 }
 
 fn equal_pool_is_as_full(mutation: Option<Mutation>) -> bool {
-    let (mut cluster, client) = start();
+    let (mut cluster, client) = start_without_scrub();
     let written = write_shared(&mut cluster, &client);
     cluster.run_for(SETTLING);
     let before = used_bytes(&cluster, 0);
@@ -207,6 +218,33 @@ fn a_move_keeps_shards_shared() {
     assert!(equal_pool_is_as_full(None));
     assert!(!equal_pool_is_as_full(Some(Mutation::MoveUnshared)));
     assert!(!equal_pool_is_as_full(Some(Mutation::SharedUncompared)));
+}
+
+#[test]
+fn a_move_copies_no_duplicate_while_a_drive_of_the_target_is_down() {
+    let (mut cluster, client) = start_without_scrub();
+    let written = on(&mut cluster, &client, async |client| client.with_copies(1, 4 * MIB, 5).await);
+    cluster.run_for(SETTLING);
+    let before = used_bytes(&cluster, 0);
+    let mut operator = Operator::new(1, Random::new(7));
+    operator.order(&[Step::Join(SHAPE), Step::Grow { pool: 1, weight: 100_000 }, Step::EndMoves]);
+    let has_copy = |cluster: &Cluster| cluster.nodes() > 4 && cluster.open_drives(4).iter().any(|drive| drive.status().written_bytes > MIB);
+    let mut run_until = |cluster: &mut Cluster, seconds: u64, is_reached: &dyn Fn(&Cluster, &Operator) -> bool| {
+        let until = cluster.now().after(Duration::from_secs(seconds));
+        while !is_reached(cluster, &operator) && cluster.now() < until {
+            operator.pass(cluster);
+            cluster.run_for(Duration::from_millis(2));
+        }
+        is_reached(cluster, &operator)
+    };
+    assert!(run_until(&mut cluster, 120, &|cluster, _| has_copy(cluster)));
+    cluster.cut_power(5);
+    assert!(!run_until(&mut cluster, 20, &|_, operator| operator.is_done()));
+    cluster.start(5);
+    assert!(run_until(&mut cluster, 120, &|_, operator| operator.is_done()));
+    cluster.run_for(SETTLING);
+    assert!((4..8).all(|node| is_about(used_bytes(&cluster, node), before)));
+    assert!(all_read_as_written(&mut cluster, &client, &written));
 }
 
 #[test]
