@@ -8,7 +8,8 @@ permissions:
 jobs:
   all:
     # The tools and images need about 100 GB of disk, which the standard runners lack.
-    runs-on: ${{ vars.LARGE_RUNNER || 'ubuntu-24.04' }}
+    if: vars.LARGE_RUNNER != ''
+    runs-on: ${{ vars.LARGE_RUNNER }}
     timeout-minutes: 360
     container:
       # The tests need root, Go and Debian's packages, and create namespaces, cgroups and loop devices.
@@ -22,6 +23,8 @@ jobs:
     env:
       OPENLAKE_TEST_CACHE: /cache
     steps:
+      - name: Open /tmp, which Docker created for root alone, to apt's own user
+        run: chmod 1777 /tmp
       - uses: actions/checkout@v6
         with:
           # The upgrade tests build earlier releases.

@@ -16,6 +16,8 @@ jobs:
       - uses: ./.github/actions/toolchains
       - name: Check that the tag names the version
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
+      - name: Fetch the results of the release gate, if any were pushed
+        run: git fetch origin 'refs/notes/*:refs/notes/*' || true
       # The build runs the scripts of dependencies, so it gets no token.
       - run: npm run release -- --out "$RUNNER_TEMP/release"
       - name: Publish

@@ -11,7 +11,7 @@ concurrency:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:
@@ -19,7 +19,10 @@ jobs:
       - uses: ./.github/actions/toolchains
       - name: Allow the user namespaces that isolate the tests
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: npm test -- --fail-on-skip
+      - name: Test, with enough locked memory for io_uring's registered buffers
+        run: |
+          sudo prlimit --pid $$ --memlock=unlimited:unlimited
+          npm test -- --fail-on-skip
       - if: failure()
         uses: actions/upload-artifact@v6
         with:

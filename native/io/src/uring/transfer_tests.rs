@@ -1,13 +1,14 @@
 //! Tests zero-copy sends and registered buffers against the kernel. Loopback copies on delivery, but until then it refers to the sender's
 //! pages as a NIC does, so a buffer that is reused too early corrupts the stream there too.
 
+mod small_limit;
+
 use super::registered::has_ample_locked_memory;
 use super::zero_copy::{ATTEMPTS, COPIED, may_be_remote};
 use super::*;
 use crate::engine::Output;
 use crate::engine::handle::{Handle, SystemHandle};
 use crate::memory::arena;
-use crate::process::limits::locked_memory_limit;
 use crate::{AlignedBuffer, Durability, buffer_memory, skip_test, work_counts};
 use bytes::Bytes;
 use std::io::Read;
@@ -23,11 +24,10 @@ const MIB: usize = 1 << 20;
 const MORE: u32 = 1 << 1;
 const NOTIFICATION: u32 = 1 << 3;
 
-/// Runs `test` on a thread with its own counters and arena, if the kernel is Linux 6.2 or newer. `prepare` runs before the ring is created.
-fn with_prepared_engine(prepare: fn(), test: fn(UringEngine)) {
+/// Runs `test` on a thread with its own counters and arena, if the kernel is Linux 6.2 or newer. `create` makes the engine there.
+fn with_prepared_engine(create: fn() -> io::Result<UringEngine>, test: fn(UringEngine)) {
     let run = move || {
-        prepare();
-        let Ok(mut engine) = UringEngine::new() else {
+        let Ok(mut engine) = create() else {
             return skip_test("io_uring is unavailable");
         };
         let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").expect("procfs is mounted");
@@ -43,14 +43,7 @@ fn with_prepared_engine(prepare: fn(), test: fn(UringEngine)) {
 }
 
 fn with_engine(test: fn(UringEngine)) {
-    with_prepared_engine(|| {}, test);
-}
-
-/// Subjects the calling thread's next ring to `RLIMIT_MEMLOCK`.
-fn drop_capabilities() {
-    let (version_3_of_this_thread, none) = ([0x2008_0522_u32, 0], [0_u32; 6]);
-    // SAFETY: the arrays have the layout of the header and of the two capability sets, and live during the call.
-    assert_eq!(unsafe { libc::syscall(libc::SYS_capset, &version_3_of_this_thread, &none) }, 0);
+    with_prepared_engine(UringEngine::new, test);
 }
 
 fn set_option(socket: &impl AsRawFd, level: i32, option: i32, value: usize) -> bool {
@@ -311,33 +304,6 @@ fn a_socket_without_zero_copy_gets_every_byte_once() {
         drop(sender);
         assert!(reader.join().expect("it reads") == [0, 1].map(|seed| pattern(seed, 500 * KIB)).concat());
         assert_eq!(work_counts().zero_copy_fallbacks, 1);
-    });
-}
-
-#[test]
-fn transfers_beyond_the_locked_memory_limit_fall_back() {
-    with_prepared_engine(drop_capabilities, |mut engine| {
-        if locked_memory_limit() > 64 * MIB as u64 {
-            return skip_test("the locked memory limit is too high to exceed");
-        }
-        assert!(engine.registered.is_none(), "a small limit is left to the rings");
-        let length = (locked_memory_limit() as usize + MIB).next_multiple_of(MIB);
-        let arena = arena::install(2 * length).expect("there is memory").expect("it is not empty");
-        let mut probe = Probe::new();
-        engine.ring.submitter().register_probe(&mut probe).expect("the kernel has probes");
-        engine.registered = Registered::new(&engine.ring, &probe, arena);
-        assert_eq!(engine.write_and_read(vec![pooled(0, length)]), (0, 0));
-
-        let (sender, receiver) = forced();
-        assert!(set_option(&receiver, libc::SOL_SOCKET, libc::SO_RCVBUF, 200 * KIB));
-        let reader = read_all(receiver);
-        engine.zero_copy.limit_bytes = 2 * length;
-        engine.send(&sender, vec![pooled(0, length)]);
-        engine.send(&sender, vec![pooled(1, 128 * KIB)]);
-        drop(sender);
-        assert!(reader.join().expect("it reads") == [pattern(0, length), pattern(1, 128 * KIB)].concat());
-        engine.await_notifications();
-        assert_eq!(work_counts().zero_copy_fallbacks, 1, "the second send did not try");
     });
 }
 
