@@ -48,6 +48,7 @@ export const releasedFormats: readonly { readonly format: number; readonly commi
   { format: 1, commit: 'cf78c5e', release: '0.1.0' },
   { format: 2, commit: '54ac2d92', release: 'a later build that reports 0.1.0' },
   { format: 3, commit: '8ff2a777', release: '0.2.0' },
+  { format: 4, commit: 'b19badb2', release: '0.3.0' },
 ];
 
 const formatRows = releasedFormats.map(({ format, commit, release }) => `| ${format} | ${commit} | ${release} |`);
