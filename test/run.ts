@@ -7,11 +7,13 @@ import { root } from './architecture/sources.ts';
 import { cache } from './provision/cache.mjs';
 import { shareCargoTarget } from './provision/cargo-target.mjs';
 import { NEEDS, type NeedName, whyUnavailable } from './provision/needs.mjs';
+import { readDurationsSeconds, saveDurations } from './runner/durations.ts';
 import { execute } from './runner/execute.ts';
-import { createRunFolder, lastDurationsSeconds, saveRun, unfinishedJobs } from './runner/history.ts';
-import { findIsolation, testEnvironment } from './runner/isolation.ts';
+import { createRunFolder, saveRun, unfinishedJobs } from './runner/history.ts';
+import { findIsolation, testEnvironment, withCpuLimit, withNice } from './runner/isolation.ts';
 import { type Job, type Result, SHARES, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
+import { followReleaseGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
 import { nextTurn, recordTurn, turnOfCommit } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
@@ -20,12 +22,12 @@ import { DEFAULT_SEED } from './support/random.ts';
 
 const USAGE = `Usage: npm test -- [OPTION ...] [NAME ...]
 
-NAME is a suite (check, quick, standard, system, all), a stage of test/stages.ts, or one test. The default is standard.
+NAME is a suite (check, quick, standard, system, release-gate, all), a stage of test/stages.ts, or one test. The default is standard.
 
   --failed         repeat the jobs that failed or did not run, with the same seed
   --fail-on-skip   exit with 1 if a test was skipped, as CI does
   --keep-going     run the tests even if a check failed
-  --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for the suite 'all')
+  --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for 'release-gate' and 'all')
   --share N        share of the suite 'system', from 1 to ${SHARES} (default: by the commit); 'next' continues this machine's rotation
   --cores N        number of cores to use (default: ${availableParallelism()})
   --list           print the selected jobs, and run nothing
@@ -34,6 +36,8 @@ Logs and results.json are kept in .test-results/latest.`;
 
 /** Ends a job that hangs. A single test that is named has no limit, so that a search for faults can run for hours. */
 const JOB_TIMEOUT_MS = 30 * 60_000;
+/** Tests of servers go first, then the installations that other tests wait for. */
+const NICE = { install: 5, background: 19 };
 const ISOLATION = { name: 'network isolation', stage: 'isolation' };
 
 function refuse(problem: string): never {
@@ -81,10 +85,13 @@ if (values.list || jobs.length === 0) {
 }
 
 const isSuite = words.some(isSuiteName);
-const seed = integer('seed', values.seed, [0, 2 ** 31]) ?? previous?.seed ?? (words.includes('all') ? randomInt(2 ** 31) : DEFAULT_SEED);
+const defaultSeed = words.includes('all') || words.includes('release-gate') ? randomInt(2 ** 31) : DEFAULT_SEED;
+const seed = integer('seed', values.seed, [0, 2 ** 31]) ?? previous?.seed ?? defaultSeed;
 const cores = integer('cores', values.cores, [1, availableParallelism()]) ?? availableParallelism();
 const startedMs = performance.now();
-const durationsSeconds = lastDurationsSeconds(history);
+const durationsFile = join(cache, 'durations.json');
+const durationsSeconds = readDurationsSeconds(durationsFile);
+const recordGate = followReleaseGate(root, known);
 const folder = createRunFolder(history, new Date());
 const failOnSkip = values['fail-on-skip'];
 const command = repeatCommand(words, { seed, failOnSkip, share: words.includes('system') ? share : undefined });
@@ -117,14 +124,20 @@ async function run(job: Job): Promise<Result> {
   if (job.stage === INSTALL_STAGE) {
     console.log(`${job.name} ...`);
     const environment = { ...process.env, ...limits, GOMAXPROCS: String(cores) };
-    return execute(job, { log, prefix: [], environment, signal: interrupt.signal, follow });
+    return execute(job, { log, prefix: withNice(NICE.install), environment, signal: interrupt.signal, follow });
   }
   // An installation may have brought the tools for it.
   if ('problem' in isolation) isolation = findIsolation();
   if ('problem' in isolation && job.isCheck !== true) record(withoutRun(ISOLATION, 'skipped', isolation.problem));
-  const signal = AbortSignal.any([interrupt.signal, ...(jobs.length > 1 || values.failed ? [AbortSignal.timeout(JOB_TIMEOUT_MS)] : [])]);
+  const hasTimeout = jobs.length > 1 || values.failed;
+  // A background job may wait long for a CPU, so only the time that it gets counts.
+  const background = job.isBackground === true && hasTimeout ? [...withNice(NICE.background), ...withCpuLimit(JOB_TIMEOUT_MS / 1000)] : [];
+  const signal = AbortSignal.any([
+    interrupt.signal,
+    ...(hasTimeout && job.isBackground !== true ? [AbortSignal.timeout(JOB_TIMEOUT_MS)] : []),
+  ]);
   const environment = { ...testEnvironment(process.env), ...limits, ...seeds };
-  return execute(job, { log, prefix: 'prefix' in isolation ? isolation.prefix : [], environment, signal, follow });
+  return execute(job, { log, prefix: [...background, ...('prefix' in isolation ? isolation.prefix : [])], environment, signal, follow });
 }
 
 const keepGoing = values['keep-going'];
@@ -133,11 +146,13 @@ await runPhases(jobs, { cores, keepGoing, durationsSeconds, whyUnavailable: reas
 recordCompiled();
 
 const all = [...results.values()];
+saveDurations(durationsFile, jobs, results);
 const lines = [...(jobs.length > 1 ? failureLogs(all) : []), '', ...summary(all, (performance.now() - startedMs) / 1000)];
 const hasPassed = isSuccess(all, { failOnSkip });
 const failed = jobs.map(({ name }) => name).filter((name) => results.get(name)?.status === 'failed');
 if (!hasPassed) lines.push(`Repeat the run: ${command}`);
 if (failed.length > 0 && failed.length < jobs.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
+lines.push(...recordGate(all));
 if (rotation !== undefined && words.includes('system')) recordTurn(rotation, turn, hasPassed);
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
 const exitCode = signal === undefined ? Number(!hasPassed) : 128 + constants.signals[signal];

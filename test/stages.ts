@@ -11,6 +11,7 @@ import { packageFolder, packagePython } from './provision/python-package.mjs';
 import { rustProgram, rustTestExecutable, rustTestModules, rustTestTargets } from './provision/rust-tests.mjs';
 import { frameworksFolder } from './provision/training-frameworks.mjs';
 import type { Job } from './runner/job.ts';
+import { searches } from './simulation/searches.ts';
 import { suiteOf } from './suites.ts';
 
 type Defined = Omit<Job, 'suite'>;
@@ -103,6 +104,7 @@ function checkForMacos(): readonly string[] {
 const withCargo = (name: string, ...needs: NonNullable<Job['needs']>): Stage => ({
   stage: name,
   needs: ['crates', ...needs],
+  isBackground: true,
 });
 
 /** Jobs that call a compiler themselves. */
@@ -133,10 +135,14 @@ function compiling(): readonly Defined[] {
   ];
 }
 
+/** Their tests use no clock, or a simulated one. */
+const DETERMINISTIC_CRATES = /^native\/(checksum|direct|encryption|erasure|object|policy|simulation)\//;
+
 const rustJob = (name: string, command: readonly string[]): Defined => ({
   stage: 'rust',
   needs: ['rust tests'],
   uses: name.startsWith('native/fabric/tests/') ? ['libfabric'] : [],
+  isBackground: DETERMINISTIC_CRATES.test(name),
   name,
   folder: name.split('/').slice(0, 2).join('/'),
   command,
@@ -185,7 +191,7 @@ function systemTests(): readonly Defined[] {
   const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node|spare-node|added-pool)\.).*\.test\.ts$/);
   const images = /^test\/kube\/(images|operator-image)\./;
   const certManager = /^test\/kube\/tls\/(peer-tls|s3-tls-default)\./;
-  const kube = /^test\/kube\/(?!(images|operator-image|tls\/peer-tls|tls\/s3-tls-default)\.)/;
+  const kube = /^test\/kube\/(?!(images|operator-image|tls\/peer-tls|tls\/s3-tls-default|chart\/chart-install)\.)/;
   const virtualMachines = /^test\/drive\/(debian-11|power-cut)\./;
   return [
     ...files(
@@ -206,6 +212,7 @@ function systemTests(): readonly Defined[] {
     ...files(withNodes('console', 'chromium', 'dex'), /^test\/console\/oidc\./),
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
+    ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'kubeconform'), /^test\/kube\/chart\/chart-install\./),
     ...files(withNodes('faults', 'root', 'firewall'), /^test\/faults\//),
     ...files(withNodes('drive', 'root', 'rust tests', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
     ...files(withNodes('drive', 'root', 'rust tests', 'block devices', 'virtual machine'), virtualMachines),
@@ -217,7 +224,8 @@ function systemTests(): readonly Defined[] {
     ...files({ stage: 'release' }, /^test\/release\/options\./),
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache'] }, /^test\/release\/(?!options\.|source-image\.)/),
     ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
-    ...files(withNodes('upgrade', 'python', 'previous release'), /^test\/upgrade\//),
+    ...files(withNodes('upgrade', 'python', 'previous release'), /^test\/upgrade\/(?!older-)/),
+    ...files(withNodes('upgrade', 'python', 'older releases'), /^test\/upgrade\/older-/),
     ...files(withNodes('images', 'root', 'kubernetes', 'images', 'libfabric'), images),
     ...files(
       withNodes('verbs', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
@@ -239,12 +247,23 @@ function pythonPackage(): readonly Defined[] {
   const pytest = [packagePython, '-m', 'pytest', '-p', 'no:cacheprovider', '--tb=short'];
   const tests = (stage: Stage, pattern: RegExp, folders: readonly string[], ...variables: readonly string[]): readonly Defined[] => {
     const command = [...python, ...variables, `PYTHONPATH=${folders.join(':')}`, ...pytest];
-    return commands(stage, Object.fromEntries(sourceFiles(pattern).map((path) => [path, [...command, path]])));
+    return sourceFiles(pattern).map((path) => {
+      const hasModel = readSource(path).includes('from language_model import');
+      return {
+        ...stage,
+        needs: [...(stage.needs ?? []), ...(hasModel ? (['language model'] as const) : [])],
+        name: path,
+        command: [...command, path],
+      };
+    });
   };
   return [
-    ...commands({ stage: 'python', needs: ['python', 'pytorch'] }, { mypy: [...mypy, 'native/python/python/openlake'] }),
+    ...commands(
+      { stage: 'python', needs: ['python', 'pytorch'], isBackground: true },
+      { mypy: [...mypy, 'native/python/python/openlake'] },
+    ),
     ...tests(
-      withNodes('python', 'python package', 'language model', 'libfabric'),
+      withNodes('python', 'python package', 'libfabric'),
       /^native\/python\/tests\/(?!engines\/|torch\/test_(frameworks|libraries))(\w+\/)?test_\w+\.py$/,
       [packageFolder],
     ),
@@ -268,16 +287,17 @@ function pythonPackage(): readonly Defined[] {
   ];
 }
 
-/** Simulates seeds that depend on the seed of the run. The simulation tests have fixed ones. */
-function newSeeds(): readonly Defined[] {
-  const command = ['sh', '-c', 'exec "$0" --seed "$OPENLAKE_TEST_SEED" --seeds 24', rustProgram('openlake-simulation')];
-  return commands({ stage: 'simulation', needs: ['rust tests'] }, { 'simulation with new seeds': command });
+/** The simulation on other seeds than the fixed ones of its Rust tests. */
+function simulations(): readonly Defined[] {
+  const stage: Stage = { stage: 'simulation', needs: ['rust tests'], isBackground: true };
+  const replay = { 'seeds that have failed': [process.execPath, 'test/simulation/main.ts'] };
+  return [...files(stage, /^test\/simulation\//), ...commands(stage, { ...replay, ...searches() })];
 }
 
 /** In `npm test`, nodes load the data plane that was compiled with the Rust tests, with its assertions, which saves a release build. */
 function inSuite(defined: Defined): Job {
   const job = { ...defined, ...suiteOf(defined), uses: ['isolation' as const, ...(defined.uses ?? [])] };
-  if (job.needs?.includes('data plane') !== true || job.suite === 'system' || job.suite === 'all') return job;
+  if (job.needs?.includes('data plane') !== true || job.suite === 'system' || job.suite === 'release-gate') return job;
   const command = ['env', `OPENLAKE_DATA_PLANE=${rustProgram('openlake.node')}`, ...job.command];
   return { ...job, command, needs: ['rust tests', 'console'], uses: ['isolation'] };
 }
@@ -300,7 +320,7 @@ export function allJobs(): readonly Job[] {
     ...files({ stage: 'unit' }, /^test\/(bench|native|node|operator)\/.*(?<!\.process)\.test\.ts$/, withoutProcesses),
     ...files({ stage: 'runner' }, /^test\/runner\//),
     ...rustTests(),
-    ...newSeeds(),
+    ...simulations(),
     ...pythonPackage(),
     ...systemTests(),
   ].map(inSuite);

@@ -1,8 +1,9 @@
 /**
  * When each job runs. `npm test` has what needs only Node and Rust. CI then runs the system tests: those of `EVERY_SYSTEM_RUN`, and one of
- * four shares of the rest. Only what needs an image build or a virtual machine is left to `npm run test:all`.
+ * six shares of the rest. What CI never runs is the release gate.
  */
 import { hash } from 'node:crypto';
+import type { NeedName } from './provision/needs.mjs';
 import { type Job, SHARES } from './runner/job.ts';
 
 const testFiles = (folder: string, ...names: readonly string[]): readonly string[] => names.map((name) => `test/${folder}/${name}.test.ts`);
@@ -16,6 +17,8 @@ const QUICK = ['clippy and addon types', ...testFiles('cluster', 's3/javascript-
 /** Each area once on real processes. None of these may need a program other than Node. */
 const STANDARD = [
   'test/model',
+  'seeds that have failed',
+  ...testFiles('simulation', 'seeds'),
   ...processes('node/cli', 'bench-checkpoint', 'bench-rates', 'openlake', 'serve'),
   ...processes('node/engine', 'access', 'error-codes', 'queue'),
   ...processes('node', 'iam/authorization', 'iam/sessions', 'policy/decisions'),
@@ -33,13 +36,11 @@ const STANDARD = [
   ...testFiles('linked', 'modes'),
 ];
 
-/** The pool change, the upgrade, the planted bugs, the operator, more linters, and one test each of Python, console, faults and drives. */
+/** Besides the new seeds: the pool change, the upgrade, more linters, and one test each of the operator, Python, console, faults and drives. */
 const EVERY_SYSTEM_RUN = [
   ...testFiles('cluster', 'availability/pools'),
   ...testFiles('upgrade', 'rolling-upgrade'),
-  ...simulations('mutations', 'drive_mutations', 'rebalancing_mutations'),
-  'simulation with new seeds',
-  ...testFiles('kube', 'whole-path', 'rollout', 'membership/pools'),
+  ...testFiles('kube', 'whole-path'),
   'ruff',
   'mypy',
   'shellcheck',
@@ -55,6 +56,7 @@ const EVERY_SYSTEM_RUN = [
 /** Rust tests that take a minute, root or libfabric. */
 const ROTATING_RUST = [
   ...simulations('cache_buckets', 'features', 'full_drives', 'hot_key', 'rebalancing', 'seeds', 'unavailable_set'),
+  ...simulations('mutations', 'drive_mutations', 'rebalancing_mutations'),
   'native/drive/tests/raw_device.rs',
   'native/fabric/tests/peers.rs',
   'native/fabric/tests/regions.rs',
@@ -64,16 +66,19 @@ const ROTATING_RUST = [
 /** Every name that this file mentions, for the test that each is a job. */
 export const NAMED_JOBS: readonly string[] = [...QUICK, ...STANDARD, ...EVERY_SYSTEM_RUN, ...ROTATING_RUST];
 
+const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'older releases'];
+
 /** Jobs with a slow installation in common are in one share, so that a run installs only its own. */
-const SHARE_BY_NEED: Readonly<Record<string, number>> = {
+const SHARE_BY_NEED: Readonly<Partial<Record<NeedName, number>>> = {
   'inference engines': 1,
   dex: 2,
-  'conformance suite': 2,
-  's3 clients': 2,
-  'large s3 clients': 3,
-  minio: 3,
-  'cert-manager': 4,
-  'bench client': 4,
+  'training frameworks': 2,
+  'conformance suite': 3,
+  's3 clients': 3,
+  'large s3 clients': 4,
+  minio: 5,
+  'bench client': 5,
+  'cert-manager': 6,
 };
 
 /** By its name, so that a job keeps its share when others are added. */
@@ -83,8 +88,8 @@ function shareOf({ name, needs = [] }: Pick<Job, 'name' | 'needs'>): number {
 
 export function suiteOf(job: Omit<Job, 'suite'>): Pick<Job, 'suite' | 'share'> {
   const { name, stage, needs = [] } = job;
-  if (needs.includes('images') || needs.includes('virtual machine')) return { suite: 'all' };
-  if (EVERY_SYSTEM_RUN.includes(name)) return { suite: 'system' };
+  if (needs.some((need) => TOO_SLOW_FOR_CI.includes(need)) || name.startsWith('long search ')) return { suite: 'release-gate' };
+  if (EVERY_SYSTEM_RUN.includes(name) || name.startsWith('new seeds ')) return { suite: 'system' };
   if (STANDARD.includes(name)) return { suite: 'standard' };
   const isQuick = job.isCheck === true || ['unit', 'runner', 'rust'].includes(stage) || QUICK.includes(name);
   if (!isQuick || ROTATING_RUST.includes(name)) return { suite: 'system', share: shareOf(job) };

@@ -7,6 +7,7 @@ import { lockTarget } from '../../native/build-lock.mjs';
 import { buildDataPlane, buildWheel, withBuildTools } from './binaries.ts';
 import { type Component, consolePackages, crates, imageContents, runtimePackages } from './components.ts';
 import { claimFolder, replaceRelease, sha256Of, writeChecksums } from './folder.ts';
+import { describeGate } from './gate.ts';
 import { buildImage } from './images.ts';
 import { writeKubernetesFiles } from './kubernetes-files.ts';
 import { compileJavaScript, packNpmPackage } from './npm-package.ts';
@@ -82,9 +83,12 @@ async function release(): Promise<void> {
 
   const workspace = withBuildTools(prepareWorkspace(checkout, { cache, out, env }));
   if (workspace.revision.endsWith('-dirty')) say('the checkout has uncommitted changes, which the release includes');
+  // Also before the build, which takes long.
+  say(describeGate(checkout, workspace.revision));
   build(workspace, options['build-arg']);
   replaceRelease(out, workspace.files);
   say(`OpenLake ${workspace.version} is in ${out}`);
+  say(describeGate(checkout, workspace.revision));
   if (push !== undefined && !runPushScript(out, push)) {
     throw new ReleaseError(`the folder is complete, but not published: run 'sh push.sh ${push}' in it to try again`);
   }

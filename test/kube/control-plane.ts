@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { reservePort } from '../support/ports.ts';
 import { type ApiClient, apiClient } from './api-client.ts';
 import { type Service, startService, waitForService } from './service.ts';
@@ -55,7 +55,7 @@ export async function startControlPlane({ address, users }: Reach = { address: L
     (name) => !existsSync(toolPath(name)),
   );
   if (missing.length > 0)
-    throw new Error(`Cannot start a control plane without ${missing.join(', ')}: build them with node test/provision/go-tools.mjs`);
+    throw new Error(`Cannot start a control plane without ${missing.join(', ')}: install them with node test/provision/kubernetes.mjs`);
   const folder = mkdtempSync(join(tmpdir(), 'openlake-kube-'));
   const file = (name: string): string => join(folder, name);
   mkdirSync(file('certificates'));
@@ -161,6 +161,7 @@ function etcdFlags(data: string, urls: { readonly client: string; readonly peer:
     `--initial-advertise-peer-urls=${urls.peer}`,
     `--initial-cluster=default=${urls.peer}`,
     '--unsafe-no-fsync',
+    '--logger=zap',
     '--log-level=warn',
   ];
 }

@@ -111,7 +111,7 @@ function nodeStatus(options: NodeOptions): object {
       containerRuntimeVersion: 'processes://1.0.0',
       kernelVersion: '6.12.0',
       kubeProxyVersion: '',
-      kubeletVersion: 'v1.36.3',
+      kubeletVersion: 'v1.34.3',
       machineID: options.name,
       operatingSystem: 'linux',
       osImage: 'processes',

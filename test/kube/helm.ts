@@ -4,7 +4,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
-import { buildGoTools, toolPath } from '../provision/go-tools.mjs';
+import { goToolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import type { Json } from './api-client.ts';
 
 export const root: string = join(import.meta.dirname, '..', '..');
@@ -13,7 +14,6 @@ export const clusterChart: string = join(root, 'helm/cluster');
 
 /** Runs Helm. Does not throw if it fails. */
 export async function helm(...args: readonly string[]): Promise<Finished> {
-  buildGoTools(['helm']);
   return runProgram(toolPath('helm'), { args });
 }
 
@@ -72,8 +72,7 @@ export async function kubeconform(
   file: string,
   options: { readonly schemas: string; readonly skip?: readonly string[] },
 ): Promise<Finished> {
-  buildGoTools(['kubeconform']);
   const location = `${options.schemas}/{{.ResourceKind}}{{.KindSuffix}}.json`;
   const skip = options.skip === undefined ? [] : ['-skip', options.skip.join(',')];
-  return runProgram(toolPath('kubeconform'), { args: ['-strict', '-summary', '-schema-location', location, ...skip, file] });
+  return runProgram(goToolPath('kubeconform'), { args: ['-strict', '-summary', '-schema-location', location, ...skip, file] });
 }

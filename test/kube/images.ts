@@ -15,7 +15,7 @@ import { version } from '../architecture/version-files.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { baseImages, buildah, buildahEnvironment, makeBaseImages } from '../provision/base-images.mjs';
 import { cache } from '../provision/cache.mjs';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { type Service, startService } from './service.ts';
 
 /** Tests that change it work on a copy. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import type { KubeCluster } from './kube-cluster.ts';
 import { root } from './shared.ts';
 import { createLoad, type VerifiedLoad } from './verified-load.ts';

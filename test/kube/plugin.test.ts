@@ -7,7 +7,7 @@ import { after, test } from 'node:test';
 import { runProgram } from '../cluster/cluster.ts';
 import { startFakeKube } from '../operator/fake-kube/fake-kube.ts';
 import { createResource } from '../operator/main/running-operator.ts';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { root } from './helm.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'openlake-plugin-'));

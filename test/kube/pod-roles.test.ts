@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { awsShell, commandsOf } from '../cluster/users-page.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { allMembersServe } from './kube-cluster.ts';
 

@@ -5,7 +5,7 @@
  */
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { helmMust, operatorChart, root } from './helm.ts';
 
 /** Renders the operator's chart with these arguments of `helm template`. */
@@ -26,7 +26,7 @@ if (import.meta.main) {
   if (existsSync(toolPath('helm'))) for (const [path, text] of await renderedFiles()) writeFileSync(join(root, path), text);
   else
     console.log(
-      'The chart was not rendered, as Helm is not built. This matters only after changes of its templates or values: ' +
-        'node test/provision/go-tools.mjs helm',
+      'The chart was not rendered, as Helm is not installed. This matters only after changes of its templates or values: ' +
+        'node test/provision/kubernetes.mjs',
     );
 }

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { writeKubernetesFiles } from '../../helm/release/kubernetes-files.ts';
 import { runProgram } from '../cluster/cluster.ts';
-import { buildGoTools, toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import { root } from './helm.ts';
 import { startKubeCluster } from './kube-cluster.ts';
@@ -35,7 +35,6 @@ function commandsOf(page: string, title: string): string[] {
 }
 
 test('the commands of the page lead from nothing to an object, and back', async () => {
-  buildGoTools(['helm']);
   const plane = await sharedControlPlane();
   await using cluster = await startKubeCluster(plane, { nodes: [{}, {}, {}, {}] });
   // The control plane has the definitions already. They become part of the release as docs/operating/install.md describes.

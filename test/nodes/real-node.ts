@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import type { CommandLine } from '../kube/kubelet/pod-network.ts';
 import { logTail, type Service, startService, waitForService } from '../kube/service.ts';
-import { toolPath } from '../provision/go-tools.mjs';
+import { goToolPath } from '../provision/go-tools.mjs';
 import { packagesFolder } from '../provision/node-tools.mjs';
 import { CONTAINERD_SOCKET, LAN, nodeFiles, type Place } from './node-files.ts';
 
@@ -69,9 +69,9 @@ export function createNode(place: Place, options: { readonly kubeconfigs: string
     const command = on({ file, args });
     return runProgram(command.file, { args: command.args });
   };
-  const serve = (program: Parameters<typeof toolPath>[0], ...args: readonly string[]): Service => {
-    const command = on({ file: toolPath(program), args });
-    const path = [dirname(toolPath('containerd')), join(packagesFolder, 'usr/sbin'), process.env['PATH']].join(':');
+  const serve = (program: Parameters<typeof goToolPath>[0], ...args: readonly string[]): Service => {
+    const command = on({ file: goToolPath(program), args });
+    const path = [dirname(goToolPath('containerd')), join(packagesFolder, 'usr/sbin'), process.env['PATH']].join(':');
     const logFile = join(folder, `${program}.log`);
     const service = startService(`${program} of ${name}`, { command: command.file, args: command.args, logFile, env: { PATH: path } });
     services.set(program, service);

@@ -13,7 +13,7 @@ import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { type ControlPlane, startControlPlane } from '../kube/control-plane.ts';
 import { releaseFolder } from '../kube/images.ts';
 import type { Service } from '../kube/service.ts';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { pauseImage } from '../provision/node-tools.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import { waitUntil } from '../support/wait.ts';

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { ON_REAL_NODES } from '../provision/kubernetes.mjs';
 import { requireOwnNetwork } from '../support/own-network.ts';
 import { removeCgroup } from './cgroups.ts';
 import { CGROUP } from './node-files.ts';
@@ -19,7 +20,7 @@ const folder = mkdtempSync(join(tmpdir(), 'openlake-nodes-'));
 const cgroup = basename(folder);
 const child = spawn('unshare', [...ENTER, ...process.argv.slice(2)], {
   stdio: 'inherit',
-  env: { ...process.env, TMPDIR: folder, [CGROUP]: cgroup },
+  env: { ...process.env, TMPDIR: folder, [CGROUP]: cgroup, [ON_REAL_NODES]: 'yes' },
 });
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => child.kill('SIGKILL'));
 const [code] = (await once(child, 'exit')) as [number | null];

@@ -5,20 +5,31 @@ import { cachedFolder } from './cache.mjs';
 import { runIn } from './go-program.mjs';
 
 /**
+ * An environment with packages from conda-forge.
+ * @param {string} kind
+ * @param {readonly string[]} packages With their versions.
+ * @param {{ purpose: string, options?: readonly string[] }} how `options` are micromamba's.
+ */
+export function condaEnvironment(kind, packages, { purpose, options = [] }) {
+  const folder = cachedFolder(kind, packages.join(' '));
+  const isInstalled = () => existsSync(join(folder, 'ready'));
+  const install = () => {
+    if (isInstalled()) return;
+    console.log(`provision: ${packages.join(', ')}: ${purpose}`);
+    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(folder, { recursive: true });
+    runIn(folder, 'micromamba', 'create', '--yes', '--quiet', ...options, '--prefix', folder, '--channel', 'conda-forge', ...packages);
+    writeFileSync(join(folder, 'ready'), '');
+  };
+  return { bin: join(folder, 'bin'), isInstalled, install };
+}
+
+/**
  * @param {string} name Of the package and its command.
  * @param {string} version
  * @param {string} purpose
  */
 export function condaProgram(name, version, purpose) {
-  const pinned = `${name}=${version}`;
-  const folder = cachedFolder(name, pinned);
-  const install = () => {
-    if (existsSync(join(folder, 'ready'))) return;
-    console.log(`provision: ${pinned}: ${purpose}`);
-    rmSync(folder, { recursive: true, force: true });
-    mkdirSync(folder, { recursive: true });
-    runIn(folder, 'micromamba', 'create', '--yes', '--quiet', '--prefix', folder, '--channel', 'conda-forge', pinned);
-    writeFileSync(join(folder, 'ready'), '');
-  };
-  return { path: join(folder, 'bin', name), install };
+  const { bin, install } = condaEnvironment(name, [`${name}=${version}`], { purpose });
+  return { path: join(bin, name), install };
 }

@@ -1,7 +1,6 @@
 /**
- * Builds tools from their Go modules, at the versions that go.mod pins: the Kubernetes control plane, Helm and kubeconform, and the node
- * components for the tests on real nodes. Binaries are cached outside the repository by the hash of go.mod and go.sum, so they are rebuilt
- * only when a version changes.
+ * Builds tools from their Go modules, at the versions that go.mod pins: kubeconform, and for the tests on real nodes a newer Kubernetes than
+ * conda-forge has. Binaries are cached outside the repository by the hash of go.mod and go.sum, so they are rebuilt only when a version changes.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
@@ -41,14 +40,6 @@ const GROUPS = {
       flags: kubernetesVersion,
     },
   ],
-  helm: [
-    {
-      name: 'helm',
-      from: 'helm.sh/helm/v4/cmd/helm',
-      why: 'installs the chart',
-      flags: ['-X helm.sh/helm/v4/internal/version.version=v4.3.1'],
-    },
-  ],
   kubeconform: [
     {
       name: 'kubeconform',
@@ -82,15 +73,12 @@ const GROUPS = {
   ],
 };
 
-/** What the tests on Kubernetes need. */
-export const KUBE_GROUPS = ['kubernetes', 'helm', 'kubeconform'];
-
 /** What the tests on real nodes need. */
-export const NODE_GROUPS = ['kubernetes', 'helm', 'kubelet', 'containerd'];
+export const NODE_GROUPS = ['kubernetes', 'kubelet', 'containerd'];
 
 /** Folder of a group's go.mod and go.sum. */
 function moduleOf(group) {
-  return join(tests, KUBE_GROUPS.includes(group) ? 'kube' : 'nodes', 'go', group);
+  return join(tests, NODE_GROUPS.includes(group) ? 'nodes' : 'kube', 'go', group);
 }
 
 /** Folder of a group's binaries: the name changes with go.mod, go.sum and the way of building. */
@@ -105,11 +93,11 @@ function folderOf(group) {
 
 /**
  * Absolute path of a built tool (it may not be built yet).
- * @param {'etcd'|'kubectl'|'kube-scheduler'|'kube-apiserver'|'kube-controller-manager'|'helm'|'kubeconform'|'kubelet'|'kube-proxy'|'containerd'|
+ * @param {'etcd'|'kubectl'|'kube-scheduler'|'kube-apiserver'|'kube-controller-manager'|'kubeconform'|'kubelet'|'kube-proxy'|'containerd'|
  *   'containerd-shim-runc-v2'} name
  * @returns {string}
  */
-export function toolPath(name) {
+export function goToolPath(name) {
   const group = Object.keys(GROUPS).find((key) => GROUPS[key].some((tool) => tool.name === name));
   if (group === undefined) throw new Error(`no test tool is named ${name}`);
   return join(folderOf(group), name);
@@ -125,9 +113,9 @@ export function whyNoTools(groups) {
 
 /**
  * Builds every tool of the given groups that is not in the cache yet, and says what and why.
- * @param {readonly ('kubernetes'|'helm'|'kubeconform'|'kubelet'|'containerd')[]} [groups]
+ * @param {readonly ('kubernetes'|'kubeconform'|'kubelet'|'containerd')[]} groups
  */
-export function buildGoTools(groups = KUBE_GROUPS) {
+export function buildGoTools(groups) {
   const reason = whyNoTools(groups);
   if (reason !== undefined) throw new Error(`Building ${groups.join(', ')} ${reason}`);
   for (const group of groups) {
@@ -171,4 +159,4 @@ export function buildGoTools(groups = KUBE_GROUPS) {
   }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) buildGoTools(process.argv.length > 2 ? process.argv.slice(2) : undefined);
+if (process.argv[1] === fileURLToPath(import.meta.url)) buildGoTools(process.argv.slice(2));

@@ -3,7 +3,7 @@
  * run that uses the network. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { isSuiteBuilt } from './conformance-suite.mjs';
-import { KUBE_GROUPS, NODE_GROUPS, whyNoTools } from './go-tools.mjs';
+import { NODE_GROUPS, whyNoTools } from './go-tools.mjs';
 import { isInstalled, isRoot, whyNoCommand, whyNoGo, whyNoNodes, whyNoPython, whyNoRoot } from './machine.mjs';
 import { dex } from './openid-provider.mjs';
 
@@ -48,6 +48,8 @@ export const NEEDS = {
   'macos target': { whyNot: () => whyNoCommand('rustup'), commands: ['rustup target add aarch64-apple-darwin'] },
   'command-line tools': { packages: { curl: 'curl', zstd: 'zstd', pgrep: 'procps' } },
   python: { whyNot: whyNoPython, packages: { python3: 'python3' }, commands: [script('python-clients.mjs')] },
+  vault: { whyNot: () => whyNoCommand('micromamba'), commands: [script('vault.mjs')] },
+  kubernetes: { whyNot: () => whyNoCommand('micromamba'), commands: [script('kubernetes.mjs')] },
   pytorch: { whyNot: () => whyNoCommand('micromamba'), after: ['python'], commands: [script('python-package.mjs environment')] },
   'python package': { ...withCargo(script('python-package.mjs')), after: ['pytorch'] },
   'training frameworks': { after: ['pytorch'], commands: [script('training-frameworks.mjs')] },
@@ -62,7 +64,6 @@ export const NEEDS = {
   },
   mounts: { packages: { rclone: 'rclone', s3fs: 's3fs', fusermount3: 'fuse3', pgrep: 'procps', python3: 'python3' } },
   'npm cache': { commands: [script('npm-cache.mjs')] },
-  vault: { whyNot: () => whyNoCommand('micromamba'), commands: [script('vault.mjs')] },
   dex: { ...withGo('openid-provider.mjs'), whyNot: () => (dex === undefined ? whyNoGo() : undefined) },
   'conformance suite': { ...withGo('conformance-suite.mjs'), whyNot: () => (isSuiteBuilt ? undefined : whyNoGo()) },
   shellcheck: { packages: { shellcheck: 'shellcheck' } },
@@ -78,7 +79,7 @@ export const NEEDS = {
     packages: { rdma: 'iproute2', '/usr/include/infiniband/verbs.h': 'libibverbs-dev' },
     commands: [script('virtual-machine.mjs kernel-rdma')],
   },
-  kubernetes: { ...withGo('go-tools.mjs'), whyNot: () => whyNoTools(KUBE_GROUPS) },
+  kubeconform: { ...withGo('go-tools.mjs kubeconform'), whyNot: () => whyNoTools(['kubeconform']) },
   // The tests ask Go for the folders of the modules that contain these definitions.
   'kubernetes add-ons': {
     whyNot: () => whyNoGo() ?? whyNoCommand('apt-get'),
@@ -107,6 +108,7 @@ export const NEEDS = {
     packages: { nft: 'nftables' },
   },
   'previous release': withCargo(script('previous-release.mjs')),
+  'older releases': withCargo(script('previous-release.mjs older')),
   'language model': { after: ['python'], commands: [script('language-model.mjs')] },
   loaders: { after: ['python'], commands: [script('loader-bench.mjs')] },
   'bench client': withGo('bench-client.mjs'),

@@ -1,6 +1,6 @@
 /**
- * The components of a real Kubernetes node, for the tests on such nodes: kubelet, kube-proxy and containerd, built from their Go modules;
- * runc and the CNI plugins, unpacked from Debian's packages so that nothing is installed on this machine; and the pause image, whose
+ * The components of a real Kubernetes node, for the tests on such nodes: kubelet, kube-proxy, containerd and their control plane, built
+ * from their Go modules; runc and the CNI plugins, unpacked from Debian's packages so that nothing is installed on this machine; and the pause image, whose
  * container holds a pod's namespaces. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { run } from '../../operator/local/prepare.mjs';
 import { buildah } from './base-images.mjs';
 import { cache } from './cache.mjs';
-import { buildGoTools, KUBE_GROUPS, NODE_GROUPS } from './go-tools.mjs';
+import { buildGoTools, NODE_GROUPS } from './go-tools.mjs';
 
 const folder = join(cache, 'node');
 
@@ -61,8 +61,7 @@ function makeNodeTools() {
       buildah('rm', container);
     }
   });
-  // With what the tests on imitated nodes need: two builds side by side would compile the same packages twice.
-  buildGoTools([...new Set([...KUBE_GROUPS, ...NODE_GROUPS])]);
+  buildGoTools(NODE_GROUPS);
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) makeNodeTools();

@@ -1,5 +1,5 @@
 /**
- * Builds the previous releases from the repository's history, for the test of a rolling upgrade.
+ * Builds the previous release from the repository's history, for the test of a rolling upgrade; with `older`, those before it.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { execFileSync } from 'node:child_process';
@@ -8,7 +8,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cache } from './cache.mjs';
 
-export const PREVIOUS_RELEASES = ['54ac2d92', '8ff2a777'];
+export const PREVIOUS_RELEASE = 'b19badb2';
+export const OLDER_RELEASES = ['54ac2d92', '8ff2a777'];
+
+/** These nodes serve little load, so compiling them would take longer than their tests. */
+const UNOPTIMIZED = { CARGO_PROFILE_QUICK_OPT_LEVEL: '0', CARGO_PROFILE_QUICK_CODEGEN_UNITS: '16' };
 
 /** @param {string} commit */
 export function releaseFolder(commit) {
@@ -24,7 +28,11 @@ function build(commit) {
   const archive = join(folder, 'source.tar');
   execFileSync('git', ['archive', '--output', archive, commit], { cwd: join(fileURLToPath(import.meta.url), '../../..') });
   // The shared target folder belongs to the current sources.
-  const options = { cwd: folder, stdio: 'inherit', env: { ...process.env, CARGO_TARGET_DIR: join(folder, 'native/target') } };
+  const options = {
+    cwd: folder,
+    stdio: 'inherit',
+    env: { ...process.env, ...UNOPTIMIZED, CARGO_TARGET_DIR: join(folder, 'native/target') },
+  };
   execFileSync('tar', ['-xf', archive], options);
   execFileSync('npm', ['ci', '--omit=dev', '--ignore-scripts'], options);
   execFileSync(process.execPath, ['native/build.mjs', '--quick'], options);
@@ -33,5 +41,6 @@ function build(commit) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  for (const commit of PREVIOUS_RELEASES) if (!existsSync(join(releaseFolder(commit), 'ready'))) build(commit);
+  const commits = process.argv[2] === 'older' ? OLDER_RELEASES : [PREVIOUS_RELEASE];
+  for (const commit of commits) if (!existsSync(join(releaseFolder(commit), 'ready'))) build(commit);
 }

@@ -8,7 +8,7 @@ import { version } from '../architecture/version-files.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { releaseFolder } from '../kube/images.ts';
 import { startRegistry } from '../nodes/registry.ts';
-import { toolPath } from '../provision/go-tools.mjs';
+import { toolPath } from '../provision/kubernetes.mjs';
 import { validatorPython } from '../provision/release-tools.mjs';
 import { reservePort } from '../support/ports.ts';
 

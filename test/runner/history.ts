@@ -43,12 +43,6 @@ function savedRuns(folder: string): readonly Run[] {
   return files.filter((file) => existsSync(file)).map((file) => JSON.parse(readFileSync(file, 'utf8')) as Run);
 }
 
-/** How long each job took when it last passed. */
-export function lastDurationsSeconds(folder: string): ReadonlyMap<string, number> {
-  const passed = savedRuns(folder).flatMap(({ results }) => results.filter(({ status }) => status === 'passed'));
-  return new Map(passed.toReversed().map(({ name, durationSeconds }) => [name, durationSeconds]));
-}
-
 /**
  * The jobs that failed or did not run, since the last run of a suite and including it, and have not passed since; and the seed of that
  * run. Undefined if there was no run.

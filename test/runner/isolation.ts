@@ -22,6 +22,19 @@ export function findIsolation(): { readonly prefix: readonly string[] } | { read
   return { problem: `tests ran in the network of this machine, which has no namespaces: ${tried.error?.message ?? tried.stderr.trim()}` };
 }
 
+/**
+ * The words that run a command at a lower priority. Linux shares the CPUs between sessions first, and each job is one, so the session's own
+ * nice value matters too (sched(7), "The autogroup feature").
+ */
+export function withNice(value: number): readonly string[] {
+  return ['sh', '-c', `{ echo ${value} > /proc/self/autogroup; } 2> /dev/null; exec nice -n ${value} "$@"`, 'sh'];
+}
+
+/** The words that kill a command once it has used this much CPU time. */
+export function withCpuLimit(seconds: number): readonly string[] {
+  return ['sh', '-c', `ulimit -t ${seconds}; exec "$@"`, 'sh'];
+}
+
 /** The environment of a test: without the user's credentials, clusters and proxies, and with the telemetry of clients off. */
 export function testEnvironment(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const inherited = Object.entries(environment).filter(([name]) => !/^(AWS_|VAULT_|KUBE|HELM_|MC_)|^(https?|all)_proxy$/i.test(name));

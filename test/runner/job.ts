@@ -1,11 +1,11 @@
 /** A job is the unit of a test run: one command, usually one test file, with its own log and result. */
 import type { NeedName } from '../provision/needs.mjs';
 
-/** `standard` is `npm test`, and includes `quick`. `all` includes every other suite. See test/suites.ts. */
-export type Suite = 'quick' | 'standard' | 'system' | 'all';
+/** `standard` is `npm test`, and includes `quick`. `release-gate` has the jobs that CI never runs. See test/suites.ts. */
+export type Suite = 'quick' | 'standard' | 'system' | 'release-gate';
 
 /** The system tests are divided into this many shares. */
-export const SHARES = 4;
+export const SHARES = 6;
 
 export type Job = {
   /** Unique; the path of the file where there is one. */
@@ -21,6 +21,8 @@ export type Job = {
   readonly folder?: string;
   /** Runs alone. Any other job counts as one core. */
   readonly usesAllCores?: boolean;
+  /** Only computes, and depends on no real clock. It runs beside the other jobs, in the CPU time that they leave idle. */
+  readonly isBackground?: boolean;
   /** Runs before anything is installed or compiled. */
   readonly isCheck?: boolean;
   /** The job is skipped if one of these is unavailable. */

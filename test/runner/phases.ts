@@ -1,6 +1,6 @@
 /**
- * The three phases of a test run: checks, which find cheap mistakes first; installing and compiling, beside the tests that need neither; the
- * other tests, longest first. No compiler runs at the same time as a cluster.
+ * The phases of a test run: checks, which find cheap mistakes first; installations, and each test as soon as it has what it needs, longest
+ * first; the tests that need the machine to themselves.
  */
 import { NEEDS, type Need, type NeedName, PACKAGES_ONLY, withPrerequisites } from '../provision/needs.mjs';
 import { type Job, type Result, withoutRun } from './job.ts';
@@ -24,28 +24,39 @@ const needsOf = (job: Job): readonly NeedName[] => [...(job.needs ?? []), ...(jo
 const installName = (name: string): string => `install ${name}`;
 const PACKAGES = 'Debian packages';
 
+function kindOf({ usesAllCores, needs = [], isBackground }: Job): 'alone' | 'cargo' | 'background' | 'foreground' {
+  if (usesAllCores === true) return 'alone';
+  if (needs.includes('crates')) return 'cargo';
+  return isBackground === true ? 'background' : 'foreground';
+}
+
 function installJob(name: string, words: readonly string[]): Job {
   const command = [process.execPath, 'test/provision/provision.mjs', ...words];
   return { name: installName(name), stage: INSTALL_STAGE, suite: 'quick', command };
 }
 
+/** The unfinished installations, by the name of their job. */
+type Installations = Map<string, Promise<void>>;
+
 /** Rust, Go and downloads each have a queue, and the queues run concurrently. Only Rust starts before Debian's packages are there. */
-async function install(needs: readonly NeedName[], packages: Promise<void>, run: (job: Job) => Promise<void>): Promise<void> {
+function startInstallations(needs: readonly NeedName[], run: (job: Job) => Promise<void>): Installations {
+  const unfinished: Installations = new Map();
+  const start = (job: Job, before: readonly (Promise<void> | undefined)[]): Promise<void> => {
+    const done = Promise.all(before.filter((other) => other !== undefined))
+      .then(() => run(job))
+      .finally(() => unfinished.delete(job.name));
+    unfinished.set(job.name, done);
+    return done;
+  };
+  const packages = start(installJob(PACKAGES, [PACKAGES_ONLY, ...needs]), []);
   const queues = new Map<string | undefined, Promise<void>>([['cargo', Promise.resolve()]]);
-  const installed = new Map<string, Promise<void>>();
   for (const name of needs) {
     const { commands, compiler, packages: own, after = [] } = needOf(name);
     if (commands === undefined) continue;
-    const before = [
-      queues.get(compiler) ?? packages,
-      ...(own === undefined ? [] : [packages]),
-      ...after.flatMap((other) => installed.get(other) ?? []),
-    ];
-    const done = Promise.all(before).then(() => run({ ...installJob(name, [name]), needs: after as readonly NeedName[] }));
-    queues.set(compiler, done);
-    installed.set(name, done);
+    const before = [queues.get(compiler) ?? packages, own && packages, ...after.map((other) => unfinished.get(installName(other)))];
+    queues.set(compiler, start({ ...installJob(name, [name]), needs: after as readonly NeedName[] }, before));
   }
-  await Promise.all([packages, ...queues.values()]);
+  return unfinished;
 }
 
 /** Records exactly one result for each job, and one for each installation. */
@@ -66,7 +77,7 @@ export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<v
   });
 
   const [checks, tests] = [possible.filter((job) => job.isCheck), possible.filter((job) => !job.isCheck)];
-  await runWithinCores(checks, cores, run);
+  await runWithinCores(checks, { cores, run });
   if (failed.size > 0 && !keepGoing) {
     for (const job of tests) record(withoutRun(job, 'not run', 'a check failed (--keep-going runs the tests regardless)'));
     return;
@@ -74,19 +85,23 @@ export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<v
   if (tests.length === 0) return;
 
   const needs = withPrerequisites(tests.flatMap(needsOf).filter((need) => unavailable.get(need) === undefined));
-  const seconds = ({ name }: Job): number => durationsSeconds.get(name) ?? 0;
-  const waiting = new Set(tests.filter((job) => !job.needs?.includes('crates')).toSorted((a, b) => seconds(b) - seconds(a)));
-  const compilers = tests.filter((job) => !waiting.has(job));
-
-  const packages = run(installJob(PACKAGES, [PACKAGES_ONLY, ...needs]));
-  let isCompiling = true;
-  const compiled = install(needs, packages, run)
-    .then(() => runWithinCores(compilers, 1, run))
-    .finally(() => (isCompiling = false));
-  // The crates of the workspace depend on each other, so the compiler often leaves a core idle.
-  function* withoutNeeds(): Generator<Job> {
-    for (const job of waiting) if (isCompiling && job.needs === undefined && waiting.delete(job)) yield job;
-  }
-  await Promise.all([compiled, packages.then(() => runWithinCores(withoutNeeds(), Math.ceil(cores / 2), run))]);
-  await runWithinCores(waiting, cores, run);
+  // In an empty cache there are no durations. A test that needs much usually takes long.
+  const rank = (job: Job): number => durationsSeconds.get(job.name) ?? job.needs?.length ?? 0;
+  const kinds = Object.groupBy(
+    tests.toSorted((a, b) => rank(b) - rank(a)),
+    kindOf,
+  );
+  const installations = startInstallations(needs, run);
+  const firstOf = (names: readonly string[]): Promise<void> | undefined =>
+    names.map((name) => installations.get(installName(name))).find((unfinished) => unfinished !== undefined);
+  const blockerOf = (job: Job): Promise<void> | undefined => firstOf([PACKAGES, ...needsOf(job)]);
+  // Cargo locks its target directory.
+  const withCargo = needs.filter((need) => needOf(need).compiler === 'cargo');
+  await Promise.all([
+    ...installations.values(),
+    runWithinCores(kinds.foreground ?? [], { cores, run, blockerOf }),
+    runWithinCores(kinds.background ?? [], { cores, run, blockerOf }),
+    runWithinCores(kinds.cargo ?? [], { cores: 1, run, blockerOf: (job) => blockerOf(job) ?? firstOf(withCargo) }),
+  ]);
+  await runWithinCores(kinds.alone ?? [], { cores, run });
 }

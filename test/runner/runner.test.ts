@@ -9,9 +9,10 @@ import { after, test } from 'node:test';
 import { setImmediate as nextTick } from 'node:timers/promises';
 import { root } from '../architecture/sources.ts';
 import { nodeTest } from '../stages.ts';
+import { readDurationsSeconds, saveDurations } from './durations.ts';
 import { type Execution, execute } from './execute.ts';
 import { createRunFolder, saveRun, unfinishedJobs } from './history.ts';
-import { findIsolation, testEnvironment } from './isolation.ts';
+import { findIsolation, testEnvironment, withCpuLimit, withNice } from './isolation.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
 import { type Phases, runPhases } from './phases.ts';
 import { failureLogs, isSuccess, repeatCommand, summary } from './report.ts';
@@ -83,53 +84,98 @@ test('jobs fill the cores and never exceed them, and one that uses all of them r
     const jobs = Array.from({ length: 40 }, (_, index) => job(String(index), { usesAllCores: index % 13 === 7 }));
     const inUse: number[] = [];
     let used = 0;
-    await runWithinCores(jobs, cores, async ({ name, usesAllCores }) => {
-      const needed = usesAllCores ? cores : 1;
-      used += needed;
-      if (!usesAllCores || used > cores) inUse.push(used);
-      for (let tick = 0; tick <= Number(name) % 4; tick += 1) await nextTick();
-      used -= needed;
+    await runWithinCores(jobs, {
+      cores,
+      run: async ({ name, usesAllCores }) => {
+        const needed = usesAllCores ? cores : 1;
+        used += needed;
+        if (!usesAllCores || used > cores) inUse.push(used);
+        for (let tick = 0; tick <= Number(name) % 4; tick += 1) await nextTick();
+        used -= needed;
+      },
     });
     assert.deepEqual([Math.max(...inUse), inUse.length, used], [cores, 37, 0]);
   }
 });
 
-test('checks run first, then installations, then tests, longest first; a failure prevents what depends on it', async () => {
-  const jobs = [job('short', { needs: ['data plane'] }), job('long', { needs: ['python', 'chromium'] }), job('lint', { isCheck: true })];
+test('checks run first, and tests after their installations, longest first; a failure prevents what depends on it', async () => {
+  const jobs = [job('short', { needs: ['python', 'chromium'] }), job('long', { needs: ['python'] }), job('lint', { isCheck: true })];
   const durationsSeconds = new Map([['long', 60]]);
-  const installed = ['install data plane: passed', 'install python: passed'];
-  assert.deepEqual(await outcomes(jobs, [], { durationsSeconds }), ['lint: passed', ...installed, 'long: passed', 'short: passed']);
+  assert.deepEqual(await outcomes(jobs, [], { durationsSeconds }), [
+    'lint: passed',
+    'install python: passed',
+    'long: passed',
+    'short: passed',
+  ]);
   assert.deepEqual(await outcomes(jobs, ['lint']), ['lint: failed', 'short: not run', 'long: not run']);
   assert.deepEqual((await outcomes(jobs, ['lint'], { keepGoing: true })).slice(-2), ['short: passed', 'long: passed']);
   const wheel = ['install pytorch: not run', 'install python package: not run', 'wheel: not run'];
   assert.deepEqual((await outcomes([job('wheel', { needs: ['python package'] })], ['install python'])).slice(1), wheel);
-  for (const failing of ['install python', 'install Debian packages'])
-    assert.deepEqual((await outcomes(jobs, [failing])).slice(-2), ['short: passed', 'long: not run']);
+  assert.deepEqual((await outcomes(jobs, ['install python'])).slice(-2), ['short: not run', 'long: not run']);
+  assert.deepEqual((await outcomes(jobs, ['install Debian packages'])).slice(-2).toSorted(), ['long: passed', 'short: not run']);
 });
 
-test('downloads and unit tests run while Rust compiles; what needs the result, and clusters, wait', async () => {
-  const jobs = [job('cluster', { needs: ['python'] }), job('wheel', { needs: ['data plane', 'python package'] }), job('unit')];
+/** Runs the phases, and lets the job `held` end only after all of `awaited` have run. */
+function holding(jobs: readonly Job[], held: string, awaited: readonly string[]): Promise<readonly string[]> {
   const others = Promise.withResolvers<void>();
-  const missing = new Set(['unit', 'install pytorch']);
-  const order = await outcomes(jobs, [], {
+  const missing = new Set(awaited);
+  return outcomes(jobs, [], {
     execute: async (started) => {
-      if (started.name === 'install data plane') await others.promise.then(() => nextTick());
+      if (started.name === held) await others.promise.then(() => nextTick());
       if (missing.delete(started.name) && missing.size === 0) others.resolve();
       return withoutRun(started, 'passed', '');
     },
   });
-  assert.deepEqual(order.slice(-4), ['install data plane: passed', 'install python package: passed', 'cluster: passed', 'wheel: passed']);
+}
+
+test('tests run while later installations do; what needs those, cargo or the whole machine waits', async () => {
+  const jobs = [
+    job('alone', { usesAllCores: true }),
+    job('clippy', { needs: ['crates'] }),
+    job('upgrade', { needs: ['data plane', 'previous release'] }),
+    job('optional', { uses: ['previous release'] }),
+    job('cluster', { needs: ['data plane', 'python'] }),
+    job('unit'),
+  ];
+  const order = await holding(jobs, 'install previous release', ['cluster', 'unit']);
+  const later = order.slice(order.indexOf('install previous release: passed') + 1).map((line) => line.replace(': passed', ''));
+  assert.deepEqual([later.slice(0, -1).toSorted(), later.at(-1)], [['clippy', 'optional', 'upgrade'], 'alone']);
+});
+
+test('a background job takes no core from a test of servers', async () => {
+  const jobs = [job('simulation', { isBackground: true }), job('first'), job('second')];
+  assert.equal((await holding(jobs, 'simulation', ['first', 'second'])).at(-1), 'simulation: passed');
+});
+
+test('a job can run at a lower priority, and is killed after its CPU time', async () => {
+  const { log = '' } = await run(['nice'], { prefix: withNice(19) });
+  assert.equal(readFileSync(log, 'utf8'), '19\n');
+  assert.equal((await run(['sh', '-c', 'while :; do :; done'], { prefix: withCpuLimit(1) })).status, 'failed');
+});
+
+test('durations outlast runs in which a job fails or is missing', () => {
+  const file = join(folder, 'cache', 'durations.json');
+  const save = (status: Result['status'], durationSeconds: number, ...jobs: readonly Job[]) =>
+    saveDurations(
+      file,
+      jobs,
+      new Map(jobs.map((each) => [each.name, { ...withoutRun(each, status, ''), durationSeconds, cpuSeconds: 1 }])),
+    );
+  save('passed', 7, job('a'), job('b'), job('background', { isBackground: true }));
+  save('failed', 2, job('a'));
+  save('passed', 9, job('b'));
+  assert.deepEqual(Object.fromEntries(readDurationsSeconds(file)), { a: 7, b: 9, background: 1 });
 });
 
 test('CI takes the shares in turn whatever its commits are, and stays with one that failed', () => {
   const file = join(folder, 'cache', 'rotation.json');
   const runs = Object.entries({ a: true, b: true, c: false, d: true, e: true, f: true });
   const shares = [...runs, ['f', true] as const].map(([commit, hasPassed]) => {
-    const turn = nextTurn(file, { commit, share: 3 });
+    const turn = nextTurn(file, { commit, share: 5 });
     recordTurn(file, turn, hasPassed);
     return turn.share;
   });
-  assert.deepEqual(shares, [3, 4, 1, 1, 2, 3, 3]);
+  assert.deepEqual(shares, [5, 6, 1, 1, 2, 3, 3]);
   assert.equal(
     repeatCommand(['system', 'ARM kernels'], { seed: 7, share: 3, failOnSkip: true }),
     "npm test -- --fail-on-skip --seed 7 --share 3 system 'ARM kernels'",

@@ -1,9 +1,22 @@
 /** Runs jobs in order, as many at a time as there are cores. Tests of servers fail spuriously on a machine that is oversubscribed. */
 import type { Job } from './job.ts';
 
-export async function runWithinCores(jobs: Iterable<Job>, cores: number, run: (job: Job) => Promise<void>): Promise<void> {
-  const running = new Set<Promise<void>>();
-  for (const job of jobs) {
+export type Pool = {
+  readonly cores: number;
+  readonly run: (job: Job) => Promise<void>;
+  /** Something unfinished that the job must wait for. Later jobs overtake it meanwhile. */
+  readonly blockerOf?: (job: Job) => Promise<void> | undefined;
+};
+
+export async function runWithinCores(jobs: readonly Job[], { cores, run, blockerOf = () => undefined }: Pool): Promise<void> {
+  const [waiting, running] = [new Set(jobs), new Set<Promise<void>>()];
+  while (waiting.size > 0) {
+    const job = waiting.values().find((other) => blockerOf(other) === undefined);
+    if (job === undefined) {
+      await Promise.race([...running, ...new Set([...waiting].flatMap((other) => blockerOf(other) ?? []))]);
+      continue;
+    }
+    waiting.delete(job);
     if (job.usesAllCores === true) {
       await Promise.all(running);
       await run(job);

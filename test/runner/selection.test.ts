@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readSource, root, sourceFiles } from '../architecture/sources.ts';
 import { NEEDS, withPrerequisites } from '../provision/needs.mjs';
+import { themes } from '../simulation/searches.ts';
 import { allJobs } from '../stages.ts';
 import { NAMED_JOBS } from '../suites.ts';
 import { type Job, SHARES } from './job.ts';
@@ -46,16 +47,31 @@ test('npm test needs nothing but Node and Rust, and compiles no release build', 
   assert.ok(new Set(namesOf('quick')).isSubsetOf(new Set(namesOf('standard'))));
 });
 
-const isExempt = ({ needs = [] }: Job) => needs.includes('images') || needs.includes('virtual machine');
-
-test('four runs of CI leave out only what needs an image or a virtual machine, and each has the pool change and the upgrade', () => {
+test('six runs of CI and the release gate have every job, and no job is in both', () => {
   const runs = Array.from({ length: SHARES }, (_, index) => selectJobs(jobs, ['standard', 'system'], index + 1) as readonly Job[]);
-  assert.deepEqual(new Set(jobs).difference(new Set(runs.flat())), new Set(jobs.filter(isExempt)));
+  assert.equal(runs.length, 6);
+  assert.deepEqual(new Set(jobs).difference(new Set(runs.flat())), new Set(select('release-gate')));
   for (const run of runs) {
     const names = run.map(({ name }) => name).join();
-    for (const part of ['availability/pools', 'rolling-upgrade', 'tests/mutations.rs', 'kube/rollout'])
+    for (const part of ['availability/pools', 'rolling-upgrade', 'kube/whole-path', 'seeds that have failed'])
       assert.ok(names.includes(part), part);
-    assert.ok(run.filter(({ share }) => share !== undefined).length < jobs.filter(({ share }) => share !== undefined).length / 3);
+    assert.ok(run.filter(({ share }) => share !== undefined).length < jobs.filter(({ share }) => share !== undefined).length / 4);
+  }
+});
+
+test('the release gate has only what needs an image, a virtual machine or older releases, and the long search', () => {
+  const slow = new Set(['images', 'virtual machine', 'older releases']);
+  const others = select('release-gate').filter(({ needs = [] }) => slow.isDisjointFrom(new Set(needs)));
+  assert.deepEqual(new Set(others.map(({ name }) => name.replace(/ \d+$/, ''))), new Set(['long search of Features']));
+});
+
+test('every run of CI searches every theme and the single drive within a budget, each from a seed of its own', () => {
+  for (let share = 1; share <= SHARES; share += 1) {
+    const run = selectJobs(jobs, ['standard', 'system'], share) as readonly Job[];
+    const commands = run.flatMap(({ command }) => (command.includes('--cpu-seconds') ? [command] : []));
+    for (const word of [...themes(), '--drive', '--tls'])
+      assert.equal(commands.filter((command) => command.includes(word)).length, 1, word);
+    assert.equal(new Set(commands.map(([, , offset]) => offset)).size, commands.length);
   }
 });
 

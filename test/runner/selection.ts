@@ -9,6 +9,7 @@ const SETS: Readonly<Record<string, (job: Job, share: number) => boolean>> = {
   quick: (job) => job.suite === 'quick',
   standard: isStandard,
   system: (job, share) => job.suite === 'system' && (job.share ?? share) === share,
+  'release-gate': (job) => job.suite === 'release-gate',
   all: () => true,
   check: (job) => job.isCheck === true || job.stage === 'unit',
   core: isStandard,

@@ -87,5 +87,5 @@ export function singleTest(name: string, jobs: readonly Job[]): readonly Job[] |
   const own = first.only === undefined ? jobs.find((job) => job.name === first.path) : undefined;
   if (own !== undefined) return [own];
   const how = { command: cargoTest(first), usesAllCores: true, needs: ['crates'], uses: ['libfabric'] } as const;
-  return [{ name: first.only ?? first.path, stage: 'rust', suite: 'all', ...how }];
+  return [{ name: first.only ?? first.path, stage: 'rust', suite: 'quick', ...how }];
 }

@@ -12,6 +12,7 @@ Simulates one cluster per seed, with injected faults, and checks its consistency
   --seed FIRST      first seed (default: 1)
   --seeds N         number of seeds (default: 100)
   --minutes M       time limit in minutes (default: none)
+  --cpu-seconds S   start no further seed after this much CPU time (default: no limit)
   --shape K+M@NODES[xSETS]
                     use this cluster shape for every seed, e.g. 2+2@4 or 4+2@6x2
   --cut-after N     cut the drive's power after N device writes, in each of two starts, and at no other time
@@ -35,6 +36,7 @@ pub struct Arguments {
     pub first: u64,
     pub seeds: u64,
     pub minutes: Option<u64>,
+    pub cpu_seconds: Option<u64>,
     pub shape: Option<Shape>,
     pub mutation: Option<Mutation>,
     pub theme: Option<Theme>,
@@ -58,6 +60,7 @@ pub fn parse() -> Result<Arguments, String> {
         first: 1,
         seeds: 100,
         minutes: None,
+        cpu_seconds: None,
         shape: None,
         mutation: None,
         theme: None,
@@ -81,6 +84,7 @@ pub fn parse() -> Result<Arguments, String> {
             "--seed" => parsed.first = number()?,
             "--seeds" => parsed.seeds = number()?,
             "--minutes" => parsed.minutes = Some(number()?),
+            "--cpu-seconds" => parsed.cpu_seconds = Some(number()?),
             "--shape" => parsed.shape = Some(parse_shape(&arguments.next().unwrap_or_default())?),
             "--mutation" | "--plant" => parsed.mutation = Some(parse_bug(&arguments.next().unwrap_or_default())?),
             "--theme" => parsed.theme = Some(parse_theme(&arguments.next().unwrap_or_default())?),

@@ -75,7 +75,8 @@ impl Cache {
     }
 
     /// Reads every key at every node, and then requires that each key is stored again. A cache that stays empty keeps its promise too.
-    pub fn check_recovery(&self, cluster: &mut Cluster) {
+    /// Without `has_space`, durable data may have taken all segments that a drive can lend, and it then declines writes.
+    pub fn check_recovery(&self, cluster: &mut Cluster, has_space: bool) {
         let clients = cluster.members().filter_map(|node| Client::at(cluster, &self.values, node));
         let clients: Vec<_> = clients.map(|client| Rc::new(CacheClient::new(client))).collect();
         for client in &clients {
@@ -85,6 +86,9 @@ impl Cache {
                     reader.get(key, None).await;
                 }
             });
+        }
+        if !has_space {
+            return;
         }
         for (key, client) in (0..KEYS).zip(clients.iter().cycle()) {
             let writer = client.clone();

@@ -73,6 +73,11 @@ impl Case {
                 format!(" --drive{rows}{}", cut.unwrap_or_default())
             }
         };
-        format!("npm run simulate --{drive} --seed {} --seeds 1{shape} --verbose", self.seed())
+        let mutation = arguments.mutation.map(|mutation| format!(" --mutation {mutation:?}"));
+        let mutation = mutation.unwrap_or_default();
+        format!(
+            "npm run simulate --{drive}{mutation} --seed {} --seeds 1{shape} --verbose",
+            self.seed()
+        )
     }
 }

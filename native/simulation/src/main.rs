@@ -5,10 +5,13 @@ mod case;
 mod incast_table;
 
 use case::Case;
-use openlake_io::{EngineKind, Runtime};
+use openlake_io::{EngineKind, Runtime, process_time};
 use openlake_simulation::simulation::Report;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The first problems are the most informative.
 const PROBLEMS_PRINTED: usize = 10;
@@ -50,12 +53,15 @@ fn main() -> ExitCode {
     let (mut ran, mut failed) = (0_u64, Vec::new());
     let mut totals: BTreeMap<&'static str, u64> = BTreeMap::new();
     let mut simulated_s = 0.0;
-    let out_of_time = || arguments.minutes.is_some_and(|minutes| clock() >= minutes as f64 * 60.0);
+    let out_of_time = || {
+        arguments.minutes.is_some_and(|minutes| clock() >= minutes as f64 * 60.0)
+            || arguments.cpu_seconds.is_some_and(|seconds| process_time().as_secs() >= seconds)
+    };
     let seeds = arguments.first..arguments.first.saturating_add(arguments.seeds);
-    for case in seeds
-        .flat_map(|seed| Case::of_seed(seed, &arguments))
-        .take_while(|_| !out_of_time())
-    {
+    for case in seeds.flat_map(|seed| Case::of_seed(seed, &arguments)) {
+        if ran > 0 && out_of_time() {
+            break;
+        }
         let mut report = case.run(arguments.verbose);
         if arguments.repeat {
             let again = case.run(false);

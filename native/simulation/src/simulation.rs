@@ -8,6 +8,7 @@ use crate::checkers;
 use crate::client::Client;
 use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
 use crate::faults::{Fault, Faults};
+use crate::features::Feature;
 use crate::history::History;
 use crate::leftovers;
 use crate::plan::Plan;
@@ -244,7 +245,12 @@ impl Run<'_> {
 
     fn check_cache(&self, cluster: &mut Cluster) {
         if let Some(cache) = &self.cache {
-            cache.check_recovery(cluster);
+            let is_nearly_full = self
+                .plan
+                .scenario
+                .as_ref()
+                .is_some_and(|scenario| scenario.has(Feature::NearlyFull));
+            cache.check_recovery(cluster, !is_nearly_full);
         }
     }
 

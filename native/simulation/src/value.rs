@@ -37,6 +37,9 @@ pub fn content(value: Value, offset: u64, length: usize) -> Vec<u8> {
 /// The position of the first wrong byte in `bytes`, which start at `offset` of the value.
 pub fn first_wrong_byte(value: Value, offset: u64, bytes: &[u8]) -> Option<u64> {
     let expected = content(value, offset, bytes.len());
+    if expected == bytes {
+        return None;
+    }
     let wrong = expected.iter().zip(bytes).position(|(expected, found)| expected != found)?;
     Some(offset + wrong as u64)
 }

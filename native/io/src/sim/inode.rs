@@ -242,5 +242,10 @@ impl Inode {
 }
 
 fn compact(bytes: &[u8]) -> Contents {
-    bytes.iter().any(|byte| *byte != 0).then(|| Rc::from(bytes))
+    static ZEROS: [u8; 4096] = [0; 4096];
+    // Compared as slices, which is fast also without optimization.
+    bytes
+        .chunks(ZEROS.len())
+        .any(|chunk| *chunk != ZEROS[..chunk.len()])
+        .then(|| Rc::from(bytes))
 }

@@ -14,6 +14,14 @@ fn spare_path(slot: SlotId) -> PathBuf {
     PathBuf::from(format!("/spare-{}-slot-{}", slot.set, slot.slot))
 }
 
+/// The offsets in the pages of a file that are not all zeros. Most pages are.
+fn used_offsets(file: &[u8]) -> impl Iterator<Item = usize> {
+    static ZEROS: [u8; 4096] = [0; 4096];
+    let pages = file.chunks(ZEROS.len()).enumerate();
+    let used = pages.filter(|(_, page)| **page != ZEROS[..page.len()]);
+    used.flat_map(|(index, page)| index * ZEROS.len()..index * ZEROS.len() + page.len())
+}
+
 impl Cluster {
     /// Drives that are formatted from now on have segments of this size, which lets them be smaller than real ones.
     pub fn set_segment_bytes(&mut self, segment_bytes: u32) {
@@ -116,7 +124,7 @@ impl Cluster {
             let Ok(bytes) = self.world.read_file(self.host(node), &path) else {
                 continue;
             };
-            let used: Vec<usize> = (0..bytes.len()).filter(|&offset| bytes[offset] != 0).collect();
+            let used: Vec<usize> = used_offsets(&bytes).filter(|&offset| bytes[offset] != 0).collect();
             for _ in 0..count {
                 let Some(&offset) = random.pick(&used) else { continue };
                 self.event(&format!("byte {offset} of {} on node {node} rots", path.display()));
@@ -132,8 +140,12 @@ impl Cluster {
             let Ok(stored) = self.world.read_file(self.host(node), &path) else {
                 break;
             };
-            let is_match = |window: &[u8]| window[0] == bytes[0] && window == bytes;
-            for (offset, _) in stored.windows(bytes.len()).enumerate().filter(|(_, window)| is_match(window)) {
+            // The first of them that is not zero lies in a used page.
+            let zeros = bytes.iter().position(|byte| *byte != 0).unwrap_or(0);
+            let starts = used_offsets(&stored)
+                .filter(|&at| stored[at] == bytes[zeros] && at >= zeros)
+                .map(|at| at - zeros);
+            for offset in starts.filter(|&at| stored[at..].starts_with(bytes)) {
                 self.event(&format!("byte {offset} of {} on node {node} rots", path.display()));
                 places += usize::from(self.world.corrupt(self.host(node), &path, offset as u64).is_ok());
             }

@@ -1,4 +1,4 @@
-// The parts of Kubernetes that run on a node, at the release of the control plane (test/kube/go/kubernetes), whose compiled packages they share.
+// The parts of Kubernetes that run on a node, at the release of the control plane (test/nodes/go/kubernetes), whose compiled packages they share.
 // The replace lines are upstream's own staging modules, at the version published with this release.
 module openlake.dev/test/kubelet
 

@@ -1,0 +1,54 @@
+/** What `npm run release` says after runs of the release gate, in a real repository. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { describeGate } from '../../helm/release/gate.ts';
+import { type Job, type Result, withoutRun } from './job.ts';
+import { followReleaseGate } from './release-gate.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'openlake-gate-'));
+after(() => rmSync(folder, { recursive: true }));
+
+const git = (...words: readonly string[]): string => execFileSync('git', words, { cwd: folder, encoding: 'utf8' }).trim();
+git('init', '--quiet');
+
+let commits = 0;
+function commit(): string {
+  git('-c', 'user.name=test', '-c', 'user.email=test@example.com', 'commit', '--quiet', '--allow-empty', '-m', String((commits += 1)));
+  return git('rev-parse', 'HEAD');
+}
+
+const job = (name: string, suite: Job['suite']): Job => ({ name, stage: 'stage', suite, command: [] });
+const known = [job('unit', 'quick'), job('images', 'release-gate'), job('real nodes', 'release-gate')];
+
+function run(statuses: Record<string, Result['status']>, meanwhile = (): unknown => undefined): string {
+  const record = followReleaseGate(folder, known);
+  meanwhile();
+  return record(Object.entries(statuses).map(([name, status]) => withoutRun({ name, stage: 'stage' }, status, ''))).join();
+}
+
+test('the gate passes once each of its jobs has, and only on that commit', () => {
+  const first = commit();
+  assert.equal(run({ unit: 'passed' }), '');
+  assert.match(describeGate(folder, first), /has NOT passed on \w{8}: it has no results\. Run 'npm run test:release-gate'/);
+  run({ images: 'passed' });
+  assert.match(describeGate(folder, first), /NOT passed.*1 of 2 jobs passed, but not real nodes \(not run\)$/);
+  run({ 'real nodes': 'skipped', images: 'not run' });
+  assert.match(describeGate(folder, first), /NOT passed.*1 of 2 jobs passed, but not real nodes \(skipped\)$/);
+  assert.equal(run({ 'real nodes': 'passed' }), `Recorded: the release gate passed on ${first.slice(0, 8)} (2 jobs).`);
+  assert.match(describeGate(folder, `${first}-dirty`), /NOT passed.*uncommitted changes/);
+  run({ images: 'failed' });
+  assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed\)$/);
+  assert.match(describeGate(folder, commit()), /no results/);
+});
+
+test('a run on files that differ from the commit, at its start or its end, is not recorded', () => {
+  const [first, file] = [commit(), join(folder, 'edited')];
+  const passed = { images: 'passed', 'real nodes': 'passed' } as const;
+  const lines = [run(passed, () => writeFileSync(file, '')), run(passed, () => rmSync(file)), run(passed, commit)];
+  for (const line of lines) assert.match(line, /^Not recorded/);
+  for (const each of [first, git('rev-parse', 'HEAD')]) assert.match(describeGate(folder, each), /no results/);
+});
