@@ -21,7 +21,7 @@ use std::rc::Rc;
 pub struct Filling {
     /// The drive's minimum ballot when the healer began to look at the key.
     pub drive_min_ballot: Ballot,
-    /// The drive holds the version, but its bytes are damaged: these take their place.
+    /// The drive holds the version, and these bytes take the place of its own, which are damaged or a second copy.
     pub replaces: bool,
 }
 
@@ -121,7 +121,9 @@ impl Acceptor {
             return Need::Refuse;
         }
         let index = self.index.borrow();
-        let Some(row) = index.get(key) else { return Need::Add };
+        // A record that was to be replaced and is gone has been deleted meanwhile.
+        let lacking = if filling.replaces { Need::Nothing } else { Need::Add };
+        let Some(row) = index.get(key) else { return lacking };
         if is_on(Mutation::HealByForce) && row.entries().iter().all(|entry| entry.head.ballot != ballot) {
             return Need::Add;
         }
@@ -132,7 +134,7 @@ impl Acceptor {
             Some(_) if committed < Some(ballot) => Need::Mark,
             Some(_) => Need::Nothing,
             None if committed >= Some(ballot) => Need::Nothing,
-            None => Need::Add,
+            None => lacking,
         }
     }
     /// A filled record was appended: what becomes of it once it is durable.

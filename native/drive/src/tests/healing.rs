@@ -347,6 +347,10 @@ async fn damaged_and_repaired(runtime: &Runtime, folder: &Folder, length: usize)
         drive_min_ballot: drive.min_ballot(),
         replaces: true,
     };
+    // A replacement does not bring back a key that was deleted and collected meanwhile.
+    let keys = drive.status().keys;
+    assert_eq!(drive.fill(key("collected"), record.clone(), filling).await, Answer::Ack);
+    assert_eq!(drive.status().keys, keys);
     assert_eq!(drive.fill(key("k"), record, filling).await, Answer::Ack);
     assert_eq!(read_all(&drive, "k").await.as_deref(), Some(&content[..]));
     drop(drive);

@@ -1,7 +1,7 @@
 //! Heals the keys of one drive, on behalf of its backfill, its comparisons, and the hints that it receives.
 
 use crate::heal::context::DriveContext;
-use crate::heal::merge::Merger;
+use crate::heal::merge::merge_key;
 use crate::pacing::pace::MAX_AT_ONCE;
 use crate::write::duplicates::Duplicates;
 use futures_util::StreamExt;
@@ -49,10 +49,11 @@ impl Healer {
                 healed.map_err(|reason| (key.clone(), reason))
             });
             let failed = failed.await;
-            // A late write, or one that was completed by reconstruction, may have left a second copy of a shard.
-            let mut merger = Merger::new(&self.context, &self.duplicates);
-            for key in &missed {
-                merger.merge(key).await;
+            // A late write, or one that was completed by reconstruction, may have left a second copy of a shard. A backfill is more urgent.
+            if self.context.drive.heal_progress().backfilling.is_none() {
+                for key in missed.iter().filter(|key| failed.iter().all(|(other, _)| other != *key)) {
+                    let _ = Box::pin(merge_key(&self.context, key)).await;
+                }
             }
             self.context.report(|status| status.failed += failed.len() as u64);
             let waiting = self.set_apart(failed, Ballot::ZERO).await;

@@ -1,4 +1,5 @@
-//! Merges the shards of duplicates that a drive stores separately (protocol.md, "Shared shards").
+//! Merges the shards of duplicates that a drive stores separately (protocol.md, "Shared shards"). After a failure they stay as they are,
+//! until the next scrub.
 
 use crate::body::stripe::geometry_of;
 use crate::cluster::version_record::has_reached;
@@ -6,132 +7,148 @@ use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::share::{own_blocks, own_versions, stage_reference};
 use crate::protocol::proposal::record_of;
-use crate::write::duplicates::{Duplicates, Fingerprint};
+use crate::set::noncurrent_key::noncurrent_prefix;
+use crate::write::duplicates::{FIRST_ROWS, Fingerprint, object_of};
 use crate::write::stage_share::SHARING_SINCE;
-use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Answer, Filling, Head, Key, Kind, ShardName, Space};
-use std::collections::BTreeSet;
+use openlake_drive::{Answer, Ballot, Filling, Head, Key, Kind, ShardName, Space};
+use std::collections::BTreeMap;
 
 /// Blocks of each shard that are compared at once.
 const BLOCKS_A_READ: u32 = 8;
-/// Different payloads of one fingerprint that can be merged. There are several only if ETags collide or shards are damaged.
-const MAX_PAYLOADS: usize = 4;
+/// Shards that a record is compared with. Its duplicates differ only if ETags collide or shards are damaged.
+const MAX_COMPARED: usize = 4;
+/// Payloads of one object that a scrub remembers.
+const MAX_REMEMBERED: usize = 1024;
 
-/// Merges the duplicates of a batch of keys, each group of them once.
-pub(super) struct Merger<'healer> {
-    context: &'healer DriveContext,
-    duplicates: &'healer Duplicates,
-    merged: BTreeSet<Fingerprint>,
+/// A key's newest record on the drive, which is committed and has a bulk shard. No other may be written again.
+struct Held {
+    shard: ShardName,
+    head: Head,
+    fingerprint: Fingerprint,
+    /// From before the record was read.
+    drive_min_ballot: Ballot,
 }
 
-impl<'healer> Merger<'healer> {
-    pub fn new(context: &'healer DriveContext, duplicates: &'healer Duplicates) -> Merger<'healer> {
-        Merger {
-            context,
-            duplicates,
-            merged: BTreeSet::new(),
-        }
+impl Held {
+    async fn read(context: &DriveContext, key: &Key) -> Result<Option<Held>, HealError> {
+        let drive_min_ballot = context.drive.min_ballot();
+        let state = context.state_of(key).await?;
+        let is_settled = |head: &&Head| Some(head.ballot) == state.committed && head.slot == context.slot.slot;
+        let is_bulk = |head: &&Head| head.kind == Kind::Data && head.payload_size > 0 && !head.inline;
+        Ok(state.records.first().filter(is_settled).filter(is_bulk).map(|head| Held {
+            shard: ShardName {
+                key: key.to_own(),
+                write_id: head.write_id,
+            },
+            head: head.clone(),
+            fingerprint: Fingerprint::of(key, head),
+            drive_min_ballot,
+        }))
     }
+}
 
-    /// Lets the key's record and its duplicates share one shard. After a failure they stay as they are, until the next scrub.
-    pub async fn merge(&mut self, key: &Key) {
-        let is_off = is_on(Mutation::HealUnshared) || is_on(Mutation::MoveUnshared);
-        if matches!(key.space, Space::Object | Space::Version)
-            && !is_off
-            && let Ok(Some(head)) = committed_bulk(self.context, key).await
-            && self.merged.insert(Fingerprint::of(key, &head))
-        {
-            let _ = Box::pin(self.merge_duplicates(key, &head)).await;
+/// Lets the record of a key share the shard of a duplicate among its object's newest versions.
+pub(super) async fn merge_key(context: &DriveContext, key: &Key) -> Result<(), HealError> {
+    let Some(object) = object_of(key) else { return Ok(()) };
+    let Some(held) = Held::read(context, key).await? else {
+        return Ok(());
+    };
+    let prefix = noncurrent_prefix(&object.name);
+    let newest = context
+        .pace
+        .step(own_versions(context, key.bucket, &prefix, FIRST_ROWS))
+        .await?
+        .rows;
+    let versions = newest.into_iter().filter(|(name, _)| name.starts_with(&prefix));
+    let versions = versions.map(|(name, head)| (Key::new(key.bucket, Space::Version, name), head));
+    let current = context
+        .state_of(&object)
+        .await?
+        .records
+        .into_iter()
+        .map(|head| (object.clone(), head));
+    let is_duplicate = |(other, head): &(Key, Head)| other != key && Fingerprint::of(other, head) == held.fingerprint;
+    let duplicates = current.chain(versions).filter(is_duplicate);
+    let shards = duplicates.map(|(key, Head { write_id, .. })| ShardName { key, write_id });
+    merge(context, &held, &shards.collect::<Vec<_>>()).await.map(drop)
+}
+
+/// The distinct shards of the object whose noncurrent versions a scrub is reading.
+#[derive(Default)]
+pub(super) struct SeenShards {
+    object: Option<Key>,
+    shards: BTreeMap<Fingerprint, Vec<ShardName>>,
+}
+
+impl SeenShards {
+    /// Lets a noncurrent version share the shard of the current one, or of a version that came before.
+    pub async fn merge_version(&mut self, context: &DriveContext, key: &Key) -> Result<(), HealError> {
+        let Some(held) = Held::read(context, key).await? else {
+            return Ok(());
+        };
+        let Some(object) = object_of(key) else { return Ok(()) };
+        if self.object.as_ref() != Some(&object) || self.shards.len() >= MAX_REMEMBERED {
+            let current = Held::read(context, &object).await?;
+            self.shards = current.into_iter().map(|held| (held.fingerprint, vec![held.shard])).collect();
+            self.object = Some(object.to_own());
         }
-    }
-
-    async fn merge_duplicates(&self, key: &Key, head: &Head) -> Result<(), HealError> {
-        let Merger { context, duplicates, .. } = *self;
-        let fingerprint = Fingerprint::of(key, head);
-        let _lock = duplicates.lock(fingerprint).await;
-        let read = async |from: Bytes, limit: usize| own_versions(context, key.bucket, &from, limit).await;
-        let candidates = duplicates.candidates((key, head), context.coordinator.runtime.now(), read).await?;
-        let mut kept: Vec<ShardName> = Vec::new();
-        for key in candidates.keys() {
-            // Before the record is read, so that the drive refuses it if it is deleted and collected meanwhile.
-            let drive_min_ballot = context.drive.min_ballot();
-            let is_duplicate =
-                |held: &Head| (held.coding, held.slot) == (head.coding, context.slot.slot) && Fingerprint::of(&key, held) == fingerprint;
-            let Some(held) = committed_bulk(context, &key).await?.filter(is_duplicate) else {
-                continue;
-            };
-            let write_id = held.write_id;
-            let shard = ShardName { key, write_id };
-            if is_among(context, &shard, &kept).await? {
-                continue;
-            }
-            match first_equal(context, &held, &shard, &kept).await? {
-                Some(source) => {
-                    let replaces = true;
-                    let filling = Filling {
-                        drive_min_ballot,
-                        replaces,
-                    };
-                    replace(context, &shard.key, &held, source, filling).await?;
-                }
-                None if kept.len() < MAX_PAYLOADS => kept.push(shard),
-                None => {}
-            }
+        let seen = self.shards.entry(held.fingerprint).or_default();
+        if !merge(context, &held, seen).await? {
+            seen.truncate(MAX_COMPARED - 1);
+            seen.push(held.shard);
         }
         Ok(())
     }
 }
 
-/// Writes a record again, with the shard of `source`.
-async fn replace(context: &DriveContext, key: &Key, head: &Head, source: &ShardName, filling: Filling) -> Result<(), HealError> {
-    if has_reached(&context.coordinator, SHARING_SINCE).await
-        && let Some(shard) = stage_reference(context, key, head, source.clone()).await?
-    {
-        let fill = context.drive.fill(key.clone(), record_of(head, head.slot, shard), filling);
-        if !matches!(context.pace.step(fill).await, Answer::Ack) {
-            context.drive.discard_staged(head.write_id);
+/// Returns whether the record now shares one of these shards.
+async fn merge(context: &DriveContext, held: &Held, shards: &[ShardName]) -> Result<bool, HealError> {
+    for other in shards {
+        if context.drive.are_shared(&held.shard, other).await? {
+            return Ok(true);
         }
     }
-    Ok(())
-}
-
-/// The drive's record of a key, if it is committed and its shard is not inline. Only such a record may be written again.
-async fn committed_bulk(context: &DriveContext, key: &Key) -> Result<Option<Head>, HealError> {
-    let state = context.state_of(key).await?;
-    let is_bulk = |head: &&Head| head.kind == Kind::Data && head.payload_size > 0 && !head.inline;
-    let committed = state.records.iter().find(|head| Some(head.ballot) == state.committed);
-    Ok(committed.filter(is_bulk).cloned())
-}
-
-async fn is_among(context: &DriveContext, shard: &ShardName, kept: &[ShardName]) -> Result<bool, HealError> {
-    for other in kept {
-        if context.drive.are_shared(shard, other).await? {
-            return Ok(true);
+    let is_off = is_on(Mutation::HealUnshared) || is_on(Mutation::MoveUnshared);
+    if shards.is_empty() || is_off || !has_reached(&context.coordinator, SHARING_SINCE).await {
+        return Ok(false);
+    }
+    for other in shards.iter().take(MAX_COMPARED) {
+        if are_equal(context, held, other).await? || is_on(Mutation::SharedUncompared) {
+            return context.pace.step(replace(context, held, other)).await;
         }
     }
     Ok(false)
 }
 
 /// Even records of one PUT are compared, so that an intact shard never gives way to a damaged one.
-async fn first_equal<'kept>(
-    context: &DriveContext,
-    head: &Head,
-    shard: &ShardName,
-    kept: &'kept [ShardName],
-) -> Result<Option<&'kept ShardName>, HealError> {
-    let geometry = geometry_of(head.coding, head.payload_size);
-    let blocks = geometry.shard_length(usize::from(head.slot)).div_ceil(geometry.block()) as u32;
-    'kept: for other in kept {
-        for first in (0..blocks).step_by(BLOCKS_A_READ as usize) {
-            let count = BLOCKS_A_READ.min(blocks - first);
-            let read = |name| context.pace.step(own_blocks(context, name, first, count));
-            let (own, others) = (read(shard).await?, read(other).await?);
-            if own.as_ref().is_none_or(|own| own.len() != count as usize) || own != others && !is_on(Mutation::SharedUncompared) {
-                continue 'kept;
-            }
+async fn are_equal(context: &DriveContext, held: &Held, other: &ShardName) -> Result<bool, HealError> {
+    let geometry = geometry_of(held.head.coding, held.head.payload_size);
+    let blocks = geometry.shard_length(usize::from(held.head.slot)).div_ceil(geometry.block()) as u32;
+    for first in (0..blocks).step_by(BLOCKS_A_READ as usize) {
+        let count = BLOCKS_A_READ.min(blocks - first);
+        let read = |shard| context.pace.step(own_blocks(context, shard, first, count));
+        let own = read(&held.shard).await?.filter(|own| own.len() == count as usize);
+        if own.is_none() || own != read(other).await? {
+            return Ok(false);
         }
-        return Ok(Some(other));
     }
-    Ok(None)
+    Ok(true)
+}
+
+/// Writes the record again, with the shard of `source`.
+async fn replace(context: &DriveContext, held: &Held, source: &ShardName) -> Result<bool, HealError> {
+    let (key, head) = (&held.shard.key, &held.head);
+    // The drive would prefer staged bytes, which nobody has compared.
+    context.drive.discard_staged(head.write_id);
+    let Some(shard) = stage_reference(context, key, head, source.clone()).await? else {
+        return Ok(false);
+    };
+    let filling = Filling {
+        drive_min_ballot: held.drive_min_ballot,
+        replaces: true,
+    };
+    let answer = context.drive.fill(key.clone(), record_of(head, head.slot, shard), filling).await;
+    context.drive.discard_staged(head.write_id);
+    Ok(matches!(answer, Answer::Ack))
 }

@@ -5,7 +5,7 @@
 use crate::heal::context::DriveContext;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
-use crate::heal::merge::Merger;
+use crate::heal::merge::SeenShards;
 use crate::list::set_cursor::after;
 use bytes::Bytes;
 use openlake_drive::{Answer, Key, Kind, Request, ScanRow, ScrubProgress, Space};
@@ -24,6 +24,7 @@ pub(super) struct Scrub {
     progress: Option<ScrubProgress>,
     /// What the drive has stored of it, and since when.
     stored: (Option<ScrubProgress>, Instant),
+    seen: SeenShards,
 }
 
 impl Scrub {
@@ -31,6 +32,7 @@ impl Scrub {
         Scrub {
             progress: None,
             stored: (None, now),
+            seen: SeenShards::default(),
         }
     }
 
@@ -48,9 +50,10 @@ impl Scrub {
         let mut progress = known.cloned().unwrap_or(unscheduled);
         let is_due = progress.next.is_some() || progress.due_ms <= context.coordinator.wall_ms();
         if is_due {
-            progress.next = scrub_slice(healer, progress.next).await?;
+            progress.next = scrub_slice(healer, &mut self.seen, progress.next).await?;
             if progress.next.is_none() {
                 progress.due_ms = u64::MAX;
+                self.seen = SeenShards::default();
             }
         }
         // This also limits a time that was computed while the clock was far ahead.
@@ -75,7 +78,7 @@ impl Scrub {
 }
 
 /// Scrubs from a key on, or from the start. Returns the key to continue at; `None`: the scrub is complete.
-async fn scrub_slice(healer: &Healer, from: Option<Key>) -> Result<Option<Key>, HealError> {
+async fn scrub_slice(healer: &Healer, seen: &mut SeenShards, from: Option<Key>) -> Result<Option<Key>, HealError> {
     let until = healer.context.coordinator.after(healer.context.options.pause * SLICE_PAUSES);
     let mut spot = match from {
         Some(key) => Some(((key.bucket, key.space), key.name)),
@@ -83,12 +86,12 @@ async fn scrub_slice(healer: &Healer, from: Option<Key>) -> Result<Option<Key>, 
     };
     while let Some((space, start)) = spot {
         let (rows, to) = healer.context.pace.step(healer.context.page(space, &start)).await?;
-        let mut merger = Merger::new(&healer.context, &healer.duplicates);
         for row in &rows {
             scrub_row(&healer.context, space, row).await;
             // Of any two duplicates, one is noncurrent.
             if space.1 == Space::Version && row.state.records.iter().any(|head| !head.inline) {
-                merger.merge(&Key::new(space.0, space.1, row.name.clone())).await;
+                let key = Key::new(space.0, space.1, row.name.clone());
+                let _ = Box::pin(seen.merge_version(&healer.context, &key)).await;
             }
             if healer.context.coordinator.runtime.now() >= until {
                 return Ok(Some(Key::new(space.0, space.1, after(&row.name))));

@@ -17,7 +17,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// The newest versions of an object are read for every lookup, because that is where clients add them.
-const FIRST_ROWS: usize = 32;
+pub(crate) const FIRST_ROWS: usize = 32;
 const PAGE_ROWS: usize = 512;
 /// How long the older versions are remembered.
 const INDEX_LIFETIME: Duration = Duration::from_secs(60);
@@ -41,6 +41,11 @@ impl Fingerprint {
 
 fn is_version(key: &Key) -> bool {
     matches!(key.space, Space::Object | Space::Version)
+}
+
+/// The key of the object that a record is a version of.
+pub(crate) fn object_of(key: &Key) -> Option<Key> {
+    is_version(key).then(|| Key::new(key.bucket, Space::Object, key.name.slice(..key.placement_name().len())))
 }
 
 /// Whether two records with one fingerprint stem from the same PUT, which proves that their payloads are equal.
@@ -134,10 +139,9 @@ impl Duplicates {
         now: Instant,
         read: impl AsyncFn(Bytes, usize) -> Result<VersionRows, E>,
     ) -> Result<Candidates, E> {
-        if !is_version(key) {
+        let Some(object) = object_of(key) else {
             return Ok(Candidates::default());
-        }
-        let object = Key::new(key.bucket, Space::Object, key.name.slice(..key.placement_name().len()));
+        };
         let (fingerprint, prefix) = (Fingerprint::of(key, head), noncurrent_prefix(&object.name));
         let first = read(prefix.clone(), FIRST_ROWS).await?;
         let newest = versions_in(&object, &first).filter(|(found, _)| *found == fingerprint);

@@ -68,7 +68,7 @@ pub(crate) async fn share_or_supply(
         shares = share(operation, write_id, source).await;
     }
     let whole = shares.staged | supplied.as_ref().map_or(0, |supplied| *supplied);
-    if count(whole) >= needed {
+    if count(whole) >= wanted || count(whole) >= needed && supplied.is_ok() {
         return Ok(staged(operation, write_id, source, whole, shares.min_ballot));
     }
     supplied?;

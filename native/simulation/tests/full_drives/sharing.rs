@@ -147,6 +147,11 @@ fn used_bytes(cluster: &Cluster, node: usize) -> u64 {
     cluster.open_drives(node)[0].status().used_bytes
 }
 
+/// Without the log segment that every start opens.
+fn live_bytes(cluster: &Cluster, node: usize) -> u64 {
+    cluster.open_drives(node)[0].status().live_bytes
+}
+
 /// Whether the replacement gets everything.
 fn replace(cluster: &mut Cluster, node: usize) -> bool {
     cluster.wipe(node);
@@ -223,12 +228,12 @@ fn a_move_keeps_shards_shared() {
 #[test]
 fn a_move_copies_no_duplicate_while_a_drive_of_the_target_is_down() {
     let (mut cluster, client) = start_without_scrub();
-    let written = on(&mut cluster, &client, async |client| client.with_copies(1, 4 * MIB, 5).await);
+    let written = on(&mut cluster, &client, async |client| client.with_copies(1, 4 * MIB, 25).await);
     cluster.run_for(SETTLING);
-    let before = used_bytes(&cluster, 0);
+    let before = live_bytes(&cluster, 0);
     let mut operator = Operator::new(1, Random::new(7));
     operator.order(&[Step::Join(SHAPE), Step::Grow { pool: 1, weight: 100_000 }, Step::EndMoves]);
-    let has_copy = |cluster: &Cluster| cluster.nodes() > 4 && cluster.open_drives(4).iter().any(|drive| drive.status().written_bytes > MIB);
+    let has_begun = |cluster: &Cluster| cluster.nodes() > 4 && cluster.open_drives(4).iter().any(|drive| drive.status().keys >= 15);
     let mut run_until = |cluster: &mut Cluster, seconds: u64, is_reached: &dyn Fn(&Cluster, &Operator) -> bool| {
         let until = cluster.now().after(Duration::from_secs(seconds));
         while !is_reached(cluster, &operator) && cluster.now() < until {
@@ -237,13 +242,14 @@ fn a_move_copies_no_duplicate_while_a_drive_of_the_target_is_down() {
         }
         is_reached(cluster, &operator)
     };
-    assert!(run_until(&mut cluster, 120, &|cluster, _| has_copy(cluster)));
+    assert!(run_until(&mut cluster, 120, &|cluster, _| has_begun(cluster)));
     cluster.cut_power(5);
     assert!(!run_until(&mut cluster, 20, &|_, operator| operator.is_done()));
+    assert!(is_about(live_bytes(&cluster, 4), before));
     cluster.start(5);
     assert!(run_until(&mut cluster, 120, &|_, operator| operator.is_done()));
     cluster.run_for(SETTLING);
-    assert!((4..8).all(|node| is_about(used_bytes(&cluster, node), before)));
+    assert!((4..8).all(|node| is_about(live_bytes(&cluster, node), before)));
     assert!(all_read_as_written(&mut cluster, &client, &written));
 }
 

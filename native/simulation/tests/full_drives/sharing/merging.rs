@@ -32,7 +32,7 @@ fn reconstructed_shard_is_merged(mutation: Option<Mutation>) -> bool {
     assert!(cluster.open_drives(1)[0].status().written_bytes >= 2 * MIB, "it was reconstructed");
     cluster.run_for(SETTLING);
     switch_on(None);
-    is_about(used_bytes(&cluster, 1), used_bytes(&cluster, 0)) && drive_has_all(&mut cluster, &client, &written)
+    is_about(live_bytes(&cluster, 1), live_bytes(&cluster, 0)) && drive_has_all(&mut cluster, &client, &written)
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn unshare(cluster: &mut Cluster) {
     cluster.run_for(SETTLING);
     switch_on(Some(Mutation::HealUnshared));
     assert!(replace(cluster, 1));
-    assert!(used_bytes(cluster, 1) > used_bytes(cluster, 0) + MIB);
+    assert!(live_bytes(cluster, 1) > live_bytes(cluster, 0) + MIB);
 }
 
 fn scrub_merges(mutation: Option<Mutation>) -> bool {
@@ -62,7 +62,7 @@ fn scrub_merges(mutation: Option<Mutation>) -> bool {
     switch_on(mutation);
     cluster.run_for(SETTLING);
     switch_on(None);
-    is_about(used_bytes(&cluster, 1), used_bytes(&cluster, 0)) && drive_has_all(&mut cluster, &client, &written)
+    is_about(live_bytes(&cluster, 1), live_bytes(&cluster, 0)) && drive_has_all(&mut cluster, &client, &written)
 }
 
 #[test]
