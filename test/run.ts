@@ -10,7 +10,7 @@ import { NEEDS, type NeedName, whyUnavailable } from './provision/needs.mjs';
 import { readDurationsSeconds, saveDurations } from './runner/durations.ts';
 import { execute } from './runner/execute.ts';
 import { createRunFolder, saveRun, unfinishedJobs } from './runner/history.ts';
-import { findIsolation, testEnvironment, withCpuLimit, withNice } from './runner/isolation.ts';
+import { findIsolation, testEnvironment, withNice } from './runner/isolation.ts';
 import { type Job, type Result, SHARES, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
 import { followReleaseGate } from './runner/release-gate.ts';
@@ -36,6 +36,8 @@ Logs and results.json are kept in .test-results/latest.`;
 
 /** Ends a job that hangs. A single test that is named has no limit, so that a search for faults can run for hours. */
 const JOB_TIMEOUT_MS = 30 * 60_000;
+/** A background job may wait long for a CPU. */
+const BACKGROUND_TIMEOUT_MS = 3 * JOB_TIMEOUT_MS;
 /** Tests of servers go first, then the installations that other tests wait for. */
 const NICE = { install: 5, background: 19 };
 const ISOLATION = { name: 'network isolation', stage: 'isolation' };
@@ -129,13 +131,9 @@ async function run(job: Job): Promise<Result> {
   // An installation may have brought the tools for it.
   if ('problem' in isolation) isolation = findIsolation();
   if ('problem' in isolation && job.isCheck !== true) record(withoutRun(ISOLATION, 'skipped', isolation.problem));
-  const hasTimeout = jobs.length > 1 || values.failed;
-  // A background job may wait long for a CPU, so only the time that it gets counts.
-  const background = job.isBackground === true && hasTimeout ? [...withNice(NICE.background), ...withCpuLimit(JOB_TIMEOUT_MS / 1000)] : [];
-  const signal = AbortSignal.any([
-    interrupt.signal,
-    ...(hasTimeout && job.isBackground !== true ? [AbortSignal.timeout(JOB_TIMEOUT_MS)] : []),
-  ]);
+  const timeoutMs = job.isBackground === true ? BACKGROUND_TIMEOUT_MS : JOB_TIMEOUT_MS;
+  const signal = AbortSignal.any([interrupt.signal, ...(jobs.length > 1 || values.failed ? [AbortSignal.timeout(timeoutMs)] : [])]);
+  const background = job.isBackground === true && jobs.length > 1 ? withNice(NICE.background) : [];
   const environment = { ...testEnvironment(process.env), ...limits, ...seeds };
   return execute(job, { log, prefix: [...background, ...('prefix' in isolation ? isolation.prefix : [])], environment, signal, follow });
 }

@@ -36,8 +36,9 @@ export const NEEDS = {
   openssl: { packages: { openssl: 'openssl' } },
   libfabric: { packages: { fi_info: 'libfabric-bin', '/usr/include/rdma/fabric.h': 'libfabric-dev' } },
   crates: withCargo(`cargo fetch ${CARGO}`),
-  'rust tests': withCargo(script('rust-tests.mjs')),
+  // First, because the system tests mostly wait, and so leave time for the other builds.
   'data plane': withCargo('node native/build.mjs'),
+  'rust tests': withCargo(script('rust-tests.mjs')),
   console: { commands: ['node node/console/build.mjs'] },
   chromium: { packages: { chromium: 'chromium', unzip: 'unzip' } },
   'arm target': {

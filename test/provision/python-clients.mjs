@@ -13,6 +13,9 @@ import { cachedFolder } from './cache.mjs';
 export const AWS_CLI = 'awscli==1.46.2';
 export const BOTO3 = 'boto3==1.44.5';
 
+/** It also runs under newer interpreters than the machine's, which Debian's pip cannot. */
+const PIP = 'pip==25.3';
+
 /** The linter of Python. */
 export const RUFF = 'ruff==0.17.8';
 
@@ -46,7 +49,7 @@ export function makePythonEnvironment(packages, why) {
     run('python3', words);
   }
   const pip = ['--python', join(folder, 'bin', 'python'), '--disable-pip-version-check'];
-  run(join(pythonFolder, 'bin', 'pip'), [...pip, 'install', '--quiet', ...packages]);
+  run(join(pythonFolder, 'bin', 'pip'), [...pip, 'install', '--quiet', ...packages, ...(folder === pythonFolder ? [PIP] : [])]);
   writeFileSync(join(folder, 'ready'), '');
 }
 

@@ -30,11 +30,6 @@ export function withNice(value: number): readonly string[] {
   return ['sh', '-c', `{ echo ${value} > /proc/self/autogroup; } 2> /dev/null; exec nice -n ${value} "$@"`, 'sh'];
 }
 
-/** The words that kill a command once it has used this much CPU time. */
-export function withCpuLimit(seconds: number): readonly string[] {
-  return ['sh', '-c', `ulimit -t ${seconds}; exec "$@"`, 'sh'];
-}
-
 /** The environment of a test: without the user's credentials, clusters and proxies, and with the telemetry of clients off. */
 export function testEnvironment(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const inherited = Object.entries(environment).filter(([name]) => !/^(AWS_|VAULT_|KUBE|HELM_|MC_)|^(https?|all)_proxy$/i.test(name));

@@ -1,9 +1,9 @@
 /** What `npm run release` says after runs of the release gate, in a real repository. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { describeGate } from '../../helm/release/gate.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
@@ -40,7 +40,9 @@ test('the gate passes once each of its jobs has, and only on that commit', () =>
   assert.match(describeGate(folder, first), /NOT passed.*1 of 2 jobs passed, but not real nodes \(skipped\)$/);
   assert.equal(run({ 'real nodes': 'passed' }), `Recorded: the release gate passed on ${first.slice(0, 8)} (2 jobs).`);
   assert.match(describeGate(folder, `${first}-dirty`), /NOT passed.*uncommitted changes/);
-  run({ images: 'failed' });
+  const seeds = join(folder, 'test/simulation/failed-seeds.txt');
+  mkdirSync(dirname(seeds), { recursive: true });
+  run({ images: 'failed' }, () => writeFileSync(seeds, ''));
   assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed\)$/);
   assert.match(describeGate(folder, commit()), /no results/);
 });

@@ -3,10 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { describeGate, readGate, writeGate } from '../../helm/release/gate.ts';
 import type { Job, Result } from './job.ts';
 
-/** Undefined if files differ from the commit. */
+/** Undefined if files differ from the commit. The seeds that a failing search adds must not keep its failure from being recorded. */
 function cleanCommit(checkout: string): string | undefined {
   const git = (...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
-  const changes = git('status', '--porcelain');
+  const changes = git('status', '--porcelain', '--', '.', ':(exclude)test/simulation/failed-seeds.txt');
   return changes.status === 0 && changes.stdout === '' ? git('rev-parse', 'HEAD').stdout.trim() : undefined;
 }
 

@@ -12,7 +12,7 @@ import { nodeTest } from '../stages.ts';
 import { readDurationsSeconds, saveDurations } from './durations.ts';
 import { type Execution, execute } from './execute.ts';
 import { createRunFolder, saveRun, unfinishedJobs } from './history.ts';
-import { findIsolation, testEnvironment, withCpuLimit, withNice } from './isolation.ts';
+import { findIsolation, testEnvironment, withNice } from './isolation.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
 import { type Phases, runPhases } from './phases.ts';
 import { failureLogs, isSuccess, repeatCommand, summary } from './report.ts';
@@ -147,10 +147,9 @@ test('a background job takes no core from a test of servers', async () => {
   assert.equal((await holding(jobs, 'simulation', ['first', 'second'])).at(-1), 'simulation: passed');
 });
 
-test('a job can run at a lower priority, and is killed after its CPU time', async () => {
+test('a job can run at a lower priority', async () => {
   const { log = '' } = await run(['nice'], { prefix: withNice(19) });
   assert.equal(readFileSync(log, 'utf8'), '19\n');
-  assert.equal((await run(['sh', '-c', 'while :; do :; done'], { prefix: withCpuLimit(1) })).status, 'failed');
 });
 
 test('durations outlast runs in which a job fails or is missing', () => {
