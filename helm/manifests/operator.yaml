@@ -575,7 +575,6 @@ spec:
                     type: string
                     maxLength: 64
                   description: Hash of the desired and the stored value of each setting, used to detect drift.
-
 ---
 # Source: openlake-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -2703,7 +2702,6 @@ spec:
             - rule: oldSelf.spec.pools.all(o, !(has(o.decommission) && o.decommission) || !(has(oldSelf.status) && has(oldSelf.status.pools) && oldSelf.status.pools.exists(s, s.name == o.name && s.state in ['Decommissioning', 'Decommissioned'])) || self.spec.pools.all(n, n.name != o.name || (has(n.decommission) && n.decommission)))
               message: "expected no change: a decommission that has begun cannot be canceled"
               fieldPath: .spec.pools
-
 ---
 # Source: openlake-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -2973,7 +2971,6 @@ rules:
     - priorityclasses
     verbs:
     - get
-
 ---
 # Source: openlake-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3108,7 +3105,6 @@ rules:
     - get
     - create
     - patch
-
 ---
 # Source: openlake-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3131,7 +3127,6 @@ rules:
     - get
     - create
     - update
-
 ---
 # Source: openlake-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3153,7 +3148,6 @@ subjects:
   - kind: ServiceAccount
     name: openlake-operator
     namespace: openlake
-
 ---
 # Source: openlake-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3175,7 +3169,6 @@ subjects:
   - kind: ServiceAccount
     name: openlake-operator
     namespace: openlake
-
 ---
 # Source: openlake-operator/templates/deployment.yaml
 apiVersion: apps/v1

@@ -202,7 +202,8 @@ describe('odd orders', () => {
     const wrong: readonly (readonly [object, RegExp])[] = [
       [{ version: 'latest' }, /spec\.version: Invalid value: "latest".*should match/],
       [{ colour: 'red' }, /OpenLakeCluster\.spec\): unknown field "colour"/],
-      [{ io: { cores: 0 } }, /spec\.io\.cores: Invalid value: 0: expected Auto or an integer from 1 to 256/],
+      // For a CEL rule, Kubernetes 1.34 prints the field's type in place of the value, and this field has none. 1.36 prints the value.
+      [{ io: { cores: 0 } }, /spec\.io\.cores: Invalid value: "": expected Auto or an integer from 1 to 256/],
       [{ io: { engine: 'uring' } }, /spec\.io\.engine: Unsupported value: "uring": supported values: "Auto", "Uring", "Poll"/],
       [{ adopt: 'lake' }, /spec\.adopt: Invalid value: "lake"/],
       [{ credentials: { root: [{ secretRef: {} }] } }, /spec\.credentials\.root\[0\]\.secretRef\): missing required field "name"/],

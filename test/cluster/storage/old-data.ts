@@ -108,6 +108,9 @@ export async function isAsItWas(client: S3Client, wanted: Wanted): Promise<void>
   }
 }
 
+/** Objects of linked buckets that are listed, but stored only at the remote. */
+const STUBS: ReadonlySet<string> = new Set(['linked/stub']);
+
 /** What the buckets use is known, though those who wrote the drives did not count it. */
 export async function isCounted(client: S3Client, cluster: TestCluster, { buckets }: Wanted): Promise<void> {
   using raw = rawClient(cluster.env);
@@ -116,7 +119,7 @@ export async function isCounted(client: S3Client, cluster: TestCluster, { bucket
     if ((await client.send(new GetBucketVersioningCommand({ Bucket }))).Status !== undefined) continue;
     const sizes: number[] = [];
     for await (const page of paginateListObjectsV2({ client }, { Bucket }))
-      sizes.push(...(page.Contents ?? []).map(({ Size }) => Size ?? 0));
+      sizes.push(...(page.Contents ?? []).flatMap(({ Key, Size = 0 }) => (STUBS.has(`${Bucket}/${Key}`) ? [] : [Size])));
     const wanted = [String(sizes.length), String(sizes.reduce((sum, size) => sum + size, 0))];
     await until(
       async () => {
