@@ -17,13 +17,14 @@ import { fileURLToPath } from 'node:url';
 
 const workspace = dirname(fileURLToPath(import.meta.url));
 
-/** Files and folders outside of the workspace that tests compile in (`include_str!`). A test finds one that is missing here. */
-export const SHARED_INPUTS = [
-  'test/fixtures/sigv4',
-  'test/fixtures/placement.json',
-  'test/fixtures/store-errors.txt',
-  'docs/reference/errors.md',
-];
+/**
+ * By crate, the files and folders outside of the workspace that its tests compile in (`include_str!`). A test finds one that is missing here.
+ * @type {Readonly<Record<string, readonly string[]>>}
+ */
+export const EXTERNAL_INPUTS = {
+  http: ['test/fixtures/sigv4', 'test/fixtures/store-errors.txt', 'docs/reference/errors.md'],
+  object: ['test/fixtures/placement.json'],
+};
 
 /** Every regular file below a folder, sorted, without cargo's own folder; a file is itself. */
 function filesBelow(folder) {
@@ -39,17 +40,14 @@ function filesBelow(folder) {
 
 /** Hash of the content by crate folder, and the time of the newest file. */
 function readSources() {
-  const shared = [
-    join(workspace, 'Cargo.toml'),
-    join(workspace, 'Cargo.lock'),
-    ...SHARED_INPUTS.flatMap((path) => filesBelow(join(workspace, '..', path))),
-  ];
+  const shared = [join(workspace, 'Cargo.toml'), join(workspace, 'Cargo.lock')];
   const crates = readdirSync(workspace).filter((name) => existsSync(join(workspace, name, 'Cargo.toml')));
   let newestMs = 0;
   const hashes = {};
   for (const crate of crates) {
     const hash = createHash('sha256');
-    for (const path of [...shared, ...filesBelow(join(workspace, crate))]) {
+    const external = (EXTERNAL_INPUTS[crate] ?? []).flatMap((path) => filesBelow(join(workspace, '..', path)));
+    for (const path of [...shared, ...external, ...filesBelow(join(workspace, crate))]) {
       newestMs = Math.max(newestMs, statSync(path).mtimeMs);
       hash
         .update(`${relative(workspace, path)}\0`)

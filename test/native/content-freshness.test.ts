@@ -4,7 +4,7 @@ import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, sta
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { SHARED_INPUTS, trustContent } from '../../native/content-freshness.mjs';
+import { EXTERNAL_INPUTS, trustContent } from '../../native/content-freshness.mjs';
 
 const LONG_AGO = new Date('2020-01-01T00:00:00Z');
 const UNITS = ['openlake-io-0123456789abcdef', 'openlake-drive-0123456789abcdef', 'libc-0123456789abcdef'] as const;
@@ -101,9 +101,9 @@ test('what crates compile in is part of their content, and no path of a checkout
     );
     for (const [, path = ''] of text.matchAll(/include_(?:str|bytes)!\((?:concat!\()?"([^"]+)"/g)) {
       const included = relative(root, join(root, dirname(file), path));
-      const isKnown =
-        included.startsWith('native/') || SHARED_INPUTS.some((input) => included === input || included.startsWith(`${input}/`));
-      assert.ok(isKnown, `${file} compiles in ${included}, which SHARED_INPUTS lacks`);
+      const inputs = EXTERNAL_INPUTS[file.split('/')[1] ?? ''] ?? [];
+      const isKnown = included.startsWith('native/') || inputs.some((input) => included === input || included.startsWith(`${input}/`));
+      assert.ok(isKnown, `${file} compiles in ${included}, which EXTERNAL_INPUTS lacks for its crate`);
     }
   }
 });
