@@ -167,10 +167,11 @@ function rustTests(): readonly Defined[] {
   });
 }
 
-const withNodes = (name: string, ...needs: NonNullable<Job['needs']>): Stage => ({
-  stage: name,
-  needs: [...needs, 'data plane', 'console', 'openssl'],
-});
+/** `inSuite` adds the test build of the data plane. */
+const withNodes = (name: string, ...needs: NonNullable<Job['needs']>): Stage => ({ stage: name, needs: [...needs, 'console', 'openssl'] });
+
+/** For tests that measure the data plane, build or pack it, or run it on the data of another release or beside it. */
+const withReleaseBuild = (name: string, ...needs: NonNullable<Job['needs']>): Stage => withNodes(name, 'data plane', ...needs);
 
 const allClients = (path: string): readonly string[] => ['env', 'OPENLAKE_CLIENTS=all', ...nodeTest(path)];
 
@@ -184,7 +185,7 @@ const onRealNodes = (path: string, ...more: readonly string[]): readonly string[
 /** Tests that start storage nodes. */
 function systemTests(): readonly Defined[] {
   const nodes = {
-    ...withNodes('nodes', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'npm cache', 'mounts', 'images', 'kubelet'),
+    ...withReleaseBuild('nodes', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'npm cache', 'mounts', 'images', 'kubelet'),
     usesAllCores: true,
   };
   // Some files install the operator themselves. The others share one cluster.
@@ -198,13 +199,14 @@ function systemTests(): readonly Defined[] {
       { ...withNodes('process'), uses: ['vault', 'libfabric', 'command-line tools'] },
       /^test\/(native|node|operator)\/.*\.process\.test/,
     ),
-    ...files(withNodes('process', 'bench client'), /^test\/bench\/.*\.process\.test/),
+    ...files(withReleaseBuild('process', 'bench client'), /^test\/bench\/.*\.process\.test/),
     ...files(
       { ...withNodes('cluster', 'python', 'command-line tools'), uses: ['vault'] },
-      /^test\/cluster\/(?!identities\/openid-provider\.|request-cost\.)/,
+      /^test\/cluster\/(?!identities\/openid-provider\.|request-cost\.|start\.|storage\/old-drives-move\.)/,
     ),
+    ...files(withReleaseBuild('cluster', 'python', 'command-line tools'), /^test\/cluster\/(start|storage\/old-drives-move)\./),
     // The number of system calls depends on scheduling.
-    ...files({ ...withNodes('cluster', 'python'), usesAllCores: true }, /^test\/cluster\/request-cost\./),
+    ...files({ ...withReleaseBuild('cluster', 'python'), usesAllCores: true }, /^test\/cluster\/request-cost\./),
     ...files(withNodes('cluster', 'python', 'dex'), /^test\/cluster\/identities\/openid-provider\./),
     ...files(withNodes('linked'), /^test\/linked\/(?!minio\.|migration\.|recovery\.)/),
     ...files(withNodes('linked', 'python', 'minio', 'minio client'), /^test\/linked\/(minio|migration|recovery)\./),
@@ -214,21 +216,21 @@ function systemTests(): readonly Defined[] {
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'kubeconform'), /^test\/kube\/chart\/chart-install\./),
     ...files(withNodes('faults', 'root', 'firewall'), /^test\/faults\//),
-    ...files(withNodes('drive', 'root', 'rust tests', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
-    ...files(withNodes('drive', 'root', 'rust tests', 'block devices', 'virtual machine'), virtualMachines),
+    ...files(withNodes('drive', 'root', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
+    ...files(withReleaseBuild('drive', 'root', 'rust tests', 'block devices', 'virtual machine'), virtualMachines),
     ...files(withNodes('conformance', 'conformance suite'), /^test\/conformance\//),
     ...files(withNodes('clients', 's3 clients'), /^test\/clients\/(?!mount\.)/),
     ...files(withNodes('clients', 'root', 'mounts'), /^test\/clients\/mount\./),
     ...files(withNodes('rdma', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
-    ...files(withNodes('package', 'npm cache'), /^test\/package\//),
+    ...files(withReleaseBuild('package', 'npm cache'), /^test\/package\//),
     ...files({ stage: 'release' }, /^test\/release\/options\./),
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache'] }, /^test\/release\/(?!options\.|source-image\.)/),
     ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
-    ...files(withNodes('upgrade', 'python', 'previous release'), /^test\/upgrade\/(?!older-)/),
-    ...files(withNodes('upgrade', 'python', 'older releases'), /^test\/upgrade\/older-/),
-    ...files(withNodes('images', 'root', 'kubernetes', 'images', 'libfabric'), images),
+    ...files(withReleaseBuild('upgrade', 'python', 'previous release'), /^test\/upgrade\/(?!older-)/),
+    ...files(withReleaseBuild('upgrade', 'python', 'older releases'), /^test\/upgrade\/older-/),
+    ...files(withReleaseBuild('images', 'root', 'kubernetes', 'images', 'libfabric'), images),
     ...files(
-      withNodes('verbs', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
+      withReleaseBuild('verbs', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
       /^test\/rdma\/machine\//,
     ),
     ...files(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\/(?!mount\.)/, allClients).map((job) => ({
@@ -294,12 +296,13 @@ function simulations(): readonly Defined[] {
   return [...files(stage, /^test\/simulation\//), ...commands(stage, { ...replay, ...searches() })];
 }
 
-/** In `npm test`, nodes load the data plane that was compiled with the Rust tests, with its assertions, which saves a release build. */
+/** Unless a job asks for the release build, its nodes load the data plane that was compiled with the Rust tests, with its assertions. */
 function inSuite(defined: Defined): Job {
   const job = { ...defined, ...suiteOf(defined), uses: ['isolation' as const, ...(defined.uses ?? [])] };
-  if (job.needs?.includes('data plane') !== true || job.suite === 'system' || job.suite === 'release-gate') return job;
+  if (job.needs?.includes('console') !== true || job.needs.includes('data plane')) return job;
   const command = ['env', `OPENLAKE_DATA_PLANE=${rustProgram('openlake.node')}`, ...job.command];
-  return { ...job, command, needs: ['rust tests', 'console'], uses: ['isolation'] };
+  if (job.suite !== 'system') return { ...job, command, needs: ['rust tests', 'console'], uses: ['isolation'] };
+  return { ...job, command, needs: ['rust tests', ...job.needs] };
 }
 
 const withoutProcesses = (path: string): readonly string[] => nodeTest(path, ['--import', './test/support/no-processes.ts']);

@@ -2,9 +2,8 @@
  * When each job runs. `npm test` has what needs only Node and Rust. CI then runs the system tests: those of `EVERY_SYSTEM_RUN`, and one of
  * six shares of the rest. What CI never runs is the release gate.
  */
-import { hash } from 'node:crypto';
 import type { NeedName } from './provision/needs.mjs';
-import { type Job, SHARES } from './runner/job.ts';
+import type { Job } from './runner/job.ts';
 
 const testFiles = (folder: string, ...names: readonly string[]): readonly string[] => names.map((name) => `test/${folder}/${name}.test.ts`);
 const simulations = (...names: readonly string[]): readonly string[] => names.map((name) => `native/simulation/tests/${name}.rs`);
@@ -36,18 +35,14 @@ const STANDARD = [
   ...testFiles('linked', 'modes'),
 ];
 
-/** Besides the new seeds: the pool change, the upgrade, more linters, and one test each of the operator, Python, console, faults and drives. */
+/** Besides the new seeds: the pool change, more linters, and one test each of the operator, the console, faults and drives. */
 const EVERY_SYSTEM_RUN = [
   ...testFiles('cluster', 'availability/pools'),
-  ...testFiles('upgrade', 'rolling-upgrade'),
   ...testFiles('kube', 'whole-path'),
   'ruff',
-  'mypy',
   'shellcheck',
   'actionlint',
-  'clippy for the Python extension',
   'clippy for the model',
-  'native/python/tests/test_objects.py',
   ...testFiles('console', 'session'),
   ...testFiles('faults', 'healing'),
   ...testFiles('drive', 'kill'),
@@ -68,23 +63,19 @@ export const NAMED_JOBS: readonly string[] = [...QUICK, ...STANDARD, ...EVERY_SY
 
 const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'older releases'];
 
-/** Jobs with a slow installation in common are in one share, so that a run installs only its own. */
-const SHARE_BY_NEED: Readonly<Partial<Record<NeedName, number>>> = {
-  'inference engines': 1,
-  dex: 2,
-  'training frameworks': 2,
-  'conformance suite': 3,
-  's3 clients': 3,
-  'large s3 clients': 4,
-  minio: 5,
-  'bench client': 5,
-  'cert-manager': 6,
-};
-
-/** By its name, so that a job keeps its share when others are added. */
-function shareOf({ name, needs = [] }: Pick<Job, 'name' | 'needs'>): number {
-  return needs.map((need) => SHARE_BY_NEED[need]).findLast(Boolean) ?? 1 + (hash('sha256', name, 'buffer').readUInt8() % SHARES);
-}
+/**
+ * The share of a job, by its name; the first match counts. Each slow installation belongs to one share, and the tests that need none are
+ * divided so that all shares take about as long. A job keeps its share when others are added.
+ */
+const SHARE_BY_NAME: readonly (readonly [RegExp, number])[] = [
+  [/^native\/python\/|^mypy$|Python extension$|^test\/node\//, 1],
+  [/^test\/kube\/|macOS$|^ARM /, 2],
+  [/^test\/(clients|conformance|rdma|linked)\//, 3],
+  [/^test\/cluster\/(?!identities\/|encryption\/)/, 4],
+  [/^test\/(console|faults|drive|operator|cluster\/identities|cluster\/encryption)\//, 6],
+];
+/** Also has the jobs that match no name, such as the long simulations. */
+const RELEASE_BUILD_SHARE = 5;
 
 export function suiteOf(job: Omit<Job, 'suite'>): Pick<Job, 'suite' | 'share'> {
   const { name, stage, needs = [] } = job;
@@ -92,6 +83,8 @@ export function suiteOf(job: Omit<Job, 'suite'>): Pick<Job, 'suite' | 'share'> {
   if (EVERY_SYSTEM_RUN.includes(name) || name.startsWith('new seeds ')) return { suite: 'system' };
   if (STANDARD.includes(name)) return { suite: 'standard' };
   const isQuick = job.isCheck === true || ['unit', 'runner', 'rust'].includes(stage) || QUICK.includes(name);
-  if (!isQuick || ROTATING_RUST.includes(name)) return { suite: 'system', share: shareOf(job) };
+  const named = needs.includes('data plane') ? undefined : SHARE_BY_NAME.find(([pattern]) => pattern.test(name));
+  const share = named?.[1] ?? RELEASE_BUILD_SHARE;
+  if (!isQuick || ROTATING_RUST.includes(name)) return { suite: 'system', share };
   return { suite: name.startsWith('native/simulation/tests/') ? 'standard' : 'quick' };
 }

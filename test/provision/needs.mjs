@@ -36,7 +36,7 @@ export const NEEDS = {
   openssl: { packages: { openssl: 'openssl' } },
   libfabric: { packages: { fi_info: 'libfabric-bin', '/usr/include/rdma/fabric.h': 'libfabric-dev' } },
   crates: withCargo(`cargo fetch ${CARGO}`),
-  // First, because the system tests mostly wait, and so leave time for the other builds.
+  // First, because it uses about one core, and would otherwise finish after all other work.
   'data plane': withCargo('node native/build.mjs'),
   'rust tests': withCargo(script('rust-tests.mjs')),
   console: { commands: ['node node/console/build.mjs'] },

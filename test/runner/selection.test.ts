@@ -53,9 +53,33 @@ test('six runs of CI and the release gate have every job, and no job is in both'
   assert.deepEqual(new Set(jobs).difference(new Set(runs.flat())), new Set(select('release-gate')));
   for (const run of runs) {
     const names = run.map(({ name }) => name).join();
-    for (const part of ['availability/pools', 'rolling-upgrade', 'kube/whole-path', 'seeds that have failed'])
-      assert.ok(names.includes(part), part);
-    assert.ok(run.filter(({ share }) => share !== undefined).length < jobs.filter(({ share }) => share !== undefined).length / 4);
+    for (const part of ['availability/pools', 'kube/whole-path', 'seeds that have failed']) assert.ok(names.includes(part), part);
+    assert.ok(run.some(({ share }) => share !== undefined));
+  }
+});
+
+test('each slow installation is needed by one share only', () => {
+  const inCi = jobs.filter(({ suite }) => suite !== 'release-gate');
+  const compiled = [
+    'data plane',
+    'previous release',
+    'python package',
+    'cert-manager',
+    'dex',
+    'conformance suite',
+    'bench client',
+  ] as const;
+  for (const need of [...compiled, 'pytorch', 's3 clients'] as const) {
+    const users = inCi.filter(({ needs = [] }) => withPrerequisites(needs).includes(need));
+    assert.equal(new Set(users.map(({ share }) => share ?? assert.fail(`every run needs ${need}`))).size, 1, need);
+  }
+});
+
+test('nodes of the release gate run the release build, and other nodes get the test build unless they ask for it', () => {
+  for (const { name, suite, needs = [], command } of jobs.filter((job) => job.needs?.includes('console'))) {
+    const hasTestBuild = command.some((word) => word.startsWith('OPENLAKE_DATA_PLANE='));
+    assert.ok(needs.includes(hasTestBuild ? 'rust tests' : 'data plane'), name);
+    assert.ok(!(hasTestBuild && (suite === 'release-gate' || needs.includes('data plane'))), name);
   }
 });
 

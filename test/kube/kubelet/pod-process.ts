@@ -1,6 +1,7 @@
 /** Runs the container of a pod as a process, with its command, environment, user and capabilities, and its probes. */
 import path from 'node:path';
 import type { V1Container, V1Pod, V1Probe } from '@kubernetes/client-node';
+import { dataPlaneFile } from '../../../node/runtime/installation.ts';
 import { expand, type LocalPod, mapPath } from '../../../operator/local/pods/pod.ts';
 import { type HttpProbe, httpProbe } from '../../../operator/local/process/probe.ts';
 import { bindsOf, inMountNamespace, type PodFolders, type VolumeSources } from './pod-mounts.ts';
@@ -28,15 +29,15 @@ const IMAGE_USER = 65532;
 /** The process for the first container of a pod. Throws if it needs something that a process can't have. */
 export async function podProcess(pod: V1Pod, host: ProcessHost): Promise<LocalPod> {
   const container = onlyContainer(pod);
-  const env = { ...host.env, ...(await environment(pod, container, host)) };
+  const inContainer = (file: string): string => mapPath(file, [{ inside: host.applicationRoot, outside: APPLICATION, secret: undefined }]);
+  const env = { OPENLAKE_DATA_PLANE: inContainer(dataPlaneFile()), ...host.env, ...(await environment(pod, container, host)) };
   const application = [{ inside: '/app', outside: APPLICATION, secret: undefined }];
   const words = [...(container.command ?? host.entrypoint), ...(container.args ?? [])].map((word) =>
     mapPath(expand(word, env), application),
   );
   const [command, ...args] = words;
   if (command === undefined) throw new Error(`container ${container.name} names no command, and its image has none here`);
-  const node = mapPath(process.execPath, [{ inside: host.applicationRoot, outside: APPLICATION, secret: undefined }]);
-  const program = asUser(pod, container, { file: command === 'node' ? node : command, args });
+  const program = asUser(pod, container, { file: command === 'node' ? inContainer(process.execPath) : command, args });
   const binds = [{ inside: APPLICATION, outside: host.applicationRoot, readOnly: true }, ...bindsOf(pod, container, host.folders)];
   const mounted = inNetworkOf(host.networkHolder, inMountNamespace(program, { binds, overlay: path.join(host.folders.pod, 'overlay') }));
   return {
