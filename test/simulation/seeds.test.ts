@@ -6,16 +6,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { rustProgram } from '../provision/rust-tests.mjs';
-import { themes } from './searches.ts';
+import { searches, themes } from './searches.ts';
 import { replay, type Simulator, search } from './seeds.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'openlake-seeds-'));
 after(() => rmSync(folder, { recursive: true }));
 
+const WITH_BUG = ['--mutation', 'EarlySuccess', '--theme', 'Rivals', '--shape', '2+2@4', '--seeds', '100'];
 const program = rustProgram('openlake-simulation');
 const simulatorWith = (...names: readonly string[]): Simulator => ({
   program,
   seedFiles: names.map((name) => join(folder, name)),
+  cpuLimitSeconds: 300,
   print: () => undefined,
 });
 
@@ -28,8 +30,7 @@ test('a seed that fails is kept once, and fails every replay, also in another ch
   const simulator = simulatorWith('checkout.txt', 'cache/seeds.txt');
   writeFileSync(join(folder, 'checkout.txt'), '# Comment\r\n--drive  --seed 1 # passes');
   assert.equal(replay(simulator), true);
-  const options = ['--mutation', 'EarlySuccess', '--theme', 'Rivals', '--shape', '2+2@4', '--seeds', '100'];
-  assert.deepEqual([search(simulator, options), search(simulator, options)], [false, false]);
+  assert.deepEqual([search(simulator, WITH_BUG), search(simulator, WITH_BUG)], [false, false]);
   const kept = readFileSync(join(folder, 'cache/seeds.txt'), 'utf8');
   assert.match(kept, /^--theme Rivals --mutation EarlySuccess --seed \d+ --shape 2\+2@4\n$/);
   assert.equal(readFileSync(join(folder, 'checkout.txt'), 'utf8'), `# Comment\r\n--drive  --seed 1 # passes\n${kept}`);
@@ -42,6 +43,23 @@ test('a search ends with its budget, runs a seed even without one, and keeps not
   assert.equal(search(simulator, ['--drive', '--seeds', '1000000', '--cpu-seconds', '0']), true);
   assert.match(printed.join(), /^1 runs, /m);
   assert.equal(existsSync(join(folder, 'none.txt')), false);
+});
+
+test('the seed that was running is kept if the simulation is killed, as when it hangs', () => {
+  const printed: string[] = [];
+  const simulator = { ...simulatorWith('killed.txt'), cpuLimitSeconds: 1, print: (text: string) => printed.push(text) };
+  assert.equal(search(simulator, ['--drive', '--seed', '1', '--seeds', '1000000']), false);
+  assert.match(readFileSync(join(folder, 'killed.txt'), 'utf8'), /^--drive --seed \d+\n$/);
+  assert.doesNotMatch(printed.join(), /running:/);
+});
+
+test('a search of the release gate fails while a kept seed does, whatever its own seeds are', () => {
+  const [command = '', ...words] = searches()['long search of Features 1'] ?? [];
+  search(simulatorWith('gate/failed-seeds.txt'), WITH_BUG);
+  const env = { ...process.env, OPENLAKE_TEST_CACHE: join(folder, 'gate') };
+  const { status, stdout } = spawnSync(command, words, { env, encoding: 'utf8' });
+  assert.equal(status, 1);
+  assert.match(stdout, /^FAILED '--theme Rivals --mutation EarlySuccess /m);
 });
 
 test('a simulation that cannot start fails its search', () => {

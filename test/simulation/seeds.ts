@@ -7,6 +7,8 @@ export type Simulator = {
   readonly program: string;
   /** Files with a line of options for each seed that has failed. */
   readonly seedFiles: readonly string[];
+  /** The CPU time after which a process counts as hung, and is killed. */
+  readonly cpuLimitSeconds: number;
   readonly print: (text: string) => void;
 };
 
@@ -15,17 +17,30 @@ function seedsIn(file: string): readonly string[] {
   return lines.map((line) => line.replace(/#.*/, '').trim()).filter((line) => line !== '');
 }
 
-function simulate({ program, print }: Simulator, options: readonly string[]): { readonly hasPassed: boolean; readonly output: string } {
-  const { status, signal, error, stdout, stderr } = spawnSync(program, options, { encoding: 'utf8', maxBuffer: 2 ** 28 });
-  print(`npm run simulate -- ${options.join(' ')}\n${stdout}${stderr}${error?.message ?? signal ?? ''}`);
-  return { hasPassed: status === 0, output: stdout ?? '' };
+const seedsAfter = (label: string, output: string): readonly string[] =>
+  [...output.matchAll(new RegExp(`^ {2}${label}: npm run simulate -- (.*) --seeds 1(.*) --verbose$`, 'gm'))].map(
+    ([, before, after]) => `${before}${after}`,
+  );
+
+type Outcome = { readonly hasPassed: boolean; readonly failedSeeds: readonly string[] };
+
+function simulate({ program, cpuLimitSeconds, print }: Simulator, options: readonly string[]): Outcome {
+  const words = [`--cpu=${cpuLimitSeconds}`, program, ...options, '--announce'];
+  const { status, signal, error, stdout, stderr } = spawnSync('prlimit', words, { encoding: 'utf8', maxBuffer: 2 ** 28 });
+  const output = stdout ?? '';
+  print(
+    `npm run simulate -- ${options.join(' ')}\n${output.replaceAll(/^ {2}running: .*\n/gm, '')}${stderr}${error?.message ?? signal ?? ''}`,
+  );
+  if (status === 0) return { hasPassed: true, failedSeeds: [] };
+  const reported = seedsAfter('replay', output);
+  // A process that aborts or is killed reports nothing.
+  return { hasPassed: false, failedSeeds: reported.length > 0 ? reported : seedsAfter('running', output).slice(-1) };
 }
 
 /** Returns whether all seeds passed. */
 export function search(simulator: Simulator, options: readonly string[]): boolean {
-  const { hasPassed, output } = simulate(simulator, options);
-  for (const [, before, after] of output.matchAll(/^ {2}replay: npm run simulate -- (.*) --seeds 1(.*) --verbose$/gm)) {
-    const seed = `${before}${after}`;
+  const { hasPassed, failedSeeds } = simulate(simulator, options);
+  for (const seed of failedSeeds) {
     for (const file of simulator.seedFiles.filter((other) => !seedsIn(other).includes(seed))) {
       mkdirSync(dirname(file), { recursive: true });
       // An editor may have left the last line open.

@@ -24,6 +24,7 @@ Simulates one cluster per seed, with injected faults, and checks its consistency
   --tls             links between nodes run over TLS
   --repeat          run each seed twice and compare the hashes of their events
   --keep-going      do not stop at the first seed that fails
+  --announce        print each seed before it runs, to identify one that crashes or hangs
   --verbose         print every event";
 
 /// What is to be run, and how.
@@ -43,6 +44,7 @@ pub struct Arguments {
     pub tls: bool,
     pub repeat: bool,
     pub keep_going: bool,
+    pub announce: bool,
     pub verbose: bool,
 }
 
@@ -67,6 +69,7 @@ pub fn parse() -> Result<Arguments, String> {
         tls: false,
         repeat: false,
         keep_going: false,
+        announce: false,
         verbose: false,
     };
     let mut arguments = std::env::args().skip(1);
@@ -91,6 +94,7 @@ pub fn parse() -> Result<Arguments, String> {
             "--tls" => parsed.tls = true,
             "--repeat" => parsed.repeat = true,
             "--keep-going" => parsed.keep_going = true,
+            "--announce" => parsed.announce = true,
             "--verbose" => parsed.verbose = true,
             "--help" | "-h" => return Err(USAGE.to_owned()),
             other => return Err(format!("unknown option {other}\n\n{USAGE}")),

@@ -62,6 +62,9 @@ fn main() -> ExitCode {
         if ran > 0 && out_of_time() {
             break;
         }
+        if arguments.announce {
+            println!("  running: {}", case.replay(&arguments, shape_text.as_deref()));
+        }
         let mut report = case.run(arguments.verbose);
         if arguments.repeat {
             let again = case.run(false);
