@@ -25,10 +25,10 @@ const USAGE = `Usage: npm test -- [OPTION ...] [NAME ...]
 NAME is a suite (check, quick, standard, system, release-gate, all), a stage of test/stages.ts, or one test. The default is standard.
 
   --failed         repeat the jobs that failed or did not run, with the same seed
-  --fail-on-skip   exit with 1 if a test was skipped, as CI does
+  --fail-on-skip   exit with 1 if a test was skipped, as CI and 'release-gate' do
   --keep-going     run the tests even if a check failed
   --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for 'release-gate' and 'all')
-  --share N        share of the suite 'system', from 1 to ${SHARES} (default: by the commit); 'next' continues this machine's rotation
+  --share N        share of the suite 'system', from 1 to ${SHARES} (default: by the commit); 'next' continues this checkout's rotation
   --cores N        number of cores to use (default: ${availableParallelism()})
   --list           print the selected jobs, and run nothing
 
@@ -68,12 +68,17 @@ if (values.help) {
   console.log(USAGE);
   process.exit(0);
 }
+if (values.failed && positionals.length > 0) refuse(`--failed takes no NAME, but got '${positionals.join(' ')}'.`);
+if (values.share !== undefined && !positionals.includes('system'))
+  refuse("--share applies only to the suite 'system', which is not named.");
+const givenSeed = integer('seed', values.seed, [0, 2 ** 31]);
+const cores = integer('cores', values.cores, [1, availableParallelism()]) ?? availableParallelism();
 const history = join(root, '.test-results');
 const previous = values.failed
   ? (unfinishedJobs(history) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
   : undefined;
 const rotation = values.share === 'next' ? join(cache, 'rotation.json') : undefined;
-const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, turnOfCommit(root));
+const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, root, turnOfCommit(root));
 const share = (rotation === undefined ? integer('share', values.share, [1, SHARES]) : undefined) ?? turn.share;
 const known = allJobs();
 // A failed installation is repeated for the jobs that need it. A test that was deleted since is left out.
@@ -88,16 +93,15 @@ if (values.list || jobs.length === 0) {
 
 const isSuite = words.some(isSuiteName);
 const defaultSeed = words.includes('all') || words.includes('release-gate') ? randomInt(2 ** 31) : DEFAULT_SEED;
-const seed = integer('seed', values.seed, [0, 2 ** 31]) ?? previous?.seed ?? defaultSeed;
-const cores = integer('cores', values.cores, [1, availableParallelism()]) ?? availableParallelism();
+const seed = givenSeed ?? previous?.seed ?? defaultSeed;
 const startedMs = performance.now();
 const durationsFile = join(cache, 'durations.json');
 const durationsSeconds = readDurationsSeconds(durationsFile);
-const recordGate = followReleaseGate(root, known);
+const gate = followReleaseGate(root, known, jobs);
 const folder = createRunFolder(history, new Date());
-const failOnSkip = values['fail-on-skip'];
+const failOnSkip = values['fail-on-skip'] || words.includes('release-gate') || previous?.failOnSkip === true;
 const command = repeatCommand(words, { seed, failOnSkip, share: words.includes('system') ? share : undefined });
-console.log(`${command}\n${jobs.length} jobs on ${cores} cores. Logs: ${folder}`);
+console.log([command, `${jobs.length} jobs on ${cores} cores. Logs: ${folder}`, ...gate.warnings].join('\n'));
 
 // Jobs start hundreds of Node processes, which would compile the same modules each time.
 process.env['NODE_COMPILE_CACHE'] ??= join(cache, 'compiled-js');
@@ -110,7 +114,8 @@ const seeds = { OPENLAKE_TEST_SEED: String(seed), PROPTEST_RNG_SEED: String(seed
 const results = new Map(jobs.map((job) => [job.name, withoutRun(job, 'not run', 'the run was interrupted')]));
 const record = (result: Result): void => {
   results.set(result.name, result);
-  saveRun(folder, { isSuite, seed, results: [...results.values()] });
+  gate.record(result);
+  saveRun(folder, { isSuite, seed, failOnSkip, results: [...results.values()] });
   if (result.log !== undefined) console.log(resultLine(result));
 };
 
@@ -150,8 +155,8 @@ const hasPassed = isSuccess(all, { failOnSkip });
 const failed = jobs.map(({ name }) => name).filter((name) => results.get(name)?.status === 'failed');
 if (!hasPassed) lines.push(`Repeat the run: ${command}`);
 if (failed.length > 0 && failed.length < jobs.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
-lines.push(...recordGate(all));
-if (rotation !== undefined && words.includes('system')) recordTurn(rotation, turn, hasPassed);
+lines.push(...gate.summary());
+if (rotation !== undefined) recordTurn(rotation, { ...turn, checkout: root, hasPassed: isSuccess(all, { failOnSkip: true }) });
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
 const exitCode = signal === undefined ? Number(!hasPassed) : 128 + constants.signals[signal];
 // A pipe accepts long output in pieces, and the summary comes last.

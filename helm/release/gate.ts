@@ -7,6 +7,8 @@ import { spawnSync } from 'node:child_process';
 const NOTES = 'refs/notes/release-gate';
 const COMMAND = 'npm run test:release-gate';
 const MAX_NAMED = 3;
+/** A note that was merged from two clones names a job twice. The later status in this list counts. */
+const PRECEDENCE = ['skipped', 'passed', 'failed'];
 
 /** The latest status of every job of the suite, by name. */
 export type GateResults = ReadonlyMap<string, string>;
@@ -14,7 +16,11 @@ export type GateResults = ReadonlyMap<string, string>;
 /** Empty if the suite has not run on this commit. */
 export function readGate(checkout: string, commit: string): GateResults {
   const { stdout } = spawnSync('git', ['notes', '--ref', NOTES, 'show', commit], { cwd: checkout, encoding: 'utf8' });
-  return new Map([...(stdout ?? '').matchAll(/^(.+?): (.+)$/gm)].map(([, status = '', name = '']) => [name, status]));
+  const results = new Map<string, string>();
+  for (const [, status = '', name = ''] of (stdout ?? '').matchAll(/^(.+?): (.+)$/gm)) {
+    if (PRECEDENCE.indexOf(status) >= PRECEDENCE.indexOf(results.get(name) ?? '')) results.set(name, status);
+  }
+  return results;
 }
 
 /** Returns Git's message if it fails. */

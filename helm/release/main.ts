@@ -81,10 +81,11 @@ async function release(): Promise<void> {
   const cache = resolve(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'openlake', 'release');
   if ((await lockTarget(cache, 0)) === 'busy') throw new ReleaseError(`another release is being built in ${cache}`);
 
-  const workspace = withBuildTools(prepareWorkspace(checkout, { cache, out, env }));
-  if (workspace.revision.endsWith('-dirty')) say('the checkout has uncommitted changes, which the release includes');
+  const prepared = prepareWorkspace(checkout, { cache, out, env });
+  if (prepared.revision.endsWith('-dirty')) say('the checkout has uncommitted changes, which the release includes');
   // Also before the build, which takes long.
-  say(describeGate(checkout, workspace.revision));
+  say(describeGate(checkout, prepared.revision));
+  const workspace = withBuildTools(prepared);
   build(workspace, options['build-arg']);
   replaceRelease(out, workspace.files);
   say(`OpenLake ${workspace.version} is in ${out}`);

@@ -76,6 +76,6 @@ export function prepareWorkspace(
   rmSync(files, { recursive: true, force: true });
   mkdirSync(files);
   const { version } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8')) as { readonly version: string };
-  const revision = git('rev-parse', 'HEAD') + (git('status', '--porcelain', ...scope) === '' ? '' : '-dirty');
+  const revision = git('rev-parse', 'HEAD') + (git('status', '--porcelain', '--untracked-files=normal', ...scope) === '' ? '' : '-dirty');
   return { cache, source, files, version, revision, env };
 }

@@ -10,6 +10,7 @@ export type Run = {
   /** Whether a whole suite was asked for, rather than single tests or `--failed`. */
   readonly isSuite: boolean;
   readonly seed: number;
+  readonly failOnSkip: boolean;
   readonly results: readonly Result[];
 };
 
@@ -43,18 +44,22 @@ function savedRuns(folder: string): readonly Run[] {
   return files.filter((file) => existsSync(file)).map((file) => JSON.parse(readFileSync(file, 'utf8')) as Run);
 }
 
+export type Unfinished = Pick<Run, 'seed' | 'failOnSkip'> & { readonly names: readonly string[] };
+
 /**
- * The jobs that failed or did not run, since the last run of a suite and including it, and have not passed since; and the seed of that
- * run. Undefined if there was no run.
+ * The jobs that failed or did not run, since the last run of a suite and including it, and have not passed since; and the options of that
+ * run. If it allowed no skips, also the skipped jobs. Undefined if there was no run.
  */
-export function unfinishedJobs(folder: string): { readonly names: readonly string[]; readonly seed: number } | undefined {
+export function unfinishedJobs(folder: string): Unfinished | undefined {
   const newest = new Map<string, Result['status']>();
-  let seed: number | undefined;
+  let first: Run | undefined;
   for (const run of savedRuns(folder)) {
     for (const { name, status } of run.results) if (!newest.has(name)) newest.set(name, status);
-    seed = run.seed;
+    first = run;
     if (run.isSuite) break;
   }
-  const names = [...newest].flatMap(([name, status]) => (status === 'failed' || status === 'not run' ? [name] : []));
-  return seed === undefined ? undefined : { names, seed };
+  if (first === undefined) return undefined;
+  const { seed, failOnSkip } = first;
+  const names = [...newest].flatMap(([name, status]) => (status === 'passed' || (status === 'skipped' && !failOnSkip) ? [] : [name]));
+  return { names, seed, failOnSkip };
 }

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { describeGate } from '../../helm/release/gate.ts';
+import { readSource } from '../architecture/sources.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
 import { followReleaseGate } from './release-gate.ts';
 
@@ -15,9 +16,10 @@ after(() => rmSync(folder, { recursive: true }));
 const git = (...words: readonly string[]): string => execFileSync('git', words, { cwd: folder, encoding: 'utf8' }).trim();
 git('init', '--quiet');
 
+const IDENTITY = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
 let commits = 0;
 function commit(): string {
-  git('-c', 'user.name=test', '-c', 'user.email=test@example.com', 'commit', '--quiet', '--allow-empty', '-m', String((commits += 1)));
+  git(...IDENTITY, 'commit', '--quiet', '--allow-empty', '-m', String((commits += 1)));
   return git('rev-parse', 'HEAD');
 }
 
@@ -25,9 +27,10 @@ const job = (name: string, suite: Job['suite']): Job => ({ name, stage: 'stage',
 const known = [job('unit', 'quick'), job('images', 'release-gate'), job('real nodes', 'release-gate')];
 
 function run(statuses: Record<string, Result['status']>, meanwhile = (): unknown => undefined): string {
-  const record = followReleaseGate(folder, known);
+  const gate = followReleaseGate(folder, known, known);
   meanwhile();
-  return record(Object.entries(statuses).map(([name, status]) => withoutRun({ name, stage: 'stage' }, status, ''))).join();
+  for (const [name, status] of Object.entries(statuses)) gate.record(withoutRun({ name, stage: 'stage' }, status, ''));
+  return gate.summary().join();
 }
 
 test('the gate passes once each of its jobs has, and only on that commit', () => {
@@ -53,4 +56,33 @@ test('a run on files that differ from the commit, at its start or its end, is no
   const lines = [run(passed, () => writeFileSync(file, '')), run(passed, () => rmSync(file)), run(passed, commit)];
   for (const line of lines) assert.match(line, /^Not recorded/);
   for (const each of [first, git('rev-parse', 'HEAD')]) assert.match(describeGate(folder, each), /no results/);
+});
+
+test('a run that is killed has recorded its jobs so far, and one on changed files is warned at its start', () => {
+  const first = commit();
+  run({ images: 'passed', 'real nodes': 'passed' });
+  const killed = followReleaseGate(folder, known, known);
+  killed.record(withoutRun({ name: 'images', stage: 'stage' }, 'failed', ''));
+  assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed\)$/);
+  git('config', 'status.showUntrackedFiles', 'no');
+  writeFileSync(join(folder, 'edited'), '');
+  const warnings = [known, known.slice(0, 1)].map((selected) => followReleaseGate(folder, known, selected).warnings.length);
+  rmSync(join(folder, 'edited'));
+  assert.deepEqual([killed.warnings.length, ...warnings], [0, 1, 0]);
+});
+
+test('the results of two clones add up by the documented merge, and a failure in either counts', () => {
+  const merged = (theirs: Record<string, Result['status']>, ours: Record<string, Result['status']>): string => {
+    const revision = commit();
+    run(theirs);
+    git('update-ref', 'refs/notes/origin-release-gate', 'refs/notes/release-gate');
+    git('update-ref', '-d', 'refs/notes/release-gate');
+    run(ours);
+    const [, words = ''] = /^git (notes .* merge .*)$/m.exec(readSource('docs/operating/release.md')) ?? [];
+    git(...IDENTITY, ...words.split(' '));
+    return describeGate(folder, revision);
+  };
+  assert.match(merged({ images: 'passed' }, { 'real nodes': 'passed' }), /^the release gate passed/);
+  assert.match(merged({ images: 'passed', 'real nodes': 'passed' }, { images: 'failed' }), /but not images \(failed\)$/);
+  assert.match(merged({ images: 'failed' }, { images: 'passed', 'real nodes': 'passed' }), /but not images \(failed\)$/);
 });

@@ -6,21 +6,42 @@ import type { Job, Result } from './job.ts';
 /** Undefined if files differ from the commit. The seeds that a failing search adds must not keep its failure from being recorded. */
 function cleanCommit(checkout: string): string | undefined {
   const git = (...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
-  const changes = git('status', '--porcelain', '--', '.', ':(exclude)test/simulation/failed-seeds.txt');
+  const changes = git('status', '--porcelain', '--untracked-files=normal', '--', '.', ':(exclude)test/simulation/failed-seeds.txt');
   return changes.status === 0 && changes.stdout === '' ? git('rev-parse', 'HEAD').stdout.trim() : undefined;
 }
 
-/** Call it before the run, with all jobs that exist. What it returns takes the run's results, and returns lines for the summary. */
-export function followReleaseGate(checkout: string, known: readonly Job[]): (results: readonly Result[]) => readonly string[] {
+export type GateRecorder = {
+  /** What to print before a run that cannot be recorded. */
+  readonly warnings: readonly string[];
+  /** Call it after each job, because a run can be killed at any time. */
+  readonly record: (result: Result) => void;
+  readonly summary: () => readonly string[];
+};
+
+/** Call it before the run, with all jobs that exist and those of the run. */
+export function followReleaseGate(checkout: string, known: readonly Job[], selected: readonly Job[]): GateRecorder {
   const commit = cleanCommit(checkout);
   const names = known.flatMap(({ name, suite }) => (suite === 'release-gate' ? [name] : []));
-  return (results) => {
-    const own = results.filter(({ name, status }) => names.includes(name) && status !== 'not run');
-    if (own.length === 0) return [];
-    if (commit === undefined || commit !== cleanCommit(checkout))
-      return ['Not recorded for the release gate: the checkout has uncommitted changes, or changed during the run.'];
-    const statuses = new Map([...readGate(checkout, commit), ...own.map(({ name, status }) => [name, status] as const)]);
-    const problem = writeGate(checkout, commit, new Map(names.map((name) => [name, statuses.get(name) ?? 'not run'])));
-    return [problem === undefined ? `Recorded: ${describeGate(checkout, commit)}.` : `Not recorded for the release gate: ${problem}`];
+  const problems = new Set<string>();
+  let hasRecorded = false;
+  const record = ({ name, status }: Result): void => {
+    if (!names.includes(name) || status === 'not run') return;
+    if (commit === undefined || commit !== cleanCommit(checkout)) {
+      problems.add('the checkout has uncommitted changes, or changed during the run.');
+      return;
+    }
+    const statuses = new Map(readGate(checkout, commit)).set(name, status);
+    const problem = writeGate(checkout, commit, new Map(names.map((each) => [each, statuses.get(each) ?? 'not run'])));
+    if (problem === undefined) hasRecorded = true;
+    else problems.add(problem);
+  };
+  const isInVain = commit === undefined && selected.some(({ name }) => names.includes(name));
+  return {
+    warnings: isInVain ? ['The checkout has uncommitted changes, so this run will not count for the release gate.'] : [],
+    record,
+    summary: () => [
+      ...[...problems].map((problem) => `Not recorded for the release gate: ${problem}`),
+      ...(hasRecorded && commit !== undefined ? [`Recorded: ${describeGate(checkout, commit)}.`] : []),
+    ],
   };
 }

@@ -1,6 +1,6 @@
 /** Which share of the system tests has its turn. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SHARES } from './job.ts';
 
@@ -16,17 +16,35 @@ export function turnOfCommit(folder: string): Turn {
   }
 }
 
+type LastRun = Turn & { readonly checkout: string; readonly hasPassed: boolean };
+
+const KEPT_CHECKOUTS = 20;
+
+/** The last run of each checkout, newest last. None if the file is missing or damaged. */
+function lastRuns(file: string): readonly LastRun[] {
+  try {
+    const runs = [JSON.parse(readFileSync(file, 'utf8')) as LastRun | readonly LastRun[]].flat();
+    return runs.filter(({ share }) => Number.isInteger(share) && share >= 1 && share <= SHARES);
+  } catch {
+    return [];
+  }
+}
+
 /**
- * CI skips commits that are pushed together, so it takes the share after the last one that passed here. A share that fails keeps the turn,
- * and so does a commit that is run again.
+ * CI skips commits that are pushed together, so it takes the share after the last one that passed in this checkout's path. A share that
+ * fails keeps the turn, and so does a commit that is run again. A new path continues after the latest run of any, because some CI systems
+ * clone into a new one each time.
  */
-export function nextTurn(file: string, own: Turn): Turn {
-  if (!existsSync(file)) return own;
-  const last = JSON.parse(readFileSync(file, 'utf8')) as Turn & { readonly hasPassed: boolean };
+export function nextTurn(file: string, checkout: string, own: Turn): Turn {
+  const runs = lastRuns(file);
+  const last = runs.find((run) => run.checkout === checkout) ?? runs.at(-1);
+  if (last === undefined) return own;
   return { commit: own.commit, share: last.hasPassed && last.commit !== own.commit ? 1 + (last.share % SHARES) : last.share };
 }
 
-export function recordTurn(file: string, turn: Turn, hasPassed: boolean): void {
+export function recordTurn(file: string, run: LastRun): void {
+  const others = lastRuns(file).filter(({ checkout }) => checkout !== run.checkout);
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, JSON.stringify({ ...turn, hasPassed }));
+  writeFileSync(`${file}.${process.pid}`, JSON.stringify([...others, run].slice(-KEPT_CHECKOUTS)));
+  renameSync(`${file}.${process.pid}`, file);
 }

@@ -170,8 +170,8 @@ test('CI takes the shares in turn whatever its commits are, and stays with one t
   const file = join(folder, 'cache', 'rotation.json');
   const runs = Object.entries({ a: true, b: true, c: false, d: true, e: true, f: true });
   const shares = [...runs, ['f', true] as const].map(([commit, hasPassed]) => {
-    const turn = nextTurn(file, { commit, share: 5 });
-    recordTurn(file, turn, hasPassed);
+    const turn = nextTurn(file, 'ci', { commit, share: 5 });
+    recordTurn(file, { ...turn, checkout: 'ci', hasPassed });
     return turn.share;
   });
   assert.deepEqual(shares, [5, 6, 1, 1, 2, 3, 3]);
@@ -179,6 +179,17 @@ test('CI takes the shares in turn whatever its commits are, and stays with one t
     repeatCommand(['system', 'ARM kernels'], { seed: 7, share: 3, failOnSkip: true }),
     "npm test -- --fail-on-skip --seed 7 --share 3 system 'ARM kernels'",
   );
+});
+
+test('another checkout does not take the turn of CI, a new one continues the rotation, and a damaged file restarts it', () => {
+  const [file, own] = [join(folder, 'shared-rotation.json'), { commit: 'c', share: 4 }];
+  recordTurn(file, { checkout: 'ci', commit: 'a', share: 6, hasPassed: false });
+  recordTurn(file, { checkout: 'other', commit: 'b', share: 6, hasPassed: true });
+  assert.deepEqual([nextTurn(file, 'ci', own).share, nextTurn(file, 'new', own).share], [6, 1]);
+  for (const damaged of ['', '{}', '[null]', '[{"share":7}]']) {
+    writeFileSync(file, damaged);
+    assert.deepEqual(nextTurn(file, 'ci', own), own, damaged);
+  }
 });
 
 test('a job is skipped if a need is unavailable, and nothing is installed for it; an optional need skips nothing', async () => {
@@ -191,15 +202,17 @@ test('a job is skipped if a need is unavailable, and nothing is installed for it
 test('--failed repeats what has not passed since the last suite, with its seed', () => {
   const history = join(folder, 'history');
   let second = 0;
-  const save = (isSuite: boolean, seed: number, statuses: Record<string, Result['status']>) => {
+  const save = (isSuite: boolean, seed: number, statuses: Record<string, Result['status']>, failOnSkip = false) => {
     const results = Object.entries(statuses).map(([name, status]) => withoutRun(job(name), status, ''));
-    saveRun(createRunFolder(history, new Date((second += 1) * 1000)), { isSuite, seed, results });
+    saveRun(createRunFolder(history, new Date((second += 1) * 1000)), { isSuite, seed, failOnSkip, results });
   };
   assert.equal(unfinishedJobs(history), undefined);
   save(true, 5, { earlier: 'failed' });
   save(true, 7, { a: 'failed', b: 'not run', c: 'skipped', d: 'passed', e: 'failed' });
   save(false, 1, { a: 'passed', d: 'failed' });
-  assert.deepEqual(unfinishedJobs(history), { names: ['d', 'b', 'e'], seed: 7 });
+  assert.deepEqual(unfinishedJobs(history), { names: ['d', 'b', 'e'], seed: 7, failOnSkip: false });
+  save(true, 8, { a: 'passed', c: 'skipped' }, true);
+  assert.deepEqual(unfinishedJobs(history), { names: ['c'], seed: 8, failOnSkip: true });
   for (let count = 0; count < 30; count += 1) save(true, count, { a: 'passed' });
   assert.deepEqual(unfinishedJobs(history)?.names, []);
   assert.equal(readdirSync(history).length, 21);
