@@ -71,17 +71,18 @@ test('a run that is killed has recorded its jobs so far, and one on changed file
   assert.deepEqual([killed.warnings.length, ...warnings], [0, 1, 0]);
 });
 
+function merged(theirs: Record<string, Result['status']>, ours: Record<string, Result['status']>): string {
+  const revision = commit();
+  run(theirs);
+  git('update-ref', 'refs/notes/origin-release-gate', 'refs/notes/release-gate');
+  git('update-ref', '-d', 'refs/notes/release-gate');
+  run(ours);
+  const [, words = ''] = /^git (notes .* merge .*)$/m.exec(readSource('docs/operating/release.md')) ?? [];
+  git(...IDENTITY, ...words.split(' '));
+  return describeGate(folder, revision);
+}
+
 test('the results of two clones add up by the documented merge, and a failure in either counts', () => {
-  const merged = (theirs: Record<string, Result['status']>, ours: Record<string, Result['status']>): string => {
-    const revision = commit();
-    run(theirs);
-    git('update-ref', 'refs/notes/origin-release-gate', 'refs/notes/release-gate');
-    git('update-ref', '-d', 'refs/notes/release-gate');
-    run(ours);
-    const [, words = ''] = /^git (notes .* merge .*)$/m.exec(readSource('docs/operating/release.md')) ?? [];
-    git(...IDENTITY, ...words.split(' '));
-    return describeGate(folder, revision);
-  };
   assert.match(merged({ images: 'passed' }, { 'real nodes': 'passed' }), /^the release gate passed/);
   assert.match(merged({ images: 'passed', 'real nodes': 'passed' }, { images: 'failed' }), /but not images \(failed\)$/);
   assert.match(merged({ images: 'failed' }, { images: 'passed', 'real nodes': 'passed' }), /but not images \(failed\)$/);
