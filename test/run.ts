@@ -97,7 +97,7 @@ const seed = givenSeed ?? previous?.seed ?? defaultSeed;
 const startedMs = performance.now();
 const durationsFile = join(cache, 'durations.json');
 const durationsSeconds = readDurationsSeconds(durationsFile);
-const gate = followReleaseGate(root, known, jobs);
+const gate = followReleaseGate(root, known, { jobs, seed });
 const folder = createRunFolder(history, new Date());
 const failOnSkip = values['fail-on-skip'] || words.includes('release-gate') || previous?.failOnSkip === true;
 const command = repeatCommand(words, { seed, failOnSkip, share: words.includes('system') ? share : undefined });

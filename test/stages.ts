@@ -292,7 +292,7 @@ function pythonPackage(): readonly Defined[] {
 /** The simulation on other seeds than the fixed ones of its Rust tests. */
 function simulations(): readonly Defined[] {
   const stage: Stage = { stage: 'simulation', needs: ['rust tests'], isBackground: true };
-  const replay = { 'seeds that have failed': [process.execPath, 'test/simulation/main.ts', 'replay'] };
+  const replay = { 'seeds that have failed': [process.execPath, 'test/simulation/main.ts'] };
   return [...files(stage, /^test\/simulation\//), ...commands(stage, { ...replay, ...searches() })];
 }
 

@@ -7,37 +7,49 @@ import { spawnSync } from 'node:child_process';
 const NOTES = 'refs/notes/release-gate';
 const COMMAND = 'npm run test:release-gate';
 const MAX_NAMED = 3;
-/** A note that was merged from two clones names a job twice. The later status in this list counts. */
-const PRECEDENCE = ['skipped', 'passed', 'failed'];
 
-/** The latest status of every job of the suite, by name. */
-export type GateResults = ReadonlyMap<string, string>;
+/** A line of the note. Lines are only appended, so the union of two clones' notes loses nothing. */
+export type GateEntry = { readonly time: string; readonly status: string; readonly seed: number; readonly name: string };
 
-/** Empty if the suite has not run on this commit. */
-export function readGate(checkout: string, commit: string): GateResults {
+/** Oldest first. Empty if the suite has not run on this commit. */
+export function readGate(checkout: string, commit: string): readonly GateEntry[] {
   const { stdout } = spawnSync('git', ['notes', '--ref', NOTES, 'show', commit], { cwd: checkout, encoding: 'utf8' });
-  const results = new Map<string, string>();
-  for (const [, status = '', name = ''] of (stdout ?? '').matchAll(/^(.+?): (.+)$/gm)) {
-    if (PRECEDENCE.indexOf(status) >= PRECEDENCE.indexOf(results.get(name) ?? '')) results.set(name, status);
-  }
-  return results;
+  return [...(stdout ?? '').matchAll(/^(\S+) seed (\d+) (.+?): (.+)$/gm)]
+    .map(([, time = '', seed, status = '', name = '']) => ({ time, status, seed: Number(seed), name }))
+    .toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
 }
 
 /** Returns Git's message if it fails. */
-export function writeGate(checkout: string, commit: string, results: GateResults): string | undefined {
+export function appendToGate(checkout: string, commit: string, entries: readonly GateEntry[]): string | undefined {
   // A build machine often has no identity.
   const identity = ['-c', 'user.name=OpenLake tests', '-c', 'user.email=tests@openlake.invalid'];
-  const input = [...results].map(([name, status]) => `${status}: ${name}\n`).join('');
-  const words = [...identity, 'notes', '--ref', NOTES, 'add', '--force', '--file=-', commit];
+  const input = entries.map(({ time, seed, status, name }) => `${time} seed ${seed} ${status}: ${name}\n`).join('');
+  const words = [...identity, 'notes', '--ref', NOTES, 'append', '--file=-', commit];
   const { status, stderr } = spawnSync('git', words, { cwd: checkout, input, encoding: 'utf8' });
   return status === 0 ? undefined : stderr.trim();
+}
+
+/** The status of each job. Only a later pass with the same seed clears a failure: another seed tests something else. */
+function statusByJob(entries: readonly GateEntry[]): ReadonlyMap<string, string> {
+  const statuses = new Map<string, string>();
+  for (const name of new Set(entries.map((entry) => entry.name))) {
+    const own = entries.filter((entry) => entry.name === name);
+    const latestBySeed = new Map(
+      own.filter(({ status }) => status === 'passed' || status === 'failed').map(({ seed, status }) => [seed, status]),
+    );
+    const [failedSeed] = [...latestBySeed].find(([, status]) => status === 'failed') ?? [];
+    if (failedSeed !== undefined) statuses.set(name, `failed with --seed ${failedSeed}`);
+    else if (latestBySeed.size > 0) statuses.set(name, 'passed');
+    else statuses.set(name, own.some(({ status }) => status === 'skipped') ? 'skipped' : 'not run');
+  }
+  return statuses;
 }
 
 /** `revision` is a commit, with `-dirty` if files differ from it. */
 export function describeGate(checkout: string, revision: string): string {
   const verdict = `the release gate has NOT passed on ${revision.slice(0, 8)}`;
   if (revision.endsWith('-dirty')) return `${verdict} with uncommitted changes: commit them, and run '${COMMAND}'`;
-  const results = readGate(checkout, revision);
+  const results = statusByJob(readGate(checkout, revision));
   if (results.size === 0) return `${verdict}: it has no results. Run '${COMMAND}', or fetch ${NOTES} from where it ran`;
   const others = [...results].flatMap(([name, status]) => (status === 'passed' ? [] : [`${name} (${status})`]));
   if (others.length === 0) return `the release gate passed on ${revision.slice(0, 8)} (${results.size} jobs)`;

@@ -26,8 +26,8 @@ function commit(): string {
 const job = (name: string, suite: Job['suite']): Job => ({ name, stage: 'stage', suite, command: [] });
 const known = [job('unit', 'quick'), job('images', 'release-gate'), job('real nodes', 'release-gate')];
 
-function run(statuses: Record<string, Result['status']>, meanwhile = (): unknown => undefined): string {
-  const gate = followReleaseGate(folder, known, known);
+function run(statuses: Record<string, Result['status']>, meanwhile = (): unknown => undefined, seed = 1): string {
+  const gate = followReleaseGate(folder, known, { jobs: known, seed });
   meanwhile();
   for (const [name, status] of Object.entries(statuses)) gate.record(withoutRun({ name, stage: 'stage' }, status, ''));
   return gate.summary().join();
@@ -46,7 +46,7 @@ test('the gate passes once each of its jobs has, and only on that commit', () =>
   const seeds = join(folder, 'test/simulation/failed-seeds.txt');
   mkdirSync(dirname(seeds), { recursive: true });
   run({ images: 'failed' }, () => writeFileSync(seeds, ''));
-  assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed\)$/);
+  assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed with --seed 1\)$/);
   assert.match(describeGate(folder, commit()), /no results/);
 });
 
@@ -61,29 +61,56 @@ test('a run on files that differ from the commit, at its start or its end, is no
 test('a run that is killed has recorded its jobs so far, and one on changed files is warned at its start', () => {
   const first = commit();
   run({ images: 'passed', 'real nodes': 'passed' });
-  const killed = followReleaseGate(folder, known, known);
+  const killed = followReleaseGate(folder, known, { jobs: known, seed: 1 });
   killed.record(withoutRun({ name: 'images', stage: 'stage' }, 'failed', ''));
-  assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed\)$/);
+  assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed with --seed 1\)$/);
   git('config', 'status.showUntrackedFiles', 'no');
   writeFileSync(join(folder, 'edited'), '');
-  const warnings = [known, known.slice(0, 1)].map((selected) => followReleaseGate(folder, known, selected).warnings.length);
+  const warnings = [known, known.slice(0, 1)].map((jobs) => followReleaseGate(folder, known, { jobs, seed: 1 }).warnings.length);
   rmSync(join(folder, 'edited'));
   assert.deepEqual([killed.warnings.length, ...warnings], [0, 1, 0]);
 });
 
-function merged(theirs: Record<string, Result['status']>, ours: Record<string, Result['status']>): string {
+function mergeAsDocumented(): void {
+  const [, words = ''] = /^git (notes .* merge .*)$/m.exec(readSource('docs/operating/release.md')) ?? [];
+  git(...IDENTITY, ...words.split(' '));
+}
+
+function merged(theirs: Record<string, Result['status']>, ours: Record<string, Result['status']>, seed = 1): string {
   const revision = commit();
   run(theirs);
   git('update-ref', 'refs/notes/origin-release-gate', 'refs/notes/release-gate');
   git('update-ref', '-d', 'refs/notes/release-gate');
-  run(ours);
-  const [, words = ''] = /^git (notes .* merge .*)$/m.exec(readSource('docs/operating/release.md')) ?? [];
-  git(...IDENTITY, ...words.split(' '));
+  run(ours, undefined, seed);
+  mergeAsDocumented();
   return describeGate(folder, revision);
 }
 
 test('the results of two clones add up by the documented merge, and a failure in either counts', () => {
   assert.match(merged({ images: 'passed' }, { 'real nodes': 'passed' }), /^the release gate passed/);
-  assert.match(merged({ images: 'passed', 'real nodes': 'passed' }, { images: 'failed' }), /but not images \(failed\)$/);
-  assert.match(merged({ images: 'failed' }, { images: 'passed', 'real nodes': 'passed' }), /but not images \(failed\)$/);
+  assert.match(merged({ images: 'passed', 'real nodes': 'passed' }, { images: 'failed' }), /but not images \(failed with --seed 1\)$/);
+  assert.match(merged({ images: 'failed' }, { images: 'passed', 'real nodes': 'passed' }, 2), /but not images \(failed with --seed 1\)$/);
+});
+
+test('only a pass with the same seed clears a failure, also one that left files behind', () => {
+  const [first, file] = [commit(), join(folder, 'core')];
+  run({ images: 'passed', 'real nodes': 'passed' });
+  run({ images: 'failed' }, () => writeFileSync(file, ''), 777);
+  rmSync(file);
+  run({ images: 'failed' }, undefined, 778);
+  for (const seed of [1, 778]) run({ images: 'passed' }, undefined, seed);
+  assert.match(describeGate(folder, first), /but not images \(failed with --seed 777\)$/);
+  assert.match(run({ images: 'passed' }, undefined, 777), /the release gate passed/);
+});
+
+test('a job that fails again after another clone has passed it stays failed in the merge', () => {
+  const first = commit();
+  run({ images: 'failed', 'real nodes': 'passed' });
+  const shared = git('rev-parse', 'refs/notes/release-gate');
+  run({ images: 'passed' });
+  git('update-ref', 'refs/notes/origin-release-gate', 'refs/notes/release-gate');
+  git('update-ref', 'refs/notes/release-gate', shared);
+  run({ images: 'failed' });
+  mergeAsDocumented();
+  assert.match(describeGate(folder, first), /but not images \(failed/);
 });

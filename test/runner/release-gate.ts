@@ -1,9 +1,9 @@
 /** Records the results of the suite `release-gate` for `npm run release`. Runs on one commit add up, so `--failed` can finish the suite. */
 import { spawnSync } from 'node:child_process';
-import { describeGate, readGate, writeGate } from '../../helm/release/gate.ts';
+import { appendToGate, describeGate, readGate } from '../../helm/release/gate.ts';
 import type { Job, Result } from './job.ts';
 
-/** Undefined if files differ from the commit. The seeds that a failing search adds must not keep its failure from being recorded. */
+/** Undefined if files differ from the commit. The seeds that a failing search adds do not count. */
 function cleanCommit(checkout: string): string | undefined {
   const git = (...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
   const changes = git('status', '--porcelain', '--untracked-files=normal', '--', '.', ':(exclude)test/simulation/failed-seeds.txt');
@@ -18,24 +18,29 @@ export type GateRecorder = {
   readonly summary: () => readonly string[];
 };
 
-/** Call it before the run, with all jobs that exist and those of the run. */
-export function followReleaseGate(checkout: string, known: readonly Job[], selected: readonly Job[]): GateRecorder {
+type Run = { readonly jobs: readonly Job[]; readonly seed: number };
+
+/** Call it before the run, with all jobs that exist. */
+export function followReleaseGate(checkout: string, known: readonly Job[], { jobs, seed }: Run): GateRecorder {
   const commit = cleanCommit(checkout);
   const names = known.flatMap(({ name, suite }) => (suite === 'release-gate' ? [name] : []));
   const problems = new Set<string>();
   let hasRecorded = false;
   const record = ({ name, status }: Result): void => {
     if (!names.includes(name) || status === 'not run') return;
-    if (commit === undefined || commit !== cleanCommit(checkout)) {
+    // A job that fails may leave files behind, which must not hide its failure.
+    if (commit === undefined || (status !== 'failed' && commit !== cleanCommit(checkout))) {
       problems.add('the checkout has uncommitted changes, or changed during the run.');
       return;
     }
-    const statuses = new Map(readGate(checkout, commit)).set(name, status);
-    const problem = writeGate(checkout, commit, new Map(names.map((each) => [each, statuses.get(each) ?? 'not run'])));
+    const time = new Date().toISOString();
+    // The first result also lists the suite, which the release script does not know.
+    const listed = readGate(checkout, commit).length === 0 ? names.map((each) => ({ time, seed, status: 'not run', name: each })) : [];
+    const problem = appendToGate(checkout, commit, [...listed, { time, seed, status, name }]);
     if (problem === undefined) hasRecorded = true;
     else problems.add(problem);
   };
-  const isInVain = commit === undefined && selected.some(({ name }) => names.includes(name));
+  const isInVain = commit === undefined && jobs.some(({ name }) => names.includes(name));
   return {
     warnings: isInVain ? ['The checkout has uncommitted changes, so this run will not count for the release gate.'] : [],
     record,

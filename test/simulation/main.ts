@@ -1,9 +1,8 @@
 /**
  * The command of the simulation's jobs.
  *
- *     node test/simulation/main.ts replay                     replays the seeds that have failed
- *     node test/simulation/main.ts OFFSET OPTION ...          searches from the seed of the run plus OFFSET
- *     node test/simulation/main.ts replay OFFSET OPTION ...   searches if the replay has passed
+ *     node test/simulation/main.ts                     replays the seeds that have failed
+ *     node test/simulation/main.ts OFFSET OPTION ...   searches from the seed of the run plus OFFSET
  */
 import { join } from 'node:path';
 import { cache } from '../provision/cache.mjs';
@@ -21,9 +20,7 @@ const simulator: Simulator = {
   print: console.log,
 };
 
-const words = process.argv.slice(2);
-const replays = words[0] === 'replay';
-const [offset, ...options] = words.slice(Number(replays));
+const [offset, ...options] = process.argv.slice(2);
 const first = Number(process.env['OPENLAKE_TEST_SEED'] ?? 1) + Number(offset);
-const hasPassed = (!replays || replay(simulator)) && (offset === undefined || search(simulator, ['--seed', String(first), ...options]));
+const hasPassed = offset === undefined ? replay(simulator) : search(simulator, ['--seed', String(first), ...options]);
 process.exitCode = Number(!hasPassed);

@@ -14,11 +14,9 @@ const LONG_SEARCH = { jobs: 4, seeds: 125 };
 /** `Lifetime` stands for other themes, whose runs it would repeat on the same seeds. */
 const SEEDS_APART = 1_000_000;
 
-const command = (index: number, options: readonly string[], isInGate: boolean): readonly string[] => [
+const command = (index: number, options: readonly string[]): readonly string[] => [
   process.execPath,
   'test/simulation/main.ts',
-  // The release gate keeps a job's latest result. Other seeds must not replace the failure of one that still fails.
-  ...(isInGate ? ['replay'] : []),
   String(index * SEEDS_APART),
   ...options,
 ];
@@ -37,5 +35,5 @@ export function searches(): Readonly<Record<string, readonly string[]>> {
     budgeted('single drives', '--drive'),
     ...Array.from({ length: LONG_SEARCH.jobs }, (_, index) => [`long search of Features ${index + 1}`, long] as const),
   ];
-  return Object.fromEntries(all.map(([name, options], index) => [name, command(index, options, options === long)]));
+  return Object.fromEntries(all.map(([name, options], index) => [name, command(index, options)]));
 }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { rustProgram } from '../provision/rust-tests.mjs';
-import { searches, themes } from './searches.ts';
+import { themes } from './searches.ts';
 import { replay, type Simulator, search } from './seeds.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'openlake-seeds-'));
@@ -51,15 +51,6 @@ test('the seed that was running is kept if the simulation is killed, as when it 
   assert.equal(search(simulator, ['--drive', '--seed', '1', '--seeds', '1000000']), false);
   assert.match(readFileSync(join(folder, 'killed.txt'), 'utf8'), /^--drive --seed \d+\n$/);
   assert.doesNotMatch(printed.join(), /running:/);
-});
-
-test('a search of the release gate fails while a kept seed does, whatever its own seeds are', () => {
-  const [command = '', ...words] = searches()['long search of Features 1'] ?? [];
-  search(simulatorWith('gate/failed-seeds.txt'), WITH_BUG);
-  const env = { ...process.env, OPENLAKE_TEST_CACHE: join(folder, 'gate') };
-  const { status, stdout } = spawnSync(command, words, { env, encoding: 'utf8' });
-  assert.equal(status, 1);
-  assert.match(stdout, /^FAILED '--theme Rivals --mutation EarlySuccess /m);
 });
 
 test('a simulation that cannot start fails its search', () => {
