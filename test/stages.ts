@@ -173,7 +173,20 @@ const withNodes = (name: string, ...needs: NonNullable<Job['needs']>): Stage => 
 /** For tests that measure the data plane, build or pack it, or run it on the data of another release or beside it. */
 const withReleaseBuild = (name: string, ...needs: NonNullable<Job['needs']>): Stage => withNodes(name, 'data plane', ...needs);
 
-const allClients = (path: string): readonly string[] => ['env', 'OPENLAKE_CLIENTS=all', ...nodeTest(path)];
+/** One job would run for 20 minutes on one core, so the runs with CRC64 ETags are a job of their own. */
+function allClients(): readonly Defined[] {
+  const [clients, folder, crc64] = ['test/clients/clients.test.ts', 'test/clients/served-folder.test.ts', 'with CRC64 ETags:'];
+  const command = (path: string, ...options: readonly string[]): readonly string[] => [
+    'env',
+    'OPENLAKE_CLIENTS=all',
+    ...nodeTest(path, options),
+  ];
+  return commands(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), {
+    [`${clients} with all clients`]: command(clients, `--test-skip-pattern=${crc64}`),
+    [`${clients} with all clients and CRC64 ETags`]: command(clients, `--test-name-pattern=${crc64}`),
+    [`${folder} with all clients`]: command(folder),
+  });
+}
 
 const onRealNodes = (path: string, ...more: readonly string[]): readonly string[] => [
   process.execPath,
@@ -233,10 +246,7 @@ function systemTests(): readonly Defined[] {
       withReleaseBuild('verbs', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
       /^test\/rdma\/machine\//,
     ),
-    ...files(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\/(?!mount\.)/, allClients).map((job) => ({
-      ...job,
-      name: `${job.name} with all clients`,
-    })),
+    ...allClients(),
     ...files(nodes, /^test\/nodes\/(start-page|single-node|spare-node|added-pool)\./, onRealNodes),
     ...commands(nodes, { 'test/nodes on one cluster': onRealNodes(shared, ...moreShared) }),
   ];

@@ -69,8 +69,8 @@ const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'olde
  */
 const SHARE_BY_NAME: readonly (readonly [RegExp, number])[] = [
   [/^native\/python\/|^mypy$|Python extension$|^test\/node\//, 1],
-  [/^test\/kube\/|macOS$|^ARM /, 2],
-  [/^test\/(clients|conformance|rdma|linked)\//, 3],
+  [/^test\/(kube|linked)\/|macOS$|^ARM /, 2],
+  [/^test\/(clients|conformance|rdma)\//, 3],
   [/^test\/cluster\/(?!identities\/|encryption\/)/, 4],
   [/^test\/(console|faults|drive|operator|cluster\/identities|cluster\/encryption)\//, 6],
 ];
