@@ -35,7 +35,7 @@ const STANDARD = [
   ...testFiles('linked', 'modes'),
 ];
 
-/** Besides the new seeds: the pool change, more linters, and one test each of the operator, the console, faults and drives. */
+/** Besides the new seeds: the pool change, one test of the operator, and more linters. */
 const EVERY_SYSTEM_RUN = [
   ...testFiles('cluster', 'availability/pools'),
   ...testFiles('kube', 'whole-path'),
@@ -43,9 +43,6 @@ const EVERY_SYSTEM_RUN = [
   'shellcheck',
   'actionlint',
   'clippy for the model',
-  ...testFiles('console', 'session'),
-  ...testFiles('faults', 'healing'),
-  ...testFiles('drive', 'kill'),
 ];
 
 /** Rust tests that take a minute, root or libfabric. */
@@ -68,10 +65,10 @@ const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'olde
  * divided so that all shares take about as long. A job keeps its share when others are added.
  */
 const SHARE_BY_NAME: readonly (readonly [RegExp, number])[] = [
-  [/^native\/python\/|^mypy$|Python extension$|^test\/node\//, 1],
+  [/^native\/python\/|^mypy$|Python extension$/, 1],
   [/^test\/(kube|linked)\/|macOS$|^ARM /, 2],
   [/^test\/(clients|conformance|rdma)\//, 3],
-  [/^test\/cluster\/(?!identities\/|encryption\/)/, 4],
+  [/^test\/(node|cluster)\/(?!identities\/|encryption\/)/, 4],
   [/^test\/(console|faults|drive|operator|cluster\/identities|cluster\/encryption)\//, 6],
 ];
 /** Also has the jobs that match no name, such as the long simulations. */
