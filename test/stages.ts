@@ -173,18 +173,19 @@ const withNodes = (name: string, ...needs: NonNullable<Job['needs']>): Stage => 
 /** For tests that measure the data plane, build or pack it, or run it on the data of another release or beside it. */
 const withReleaseBuild = (name: string, ...needs: NonNullable<Job['needs']>): Stage => withNodes(name, 'data plane', ...needs);
 
+const withAllClients = (path: string, ...options: readonly string[]): readonly string[] => [
+  'env',
+  'OPENLAKE_CLIENTS=all',
+  ...nodeTest(path, options),
+];
+
 /** One job would run for 20 minutes on one core, so the runs with CRC64 ETags are a job of their own. */
 function allClients(): readonly Defined[] {
   const [clients, folder, crc64] = ['test/clients/clients.test.ts', 'test/clients/served-folder.test.ts', 'with CRC64 ETags:'];
-  const command = (path: string, ...options: readonly string[]): readonly string[] => [
-    'env',
-    'OPENLAKE_CLIENTS=all',
-    ...nodeTest(path, options),
-  ];
   return commands(withNodes('all clients', 'root', 's3 clients', 'large s3 clients'), {
-    [`${clients} with all clients`]: command(clients, `--test-skip-pattern=${crc64}`),
-    [`${clients} with all clients and CRC64 ETags`]: command(clients, `--test-name-pattern=${crc64}`),
-    [`${folder} with all clients`]: command(folder),
+    [`${clients} with all clients`]: withAllClients(clients, `--test-skip-pattern=${crc64}`),
+    [`${clients} with all clients and CRC64 ETags`]: withAllClients(clients, `--test-name-pattern=${crc64}`),
+    [`${folder} with all clients`]: withAllClients(folder),
   });
 }
 
