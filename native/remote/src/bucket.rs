@@ -60,16 +60,23 @@ pub trait Remotes {
 }
 
 /// An object's attributes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RemoteObject {
     /// Of the whole object, also in the response to a range.
     pub size: u64,
     /// Opaque, and without quotes.
     pub etag: String,
+    /// Only listings have the milliseconds.
     pub last_modified_ms: u64,
     /// In lower case: `content-type`, `content-encoding`, `content-disposition`, `content-language`, `cache-control`, `expires` and
     /// `x-amz-meta-*`. Listings have none.
     pub headers: Vec<(String, String)>,
+    /// It is in an archive tier. A GET fails, or succeeds only while a restored copy lasts.
+    pub is_archived: bool,
+    /// An ETag of 32 hex digits is the MD5 of the bytes, and one with `-COUNT` the MD5 of its parts' MD5s. Never set in a listing.
+    pub has_md5_etag: bool,
+    /// Of the whole object: the name of an `x-amz-checksum-*` header, and the value in base64. Listings and ranges have none.
+    pub checksum: Option<(String, String)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -106,6 +113,8 @@ pub struct Payload<'a> {
 
 /// A prefix of a remote bucket. Keys are relative to it.
 pub trait RemoteBucket {
+    /// The declared endpoint's scheme, host and port. It does not depend on the addressing style or on a proxy.
+    fn endpoint(&self) -> &str;
     /// A request fails if it makes no progress for this long, and the remote refuses one that arrives later than this after it was signed.
     fn timeout(&self) -> Duration;
     /// The most concurrent uploads of a link, and the most downloads of a warm-up.
@@ -113,6 +122,8 @@ pub trait RemoteBucket {
     /// Whether it is a cache bucket of OpenLake, which may drop any object.
     fn is_cache(&self) -> Call<'_, bool>;
     fn head<'a>(&'a self, key: &'a str) -> Call<'a, RemoteObject>;
+    /// The size of the first part of a multipart object. `None`: the remote does not tell.
+    fn first_part_bytes<'a>(&'a self, key: &'a str) -> Call<'a, Option<u64>>;
     /// Reads a range, or the whole object. `Changed` unless the object has the ETag.
     fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download>;
     /// At most `limit` of the keys that begin with `prefix` and follow `after`. The empty key is omitted.

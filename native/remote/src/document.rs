@@ -144,6 +144,7 @@ pub(crate) fn read_object(head: &Head, size: u64) -> Result<RemoteObject, Remote
         etag: etag(head.get("etag"))?,
         last_modified_ms: head.get("last-modified").and_then(parse_http_date).unwrap_or_default() * 1000,
         headers: stored.collect(),
+        ..RemoteObject::default()
     })
 }
 
@@ -166,7 +167,7 @@ pub(crate) fn read_listing(root: Node<'_, '_>) -> Result<Listing, RemoteError> {
             etag: etag(child(entry, "ETag").ok())?,
             // As in the response to a HEAD.
             last_modified_ms: modified_ms / 1000 * 1000,
-            headers: Vec::new(),
+            ..RemoteObject::default()
         };
         Ok(Listed { key, object })
     };

@@ -244,6 +244,17 @@ impl S3Bucket {
 }
 
 impl RemoteBucket for S3Bucket {
+    fn endpoint(&self) -> &str {
+        &self.access.host
+    }
+    fn first_part_bytes<'a>(&'a self, key: &'a str) -> Call<'a, Option<u64>> {
+        let request = self.request("HeadObject", "HEAD", Some(key)).query("partNumber", 1);
+        let read = async |response: Response| {
+            let is_part = response.head.get("x-amz-mp-parts-count").is_some();
+            Ok(Some(read_head(response).await?.size).filter(|_| is_part))
+        };
+        Box::pin(async move { self.read(&request, read).await })
+    }
     fn timeout(&self) -> Duration {
         self.access.timeout
     }

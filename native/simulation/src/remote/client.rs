@@ -145,6 +145,12 @@ impl Remotes for Client {
 }
 
 impl RemoteBucket for Client {
+    fn endpoint(&self) -> &str {
+        "simulated"
+    }
+    fn first_part_bytes<'a>(&'a self, _key: &'a str) -> Call<'a, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
     fn timeout(&self) -> Duration {
         TIMEOUT
     }

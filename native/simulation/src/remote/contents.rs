@@ -41,6 +41,7 @@ impl StoredObject {
             etag: self.etag.clone(),
             last_modified_ms: MODIFIED_MS,
             headers: self.headers.clone(),
+            ..RemoteObject::default()
         }
     }
 }
