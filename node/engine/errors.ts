@@ -17,6 +17,8 @@ export type EngineErrorCode =
   | 'InvalidArgument'
   /** Object Lock and suspended versioning exclude each other, or the setting does not apply to this kind of bucket. */
   | 'InvalidBucketState'
+  /** The remote of a linked bucket cannot serve this object. */
+  | 'InvalidObjectState'
   | 'InvalidPart'
   | 'InvalidPartOrder'
   | 'InvalidRange'

@@ -56,6 +56,7 @@ const entries = {
   InvalidBucketState: { status: 409, message: 'The request is not valid for the current state of the bucket.', varies: true },
   InvalidDigest: { status: 400, message: 'The Content-Md5 you specified is not valid.' },
   InvalidLocationConstraint: { status: 400, message: 'The specified location-constraint is not valid' },
+  InvalidObjectState: { status: 403, message: "The operation is not valid for the object's storage class.", varies: true },
   InvalidPart: {
     status: 400,
     message:
