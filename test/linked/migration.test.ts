@@ -14,6 +14,7 @@ import { clientsOf, writeResource } from './linked-cluster.ts';
 import { startMinioRemote, toolsFor } from './remotes.ts';
 
 const [MIGRATION, LINKS] = ['docs/operating/migration.md', 'docs/operating/linked-buckets.md'];
+const REMOTES = 'docs/operating/remotes.md';
 
 await using stack = new AsyncDisposableStack();
 const folder = stack.use(temporaryFolder()).path;
@@ -25,7 +26,7 @@ async function shell(commands: string, env: Readonly<Record<string, string>> = {
   return stdout;
 }
 
-const [policy = ''] = blocksOf('Permissions at the remote', LINKS, 'json');
+const [policy = ''] = blocksOf('Permissions at the remote', REMOTES, 'json');
 writeFileSync(join(folder, 'vision.json'), policy);
 writeFileSync(join(folder, 'data.json'), policy.replace('corp/vision', 'data').replace('corp', 'data'));
 await shell(`mc mb old/data old/corp
@@ -35,7 +36,7 @@ for name in vision data; do mc admin policy create old $name $name.json; done
 mc admin policy attach old vision data --user ACCESS-KEY
 mc admin policy attach old readwrite --user app`);
 
-const [resource = '', secret = ''] = blocksOf('Declare a remote', LINKS, 'yaml');
+const [resource = '', secret = ''] = blocksOf('Declare a remote', REMOTES, 'yaml');
 const declared = parse(resource.replace('https://s3.example.com', minio.env['AWS_ENDPOINT_URL'] ?? '')) as { spec: { remotes: object[] } };
 const cluster = stack.use(await startCluster(writeResource(folder, { ...declared.spec, secrets: [parse(secret) as object] })));
 const nodes = await clientsOf(cluster, stack);
