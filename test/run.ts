@@ -27,7 +27,7 @@ NAME is a suite (check, quick, standard, system, release-gate, all), a stage of 
   --failed         repeat the jobs that failed or did not run, with the same seed
   --fail-on-skip   exit with 1 if a test was skipped, as CI and 'release-gate' do
   --keep-going     run the tests even if a check failed
-  --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for 'release-gate' and 'all')
+  --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for 'system', 'release-gate' and 'all')
   --share N        share of the suite 'system', from 1 to ${SHARES} (default: by the commit); 'next' continues this checkout's rotation
   --cores N        number of cores to use (default: ${availableParallelism()})
   --list           print the selected jobs, and run nothing
@@ -78,7 +78,8 @@ const previous = values.failed
   ? (unfinishedJobs(history) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
   : undefined;
 const rotation = values.share === 'next' ? join(cache, 'rotation.json') : undefined;
-const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, root, turnOfCommit(root));
+const checkout = process.env['OPENLAKE_TEST_ROTATION'] || root;
+const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, checkout, turnOfCommit(root));
 const share = (rotation === undefined ? integer('share', values.share, [1, SHARES]) : undefined) ?? turn.share;
 const known = allJobs();
 // A failed installation is repeated for the jobs that need it. A test that was deleted since is left out.
@@ -92,7 +93,7 @@ if (values.list || jobs.length === 0) {
 }
 
 const isSuite = words.some(isSuiteName);
-const defaultSeed = words.includes('all') || words.includes('release-gate') ? randomInt(2 ** 31) : DEFAULT_SEED;
+const defaultSeed = ['all', 'release-gate', 'system'].some((suite) => words.includes(suite)) ? randomInt(2 ** 31) : DEFAULT_SEED;
 const seed = givenSeed ?? previous?.seed ?? defaultSeed;
 const startedMs = performance.now();
 const durationsFile = join(cache, 'durations.json');
@@ -156,7 +157,8 @@ const failed = jobs.map(({ name }) => name).filter((name) => results.get(name)?.
 if (!hasPassed) lines.push(`Repeat the run: ${command}`);
 if (failed.length > 0 && failed.length < jobs.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
 lines.push(...gate.summary());
-if (rotation !== undefined) recordTurn(rotation, { ...turn, checkout: root, hasPassed: isSuccess(all, { failOnSkip: true }) });
+if (previous?.otherSeedsCount) lines.push(`${previous.otherSeedsCount} more jobs have failed with other seeds: run --failed again.`);
+if (rotation !== undefined) recordTurn(rotation, { ...turn, checkout, hasPassed: isSuccess(all, { failOnSkip: true }) });
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
 const exitCode = signal === undefined ? Number(!hasPassed) : 128 + constants.signals[signal];
 // A pipe accepts long output in pieces, and the summary comes last.

@@ -303,7 +303,9 @@ function pythonPackage(): readonly Defined[] {
 /** The simulation on other seeds than the fixed ones of its Rust tests. */
 function simulations(): readonly Defined[] {
   const stage: Stage = { stage: 'simulation', needs: ['rust tests'], isBackground: true };
-  const replay = { 'seeds that have failed': [process.execPath, 'test/simulation/main.ts'] };
+  const command = [process.execPath, 'test/simulation/main.ts'];
+  // The gate replays them too: the commit that adds a failing seed draws other seeds.
+  const replay = { 'seeds that have failed': command, 'replay of failed seeds for a release': command };
   return [...files(stage, /^test\/simulation\//), ...commands(stage, { ...replay, ...searches() })];
 }
 

@@ -76,7 +76,7 @@ const RELEASE_BUILD_SHARE = 5;
 
 export function suiteOf(job: Omit<Job, 'suite'>): Pick<Job, 'suite' | 'share'> {
   const { name, stage, needs = [] } = job;
-  if (needs.some((need) => TOO_SLOW_FOR_CI.includes(need)) || name.startsWith('long search ')) return { suite: 'release-gate' };
+  if (needs.some((need) => TOO_SLOW_FOR_CI.includes(need)) || /^long search | for a release$/.test(name)) return { suite: 'release-gate' };
   if (EVERY_SYSTEM_RUN.includes(name) || name.startsWith('new seeds ')) return { suite: 'system' };
   if (STANDARD.includes(name)) return { suite: 'standard' };
   const isQuick = job.isCheck === true || ['unit', 'runner', 'rust'].includes(stage) || QUICK.includes(name);

@@ -94,7 +94,9 @@ export async function execute(job: Job, execution: Execution): Promise<Result> {
   const cpuSeconds = secondsOf(readFileSync(times, 'utf8'));
   rmSync(times);
   const skips = [...new Set([...readFileSync(log, 'utf8').matchAll(/SKIPPED: (.+)/g)].map(([, reason = '']) => reason))];
-  const status = failure === undefined ? (skips.length > 0 ? 'skipped' : 'passed') : 'failed';
+  // A signal's name is the reason of an interrupt, which says nothing about the job. A timeout is an Error.
+  const ending = typeof execution.signal.reason === 'string' ? 'not run' : 'failed';
+  const status = failure === undefined ? (skips.length > 0 ? 'skipped' : 'passed') : ending;
   const reasons = failure === undefined ? skips : [failure];
   return { name: job.name, stage: job.stage, status, reasons, durationSeconds: (performance.now() - startedMs) / 1000, cpuSeconds, log };
 }

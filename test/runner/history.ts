@@ -24,7 +24,9 @@ function runNames(folder: string): readonly string[] {
 
 /** Creates the folder of a new run, points `latest` at it, and removes the oldest runs. */
 export function createRunFolder(folder: string, now: Date): string {
-  for (const old of runNames(folder).slice(KEPT_RUNS - 1)) rmSync(join(folder, old), { recursive: true, force: true });
+  // What `--failed` reads stays, however many single tests have run since.
+  const needed = runNames(folder).findIndex((name) => readRun(join(folder, name))?.isSuite === true) + 1;
+  for (const old of runNames(folder).slice(Math.max(KEPT_RUNS - 1, needed))) rmSync(join(folder, old), { recursive: true, force: true });
   const name = now.toISOString().replaceAll(':', '-');
   mkdirSync(join(folder, name), { recursive: true });
   rmSync(join(folder, 'latest'), { force: true });
@@ -38,28 +40,35 @@ export function saveRun(runFolder: string, run: Run): void {
   renameSync(join(runFolder, 'results.partial'), join(runFolder, 'results.json'));
 }
 
-/** Newest first. */
-function savedRuns(folder: string): readonly Run[] {
-  const files = runNames(folder).map((name) => join(folder, name, 'results.json'));
-  return files.filter((file) => existsSync(file)).map((file) => JSON.parse(readFileSync(file, 'utf8')) as Run);
+function readRun(runFolder: string): Run | undefined {
+  const file = join(runFolder, 'results.json');
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Run) : undefined;
 }
 
-export type Unfinished = Pick<Run, 'seed' | 'failOnSkip'> & { readonly names: readonly string[] };
+export type Unfinished = Pick<Run, 'seed' | 'failOnSkip'> & {
+  readonly names: readonly string[];
+  /** How many more jobs have failed with other seeds. */
+  readonly otherSeedsCount: number;
+};
 
 /**
- * The jobs that failed or did not run, since the last run of a suite and including it, and have not passed since; and the options of that
- * run. If it allowed no skips, also the skipped jobs. Undefined if there was no run.
+ * The jobs that failed or did not run, since the last run of a suite and including it, and have not passed with the same seed since: those
+ * of the oldest such seed. If that run allowed no skips, also the skipped jobs. Undefined if there was no run.
  */
 export function unfinishedJobs(folder: string): Unfinished | undefined {
-  const newest = new Map<string, Result['status']>();
-  let first: Run | undefined;
-  for (const run of savedRuns(folder)) {
-    for (const { name, status } of run.results) if (!newest.has(name)) newest.set(name, status);
-    first = run;
-    if (run.isSuite) break;
-  }
+  const saved = runNames(folder).flatMap((name) => readRun(join(folder, name)) ?? []);
+  const runs = saved.slice(0, saved.findIndex(({ isSuite }) => isSuite) + 1 || saved.length).toReversed();
+  const [first] = runs;
   if (first === undefined) return undefined;
-  const { seed, failOnSkip } = first;
-  const names = [...newest].flatMap(([name, status]) => (status === 'passed' || (status === 'skipped' && !failOnSkip) ? [] : [name]));
-  return { names, seed, failOnSkip };
+  const { failOnSkip } = first;
+  const open = new Map<string, { readonly name: string; readonly seed: number }>();
+  for (const { seed, results } of runs) {
+    for (const { name, status } of results) {
+      if (status === 'passed' || (status === 'skipped' && !failOnSkip)) open.delete(`${seed} ${name}`);
+      else open.set(`${seed} ${name}`, { name, seed });
+    }
+  }
+  const seed = [...open.values()][0]?.seed ?? first.seed;
+  const names = [...open.values()].flatMap((job) => (job.seed === seed ? [job.name] : []));
+  return { names, seed, failOnSkip, otherSeedsCount: open.size - names.length };
 }

@@ -1,7 +1,7 @@
 /** What `npm run release` says after runs of the release gate, in a real repository. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
@@ -47,6 +47,7 @@ test('the gate passes once each of its jobs has, and only on that commit', () =>
   mkdirSync(dirname(seeds), { recursive: true });
   run({ images: 'failed' }, () => writeFileSync(seeds, ''));
   assert.match(describeGate(folder, first), /NOT passed.*but not images \(failed with --seed 1\)$/);
+  assert.match(describeGate(folder, `${first}-dirty`), /Fix images first \(failed with --seed 1\)$/);
   assert.match(describeGate(folder, commit()), /no results/);
 });
 
@@ -56,6 +57,22 @@ test('a run on files that differ from the commit, at its start or its end, is no
   const lines = [run(passed, () => writeFileSync(file, '')), run(passed, () => rmSync(file)), run(passed, commit)];
   for (const line of lines) assert.match(line, /^Not recorded/);
   for (const each of [first, git('rev-parse', 'HEAD')]) assert.match(describeGate(folder, each), /no results/);
+});
+
+test('a change that is undone during the run counts as one, and an amended commit inherits nothing', () => {
+  const file = join(folder, 'source');
+  writeFileSync(file, 'broken');
+  utimesSync(file, 1, 1);
+  git('add', 'source');
+  const [first, passed] = [commit(), { images: 'passed', 'real nodes': 'passed' } as const];
+  const switchAndBack = (): void => {
+    for (const text of ['fixed', 'broken']) writeFileSync(file, text);
+  };
+  assert.match(run(passed, switchAndBack), /^Not recorded/);
+  assert.match(run(passed), /the release gate passed/);
+  git(...IDENTITY, '-c', 'notes.rewriteRef=refs/notes/*', 'commit', '--quiet', '--amend', '-m', 'amended');
+  assert.match(describeGate(folder, git('rev-parse', 'HEAD')), /no results/);
+  assert.match(describeGate(folder, first), /^the release gate passed/);
 });
 
 test('a run that is killed has recorded its jobs so far, and one on changed files is warned at its start', () => {

@@ -1,13 +1,25 @@
 /** Records the results of the suite `release-gate` for `npm run release`. Runs on one commit add up, so `--failed` can finish the suite. */
 import { spawnSync } from 'node:child_process';
+import { lstatSync } from 'node:fs';
+import { join } from 'node:path';
 import { appendToGate, describeGate, readGate } from '../../helm/release/gate.ts';
 import type { Job, Result } from './job.ts';
 
-/** Undefined if files differ from the commit. The seeds that a failing search adds do not count. */
+/** The seeds that a failing search adds do not count as a change. */
+const SOURCES = ['--', '.', ':(exclude)test/simulation/failed-seeds.txt'];
+
+const git = (checkout: string, ...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
+
+/** Undefined if files differ from the commit. */
 function cleanCommit(checkout: string): string | undefined {
-  const git = (...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
-  const changes = git('status', '--porcelain', '--untracked-files=normal', '--', '.', ':(exclude)test/simulation/failed-seeds.txt');
-  return changes.status === 0 && changes.stdout === '' ? git('rev-parse', 'HEAD').stdout.trim() : undefined;
+  const changes = git(checkout, 'status', '--porcelain', '--untracked-files=normal', ...SOURCES);
+  return changes.status === 0 && changes.stdout === '' ? git(checkout, 'rev-parse', 'HEAD').stdout.trim() : undefined;
+}
+
+/** Differs after any write of a tracked file, also one that was undone: a build may have read it meanwhile. */
+function modificationTimes(checkout: string): string {
+  const files = git(checkout, 'ls-files', '-z', ...SOURCES).stdout?.split('\0') ?? [];
+  return files.flatMap((file) => (file === '' ? [] : [lstatSync(join(checkout, file), { throwIfNoEntry: false })?.mtimeMs])).join();
 }
 
 export type GateRecorder = {
@@ -22,14 +34,15 @@ type Run = { readonly jobs: readonly Job[]; readonly seed: number };
 
 /** Call it before the run, with all jobs that exist. */
 export function followReleaseGate(checkout: string, known: readonly Job[], { jobs, seed }: Run): GateRecorder {
-  const commit = cleanCommit(checkout);
+  const [times, commit] = [modificationTimes(checkout), cleanCommit(checkout)];
+  const hasChanged = (): boolean => commit !== cleanCommit(checkout) || times !== modificationTimes(checkout);
   const names = known.flatMap(({ name, suite }) => (suite === 'release-gate' ? [name] : []));
   const problems = new Set<string>();
   let hasRecorded = false;
   const record = ({ name, status }: Result): void => {
     if (!names.includes(name) || status === 'not run') return;
     // A job that fails may leave files behind, which must not hide its failure.
-    if (commit === undefined || (status !== 'failed' && commit !== cleanCommit(checkout))) {
+    if (commit === undefined || (status !== 'failed' && hasChanged())) {
       problems.add('the checkout has uncommitted changes, or changed during the run.');
       return;
     }

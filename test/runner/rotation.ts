@@ -6,11 +6,16 @@ import { SHARES } from './job.ts';
 
 export type Turn = { readonly commit: string; readonly share: number };
 
-/** Consecutive commits have consecutive shares. Outside of a Git repository, the first share has the turn. */
+/**
+ * Consecutive commits have consecutive shares. A shallow clone cannot count its commits, so their hash decides. Outside of a Git repository,
+ * the first share has the turn.
+ */
 export function turnOfCommit(folder: string): Turn {
   const git = (...words: readonly string[]): string => execFileSync('git', words, { cwd: folder, encoding: 'utf8', stdio: 'pipe' }).trim();
   try {
-    return { commit: git('rev-parse', 'HEAD'), share: 1 + (Number(git('rev-list', '--count', '--first-parent', 'HEAD')) % SHARES) };
+    const [commit, isShallow] = [git('rev-parse', 'HEAD'), git('rev-parse', '--is-shallow-repository') === 'true'];
+    const number = isShallow ? Number.parseInt(commit.slice(0, 7), 16) : Number(git('rev-list', '--count', '--first-parent', 'HEAD'));
+    return { commit, share: 1 + (number % SHARES) };
   } catch {
     return { commit: '', share: 1 };
   }
@@ -33,7 +38,7 @@ function lastRuns(file: string): readonly LastRun[] {
 /**
  * CI skips commits that are pushed together, so it takes the share after the last one that passed in this checkout's path. A share that
  * fails keeps the turn, and so does a commit that is run again. A new path continues after the latest run of any, because some CI systems
- * clone into a new one each time.
+ * clone into a new one each time. Where several do that with one cache, each passes a name of its own as `checkout`.
  */
 export function nextTurn(file: string, checkout: string, own: Turn): Turn {
   const runs = lastRuns(file);

@@ -73,10 +73,10 @@ test('a skipped test is a result of its own, with its reason, and fails a run on
   assert.equal((await run(['sh', '-c', 'echo "SKIPPED: no root"; false'])).status, 'failed');
 });
 
-test('a job that is stopped has failed', async () => {
+test('a job that is interrupted has not run', async () => {
   const stop = new AbortController();
   const result = await run(['sh', '-c', 'echo started; sleep 3600'], { signal: stop.signal, follow: () => stop.abort('SIGINT') });
-  assert.deepEqual([result.status, result.reasons], ['failed', ['stopped: SIGINT']]);
+  assert.deepEqual([result.status, result.reasons], ['not run', ['stopped: SIGINT']]);
 });
 
 test('jobs fill the cores and never exceed them, and one that uses all of them runs alone', async () => {
@@ -209,10 +209,14 @@ test('--failed repeats what has not passed since the last suite, with its seed',
   assert.equal(unfinishedJobs(history), undefined);
   save(true, 5, { earlier: 'failed' });
   save(true, 7, { a: 'failed', b: 'not run', c: 'skipped', d: 'passed', e: 'failed' });
-  save(false, 1, { a: 'passed', d: 'failed' });
-  assert.deepEqual(unfinishedJobs(history), { names: ['d', 'b', 'e'], seed: 7, failOnSkip: false });
+  save(false, 7, { a: 'passed' });
+  save(false, 1, { e: 'passed', d: 'failed' });
+  for (let count = 0; count < 30; count += 1) save(false, 1, { other: 'passed' });
+  assert.deepEqual(unfinishedJobs(history), { names: ['b', 'e'], seed: 7, failOnSkip: false, otherSeedsCount: 1 });
+  save(false, 7, { b: 'passed', e: 'passed' });
+  assert.deepEqual(unfinishedJobs(history), { names: ['d'], seed: 1, failOnSkip: false, otherSeedsCount: 0 });
   save(true, 8, { a: 'passed', c: 'skipped' }, true);
-  assert.deepEqual(unfinishedJobs(history), { names: ['c'], seed: 8, failOnSkip: true });
+  assert.deepEqual(unfinishedJobs(history), { names: ['c'], seed: 8, failOnSkip: true, otherSeedsCount: 0 });
   for (let count = 0; count < 30; count += 1) save(true, count, { a: 'passed' });
   assert.deepEqual(unfinishedJobs(history)?.names, []);
   assert.equal(readdirSync(history).length, 21);

@@ -86,7 +86,10 @@ test('nodes of the release gate run the release build, and other nodes get the t
 test('the release gate has only what needs an image, a virtual machine or older releases, and the long search', () => {
   const slow = new Set(['images', 'virtual machine', 'older releases']);
   const others = select('release-gate').filter(({ needs = [] }) => slow.isDisjointFrom(new Set(needs)));
-  assert.deepEqual(new Set(others.map(({ name }) => name.replace(/ \d+$/, ''))), new Set(['long search of Features']));
+  assert.deepEqual(
+    new Set(others.map(({ name }) => name.replace(/ \d+$/, ''))),
+    new Set(['long search of Features', 'replay of failed seeds for a release']),
+  );
 });
 
 test('every run of CI searches every theme and the single drive within a budget, each from a seed of its own', () => {
