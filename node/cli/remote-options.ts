@@ -28,7 +28,8 @@ Links a bucket to a prefix in another S3 service, which the administrator has de
   --max-pending SIZE   link: refuse writes while this much awaits its upload, or none (default)
   --deletes RULE       link: whether Backup deletes at the remote too: Keep (default) or Mirror
   --sync-interval TIME link: how often to import the remote's listing: 10m, 1h (default), or none
-  --upload-last SUFFIX link: upload keys with this suffix after the others; repeatable, '' for none (default: .metadata, _SUCCESS)
+  --upload-last SUFFIX link: upload keys with this suffix after the others; repeatable, '' for none
+                       (default: .metadata, _SUCCESS, .index.json, /config.json)
   --pin PREFIX         link: never evict keys with this prefix; repeatable, '' for none (default)
   --no-wait            link: do not wait for the first import
   --timeout TIME       flush: fail after this time: 90s, 10m (default: no limit)

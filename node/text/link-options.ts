@@ -41,7 +41,10 @@ export class LinkOptionError extends Error {
   }
 }
 
-const DEFAULT_UPLOAD_LAST = ['.metadata', '_SUCCESS'];
+/** The slash excludes generation_config.json and the like: a model loads without them, so they must precede its config.json. */
+const DEFAULT_UPLOAD_LAST = ['.metadata', '_SUCCESS', '.index.json', '/config.json'];
+/** The default of release 0.3.0, which its links keep. */
+export const FORMER_UPLOAD_LAST: readonly string[] = ['.metadata', '_SUCCESS'];
 const DEFAULT_SYNC_INTERVAL_SECONDS = 3600;
 const MAX_SYNC_INTERVAL_SECONDS = 365 * 86_400;
 /** The link is part of the bucket's record, which every node caches. */

@@ -16,10 +16,10 @@ import {
 } from '../../../node/client/link-requests.ts';
 import { describeProblem } from '../../../node/config/check.ts';
 import { SET_BY_ADMINISTRATOR } from '../../../node/names/namespace-protocol.ts';
-import { imports, optionsOf, targetOf } from '../../../node/text/link-options.ts';
+import { FORMER_UPLOAD_LAST, imports, type Link, optionsOf, targetOf, uploads } from '../../../node/text/link-options.ts';
 import { messageOf } from '../../../node/text/message-of.ts';
 import { formatTimestamp } from '../../../node/text/time.ts';
-import type { BucketSpec, BucketStatus, LinkStatus } from '../../api/bucket.ts';
+import type { BucketSpec, BucketStatus, LinkSpec, LinkStatus } from '../../api/bucket.ts';
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import { NoAnswer, type StorageClient } from '../storage-client.ts';
@@ -63,8 +63,8 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
   if (spec.remote === undefined && status.remote === undefined) return { status: undefined, events: [] };
   let known = status.remote;
   try {
-    const wanted = spec.remote === undefined || problems !== '' ? undefined : linkOf(spec.remote);
     let found = await readLink(sender(pass), name);
+    const wanted = spec.remote === undefined || problems !== '' ? undefined : wantedLink(spec.remote, found);
     const target = found && targetOf(found.link);
     known = found && [status.remote?.target, wanted && targetOf(wanted)].includes(target) ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
@@ -86,6 +86,13 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
     const [waitsFor, requeueAfterMs] = explain(error, spec);
     return { status: known, waitsFor, isStalled: true, events: [], requeueAfterMs };
   }
+}
+
+/** An upgrade of the operator must not change a link whose resource has not changed. */
+function wantedLink(spec: LinkSpec, found: LinkedBucket | undefined): Link {
+  const link = linkOf(spec);
+  const keepsDefault = spec.uploadLast === undefined && uploads(link) && isDeepStrictEqual(found?.link.uploadLast, FORMER_UPLOAD_LAST);
+  return keepsDefault ? { ...link, uploadLast: FORMER_UPLOAD_LAST } : link;
 }
 
 /**

@@ -24,7 +24,7 @@ function cluster(namespaces: Readonly<Record<string, string>> = {}) {
 
 test('each mode has its defaults, and values are read as people type them', async () => {
   const none = { remote: 'origin', bucket: 'corp', prefix: '', mirrorsDeletes: false, maxBytes: 0, maxPendingBytes: 0, pins: [] };
-  const uploadLast = ['.metadata', '_SUCCESS'];
+  const uploadLast = ['.metadata', '_SUCCESS', '.index.json', '/config.json'];
   for (const [elements, expected] of [
     [{ Mode: 'backup' }, { mode: 'Backup', syncIntervalSeconds: 0, uploadLast }],
     [{ Mode: 'Read-Only' }, { mode: 'ReadOnly', syncIntervalSeconds: 3600, uploadLast: [] }],

@@ -367,7 +367,7 @@ spec:
                         minLength: 1
                         maxLength: 255
                       maxItems: 32
-                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. Defaults to `.metadata` and `_SUCCESS`. `[]`: none."
+                      description: "Suffixes of keys that are uploaded after earlier writes in their folder. `[]`: none. Defaults to `.metadata`, `_SUCCESS`, `.index.json` and `/config.json`; a link of release 0.3.0 keeps the first two."
                     pins:
                       type: array
                       items:
