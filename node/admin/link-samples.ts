@@ -1,6 +1,7 @@
 /** The metrics of linked buckets. Every node exports its counters, and a link's leader also its state. */
 import type { EngineStatus, LinkStatus } from '../engine/addon.ts';
 import type { MetricKey, Sample } from '../metrics/definitions.ts';
+import { unverifiedSince } from './links.ts';
 
 export function linkSamples({ linkedBuckets = [] }: Pick<EngineStatus, 'linkedBuckets'>): Sample[] {
   return linkedBuckets.flatMap(({ bucket, counters, status }) => {
@@ -15,6 +16,9 @@ export function linkSamples({ linkedBuckets = [] }: Pick<EngineStatus, 'linkedBu
       of('remotePendingBytes', led.pendingBytes),
       of('remoteLag', led.lagSeconds),
       of('remoteStuckKeys', led.stuckCount),
+      of('remoteDifferentKeys', led.differenceCount),
+      of('remoteUnreadableKeys', led.unreadableCount),
+      ...[unverifiedSince(led)].flatMap((sinceMs) => (sinceMs === undefined ? [] : [of('remoteVerified', sinceMs / 1000)])),
     ];
     return [
       of('remoteHits', counters.hits),

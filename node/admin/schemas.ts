@@ -216,6 +216,14 @@ export const LinkView = Type.Object({
   pendingObjects: Type.Number(),
   pendingDeletes: Type.Number(),
   pendingBytes: Type.Number(),
+  /** Older nodes omit the following. */
+  stuckCount: Type.Optional(Type.Number()),
+  differenceCount: Type.Optional(Type.Number()),
+  unreadableCount: Type.Optional(Type.Number()),
+  /** The end of the last complete verification; 0 if there is none. */
+  verifiedMs: Type.Optional(Type.Number()),
+  /** That time, or when the link was made. Absent for a link that does not upload, and so does not verify by itself. */
+  unverifiedSinceMs: Type.Optional(Type.Number()),
 });
 
 /** GET /v1/info: the node's identity, version and resources. */

@@ -10,6 +10,7 @@ import { type S3Access, s3Access } from './s3-request.ts';
 export const REMOTE_HELP = `Usage: openlake remote link BUCKET --to REMOTE/REMOTE-BUCKET[/PREFIX] --mode Backup|ReadOnly|WriteBack [OPTIONS]
        openlake remote status [BUCKET]
        openlake remote flush|warm|sync|evict BUCKET[/PREFIX]
+       openlake remote verify BUCKET[/PREFIX] [--repair] [--download]
        openlake remote unlink BUCKET [--force]
 
 Links a bucket to a prefix in another S3 service, which the administrator has declared as a remote.
@@ -20,6 +21,7 @@ Links a bucket to a prefix in another S3 service, which the administrator has de
   warm     download the objects that are only at the remote
   sync     import the remote's listing now
   evict    free the space of objects that the remote has, except pinned ones
+  verify   compare the bucket with the remote, and name the differences. Fails if the remote lacks an object or has another
   unlink   remove the link. The remote keeps its objects
 
   --to TARGET          link: the name of the remote, its bucket, and optionally a prefix
@@ -32,8 +34,12 @@ Links a bucket to a prefix in another S3 service, which the administrator has de
                        (default: .metadata, _SUCCESS, .index.json, /config.json)
   --pin PREFIX         link: never evict keys with this prefix; repeatable, '' for none (default)
   --no-wait            link: do not wait for the first import
-  --timeout TIME       flush: fail after this time: 90s, 10m (default: no limit)
-  --force              unlink: leave pending writes in the bucket only, and drop the keys whose data is only at the remote`;
+  --timeout TIME       flush, verify: fail after this time: 90s, 10m (default: no limit)
+  --repair             verify: upload the objects again that the remote lacks or has in another version, and wait for them
+  --download           verify: also download the objects that have local data, and compare their bytes
+  --force              link: let the bucket's objects replace newer ones at the remote, and accept a changed endpoint
+                       sync: import even if that deletes or replaces many local objects
+                       unlink: leave pending writes in the bucket only, and drop the keys whose data is only at the remote`;
 
 const FLAGS: Readonly<Record<LinkOption, string>> = {
   remote: 'the remote of --to',
@@ -47,19 +53,23 @@ const FLAGS: Readonly<Record<LinkOption, string>> = {
   uploadLast: '--upload-last',
   pins: '--pin',
 };
-const COMMANDS = ['link', 'status', 'flush', 'warm', 'sync', 'evict', 'unlink'] as const;
+const COMMANDS = ['link', 'status', 'flush', 'warm', 'sync', 'evict', 'verify', 'unlink'] as const;
+type Command = (typeof COMMANDS)[number];
+const SWITCH = { type: 'boolean' } as const;
 const TEXT = { type: 'string' } as const;
 const LIST = { type: 'string', multiple: true } as const;
 const OF_LINK = { to: TEXT, mode: TEXT, deletes: TEXT, 'max-size': TEXT, 'max-pending': TEXT, 'sync-interval': TEXT } as const;
 const OWN_OPTIONS = {
-  link: { ...OF_LINK, 'upload-last': LIST, pin: LIST, 'no-wait': { type: 'boolean' } },
+  link: { ...OF_LINK, 'upload-last': LIST, pin: LIST, 'no-wait': SWITCH, force: SWITCH },
   flush: { timeout: TEXT },
-  unlink: { force: { type: 'boolean' } },
+  sync: { force: SWITCH },
+  verify: { timeout: TEXT, repair: SWITCH, download: SWITCH },
+  unlink: { force: SWITCH },
 } as const;
 
 export type Invocation = {
   readonly access: S3Access;
-  readonly command: (typeof COMMANDS)[number];
+  readonly command: Command;
   /** Only `status` can do without. */
   readonly bucket: string | undefined;
   readonly prefix: string;
@@ -69,6 +79,8 @@ export type Invocation = {
   /** 0: no limit. */
   readonly timeoutMs: number;
   readonly isForced: boolean;
+  readonly repairs: boolean;
+  readonly downloads: boolean;
   readonly json: boolean;
 };
 
@@ -94,15 +106,15 @@ function parseTarget(text: string): LinkOptions {
 }
 
 export function parseRemoteArguments(words: readonly string[]): Invocation {
-  const all = { ...OWN_OPTIONS.link, ...OWN_OPTIONS.flush, ...OWN_OPTIONS.unlink, ...ENDPOINT_OPTIONS };
+  const all = { ...OWN_OPTIONS.link, ...OWN_OPTIONS.verify, ...ENDPOINT_OPTIONS };
   const { values, positionals } = parseArgs({ args: [...words], allowPositionals: true, options: all });
   const [word, ...rest] = positionals;
   const command = COMMANDS.find((known) => known === word);
   if (command === undefined)
     throw new Error(`the command is ${word === undefined ? 'missing' : `'${word}'`}: expected ${COMMANDS.join(', ')}`);
-  for (const [owner, own] of Object.entries(OWN_OPTIONS)) {
-    const stray = Object.keys(own).find((option) => option in values);
-    if (stray !== undefined && owner !== command) throw new Error(`--${stray} applies only to ${owner}`);
+  for (const option of Object.keys(values)) {
+    const owners = Object.entries(OWN_OPTIONS).flatMap(([owner, own]) => (option in own ? [owner] : []));
+    if (owners.length > 0 && !owners.includes(command)) throw new Error(`--${option} applies only to ${owners.join(', ')}`);
   }
   const place = oneName('bucket', rest)?.replace(/^s3:\/\//i, '');
   const [bucket, ...folders] = place?.split('/') ?? [];
@@ -131,6 +143,8 @@ export function parseRemoteArguments(words: readonly string[]): Invocation {
     // Timers take 31 bits, which are 24 days.
     timeoutMs: Math.min(durationOption('--timeout', values.timeout?.replace(/^[\d.]+$/, '$&s') ?? '0'), 2 ** 31 - 1),
     isForced: values.force === true,
+    repairs: values.repair === true,
+    downloads: values.download === true,
     json: values.json,
   };
 }

@@ -1,6 +1,6 @@
 /** The texts of `openlake remote`. */
 
-import type { RemoteStatus } from '../client/link-documents.ts';
+import type { KeyFault, RemoteStatus } from '../client/link-documents.ts';
 import type { LinkedBucket, LinkOperation, LinkProgress } from '../client/link-requests.ts';
 import { count } from '../text/count.ts';
 import { formatDuration } from '../text/duration.ts';
@@ -11,13 +11,18 @@ import { textTable } from '../text/table.ts';
 
 type Named = LinkedBucket & { readonly name: string };
 
-const amount = (objects: number, bytes: number): string => `${count(objects, 'object')}, ${formatSize(bytes)}`;
+export const amount = (objects: number, bytes: number): string => `${count(objects, 'object')}, ${formatSize(bytes)}`;
 const limit = (bytes: number): string => (bytes === 0 ? 'none' : formatSize(bytes));
 const stateOf = ({ state, reason }: RemoteStatus): string => (reason === '' ? state : `${state}: ${reason}`);
 const troubleOf = (status: RemoteStatus): string => (status.reason === '' ? '' : ` (${stateOf(status)})`);
 
 function pendingOf({ pendingObjects, pendingBytes, pendingDeletes }: RemoteStatus): string {
   return `${amount(pendingObjects, pendingBytes)}${pendingDeletes === 0 ? '' : `, ${count(pendingDeletes, 'delete')}`}`;
+}
+
+function keyRows(title: string, total: number, keys: readonly KeyFault[]): string[][] {
+  const rows = keys.map(({ key, reason }) => ['', reason === '' ? key : `${key}: ${reason}`]);
+  return total === 0 ? [] : [[title, count(total, 'key')], ...rows];
 }
 
 export function describeLink({ name, link, status }: Named): string {
@@ -35,7 +40,6 @@ export function describeLink({ name, link, status }: Named): string {
     ['Evicted:', `${count(status.evictions, 'object')} (size limit: ${limit(link.maxBytes)})`],
     ['Pins:', link.pins.join(', ') || 'none'],
   ];
-  const stuck = status.stuckKeys.map(({ key, reason }) => ['', `${key}: ${reason}`]);
   const rows = [
     ['Bucket:', name],
     ['Remote:', targetOf(link)],
@@ -43,7 +47,10 @@ export function describeLink({ name, link, status }: Named): string {
     ['State:', stateOf(status)],
     ...(uploads(link) ? ofUploads : []),
     ...(imports(link) ? ofImports : []),
-    ...(status.stuckCount === 0 ? [] : [['Stuck:', count(status.stuckCount, 'key')], ...stuck]),
+    ...(uploads(link) || status.lastVerification !== null ? [['Last verified:', status.lastVerification ?? 'not yet']] : []),
+    ...keyRows('Stuck:', status.stuckCount, status.stuckKeys),
+    ...keyRows('Different:', status.differenceCount, status.differentKeys),
+    ...keyRows('Unreadable:', status.unreadableCount, status.unreadableKeys),
   ];
   return printable(textTable(rows));
 }
@@ -52,16 +59,22 @@ export function describeLinks(buckets: readonly Named[]): string {
   if (buckets.length === 0) return 'No bucket is linked.';
   const rows = buckets.map(({ name, link, status }) => {
     const backlog = uploads(link) ? [pendingOf(status), formatDuration(status.lagSeconds)] : ['-', '-'];
-    return [name, targetOf(link), link.mode, ...backlog, stateOf(status)];
+    return [name, targetOf(link), link.mode, ...backlog, status.lastVerification ?? '-', stateOf(status)];
   });
-  return printable(textTable([['BUCKET', 'REMOTE', 'MODE', 'PENDING', 'LAG', 'STATE'], ...rows]));
+  return printable(textTable([['BUCKET', 'REMOTE', 'MODE', 'PENDING', 'LAG', 'VERIFIED', 'STATE'], ...rows]));
 }
 
 export function describeImport(status: RemoteStatus): string {
   return `Importing: ${amount(status.remoteObjects, status.remoteBytes)}${troubleOf(status)}`;
 }
 
-const PHASES: Readonly<Record<string, string>> = { sync: 'Importing', warm: 'Warming', evict: 'Evicting', unlink: 'Unlinking' };
+const PHASES: Readonly<Record<string, string>> = {
+  sync: 'Importing',
+  warm: 'Warming',
+  evict: 'Evicting',
+  verify: 'Verifying',
+  unlink: 'Unlinking',
+};
 
 export function describeProgress({ phase, objects, bytes, status }: LinkProgress): string {
   if (status !== undefined) return `Pending: ${pendingOf(status)}${troubleOf(status)}`;
@@ -72,6 +85,6 @@ export function describeResult({ bucket, operation, prefix = '' }: LinkOperation
   if (operation === 'unlink') return `Unlinked ${bucket}.`;
   if (operation === 'flush')
     return `Flushed ${bucket}: the remote has all writes${status?.syncedThrough ? ` before ${status.syncedThrough}` : ''}.`;
-  const verb = { sync: 'Synced', warm: 'Warmed', evict: 'Evicted' }[operation];
+  const verb = { sync: 'Synced', warm: 'Warmed', evict: 'Evicted', verify: 'Verified' }[operation];
   return printable(`${verb} ${bucket}${prefix === '' ? '' : `/${prefix}`}: ${amount(objects, bytes)}.`);
 }

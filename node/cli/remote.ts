@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type LinkOperation,
+  type LinkProgress,
   type LinkSession,
   putLinkRequest,
   readLink,
@@ -20,6 +21,7 @@ import { mapConcurrently, runEndpointCommand } from './endpoint-command.ts';
 import { progressLine } from './progress-line.ts';
 import { checkLinkOptions, type Invocation, parseRemoteArguments, REMOTE_HELP } from './remote-options.ts';
 import { describeImport, describeLink, describeLinks, describeProgress, describeResult } from './remote-report.ts';
+import { describeDifference, Verification } from './remote-verification.ts';
 import { errorResponseOf, listBucketNames, type S3Access, sendS3 } from './s3-request.ts';
 
 const progress = progressLine();
@@ -57,12 +59,12 @@ function changeLink(current: Link | undefined, given: LinkOptions): Link {
   return checkLinkOptions({ ...options, maxBytes: undefined });
 }
 
-async function writeLink(send: Send, bucket: string, given: LinkOptions): Promise<void> {
+async function writeLink(send: Send, bucket: string, { options: given, isForced }: Invocation): Promise<void> {
   const current = await readLink(send, bucket).catch((error: unknown) => {
     if (errorResponseOf(error)?.code !== 'NoSuchBucket') throw error;
     return 'missing' as const;
   });
-  const request = putLinkRequest(bucket, optionsOf(changeLink(current === 'missing' ? undefined : current?.link, given)));
+  const request = putLinkRequest(bucket, optionsOf(changeLink(current === 'missing' ? undefined : current?.link, given)), { isForced });
   if (current !== 'missing') return void (await send(request));
   await send({ method: 'PUT', path: `/${bucket}` }).catch((error: unknown) => {
     // The response to an earlier attempt was lost.
@@ -82,7 +84,7 @@ async function writeLink(send: Send, bucket: string, given: LinkOptions): Promis
 async function link(invocation: Invocation, bucket: string): Promise<string> {
   const session = sessionOf(invocation.access);
   const send = retryingSend(session);
-  await writeLink(send, bucket, invocation.options);
+  await writeLink(send, bucket, invocation);
   if (invocation.waits && imports((await requireLink(send, bucket)).link)) {
     await waitForImport(session, bucket, (now) => progress.show(describeImport(now))).catch((error: unknown) => {
       throw new Error(`bucket ${bucket} is linked, but its import is not complete: ${messageOf(error)}`, { cause: error });
@@ -91,30 +93,66 @@ async function link(invocation: Invocation, bucket: string): Promise<string> {
   return await status(invocation, send);
 }
 
-async function operate({ access, timeoutMs, json }: Invocation, operation: LinkOperation): Promise<string> {
+/** `onStep` gets every step, also the last. */
+async function runSteps(
+  { access, timeoutMs }: Invocation,
+  operation: LinkOperation,
+  onStep?: (step: LinkProgress) => void,
+): Promise<LinkProgress> {
   const signal = timeoutMs === 0 ? undefined : AbortSignal.timeout(timeoutMs);
   let latest = '';
   const result = await runOperation(sessionOf(access, signal), operation, (step) => {
+    onStep?.(step);
     latest = describeProgress(step);
     progress.show(latest);
   }).catch((error: unknown) => {
     if (signal?.aborted !== true) throw error;
-    throw new Error(`timed out after ${formatDuration(timeoutMs / 1000)}; the uploads continue. ${latest}`.trim(), { cause: error });
+    const uploading = operation.operation === 'flush' || operation.repairs === true ? '; the uploads continue' : '';
+    throw new Error(`timed out after ${formatDuration(timeoutMs / 1000)}${uploading}. ${latest}`.trim(), { cause: error });
   });
+  onStep?.(result);
+  return result;
+}
+
+/** Prints the differences as they are found, because a lost backup can have millions. */
+async function verify(invocation: Invocation, operation: LinkOperation): Promise<string> {
+  const { access, json } = invocation;
+  const verification = new Verification(operation, { keepsDifferences: json });
+  await runSteps(invocation, operation, (step) => {
+    verification.add(step);
+    if (json || step.differences.length === 0) return;
+    progress.end();
+    console.log(step.differences.map(describeDifference).join('\n'));
+  });
+  progress.end();
+  // The link only adds detail to the result, and the caller may lack s3:GetBucketRemote.
+  const found = await readLink(sessionOf(access).send, operation.bucket).catch(() => undefined);
+  console.log(json ? JSON.stringify(verification.document(found)) : verification.summary(found));
+  const failure = verification.failure(found);
+  if (failure !== undefined) throw new Error(failure);
+  return '';
+}
+
+async function operate(invocation: Invocation, operation: LinkOperation): Promise<string> {
+  const { json } = invocation;
+  const result = await runSteps(invocation, operation);
   const { objects, bytes, status: after } = result;
   const figures = after === undefined ? { objects, bytes } : { status: after };
   return json ? JSON.stringify({ name: operation.bucket, operation: operation.operation, ...figures }) : describeResult(operation, result);
 }
 
 async function run(invocation: Invocation): Promise<string> {
-  const { command, bucket, prefix, isForced } = invocation;
+  const { command, bucket, prefix, isForced, repairs, downloads } = invocation;
   try {
     if (command === 'status' || bucket === undefined) return await status(invocation);
     if (command === 'link') return await link(invocation, bucket);
+    if (command === 'verify') return await verify(invocation, { bucket, operation: command, prefix, repairs, downloads });
     return await operate(invocation, { bucket, operation: command, prefix, isForced });
   } catch (error) {
+    const isTooOld = errorResponseOf(error)?.code === 'NotImplemented' && (command === 'verify' || isForced);
+    const hint = isTooOld ? ` Nodes of an older release lack ${isForced ? `${command} --force` : command}: finish the upgrade first.` : '';
     // Keys and the remote's messages must not control the terminal.
-    if (error instanceof Error) error.message = printable(error.message);
+    if (error instanceof Error) error.message = printable(`${error.message}${hint}`);
     throw error;
   } finally {
     progress.end();

@@ -5,6 +5,7 @@ import type { XmlElement } from '../xml/reader.ts';
 import type { XmlContent } from '../xml/writer.ts';
 
 export const LINK_ROOT = 'RemoteConfiguration';
+export const STEP_ROOT = 'RemoteOperationResult';
 export const LINK_ELEMENTS: Readonly<Record<LinkOption, string>> = {
   remote: 'Remote',
   bucket: 'Bucket',
@@ -40,6 +41,8 @@ export const STATUS_NUMBERS = [
   'remoteObjects',
   'remoteBytes',
   'stuckCount',
+  'differenceCount',
+  'unreadableCount',
   'hits',
   'misses',
   'evictions',
@@ -49,8 +52,11 @@ export const STATUS_NUMBERS = [
 ] as const;
 export const elementOf = (field: string): string => field.charAt(0).toUpperCase() + field.slice(1);
 
+export type KeyFault = { readonly key: string; readonly reason: string };
+
+/** A node of an older release reports no verification, and no different or unreadable keys. */
 export type RemoteStatus = Readonly<Record<(typeof STATUS_NUMBERS)[number], number>> & {
-  /** Synced, Syncing, Importing, Stuck, Unavailable, Denied, Suspended or Unlinking. */
+  /** Synced, Syncing, Importing, Diverged, Degraded, Stuck, Unavailable, Denied, Suspended or Unlinking. */
   readonly state: string;
   /** Empty unless something is wrong. */
   readonly reason: string;
@@ -58,8 +64,24 @@ export type RemoteStatus = Readonly<Record<(typeof STATUS_NUMBERS)[number], numb
   readonly syncedThrough: string | null;
   readonly imported: boolean;
   readonly lastImport: string | null;
-  readonly stuckKeys: readonly { readonly key: string; readonly reason: string }[];
+  readonly lastVerification: string | null;
+  /** The first ten of each kind. */
+  readonly stuckKeys: readonly KeyFault[];
+  readonly differentKeys: readonly KeyFault[];
+  readonly unreadableKeys: readonly KeyFault[];
 };
+
+/** `kind`: Missing, Different, Unlisted, Unreadable, Archived or RemoteOnly. */
+export type Difference = KeyFault & { readonly kind: string; readonly repaired: boolean };
+
+/** The remote still has the object, or has one more. A kind that a newer node adds counts as a fault. */
+export const isInformational = ({ kind }: Pick<Difference, 'kind'>): boolean => kind === 'Archived' || kind === 'RemoteOnly';
+
+const readKeyFault = (element: XmlElement): KeyFault => ({ key: element.text('Key') ?? '', reason: element.text('Reason') ?? '' });
+
+export function readDifference(element: XmlElement): Difference {
+  return { ...readKeyFault(element), kind: element.text('Kind') ?? '', repaired: element.boolean('Repaired') ?? false };
+}
 
 export const numberIn = (parent: XmlElement, name: string): number => readInteger(parent.text(name) ?? '') ?? 0;
 
@@ -72,6 +94,9 @@ export function readStatus(status: XmlElement): RemoteStatus {
     syncedThrough: status.text('SyncedThrough') ?? null,
     imported: status.boolean('Imported') ?? false,
     lastImport: status.text('LastImport') ?? null,
-    stuckKeys: status.all('StuckKey').map((stuck) => ({ key: stuck.text('Key') ?? '', reason: stuck.text('Reason') ?? '' })),
+    lastVerification: status.text('LastVerification') ?? null,
+    stuckKeys: status.all('StuckKey').map(readKeyFault),
+    differentKeys: status.all('DifferentKey').map(readKeyFault),
+    unreadableKeys: status.all('UnreadableKey').map(readKeyFault),
   };
 }

@@ -4,7 +4,17 @@ import { uriEncode } from '../text/escape.ts';
 import { type Link, type LinkOptions, readLinkOptions } from '../text/link-options.ts';
 import { buildXml } from '../xml/writer.ts';
 import { AwsError, type AwsRequest, parseResponse } from './aws-client.ts';
-import { LINK_ROOT, linkElements, numberIn, type RemoteStatus, readLinkElements, readStatus } from './link-documents.ts';
+import {
+  type Difference,
+  LINK_ROOT,
+  linkElements,
+  numberIn,
+  type RemoteStatus,
+  readDifference,
+  readLinkElements,
+  readStatus,
+  STEP_ROOT,
+} from './link-documents.ts';
 
 /** For an error response it rejects with AwsError, or with an Error whose cause is one. */
 export type Send = (request: AwsRequest) => Promise<{ readonly body: string }>;
@@ -12,18 +22,22 @@ export type LinkedBucket = { readonly link: Link; readonly status: RemoteStatus 
 
 export type LinkOperation = {
   readonly bucket: string;
-  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink' | 'verify';
   readonly prefix?: string;
   readonly isForced?: boolean;
+  readonly repairs?: boolean;
+  readonly downloads?: boolean;
 };
 
-/** `token`: for the next step; undefined once the operation is complete. Only a flush has a `status`. */
+/** `token`: for the next step; undefined once the operation is complete. Only a flush, or that of a repair, has a `status`. */
 export type LinkProgress = {
   readonly token: string | undefined;
   readonly phase: string;
   readonly objects: number;
   readonly bytes: number;
   readonly status: RemoteStatus | undefined;
+  /** Those that this step of a verification found. */
+  readonly differences: readonly Difference[];
 };
 
 /** `onRetry` gets the failure of a request that will be repeated. `signal` ends the retries. */
@@ -42,14 +56,24 @@ const LINK_RETRY_MS = 15_000;
 /** An endpoint that has never responded is more likely mistyped than restarting. */
 const FIRST_CONTACT_MS = 3000;
 const BLOCKED_MS = 30_000;
+/** An import reports its progress every few seconds, and another node takes over from a failed leader within a minute. */
+const IMPORT_STALL_MS = 120_000;
 const POLL_MS = 250;
 
 function responseOf(error: unknown): AwsError | undefined {
   return [error, error instanceof Error && error.cause].find((one) => one instanceof AwsError);
 }
 
-export function putLinkRequest(bucket: string, options: LinkOptions): AwsRequest {
-  return { method: 'PUT', path: `/${bucket}`, query: 'remote', body: buildXml(LINK_ROOT, linkElements(options)) };
+/** The response is not that of the operation, so repeating the request cannot help. */
+class UnexpectedResponse extends Error {}
+
+export function putLinkRequest(bucket: string, options: LinkOptions, { isForced = false } = {}): AwsRequest {
+  return {
+    method: 'PUT',
+    path: `/${bucket}`,
+    query: isForced ? 'remote&force=true' : 'remote',
+    body: buildXml(LINK_ROOT, linkElements(options)),
+  };
 }
 
 /** Undefined if the bucket is not linked. */
@@ -70,17 +94,25 @@ export async function requireLink(send: Send, bucket: string): Promise<LinkedBuc
 }
 
 /** One step of an operation. `token`: that of the previous step. Read the link before an unlink: other stores may delete the bucket. */
-export async function sendStep(send: Send, { bucket, operation, prefix, isForced }: LinkOperation, token?: string): Promise<LinkProgress> {
-  const parameters = Object.entries({ prefix, force: isForced === true ? 'true' : undefined, 'continuation-token': token });
-  const pairs = parameters.flatMap(([name, value = '']) => (value === '' ? [] : [`${name}=${uriEncode(value)}`]));
+export async function sendStep(send: Send, request: LinkOperation, token?: string): Promise<LinkProgress> {
+  const { bucket, operation, prefix, isForced, repairs, downloads } = request;
+  // Older nodes refuse the parameters that they do not know, so a flag is sent only if it is set.
+  const flags = Object.entries({ force: isForced, repair: repairs, download: downloads }).filter(([, isSet]) => isSet === true);
+  const parameters = [['prefix', prefix], ...flags, ['continuation-token', token]] as const;
+  const pairs = parameters.flatMap(([name, value = '']) => (value === '' ? [] : [`${name}=${uriEncode(String(value))}`]));
   const [method, selector] = operation === 'unlink' ? ['DELETE', 'remote'] : ['POST', `remote-${operation}`];
   const result = parseResponse((await send({ method, path: `/${bucket}`, query: [selector, ...pairs].join('&') })).body);
+  const phase = result.text('Phase');
+  // A listing has IsTruncated too, and would pass for a verification without differences.
+  if (result.name !== STEP_ROOT || (operation === 'verify' && phase !== 'verify' && (phase !== 'flush' || repairs !== true)))
+    throw new UnexpectedResponse(`the endpoint does not support ${operation}: its response is not a step of that operation`);
   return {
     token: result.only('IsTruncated').ownText() === 'true' ? result.only('NextContinuationToken').ownText() : undefined,
-    phase: result.text('Phase') ?? operation,
+    phase: phase ?? operation,
     objects: numberIn(result, 'Objects'),
     bytes: numberIn(result, 'Bytes'),
     status: result.all('Status').map(readStatus)[0],
+    differences: result.all('Difference').map(readDifference),
   };
 }
 
@@ -111,7 +143,7 @@ class Retries {
       } catch (error) {
         const status = responseOf(error)?.status;
         this.#hasResponded ||= status !== undefined;
-        if (![undefined, 502, 503, 504].includes(status)) throw error;
+        if (error instanceof UnexpectedResponse || ![undefined, 502, 503, 504].includes(status)) throw error;
         this.#failedMs = Math.min(this.#failedMs, nowMs());
         if (signal?.aborted === true || nowMs() - this.#failedMs >= (this.#hasResponded ? this.#limitMs : FIRST_CONTACT_MS)) throw error;
         onRetry?.(error);
@@ -136,7 +168,7 @@ function blockedBy(states: readonly string[], { nowMs }: LinkSession): (status: 
   };
 }
 
-/** Runs all steps, and returns the last. */
+/** Runs all steps, and returns the last. `onProgress` gets the others. */
 export async function runOperation(
   session: LinkSession,
   operation: LinkOperation,
@@ -151,7 +183,7 @@ export async function runOperation(
         // The attempt whose response was lost may have been the last step.
         const mayBeDone = isRetry && operation.operation === 'unlink' && responseOf(error)?.code === 'InvalidBucketState';
         if (!mayBeDone || (await readLink(session.send, operation.bucket)) !== undefined) throw error;
-        return { phase: 'unlink', objects: 0, bytes: 0, status: undefined, ...previous, token: undefined };
+        return { phase: 'unlink', objects: 0, bytes: 0, status: undefined, differences: [], ...previous, token: undefined };
       }),
     );
   let progress = await step();
@@ -160,6 +192,7 @@ export async function runOperation(
     // While the remote stalls, steps that achieve nothing alternate with those that fail. A flush waits for the remote.
     if (
       operation.operation === 'flush' ||
+      progress.status !== undefined ||
       best?.phase !== progress.phase ||
       progress.objects > best.objects ||
       progress.bytes > best.bytes
@@ -176,11 +209,29 @@ export async function runOperation(
   return progress;
 }
 
+/**
+ * Returns a check that throws once an import has failed for too long without getting further, or has stood still. An import that fails at the
+ * same page each time alternates between states, and counts its objects from 0 again.
+ */
+function importWatch({ nowMs }: LinkSession): (status: RemoteStatus) => void {
+  let [most, latest, changedMs] = [0, 0, nowMs()];
+  let failedMs: number | undefined;
+  return ({ state, reason, remoteObjects }) => {
+    if (remoteObjects > most) [most, failedMs] = [remoteObjects, undefined];
+    if (remoteObjects !== latest) [latest, changedMs] = [remoteObjects, nowMs()];
+    // These two states concern single keys, and do not hold up an import.
+    const isFailing = reason !== '' && state !== 'Stuck' && state !== 'Degraded';
+    if (isFailing) failedMs ??= nowMs();
+    if (isFailing && nowMs() - (failedMs ?? 0) >= LINK_RETRY_MS) throw new Error(`the link is ${state}: ${reason}`);
+    if (nowMs() - changedMs >= IMPORT_STALL_MS) throw new Error(`it has made no progress for ${IMPORT_STALL_MS / 1000} seconds`);
+  };
+}
+
 /** Polls until the first import is complete. */
 export async function waitForImport(session: LinkSession, bucket: string, onProgress: (status: RemoteStatus) => void): Promise<void> {
-  const check = blockedBy(['Unavailable', 'Denied', 'Suspended'], session);
+  const check = importWatch(session);
   for (;;) {
-    const found = await new Retries(session, RETRY_MS, true).run(() => readLink(session.send, bucket));
+    const found = await new Retries(session, LINK_RETRY_MS, true).run(() => readLink(session.send, bucket));
     if (found === undefined) throw new Error(`bucket ${bucket} was unlinked during its import`);
     if (found.status.imported) return;
     onProgress(found.status);

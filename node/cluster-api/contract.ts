@@ -149,7 +149,19 @@ export type CacheUsage = {
   readonly unavailableDrives?: number;
 };
 
-export type LinkState = 'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking';
+export type LinkState =
+  | 'Synced'
+  | 'Syncing'
+  | 'Importing'
+  | 'Diverged'
+  | 'Degraded'
+  | 'Stuck'
+  | 'Unavailable'
+  | 'Denied'
+  | 'Suspended'
+  | 'Unlinking';
+
+export type LinkKeyFault = { readonly key: string; readonly reason: string };
 
 export type BucketLink = {
   readonly remote: string;
@@ -174,7 +186,15 @@ export type BucketLink = {
   readonly importedMs: number;
   readonly stuckCount: number;
   /** The first ten. */
-  readonly stuckKeys: readonly { readonly key: string; readonly reason: string }[];
+  readonly stuckKeys: readonly LinkKeyFault[];
+  /** The end of the last complete verification; 0 if there is none. Older nodes omit it, and the next four fields. */
+  readonly verifiedMs?: number;
+  readonly differenceCount?: number;
+  /** The first ten. */
+  readonly differentKeys?: readonly LinkKeyFault[];
+  readonly unreadableCount?: number;
+  /** The first ten. */
+  readonly unreadableKeys?: readonly LinkKeyFault[];
   /** GETs since the nodes started. Only if the request names the bucket. */
   readonly reads?: { readonly hits: number; readonly misses: number };
 };

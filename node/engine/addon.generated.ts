@@ -516,7 +516,17 @@ export type LinkReport = {
 
 /** The state of a link in the whole cluster. */
 export type LinkStatus = {
-  readonly state: 'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking';
+  readonly state:
+    | 'Synced'
+    | 'Syncing'
+    | 'Importing'
+    | 'Stuck'
+    | 'Unavailable'
+    | 'Denied'
+    | 'Suspended'
+    | 'Unlinking'
+    | 'Diverged'
+    | 'Degraded';
   /** Empty unless something is wrong. */
   readonly reason: string;
   readonly pendingObjects: number;
@@ -536,6 +546,18 @@ export type LinkStatus = {
   readonly stuckCount: number;
   /** The first ten. */
   readonly stuckKeys: readonly StuckUpload[];
+  /** When the last complete comparison of both sides ended. 0: none has. */
+  readonly verifiedMs: number;
+  readonly differenceCount: number;
+  /** The first ten. */
+  readonly differentKeys: readonly StuckUpload[];
+  readonly unreadableCount: number;
+  /** The first ten. */
+  readonly unreadableKeys: readonly StuckUpload[];
+  /** When the link was made. */
+  readonly linkedMs: number;
+  /** Whether the mode uploads, and so verifies by itself. */
+  readonly uploads: boolean;
 };
 
 /** The second argument of `reload`. */
@@ -925,21 +947,31 @@ export type RawStep = {
   /** For the next step; URL-safe. Absent: the operation is complete. */
   readonly token?: string | undefined;
   /** The operation of which this step was a part: `warm` begins with a `sync`. */
-  readonly phase: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  readonly phase: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink' | 'verify';
   /** All steps of the phase so far. Not for `flush`, whose progress is the link's status. */
   readonly objects: number;
   readonly bytes: number;
+  /** Those that this step found. */
+  readonly differences: readonly {
+    readonly key: string;
+    readonly kind: 'Missing' | 'Different' | 'Unlisted' | 'Unreadable' | 'Archived' | 'RemoteOnly';
+    readonly reason: string;
+    readonly isRepaired: boolean;
+  }[];
 };
 
 /** One step of an operation on a linked bucket. */
 export type RawStepRequest = {
-  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink';
+  readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink' | 'verify';
   /** Only for `sync`, `warm` and `evict`. */
   readonly prefix: string;
   /** That of the previous step. */
   readonly token?: string | undefined;
-  /** Only for `unlink`. */
+  /** Only for `unlink` and `sync`. */
   readonly isForced: boolean;
+  /** Only for `verify`. */
+  readonly repairs: boolean;
+  readonly readsData: boolean;
 };
 
 /** Both lists are key, value, key, value, ... */
@@ -1120,7 +1152,7 @@ export type WriteOffConfig = {
 /** A running engine. After `release` every call is refused. */
 export type NativeEngine = {
   /** Links a bucket, or changes the options of its link. */
-  linkBucket(call: number, bucket: string, link: RawLink): void;
+  linkBucket(call: number, bucket: string, link: RawLink, isForced: boolean): void;
   /** The link of one bucket, or those of all, with their status. A bucket without a link has no entry. */
   readLinks(call: number, bucket?: string | undefined | null): void;
   /** Works on an operation for a few seconds. */

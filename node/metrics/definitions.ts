@@ -141,6 +141,13 @@ export const metricDefinitions = {
   remotePendingBytes: gauge('openlake_remote_pending_bytes', ['bucket'], 'Bytes that await their upload. Leader only.'),
   remoteLag: gauge('openlake_remote_lag_seconds', ['bucket'], 'Age of the recovery point; 0 if nothing is pending. Leader only.'),
   remoteStuckKeys: gauge('openlake_remote_stuck_keys', ['bucket'], 'Keys that cannot be uploaded. Leader only.'),
+  remoteDifferentKeys: gauge('openlake_remote_different_keys', ['bucket'], 'Differences that the last verification found. Leader only.'),
+  remoteUnreadableKeys: gauge('openlake_remote_unreadable_keys', ['bucket'], 'Keys that cannot be read from the remote. Leader only.'),
+  remoteVerified: gauge(
+    'openlake_remote_verified_timestamp_seconds',
+    ['bucket'],
+    'Unix time of the last complete verification, or of the link if there is none. Only the leader of a link that uploads exports it.',
+  ),
   remoteHits: counter('openlake_remote_hits_total', ['bucket'], 'GETs of a linked bucket that did not need the remote.'),
   remoteMisses: counter('openlake_remote_misses_total', ['bucket'], 'GETs of a linked bucket that needed the remote.'),
   remoteEvictions: counter('openlake_remote_evictions_total', ['bucket'], 'Objects that this node evicted from a linked bucket.'),

@@ -4,6 +4,7 @@ import { type LinkState, MAX_LAG_SECONDS, type Problem } from '../cluster-api/co
 import { count } from '../text/count.ts';
 import { formatDuration } from '../text/duration.ts';
 import { shellQuote } from '../text/escape.ts';
+import { isVerificationOverdue } from '../text/link-summary.ts';
 import { type Facts, problemOf } from './findings.ts';
 import { list } from './wording.ts';
 
@@ -24,8 +25,8 @@ const FAULTS: readonly Trouble[] = [
   {
     state: 'Suspended',
     verbs: ['has a suspended link', 'have suspended links'],
-    cause: 'The remote is no longer declared, or no longer allows the link.',
-    nextStep: 'Declare the remote again, or restore its allow rule.',
+    cause: 'The remote is no longer declared, no longer allows the link, or has another endpoint.',
+    nextStep: "The link's status has the reason. Declare the remote again, restore its allow rule, or accept the endpoint.",
   },
   {
     state: 'Stuck',
@@ -47,17 +48,45 @@ const LAG: Omit<Trouble, 'state'> = {
   nextStep: 'Check the bandwidth to the remote, and whether it throttles requests.',
 };
 
-export function bucketProblems({ members }: Facts): Problem[] {
+const DIVERGED: Omit<Trouble, 'state'> = {
+  verbs: ['differs from its remote', 'differ from their remotes'],
+  cause: 'The remote has lost or changed objects, so this cluster may have their only copies.',
+  nextStep: 'Verify the link to see the differences. Then repair the remote, or accept its state with a forced sync.',
+};
+
+const UNREADABLE: Omit<Trouble, 'state'> = {
+  verbs: ['has keys that cannot be read from its remote', 'have keys that cannot be read from their remotes'],
+  cause: 'Reads of these keys fail unless their data is in this cluster.',
+  nextStep: "The link's status names the keys. Restore them at the remote, or write them again.",
+};
+
+const UNVERIFIED: Omit<Trouble, 'state'> = {
+  verbs: ['has not been verified for over a day', 'have not been verified for over a day'],
+  cause: 'A loss of objects at the remote would go unnoticed.',
+  nextStep: 'Verify the link, which shows why the comparison does not finish.',
+};
+
+export function bucketProblems({ members, nowMs }: Facts): Problem[] {
   const reported = members.flatMap(({ report }) => report?.links ?? []).toSorted((left, right) => right.lagSeconds - left.lagSeconds);
   // Two nodes may report a link while its leader changes.
   const links = [...Map.groupBy(reported, ({ bucket }) => bucket).values()].flatMap((views) => views.slice(0, 1));
   const lagging = links.filter(({ state, lagSeconds }) => lagSeconds > MAX_LAG_SECONDS && !FAULTS.some((fault) => fault.state === state));
   const inState = ({ state }: Trouble): LinkView[] => links.filter((link) => link.state === state);
-  return [...FAULTS.flatMap((fault) => linkProblem(inState(fault), fault)), ...linkProblem(lagging, LAG)];
+  // Another state can hide these two.
+  const diverged = links.filter(({ state, differenceCount = 0 }) => state === 'Diverged' || differenceCount > 0);
+  const unreadable = links.filter(({ state, unreadableCount = 0 }) => state === 'Degraded' || unreadableCount > 0);
+  const unverified = links.filter((link) => isVerificationOverdue(link, nowMs) && !FAULTS.some(({ state }) => state === link.state));
+  return [
+    ...linkProblem(diverged, DIVERGED, 'verify'),
+    ...FAULTS.flatMap((fault) => linkProblem(inState(fault), fault)),
+    ...linkProblem(unreadable, UNREADABLE),
+    ...linkProblem(lagging, LAG),
+    ...linkProblem(unverified, UNVERIFIED, 'verify'),
+  ];
 }
 
 /** The first of `links` has the largest lag. */
-function linkProblem(links: readonly LinkView[], { verbs, cause, nextStep }: Omit<Trouble, 'state'>): Problem[] {
+function linkProblem(links: readonly LinkView[], { verbs, cause, nextStep }: Omit<Trouble, 'state'>, command = 'status'): Problem[] {
   return problemOf(
     links,
     () => [],
@@ -69,7 +98,7 @@ function linkProblem(links: readonly LinkView[], { verbs, cause, nextStep }: Omi
         title: links.length === 1 ? `Bucket ${bucket} ${verbs[0]}` : `${count(links.length, 'bucket')} ${verbs[1]}`,
         cause: `${affected}${cause}${lag}`,
         nextStep,
-        command: `openlake remote status ${shellQuote(bucket)}`,
+        command: `openlake remote ${command} ${shellQuote(bucket)}`,
       };
     },
   );

@@ -9,7 +9,7 @@ export const HISTORY_MS = 300_000;
 /** Probes, preflights and the cluster API, so that watching an idle cluster shows no traffic. */
 const NOT_TRAFFIC = new Set(['Live', 'Preflight', 'Refused', 'GetClusterStatus', 'ListBucketUsage', 'GetPermissions']);
 /** The steps of operations on linked buckets take seconds by design. */
-const LINK_STEP = /^(Flush|Sync|Warm|Evict|Delete)BucketRemote$/;
+const LINK_STEP = /^(Flush|Sync|Warm|Evict|Verify|Delete)BucketRemote$/;
 /** All operations of the control plane share these counters. Their bodies are not object data. */
 const CONTROL = 'Control';
 

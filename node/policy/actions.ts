@@ -23,7 +23,7 @@ const SPELLED: readonly Action[] = [
     PutBucketRequestPayment PutBucketTagging PutBucketVersioning PutBucketWebsite PutEncryptionConfiguration
     PutIntelligentTieringConfiguration PutInventoryConfiguration PutLifecycleConfiguration PutMetricsConfiguration
     PutReplicationConfiguration SyncBucketRemote TagResource UntagResource UpdateBucketMetadataInventoryTableConfiguration
-    UpdateBucketMetadataJournalTableConfiguration WarmBucketRemote`,
+    UpdateBucketMetadataJournalTableConfiguration VerifyBucketRemote WarmBucketRemote`,
   ),
   ...actions(
     'object',

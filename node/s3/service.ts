@@ -5,6 +5,7 @@ import type { Primitives } from '../engine/primitives.ts';
 import type { ControlReply } from '../engine/requests.ts';
 import type { IdentityStore } from '../identity/identity-store.ts';
 import { buildXml, type XmlValue } from '../xml/writer.ts';
+import type { LinkClaims } from './access/link-claims.ts';
 
 /** Where and how the nodes serve clients. */
 export type ClusterNetwork = Pick<NodeConfig, 'node' | 'nodes' | 'listen' | 's3_tls' | 'network'>;
@@ -21,6 +22,8 @@ export type S3Service = {
   readonly hasKeyService?: () => boolean;
   /** As they are declared now; absent for a served folder. */
   readonly remotes?: () => readonly RemoteConfig[];
+  /** Absent for a served folder. */
+  readonly linkClaims?: LinkClaims;
   /** As it is configured now; absent for a served folder. */
   readonly network?: () => ClusterNetwork;
 };

@@ -41,7 +41,7 @@ export const kube: Command = {
 
 Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but bench and replace are read-only.
 
-  status   show problems, pools, members, erasure sets, healing and rebalancing. Exit code 1: a cluster is not Ready
+  status   show problems, pools, members, erasure sets, healing, rebalancing and links. Exit code 1: a cluster is not Ready
   console  forward the web console and the S3 API to free ports on 127.0.0.1, and open a browser. Runs until Ctrl-C
   bench    measure the cluster with load from all of its nodes: throughput, IOPS at a p99 of 1 ms, CPU time, the slowest node,
            drive and link, and what limits each result. It takes about two minutes, slows other clients, and uses a temporary bucket

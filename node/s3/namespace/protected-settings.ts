@@ -93,7 +93,9 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
     writeVersioning: (name, status) => change(VERSIONING, status, () => primitives.writeVersioning(name, status)),
     writeObjectLock: (name, text) => change(LOCK_SETTING, text, () => primitives.writeObjectLock(name, text)),
     resizeCache: (name, limits) => change('cache', undefined, () => primitives.resizeCache(name, limits)),
-    linkBucket: (name, link) => change(LINK, linkText(link), () => primitives.linkBucket(name, link)),
+    // Force makes a change even of the same options.
+    linkBucket: (name, link, options) =>
+      change(LINK, `${linkText(link)}${options.isForced ? ' forced' : ''}`, () => primitives.linkBucket(name, link, options)),
     // Only an unlink is a DELETE. Each of its steps is checked, as a token does not prove who began the operation.
     linkStep: async (name, step) => {
       if (!isAdministrator && (await hasNamespace())) await admitChange(caller, LINK, undefined);

@@ -3,19 +3,31 @@
  * bucket's record, not a stored setting.
  */
 
-import { elementOf, LINK_ELEMENTS, LINK_ROOT, linkElements, readLinkElements, STATUS_NUMBERS } from '../../client/link-documents.ts';
-import type { LinkReport, RawStepRequest } from '../../engine/addon.ts';
+import {
+  elementOf,
+  LINK_ELEMENTS,
+  LINK_ROOT,
+  linkElements,
+  readLinkElements,
+  STATUS_NUMBERS,
+  STEP_ROOT,
+} from '../../client/link-documents.ts';
+import type { LinkReport, LinkStatus, RawStep, RawStepRequest } from '../../engine/addon.ts';
 import { type Link, LinkOptionError, optionsOf, readLinkOptions } from '../../text/link-options.ts';
 import { replaceUnprintable, type XmlContent } from '../../xml/writer.ts';
-import { admitLink } from '../access/link-admission.ts';
+import { linkIfAdmitted, requireObjectActions } from '../access/link-admission.ts';
 import { invalidArgument, S3Error } from '../errors.ts';
+import type { BucketRequest } from '../operation.ts';
 import { TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
 import { documentReply, emptyReply, xmlReply } from '../service.ts';
 import { bucketSetting, type SettingHandler } from './setting.ts';
 
+const KEYS = [texts('Key', 'Reason')] as const;
 const STATUS = {
-  ...texts('State', 'Reason', 'SyncedThrough', 'Imported', 'LastImport', ...STATUS_NUMBERS.map(elementOf)),
-  StuckKey: [texts('Key', 'Reason')],
+  ...texts('State', 'Reason', 'SyncedThrough', 'Imported', 'LastImport', 'LastVerification', ...STATUS_NUMBERS.map(elementOf)),
+  StuckKey: KEYS,
+  DifferentKey: KEYS,
+  UnreadableKey: KEYS,
 } as const;
 /** A PUT ignores Status, so that a client can send back what it has read. */
 const DOCUMENT = xmlDocument(LINK_ROOT, { ...texts(...Object.values(LINK_ELEMENTS)), UploadLast: [TEXT], Pin: [TEXT], Status: STATUS });
@@ -23,7 +35,15 @@ const TOKEN = 'continuation-token';
 
 const timeOf = (timeMs: number): string | undefined => (timeMs === 0 ? undefined : new Date(timeMs).toISOString());
 
-/** Keys and the remote's messages can have characters that would make the whole status unreadable for XML parsers. */
+/** Keys and the remote's messages can have characters that would make the whole document unreadable for XML parsers. */
+function keyElements({ key, reason }: LinkStatus['stuckKeys'][number]): XmlContent {
+  return { Key: replaceUnprintable(key), Reason: replaceUnprintable(reason) || undefined };
+}
+
+function differenceElements(difference: RawStep['differences'][number]): XmlContent {
+  return { ...keyElements(difference), Kind: difference.kind, Repaired: difference.isRepaired };
+}
+
 function statusElements({ status, counters }: LinkReport): XmlContent {
   const numbers = { ...counters, ...status };
   return {
@@ -32,8 +52,11 @@ function statusElements({ status, counters }: LinkReport): XmlContent {
     SyncedThrough: timeOf(status.syncedThroughMs),
     Imported: status.isImported,
     LastImport: timeOf(status.importedMs),
+    LastVerification: timeOf(status.verifiedMs),
     ...Object.fromEntries(STATUS_NUMBERS.map((field) => [elementOf(field), Math.ceil(numbers[field] ?? 0)])),
-    StuckKey: status.stuckKeys.map(({ key, reason }) => ({ Key: replaceUnprintable(key), Reason: replaceUnprintable(reason) })),
+    StuckKey: status.stuckKeys.map(keyElements),
+    DifferentKey: status.differentKeys.map(keyElements),
+    UnreadableKey: status.unreadableKeys.map(keyElements),
   };
 }
 
@@ -53,23 +76,36 @@ function parseLink(body: Buffer): Link {
   }
 }
 
+function readFlag({ query }: BucketRequest, name: string): boolean {
+  const value = query.get(name) ?? 'false';
+  if (!/^(?:true|false)$/i.test(value)) throw invalidArgument(name, value, `${name} is '${value}', expected true or false`);
+  return value.toLowerCase() === 'true';
+}
+
 const put: SettingHandler = async (request, service) => {
-  const link = parseLink(request.body);
-  await admitLink(request, link, service);
-  await service.primitives.linkBucket(request.bucket, link);
+  await linkIfAdmitted(request, { link: parseLink(request.body), isForced: readFlag(request, 'force') }, service);
   return emptyReply(200);
 };
 
 function step(operation: RawStepRequest['operation']): SettingHandler {
-  return async ({ bucket, query }, { primitives }) => {
-    const force = query.get('force') ?? 'false';
-    if (!/^(?:true|false)$/i.test(force)) throw invalidArgument('force', force, `force is '${force}', expected true or false`);
+  return async (request, { primitives }) => {
+    const { bucket, query } = request;
+    const flags = { isForced: readFlag(request, 'force'), repairs: readFlag(request, 'repair'), readsData: readFlag(request, 'download') };
+    // A repair overwrites remote objects, and a forced import replaces and deletes local ones.
+    if (flags.repairs) requireObjectActions(request, ['s3:PutObject']);
+    if (flags.isForced && operation === 'sync') requireObjectActions(request, ['s3:PutObject', 's3:DeleteObject']);
     const prefix = operation === 'flush' ? '' : (query.get('prefix') ?? '');
-    const request = { operation, prefix, token: query.get(TOKEN) || undefined, isForced: /true/i.test(force) };
-    const { token, phase, objects, bytes } = await primitives.linkStep(bucket, request);
-    const status = operation === 'flush' ? (await primitives.readLinks(bucket)).map(statusElements) : [];
-    const result = { IsTruncated: token !== undefined, NextContinuationToken: token, Phase: phase, Objects: objects, Bytes: bytes };
-    return xmlReply('RemoteOperationResult', { ...result, Status: status });
+    const done = await primitives.linkStep(bucket, { operation, prefix, token: query.get(TOKEN) || undefined, ...flags });
+    const isFlushing = operation === 'flush' || (operation === 'verify' && done.phase === 'flush');
+    return xmlReply(STEP_ROOT, {
+      IsTruncated: done.token !== undefined,
+      NextContinuationToken: done.token,
+      Phase: done.phase,
+      Objects: done.objects,
+      Bytes: done.bytes,
+      Difference: done.differences.map(differenceElements),
+      Status: isFlushing ? (await primitives.readLinks(bucket)).map(statusElements) : [],
+    });
   };
 }
 
@@ -78,15 +114,25 @@ const parameters = ['prefix', TOKEN];
 export const remote = [
   ...bucketSetting('remote', {
     GET: { name: 'GetBucketRemote', action: 's3:GetBucketRemote', handler: get },
-    PUT: { name: 'PutBucketRemote', action: 's3:PutBucketRemote', handler: put },
+    PUT: { name: 'PutBucketRemote', action: 's3:PutBucketRemote', parameters: ['force'], handler: put },
     DELETE: { name: 'DeleteBucketRemote', action: 's3:DeleteBucketRemote', parameters: ['force', TOKEN], handler: step('unlink') },
   }),
   ...bucketSetting('remote-flush', {
     POST: { name: 'FlushBucketRemote', action: 's3:FlushBucketRemote', parameters, handler: step('flush') },
   }),
-  ...bucketSetting('remote-sync', { POST: { name: 'SyncBucketRemote', action: 's3:SyncBucketRemote', parameters, handler: step('sync') } }),
+  ...bucketSetting('remote-sync', {
+    POST: { name: 'SyncBucketRemote', action: 's3:SyncBucketRemote', parameters: [...parameters, 'force'], handler: step('sync') },
+  }),
   ...bucketSetting('remote-warm', { POST: { name: 'WarmBucketRemote', action: 's3:WarmBucketRemote', parameters, handler: step('warm') } }),
   ...bucketSetting('remote-evict', {
     POST: { name: 'EvictBucketRemote', action: 's3:EvictBucketRemote', parameters, handler: step('evict') },
+  }),
+  ...bucketSetting('remote-verify', {
+    POST: {
+      name: 'VerifyBucketRemote',
+      action: 's3:VerifyBucketRemote',
+      parameters: [...parameters, 'repair', 'download'],
+      handler: step('verify'),
+    },
   }),
 ] as const;

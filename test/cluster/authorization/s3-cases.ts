@@ -144,7 +144,7 @@ function bucketCases({ name: bucket }: Bucket): readonly Case[] {
     { ...of('GetBucketRemote', 'GetBucketRemote', { query: { remote: '' } }), errors: [404] },
     { ...of('PutBucketRemote', 'PutBucketRemote', link), errors: [400] },
     { ...of('DeleteBucketRemote', 'DeleteBucketRemote', { method: 'DELETE', query: { remote: '', force: 'true' } }), errors: [409] },
-    ...['Flush', 'Sync', 'Warm', 'Evict'].map((verb) => {
+    ...['Flush', 'Sync', 'Warm', 'Evict', 'Verify'].map((verb) => {
       const query = { [`remote-${verb.toLowerCase()}`]: '', prefix: 'secret/' };
       return { ...of(`${verb}BucketRemote`, `${verb}BucketRemote`, { method: 'POST', query }), errors: [409] };
     }),

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import type { RawStep } from '../../../node/engine/addon.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { S3Error } from '../../../node/s3/errors.ts';
 import { openlake } from '../../cluster/cluster.ts';
@@ -58,7 +59,8 @@ test('a failed link leaves no bucket behind, and usage errors name the option', 
     ['link data --to origin/corp', 2, /--mode is missing: expected Backup, ReadOnly or WriteBack/],
     ['link data --to origin/corp --mode Backup --pin a', 2, /--pin is 'a': .* mode Backup/],
     ['unlink data/a', 2, /expected no prefix/],
-    ['evict data --force', 2, /--force applies only to unlink/],
+    ['evict data --force', 2, /--force applies only to link, sync, unlink/],
+    ['sync data --repair', 2, /--repair applies only to verify/],
   ] as const) {
     const result = await endpoint.run(`remote ${line}`);
     assert.deepEqual([result.code, buckets.size], [code, 0], line);
@@ -84,11 +86,57 @@ test('status lists only links, and a flush that times out says why', async () =>
     ['data', { ...emptyBucket(), link: sampleLink(), linkStatus }],
     ['plain', emptyBucket()],
   ]);
-  await using endpoint = await serve(buckets, { linkStep: async () => ({ token: 'again', phase: 'flush', objects: 0, bytes: 0 }) });
+  await using endpoint = await serve(buckets, {
+    linkStep: async () => ({ token: 'again', phase: 'flush', objects: 0, bytes: 0, differences: [] }),
+  });
   const rows = (await endpoint.run('remote status')).stdout.trim().split('\n').slice(1);
-  const expected = ['data', 'origin/corp/', 'WriteBack', '2 objects, 2.0 KiB', '1m30s', 'Unavailable: no \\u009b route'];
+  const expected = ['data', 'origin/corp/', 'WriteBack', '2 objects, 2.0 KiB', '1m30s', '-', 'Unavailable: no \\u009b route'];
   assert.deepEqual([rows.length, rows[0]?.split(/ {2,}/)], [1, expected]);
   const flush = await endpoint.run('remote flush data --timeout 2');
   assert.equal(flush.code, 1);
   assert.match(flush.stderr, /timed out after 2s; the uploads continue\. Pending: 2 objects, 2\.0 KiB \(Unavailable: no \\u009b route\)/);
+});
+
+test('verify names the differences of all steps, and fails while one remains that is not informational', async () => {
+  type Kind = RawStep['differences'][number]['kind'];
+  const buckets = new Map<string, MemoryBucket>([['data', { ...emptyBucket(), link: sampleLink(), linkStatus: { pendingObjects: 4 } }]]);
+  await using endpoint = await serve(buckets, {
+    // The prefix names the kind of the second difference.
+    async linkStep(_, { prefix, token, repairs }) {
+      const found = (kind: Kind, key: string) => [{ kind, key, reason: '', isRepaired: repairs && kind === 'Missing' }];
+      if (token === undefined) return { token: 'next', phase: 'verify', objects: 1, bytes: 1, differences: found('RemoteOnly', 'theirs') };
+      if (token === 'flush') return { phase: 'flush', objects: 0, bytes: 0, differences: [] };
+      return { token: repairs ? 'flush' : undefined, phase: 'verify', objects: 2, bytes: 1024, differences: found(prefix as Kind, 'a\nb') };
+    },
+  });
+  const lost = await endpoint.run('remote verify data/Missing');
+  assert.equal(lost.code, 1);
+  assert.match(
+    lost.stdout,
+    /^RemoteOnly  theirs\nMissing     a\\nb\nCompared data\/Missing: 2 objects, 1.0 KiB; 1 difference, .* 4 pending objects/,
+  );
+  assert.match(lost.stderr, /1 difference remains\. .*openlake remote verify data\/Missing --repair/);
+  const repaired = await endpoint.run('remote verify data/Missing --repair --json');
+  assert.equal(repaired.code, 0);
+  assert.partialDeepStrictEqual(JSON.parse(repaired.stdout), { objects: 2, repaired: 1, remaining: 0, differences: [{ key: 'a\nb' }] });
+  assert.equal((await endpoint.run('remote verify data/Archived')).code, 0);
+  const unlisted = await endpoint.run('remote verify data/Unlisted --repair --json');
+  assert.partialDeepStrictEqual([unlisted.code, JSON.parse(unlisted.stdout)], [1, { remaining: 1 }]);
+});
+
+test('force reaches the data plane, and a node that lacks an operation is named as the cause', async () => {
+  const buckets = new Map<string, MemoryBucket>([['data', { ...emptyBucket(), link: sampleLink() }]]);
+  const forced: boolean[] = [];
+  await using endpoint = await serve(buckets, {
+    linkBucket: async (_, __, { isForced }) => void forced.push(isForced),
+    async linkStep(_, { isForced }) {
+      forced.push(isForced);
+      throw new S3Error('NotImplemented');
+    },
+  });
+  for (const line of ['link data', 'link data --force']) assert.equal((await endpoint.run(`remote ${line}`)).code, 0);
+  assert.match((await endpoint.run('remote sync data --force')).stderr, /older release lack sync --force/);
+  const verify = await endpoint.run('remote verify data');
+  assert.deepEqual([verify.code, verify.stdout, forced], [1, '', [false, true, true, false]]);
+  assert.match(verify.stderr, /older release lack verify/);
 });

@@ -107,3 +107,43 @@ test('the wait for an import reports its progress, and gives up on a remote that
 test('the listing with which an older release responds is no link', async () => {
   assert.equal(await readLink(scripted(buildXml('ListBucketResult', { Name: 'b' })).send, 'b'), undefined);
 });
+
+test('the wait for an import ends after 15 seconds of failures without progress, also if the state alternates', async () => {
+  const failing = linked({ State: 'Unavailable', Reason: 'out of order' });
+  const attempts = (objectsOf: (index: number) => number): string[] =>
+    Array.from({ length: 200 }, (_, index) => [linked({ State: 'Importing', RemoteObjects: objectsOf(index) }), failing]).flat();
+  const session = scripted(...attempts(() => 1000));
+  await assert.rejects(waitForImport(session, 'b', ignore), /Unavailable: out of order/);
+  assert.ok(session.nowMs() >= 15_000 && session.nowMs() <= 21_000, `after ${session.nowMs()} ms`);
+  await waitForImport(scripted(...attempts((index) => index), linked({ Imported: true })), 'b', ignore);
+  await assert.rejects(waitForImport(scripted(linked({ State: 'Diverged', Reason: 'held' })), 'b', ignore), /Diverged: held/);
+  await assert.rejects(waitForImport(scripted(linked({ State: 'Importing' })), 'b', ignore), /no progress for 120 seconds/);
+});
+
+test('no other response passes for a verification', async () => {
+  const verify = { bucket: 'b', operation: 'verify' } as const;
+  const listing = buildXml('ListBucketResult', { IsTruncated: false });
+  for (const body of ['', listing, step(), buildXml('RemoteOperationResult', { IsTruncated: false, Phase: 'flush' })]) {
+    const session = scripted(body);
+    await assert.rejects(runOperation(session, verify, ignore), /does not support verify/);
+    assert.deepEqual(session.queries, ['remote-verify']);
+  }
+});
+
+test('the flush of a repair outlasts an outage, and reports a long block', async () => {
+  const flushing = (State: string, IsTruncated = true): string =>
+    buildXml('RemoteOperationResult', { IsTruncated, NextContinuationToken: 't', Phase: 'flush', Status: { State, Reason: 'why' } });
+  const repair = { bucket: 'b', operation: 'verify', repairs: true, downloads: true } as const;
+  const session = scripted(
+    ...Array.from({ length: 100 }, () => [flushing('Unavailable'), UNAVAILABLE]).flat(),
+    flushing('Diverged', false),
+  );
+  await runOperation(session, repair, ignore);
+  assert.equal(session.queries[1], 'remote-verify&repair=true&download=true&continuation-token=t');
+  await assert.rejects(runOperation(scripted(flushing('Stuck')), repair, ignore), /the link is Stuck: why/);
+});
+
+test('the status of an older release has no verification', async () => {
+  const found = await readLink(scripted(linked({ State: 'Synced' })).send, 'b');
+  assert.partialDeepStrictEqual(found?.status, { lastVerification: null, differenceCount: 0, unreadableCount: 0 });
+});

@@ -5,16 +5,15 @@ import { viewLinks } from '../../../node/admin/links.ts';
 import type { Problem } from '../../../node/cluster-api/contract.ts';
 import type { LinkStatus, NodeLink } from '../../../node/engine/addon.ts';
 import { assess } from '../../../node/overview/assess.ts';
+import { linkStatus } from '../s3/memory-primitives.ts';
 import { healthyCluster, withNodeDown, withReport } from './observations.ts';
 
 const FOUR = healthyCluster(4, 1, { data: 2, parity: 2 });
 const counters = {} as NodeLink['counters'];
 
-function led(bucket: string, state: LinkStatus['state'], lagSeconds: number): NodeLink {
-  const pending = { pendingObjects: 1, pendingDeletes: 0, pendingBytes: 5, syncedThroughMs: 0, lagSeconds };
-  const imported = { isImported: false, remoteObjects: 0, remoteBytes: 0, importedMs: 0 };
+function led(bucket: string, state: LinkStatus['state'], lagSeconds: number, more: Partial<LinkStatus> = {}): NodeLink {
   const stuck = { reason: 'private-key was rejected', stuckCount: 1, stuckKeys: [{ key: 'private-key', reason: 'rejected' }] };
-  return { bucket, counters, status: { state, ...pending, ...imported, ...stuck } };
+  return { bucket, counters, status: linkStatus({ state, lagSeconds, linkedMs: FOUR.nowMs, ...stuck, ...more }) };
 }
 
 /** One argument for each node. */
@@ -44,6 +43,27 @@ test('each link has one problem, which names no key', () => {
     ],
   );
   assert.match(problems[4]?.cause ?? '', /of the last 1h1m may be only in this cluster/);
+  assert.doesNotMatch(JSON.stringify(problems), /private-key/);
+});
+
+test('differences, a held import, unreadable keys and an overdue verification are problems in any state', () => {
+  const twoDaysAgo = FOUR.nowMs - 2 * 86_400_000;
+  const problems = problemsOf([
+    led('held', 'Diverged', 0),
+    led('lost', 'Syncing', 0, { differenceCount: 2, differentKeys: [{ key: 'private-key', reason: '' }] }),
+    led('archived', 'Degraded', 0, { unreadableCount: 1 }),
+    led('old', 'Synced', 0, { linkedMs: twoDaysAgo }),
+    led('verified', 'Synced', 0, { linkedMs: twoDaysAgo, verifiedMs: FOUR.nowMs }),
+    led('view', 'Synced', 0, { linkedMs: twoDaysAgo, uploads: false }),
+  ]);
+  assert.deepEqual(
+    problems.map(({ title, command }) => [title, command]),
+    [
+      ['2 buckets differ from their remotes', 'openlake remote verify held'],
+      ['Bucket archived has keys that cannot be read from its remote', 'openlake remote status archived'],
+      ['Bucket old has not been verified for over a day', 'openlake remote verify old'],
+    ],
+  );
   assert.doesNotMatch(JSON.stringify(problems), /private-key/);
 });
 

@@ -125,6 +125,7 @@ test("a namespace cannot undo an administrator's link", async () => {
   assert.equal(await ask(linking('/one?remote', link)), 'OK');
   for (const request of [
     linking(`/one?${AS_RED}`, { ...link, Deletes: 'Mirror' }),
+    linking(`/one?${AS_RED}&force=true`, link),
     controlRequest('DELETE', `/one?${AS_RED}&force=true&continuation-token=1`),
     controlRequest('DELETE', '/one?x-openlake-namespace=red'),
   ])
@@ -152,6 +153,49 @@ test('a user links only a bucket of a namespace, and only with the permissions t
   }
 });
 
+test('a repair, a forced sync and a forced link need the permissions for what they overwrite', async () => {
+  const body = bodyOf({ Prefix: 'red', Mode: 'Backup' });
+  for (const [method, query, actions, expected] of [
+    ['POST', 'remote-verify&download=true', ['GetObject'], /^OK/],
+    ['POST', 'remote-verify&repair=true', ['GetObject'], /^AccessDenied: .* s3:PutObject/],
+    ['POST', 'remote-verify&repair=true', ['PutObject'], /^OK/],
+    ['POST', 'remote-sync&force=false', ['GetObject'], /^OK/],
+    ['POST', 'remote-sync&force=true', ['PutObject'], /^AccessDenied: .* s3:DeleteObject/],
+    ['POST', 'remote-sync&force=true', ['DeleteObject'], /^AccessDenied: .* s3:PutObject/],
+    ['POST', 'remote-sync&force=true', ['PutObject', 'DeleteObject'], /^OK/],
+    ['POST', 'remote-warm&force=true', ['*'], /^NotImplemented/],
+    ['POST', 'remote-sync&repair=true', ['*'], /^NotImplemented/],
+    ['PUT', 'remote&force=true', ['GetObject'], /^AccessDenied: .* s3:PutObject/],
+    ['PUT', 'remote&force=true', ['GetObject', 'PutObject'], /^OK/],
+  ] as const) {
+    const { ask } = cluster({ one: 'red' });
+    await ask(controlRequest('PUT', `/one?${AS_RED}`, { body }));
+    const identity = actions.map((action) => `allow\naction s3:${action.toLowerCase()}\nresource *\n`).join('');
+    const terms = { principal: 'user joe', arn: 'arn:aws:iam::1:user/joe', identity, contextEntries: [] };
+    const request = { ...controlRequest(method, `/one?${query}`, method === 'PUT' ? { body } : {}), principal: 'user joe', terms };
+    assert.match(await ask(request), expected, `${query} with ${actions.join()}`);
+  }
+});
+
+test('a verification names its differences, and has the status while it flushes', async () => {
+  const memory = memoryPrimitives(new Map([['one', { ...emptyBucket(), link: sampleLink() }]]));
+  const steps: RawStepRequest[] = [];
+  const differences = [{ key: 'a\u0001', kind: 'Missing', reason: '', isRepaired: true }] as const;
+  const send = linkRouter({
+    ...memory,
+    async linkStep(_, step) {
+      steps.push(step);
+      return { objects: 1, bytes: 2, ...(step.token ? { phase: 'flush', differences: [] } : { token: 't', phase: 'verify', differences }) };
+    },
+  });
+  const first = documentOf(await send(controlRequest('POST', '/one?remote-verify&prefix=a&repair=true&download=true')));
+  assert.deepEqual([first['Difference'], first['Status']], [{ Key: 'a\ufffd', Kind: 'Missing', Repaired: 'true' }, undefined]);
+  assert.deepEqual(steps, [{ operation: 'verify', prefix: 'a', token: undefined, isForced: false, repairs: true, readsData: true }]);
+  const last = documentOf(await send(controlRequest('POST', '/one?remote-verify&repair=true&continuation-token=t')));
+  assert.partialDeepStrictEqual(last, { Phase: 'flush', Status: { State: 'Synced' } });
+  assert.match(outcome(await send(controlRequest('POST', '/one?remote-verify&repair='))), /repair is '', expected true or false/);
+});
+
 test('the status has times in ISO form, and keys that every XML parser reads', async () => {
   const stuckKeys = [{ key: 'a\u0001<b>', reason: 'AccessDenied' }];
   const status = { state: 'Stuck', reason: 'why', pendingObjects: 2, syncedThroughMs: 1500, stuckCount: 1, stuckKeys } as const;
@@ -177,26 +221,31 @@ test('a step gets its parameters, and the result leads to the next', async () =>
   assert.match(outcome(await send(controlRequest('DELETE', '/one?remote&force=yes'))), /force is 'yes', expected true or false/);
   assert.equal((await send(controlRequest('DELETE', '/one?remote&prefix=a/'))).status, 501);
   assert.deepEqual(steps.slice(2), [
-    { operation: 'flush', prefix: '', token: undefined, isForced: false },
-    { operation: 'unlink', prefix: '', token: undefined, isForced: true },
+    { operation: 'flush', prefix: '', token: undefined, isForced: false, repairs: false, readsData: false },
+    { operation: 'unlink', prefix: '', token: undefined, isForced: true, repairs: false, readsData: false },
   ]);
 });
 
 test('every node exports the counters of a link, and only its leader the gauges', async () => {
-  const status = linkStatus({ state: 'Syncing', pendingObjects: 2, pendingDeletes: 1, lagSeconds: 9 });
+  const status = linkStatus({ state: 'Syncing', pendingObjects: 2, pendingDeletes: 1, lagSeconds: 9, differenceCount: 5, linkedMs: 7000 });
   const counters = linkCounters({ hits: 4, throttledRequests: 6 });
   const linkedBuckets = [
     { bucket: 'led', counters, status },
     { bucket: 'other', counters },
+    { bucket: 'view', counters, status: linkStatus({ uploads: false, unreadableCount: 8 }) },
   ];
   const lines = (await renderMetrics(linkSamples({ linkedBuckets }))).text.split('\n');
   for (const line of [
     'state{bucket="led",state="Syncing"} 1',
     'pending_objects{bucket="led"} 3',
     'lag_seconds{bucket="led"} 9',
+    'different_keys{bucket="led"} 5',
+    'verified_timestamp_seconds{bucket="led"} 7',
+    'unreadable_keys{bucket="view"} 8',
     'hits_total{bucket="other"} 4',
     'requests_total{bucket="other",outcome="throttled"} 6',
   ])
     assert.ok(lines.includes(`openlake_remote_${line}`), line);
+  assert.ok(lines.every((line) => !line.includes('timestamp_seconds{bucket="view"')));
   assert.ok(lines.every((line) => !line.includes('"other"') || line.includes('_total{')));
 });

@@ -1,6 +1,7 @@
 /** Remotes, links and a router for the tests of linked buckets. */
 import type { RemoteConfig } from '../../../node/config/remotes.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
+import { LinkClaims } from '../../../node/s3/access/link-claims.ts';
 import { s3Router } from '../../../node/s3/router.ts';
 import { type Link, type LinkOptions, readLinkOptions } from '../../../node/text/link-options.ts';
 import { sampleConfig } from '../config/sample-config.ts';
@@ -22,7 +23,10 @@ export function sampleLink(options: LinkOptions = {}): Link {
   return readLinkOptions({ remote: 'origin', bucket: 'corp', mode: 'WriteBack', ...options });
 }
 
-export function linkRouter(primitives: Primitives, remotes = REMOTES): Send {
+export function linkRouter(primitives: Primitives, remotes = REMOTES, linkClaims = new LinkClaims(primitives)): Send {
   const owner = { id: 'owner-id', displayName: 'owner' };
-  return s3Router({ primitives, owner, region: 'us-east-1', remotes: () => remotes, network: () => sampleConfig() }, () => undefined);
+  return s3Router(
+    { primitives, owner, region: 'us-east-1', remotes: () => remotes, network: () => sampleConfig(), linkClaims },
+    () => undefined,
+  );
 }

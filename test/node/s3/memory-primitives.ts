@@ -94,7 +94,8 @@ export function cacheCounters(counters: Partial<CacheCounters> = {}): CacheCount
 export function linkStatus(status: Partial<LinkStatus> = {}): LinkStatus {
   const pending = { pendingObjects: 0, pendingDeletes: 0, pendingBytes: 0, syncedThroughMs: 0, lagSeconds: 0 };
   const imported = { isImported: true, remoteObjects: 0, remoteBytes: 0, importedMs: 0 };
-  return { state: 'Synced', reason: '', ...pending, ...imported, stuckCount: 0, stuckKeys: [], ...status };
+  const faults = { stuckCount: 0, stuckKeys: [], differenceCount: 0, differentKeys: [], unreadableCount: 0, unreadableKeys: [] };
+  return { state: 'Synced', reason: '', ...pending, ...imported, ...faults, verifiedMs: 0, linkedMs: 0, uploads: true, ...status };
 }
 
 export function linkCounters(counters: Partial<LinkCounters> = {}): LinkCounters {
@@ -219,7 +220,8 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
       const done = objects.slice(0, Number(token) + 1);
       const isComplete = done.length === objects.length;
       if (isComplete && operation === 'unlink') found.link = undefined;
-      return { token: isComplete ? undefined : String(done.length), phase: operation, objects: done.length, bytes: sizeOf(done) };
+      const next = isComplete ? undefined : String(done.length);
+      return { token: next, phase: operation, objects: done.length, bytes: sizeOf(done), differences: [] };
     },
     clusterVersion: async () => 3,
     async deleteBucket(bucket) {

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import type { ControlReply, ControlRequest } from '../../../node/engine/requests.ts';
+import { LinkClaims } from '../../../node/s3/access/link-claims.ts';
 import type { Operation } from '../../../node/s3/operation.ts';
 import { type OperationName, operations } from '../../../node/s3/operations.ts';
 import { s3Router } from '../../../node/s3/router.ts';
@@ -211,7 +212,13 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
     },
   });
   const send = s3Router(
-    { primitives, owner: { id: 'owner', displayName: 'owner' }, region: 'eu-west-1', remotes: () => REMOTES },
+    {
+      primitives,
+      owner: { id: 'owner', displayName: 'owner' },
+      region: 'eu-west-1',
+      remotes: () => REMOTES,
+      linkClaims: new LinkClaims(primitives),
+    },
     () => undefined,
   );
   return { reply: await send(request), calls };

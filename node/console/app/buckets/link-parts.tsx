@@ -2,7 +2,7 @@
 import { Stack, Table, Text } from '@mantine/core';
 import { Cloud } from 'lucide-react';
 import type { JSX } from 'react';
-import { type BucketLink, type LinkState, MAX_LAG_SECONDS } from '../../../cluster-api/contract.ts';
+import { type BucketLink, type LinkKeyFault, type LinkState, MAX_LAG_SECONDS } from '../../../cluster-api/contract.ts';
 import { StatusBadge, type Tone } from '../ui/badges.tsx';
 import { countOf, formatBytes, formatCount, formatDuration, formatExactTime, formatPercent } from '../ui/format.ts';
 import { Section } from '../ui/page.tsx';
@@ -17,6 +17,8 @@ const TONES: Readonly<Record<LinkState, Tone>> = {
   Importing: 'busy',
   Unlinking: 'busy',
   Unavailable: 'warning',
+  Degraded: 'warning',
+  Diverged: 'critical',
   Stuck: 'critical',
   Denied: 'critical',
   Suspended: 'critical',
@@ -46,6 +48,18 @@ function uploadFacts({ pendingObjects, pendingDeletes, pendingBytes, syncedThrou
   ];
 }
 
+function verificationFacts({ mode, verifiedMs, differenceCount = 0 }: BucketLink): readonly Fact[] {
+  if (verifiedMs === undefined || (verifiedMs === 0 && mode === 'ReadOnly')) return [];
+  if (verifiedMs === 0) return [['Last verified', 'Not yet', 'the first comparison is not complete']];
+  return [
+    [
+      'Last verified',
+      formatExactTime(new Date(verifiedMs)),
+      differenceCount === 0 ? 'no differences' : countOf(differenceCount, 'difference'),
+    ],
+  ];
+}
+
 function fetchFacts({
   isImported,
   remoteObjects,
@@ -62,18 +76,21 @@ function fetchFacts({
 /** A reason may quote a key of 1,024 bytes. */
 const shortened = (reason: string): string => reason.replace(/^(.{120}).{60,}(.{120})$/su, '$1…$2');
 
-function StuckKeys({ link: { stuckCount, stuckKeys } }: Props): JSX.Element {
-  const share = stuckCount > stuckKeys.length ? ` (${stuckKeys.length} of ${formatCount(stuckCount)})` : '';
+type KeysProps = { readonly kind: string; readonly total: number | undefined; readonly keys: readonly LinkKeyFault[] | undefined };
+
+function FaultyKeys({ kind, total = 0, keys = [] }: KeysProps): JSX.Element | null {
+  if (keys.length === 0) return null;
+  const share = total > keys.length ? ` (${keys.length} of ${formatCount(total)})` : '';
   return (
-    <Table layout="fixed" aria-label="Stuck keys">
+    <Table layout="fixed" aria-label={`${kind} keys`}>
       <Table.Thead>
         <Table.Tr>
-          <Table.Th pl={0}>Stuck key{share}</Table.Th>
+          <Table.Th pl={0}>{`${kind} key${share}`}</Table.Th>
           <Table.Th>Reason</Table.Th>
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
-        {stuckKeys.map(({ key, reason }) => (
+        {keys.map(({ key, reason }) => (
           <Table.Tr key={key}>
             <Table.Td pl={0}>
               <UserText isTruncated>{key}</UserText>
@@ -90,7 +107,11 @@ function StuckKeys({ link: { stuckCount, stuckKeys } }: Props): JSX.Element {
 
 export function LinkSection({ link }: Props): JSX.Element {
   const { remote, bucket, prefix, mode, reason } = link;
-  const facts = [...(mode === 'ReadOnly' ? [] : uploadFacts(link)), ...(mode === 'Backup' ? [] : fetchFacts(link))];
+  const facts = [
+    ...(mode === 'ReadOnly' ? [] : uploadFacts(link)),
+    ...(mode === 'Backup' ? [] : fetchFacts(link)),
+    ...verificationFacts(link),
+  ];
   return (
     <Section title="Remote" description={<UserText>{`${remote}/${bucket}/${prefix}`}</UserText>}>
       <Stack gap="sm">
@@ -108,7 +129,9 @@ export function LinkSection({ link }: Props): JSX.Element {
             </div>
           ))}
         </dl>
-        {link.stuckKeys.length > 0 && <StuckKeys link={link} />}
+        <FaultyKeys kind="Stuck" total={link.stuckCount} keys={link.stuckKeys} />
+        <FaultyKeys kind="Different" total={link.differenceCount} keys={link.differentKeys} />
+        <FaultyKeys kind="Unreadable" total={link.unreadableCount} keys={link.unreadableKeys} />
       </Stack>
     </Section>
   );
