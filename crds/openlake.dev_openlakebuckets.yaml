@@ -471,7 +471,7 @@ spec:
                     state:
                       type: string
                       maxLength: 32
-                      description: "`Synced`, `Syncing`, `Importing`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`."
+                      description: "`Synced`, `Syncing`, `Importing`, `Diverged`, `Degraded`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`."
                     reason:
                       type: string
                       maxLength: 1024
@@ -496,6 +496,21 @@ spec:
                       maxLength: 40
                       format: date-time
                       description: "The recovery point: all earlier writes have reached the remote."
+                    lastVerification:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                      description: End of the last complete comparison with the remote.
+                    differentKeys:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Differences that the last verification found.
+                    unreadableKeys:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Keys that cannot be read from the remote.
                     lastUpdateTime:
                       type: string
                       maxLength: 40

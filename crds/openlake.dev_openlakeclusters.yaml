@@ -1947,6 +1947,40 @@ spec:
                       - reason
                   maxItems: 50
                   description: "While too few nodes are eligible: the rejected nodes, each with the reason."
+                links:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      bucket:
+                        type: string
+                        maxLength: 63
+                      state:
+                        type: string
+                        maxLength: 32
+                        description: The state of the link, or `Unknown` while its leader does not respond.
+                      reason:
+                        type: string
+                        maxLength: 512
+                        description: What is wrong, if anything. It names no keys.
+                      lagSeconds:
+                        type: integer
+                        description: Age of the recovery point; 0 if nothing is pending.
+                      lastVerification:
+                        type: string
+                        maxLength: 40
+                        description: End of the last complete comparison with the remote.
+                      lastUpdateTime:
+                        type: string
+                        maxLength: 40
+                        description: When these values last changed.
+                    required:
+                      - bucket
+                      - state
+                      - lagSeconds
+                      - lastUpdateTime
+                  maxItems: 100
+                  description: The first 100 linked buckets, beginning with those that have a reason.
                 rollout:
                   type: object
                   properties:

@@ -531,7 +531,7 @@ spec:
                     state:
                       type: string
                       maxLength: 32
-                      description: "`Synced`, `Syncing`, `Importing`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`."
+                      description: "`Synced`, `Syncing`, `Importing`, `Diverged`, `Degraded`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`."
                     reason:
                       type: string
                       maxLength: 1024
@@ -556,6 +556,21 @@ spec:
                       maxLength: 40
                       format: date-time
                       description: "The recovery point: all earlier writes have reached the remote."
+                    lastVerification:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                      description: End of the last complete comparison with the remote.
+                    differentKeys:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Differences that the last verification found.
+                    unreadableKeys:
+                      type: integer
+                      minimum: 0
+                      format: int64
+                      description: Keys that cannot be read from the remote.
                     lastUpdateTime:
                       type: string
                       maxLength: 40
@@ -2533,6 +2548,40 @@ spec:
                       - reason
                   maxItems: 50
                   description: "While too few nodes are eligible: the rejected nodes, each with the reason."
+                links:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      bucket:
+                        type: string
+                        maxLength: 63
+                      state:
+                        type: string
+                        maxLength: 32
+                        description: The state of the link, or `Unknown` while its leader does not respond.
+                      reason:
+                        type: string
+                        maxLength: 512
+                        description: What is wrong, if anything. It names no keys.
+                      lagSeconds:
+                        type: integer
+                        description: Age of the recovery point; 0 if nothing is pending.
+                      lastVerification:
+                        type: string
+                        maxLength: 40
+                        description: End of the last complete comparison with the remote.
+                      lastUpdateTime:
+                        type: string
+                        maxLength: 40
+                        description: When these values last changed.
+                    required:
+                      - bucket
+                      - state
+                      - lagSeconds
+                      - lastUpdateTime
+                  maxItems: 100
+                  description: The first 100 linked buckets, beginning with those that have a reason.
                 rollout:
                   type: object
                   properties:

@@ -234,13 +234,17 @@ const LinkStatus = Type.Object(
     target: Type.String({ maxLength: 1024, description: 'What the bucket is linked to, as `REMOTE/BUCKET/PREFIX`.' }),
     state: Type.String({
       maxLength: 32,
-      description: '`Synced`, `Syncing`, `Importing`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`.',
+      description:
+        '`Synced`, `Syncing`, `Importing`, `Diverged`, `Degraded`, `Stuck`, `Unavailable`, `Denied`, `Suspended` or `Unlinking`.',
     }),
     reason: Type.Optional(Type.String({ maxLength: 1024, description: 'What is wrong, if anything.' })),
     pendingObjects: count('Objects that have not reached the remote.'),
     pendingDeletes: count('Deletes that have not reached the remote.'),
     pendingBytes: count('Size of the pending objects.'),
     syncedThrough: Type.Optional(time('The recovery point: all earlier writes have reached the remote.')),
+    lastVerification: Type.Optional(time('End of the last complete comparison with the remote.')),
+    differentKeys: Type.Optional(count('Differences that the last verification found.')),
+    unreadableKeys: Type.Optional(count('Keys that cannot be read from the remote.')),
     lastUpdateTime: time('When these values last changed.'),
   },
   { description: 'The link that this resource manages.' },

@@ -171,6 +171,8 @@ const table = {
   BucketRetained: { place: 'Event', impact: 'the bucket is retained although `deletionPolicy` is `Delete`' },
   BucketLinked: { place: 'Event', impact: 'none' },
   BucketUnlinked: { place: 'Event', impact: 'later writes do not reach the remote' },
+  LinkDiverged: { place: 'Event', impact: 'the cluster may have the only copy of some objects; uploads continue' },
+  LinkDegraded: { place: 'Event', impact: 'reads of these keys fail unless their data is stored in the cluster' },
   RemoteFailing: { place: 'Event', impact: 'some or all writes stay pending; reads of objects that are not stored may fail' },
   SettingRestored: { place: 'Event', impact: 'none: the setting matches the spec again' },
   UserLeft: { place: 'Event', impact: "the user and their access keys remain on the deleted cluster's drives" },

@@ -119,6 +119,17 @@ export const LayoutSchema = Type.Object({
   provisional: Type.Optional(Type.Boolean({ description: 'Set while `spec.adopt` waits for the layout that the drives store.' })),
 });
 
+export const MAX_LINKS = 100;
+
+const Link = Type.Object({
+  bucket: Type.String({ maxLength: 63 }),
+  state: Type.String({ maxLength: 32, description: 'The state of the link, or `Unknown` while its leader does not respond.' }),
+  reason: Type.Optional(Type.String({ maxLength: 512, description: 'What is wrong, if anything. It names no keys.' })),
+  lagSeconds: Type.Integer({ description: 'Age of the recovery point; 0 if nothing is pending.' }),
+  lastVerification: Type.Optional(Type.String({ maxLength: 40, description: 'End of the last complete comparison with the remote.' })),
+  lastUpdateTime: Type.String({ maxLength: 40, description: 'When these values last changed.' }),
+});
+
 export const SET_STATES = ['Healthy', 'Degraded', 'ReadOnly', 'Offline', 'Unknown'] as const;
 
 export const Condition = Type.Object({
@@ -172,6 +183,9 @@ export const StatusSchema = Type.Object(
         { maxItems: 50, description: 'While too few nodes are eligible: the rejected nodes, each with the reason.' },
       ),
     ),
+    links: Type.Optional(
+      Type.Array(Link, { maxItems: MAX_LINKS, description: 'The first 100 linked buckets, beginning with those that have a reason.' }),
+    ),
     rollout: Type.Optional(Rollout),
     rdma: Type.Optional(
       Type.Array(Type.Object({ pool: Type.String({ maxLength: 20 }), resource: Type.String({ maxLength: 255 }) }), {
@@ -221,6 +235,7 @@ export const StatusSchema = Type.Object(
 );
 
 export type ClusterStatus = Type.Static<typeof StatusSchema>;
+export type ClusterLink = Type.Static<typeof Link>;
 export type Condition = Type.Static<typeof Condition>;
 export type RolloutStatus = Type.Static<typeof Rollout>;
 export type MemberStatus = Type.Static<typeof Member>;

@@ -1,8 +1,10 @@
 /** `openlake status`: shows processes, endpoints, drives and erasure sets of a local cluster. */
 import { count } from '../../node/text/count.ts';
 import { formatDuration } from '../../node/text/duration.ts';
+import { summarizeLink } from '../../node/text/link-summary.ts';
 import { formatSize } from '../../node/text/size.ts';
 import { textTable } from '../../node/text/table.ts';
+import { formatTimestamp } from '../../node/text/time.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { type DriveReport, localStatus, type NodeReport, type StatusReport } from '../local/status.ts';
 import { describeRdma } from '../plan/health/rdma.ts';
@@ -84,13 +86,15 @@ function linkLines(nodes: readonly NodeReport[]): string[] {
   const byBucket = new Map(nodes.flatMap(({ links = [] }) => links).map((link) => [link.bucket, link]));
   const rows = [...byBucket.values()]
     .toSorted((left, right) => left.bucket.localeCompare(right.bucket))
-    .map(({ bucket, state, lagSeconds, pendingObjects, pendingDeletes, pendingBytes }) => [
+    .map(({ bucket, state, lagSeconds, pendingObjects, pendingDeletes, pendingBytes, verifiedMs = 0, ...faults }) => [
       bucket,
       state,
       formatDuration(lagSeconds),
       `${count(pendingObjects, 'object')} (${formatSize(pendingBytes)}), ${count(pendingDeletes, 'delete')}`,
+      verifiedMs === 0 ? '-' : formatTimestamp(verifiedMs),
+      summarizeLink({ state, ...faults }, Date.now()),
     ]);
-  return rows.length === 0 ? [] : ['', textTable([['LINKED BUCKET', 'STATE', 'LAG', 'PENDING'], ...rows])];
+  return rows.length === 0 ? [] : ['', textTable([['LINKED BUCKET', 'STATE', 'LAG', 'PENDING', 'VERIFIED', 'REASON'], ...rows])];
 }
 
 /** A line for each problem or risk of a drive. */

@@ -10,6 +10,7 @@ import { cannotSpareNode } from '../desired/layout.ts';
 import { consoleName } from '../desired/names.ts';
 import { type Finding, type Findings, no, writeConditions, yes } from './conditions.ts';
 import { summarizeProgress } from './health/healing.ts';
+import { describeLinks } from './health/links.ts';
 import { describeMember, type ObservedMember } from './health/members.ts';
 import { isWritable, type SetHealth } from './health/sets.ts';
 import type { ObservedCluster } from './snapshot.ts';
@@ -49,6 +50,8 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const versions = [...new Set(input.members.flatMap(({ answer }) => (answer?.info === undefined ? [] : [answer.info.version])))];
   const current = versions.length === 1 ? versions[0] : previous.version?.current;
   const healing = summarizeProgress(members);
+  const reports = input.members.map(({ answer }) => answer?.info && (answer.info.links ?? []));
+  const links = describeLinks({ reports, previous: previous.links ?? [], nowMs: input.nowMs });
   const scheme = input.isS3Private ? 'https' : 'http';
   return {
     observedGeneration: cluster.generation,
@@ -66,6 +69,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     writable: sets.length > 0 && sets.every(isWritable),
     ...(spec === undefined ? {} : { version: { target: spec.version, ...(current === undefined ? {} : { current }) } }),
     ...(input.candidates.length === 0 ? {} : { candidates: [...input.candidates].slice(0, 50) }),
+    ...(links.length === 0 ? {} : { links }),
     ...(input.rollout === undefined ? {} : { rollout: input.rollout }),
     ...(members.length === 0 ? {} : { rdma: input.rdma }),
     ...(input.certificates.length === 0 ? {} : { certificates: input.certificates }),

@@ -68,7 +68,10 @@ test('a stuck key is shown as text, only with s3:GetBucketRemote, and the link r
   await put('stuck', HTML.padEnd(1024, 'x'));
   await link('stuck', 'WriteBack');
   await waitForState('stuck', 'Stuck');
-  assert.match(await run('status', '--data', rig.cluster.dataFolder), /^stuck +Stuck +\w+ +1 object \(4 B\), 0 deletes$/m);
+  assert.match(
+    await run('status', '--data', rig.cluster.dataFolder),
+    /^stuck +Stuck +\w+ +1 object \(4 B\), 0 deletes +\S+ +1 key cannot be uploaded$/m,
+  );
 
   const reading = { Action: ['openlake:GetClusterStatus', 's3:GetBucketRemote'], Resource: '*' };
   const keys = await rig.createUser('viewer', [reading]);

@@ -186,6 +186,34 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: the remote of bucket {{ $labels.bucket }} is unavailable"
           runbook_url: RUNBOOK_URL#a-remote-is-unavailable
+      - alert: OpenLakeLinkDiverged
+        # A held import shows only in the state, and another state can hide differences. The ranges bridge a change of the leader.
+        expr: |
+          max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_state{state="Diverged"}[5m])) == 1
+            or max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_different_keys[5m])) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: the remote of bucket {{ $labels.bucket }} has lost or changed objects"
+          runbook_url: RUNBOOK_URL#a-linked-bucket-differs-from-its-remote
+      - alert: OpenLakeLinkUnreadableKeys
+        expr: max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_unreadable_keys[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: {{ $value }} keys of bucket {{ $labels.bucket }} cannot be read from its remote"
+          runbook_url: RUNBOOK_URL#keys-cannot-be-read-from-a-remote
+      - alert: OpenLakeLinkNotVerified
+        # Links that upload verify themselves at least every 12 hours. The delay gives a link of an older release time for its first comparison.
+        expr: time() - max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_verified_timestamp_seconds[5m])) > 86400
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: bucket {{ $labels.bucket }} was not compared with its remote for {{ $value | humanizeDuration }}"
+          runbook_url: RUNBOOK_URL#a-link-is-not-verified
       - alert: OpenLakeCertificateExpired
         # Older nodes report 0 if there is no certificate.
         expr: (openlake_peer_certificate_not_after_seconds > 0) < time()

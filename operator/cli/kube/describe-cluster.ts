@@ -1,8 +1,9 @@
-/** Formats a cluster's status for a terminal: first the problems and their impact, then members and erasure sets. */
+/** Formats a cluster's status for a terminal: first the problems and their impact, then members, erasure sets and links. */
 
+import { formatDuration } from '../../../node/text/duration.ts';
 import { textTable } from '../../../node/text/table.ts';
 import { type ConditionType, type Reason, reasons } from '../../api/reasons.ts';
-import type { ClusterStatus, Condition, MemberStatus } from '../../api/status.ts';
+import { type ClusterLink, type ClusterStatus, type Condition, MAX_LINKS, type MemberStatus } from '../../api/status.ts';
 import type { RawCluster } from '../../observe/observe.ts';
 import { describeProgress } from '../../plan/health/healing.ts';
 import { poolLines } from '../pool-lines.ts';
@@ -45,6 +46,7 @@ export function describeCluster({ metadata, status }: RawCluster, warnings: read
       'Sets that are not Healthy',
       (status.sets ?? []).map(({ id, state, voting, reason }) => `set ${id} is ${state}, ${voting} slots available: ${reason ?? ''}`),
     ),
+    ...section('Linked buckets', linkLines(status.links ?? [])),
     ...section('Latest warnings', warnings),
   ].join('\n');
 }
@@ -86,6 +88,22 @@ function memberLines(members: readonly MemberStatus[]): readonly string[] {
     return [`member ${id}: ${[reason, message].filter(Boolean).join(': ')}${progress}`];
   });
   return [...textTable([['ID', 'NODE', 'POD', 'STATE', 'ENGINE', 'RDMA'], ...rows]).split('\n'), ...troubles];
+}
+
+function linkLines(links: readonly ClusterLink[]): readonly string[] {
+  if (links.length === 0) return [];
+  const rows = links.map(({ bucket, state, lagSeconds, lastVerification = '-', reason = '-' }) => [
+    bucket,
+    state,
+    formatDuration(lagSeconds),
+    lastVerification,
+    reason,
+  ]);
+  return [
+    ...textTable([['BUCKET', 'STATE', 'LAG', 'VERIFIED', 'REASON'], ...rows]).split('\n'),
+    ...(links.length < MAX_LINKS ? [] : [`These are the first ${MAX_LINKS}. For all links, run: openlake remote status`]),
+    ...(links.some(({ reason }) => reason !== undefined) ? ['For details and keys, run: openlake remote status BUCKET'] : []),
+  ];
 }
 
 function replacedLines({ id, nodeName, incarnation = 0, previousNodes = [] }: MemberStatus): readonly string[] {

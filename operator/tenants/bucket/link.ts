@@ -49,7 +49,14 @@ const POLL_MS = 30_000;
 const REFUSED_MS = 5_000;
 /** The recovery point of an idle link advances all the time, which is not worth a write of the status. */
 const IDLE_UPDATE_MS = 300_000;
-const TROUBLED: readonly string[] = ['Stuck', 'Unavailable', 'Denied'];
+/** The Event for a link that enters a state. */
+const WARNINGS: Readonly<Record<string, TenantEvent['reason']>> = {
+  Stuck: 'RemoteFailing',
+  Unavailable: 'RemoteFailing',
+  Denied: 'RemoteFailing',
+  Diverged: 'LinkDiverged',
+  Degraded: 'LinkDegraded',
+};
 /** Older nodes take the request for a CreateBucket. */
 const TOO_OLD: readonly string[] = ['NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou'];
 /** In the 503 of a newer node, while the cluster has older ones (native/object/src/link/change.rs). */
@@ -150,14 +157,15 @@ function outcomeOf(found: LinkedBucket, pass: LinkPass): LinkOutcome {
   const { state, reason, imported } = found.status;
   const status = describeLink(found, pass);
   const message = `the link to ${status.target} is ${state}${reason === '' ? '' : `: ${reason}`}`;
-  const isNews = TROUBLED.includes(state) && pass.bucket.status.remote?.state !== state;
-  const outcome = { status, events: isNews ? [{ type: 'Warning', reason: 'RemoteFailing', message } as const] : [] };
+  const warning = pass.bucket.status.remote?.state === state ? undefined : WARNINGS[state];
+  const outcome = { status, events: warning === undefined ? [] : [{ type: 'Warning', reason: warning, message } as const] };
   if (state === 'Suspended') return { ...outcome, waitsFor: no('LinkSuspended', message), isStalled: true, requeueAfterMs: REFUSED_MS };
   return { ...outcome, waitsFor: imports(found.link) && !imported ? no('Importing', message) : undefined, requeueAfterMs: POLL_MS };
 }
 
 function describeLink({ link, status }: LinkedBucket, { bucket, nowMs }: LinkPass): LinkStatus {
   const { state, reason, pendingObjects, pendingDeletes, pendingBytes, syncedThrough } = status;
+  const { lastVerification, differenceCount, unreadableCount } = status;
   const values = {
     target: targetOf(link),
     state,
@@ -165,6 +173,9 @@ function describeLink({ link, status }: LinkedBucket, { bucket, nowMs }: LinkPas
     pendingObjects,
     pendingDeletes,
     pendingBytes,
+    ...(lastVerification !== null && { lastVerification }),
+    ...(differenceCount > 0 && { differentKeys: differenceCount }),
+    ...(unreadableCount > 0 && { unreadableKeys: unreadableCount }),
   };
   const previous = bucket.status.remote;
   if (previous !== undefined) {

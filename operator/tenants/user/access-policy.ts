@@ -6,7 +6,7 @@ type Access = (typeof ACCESS_LEVELS)[number];
 export type BucketAccess = { readonly name: string; readonly access: Access };
 
 // Older nodes accept the actions of linked buckets, like all that they do not know.
-const READ = ['s3:Get*', 's3:List*', 's3:WarmBucketRemote', 's3:SyncBucketRemote'];
+const READ = ['s3:Get*', 's3:List*', 's3:WarmBucketRemote', 's3:SyncBucketRemote', 's3:VerifyBucketRemote'];
 const WRITE = ['s3:PutObject', 's3:PutObjectTagging', 's3:PutObjectAcl', 's3:AbortMultipartUpload', 's3:FlushBucketRemote'];
 
 /** Bucket settings are managed by the bucket's resource. No level may delete noncurrent versions, so that a job cannot destroy them. */

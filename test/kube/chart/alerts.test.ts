@@ -83,6 +83,7 @@ const rolloutBlocked = `openlake_operator_rollout_blocked{${cluster}}`;
 
 const lag = (index: number): string => `openlake_remote_lag_seconds{${node(index)},bucket="checkpoints"}`;
 const linkIn = (state: string, index = 1): string => `openlake_remote_state{${node(index)},bucket="checkpoints",state="${state}"}`;
+const ofLink = (metric: string, index = 1): string => `openlake_remote_${metric}{${node(index)},bucket="checkpoints"}`;
 /** The leader fails shortly before the end, and no node reports the link at one evaluation. */
 const untilFailure = (value: number): string => `${value}x${MINUTES - 7} stale`;
 const afterTakeover = (value: number): string => `_x${MINUTES - 3} ${value}x3`;
@@ -147,6 +148,29 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     samples: { [linkIn('Stuck')]: untilFailure(1), [linkIn('Denied', 2)]: afterTakeover(1) },
     fires: ['OpenLakeLinkBlocked'],
   },
+  {
+    name: 'a held import',
+    samples: { [linkIn('Diverged')]: steady(1), [ofLink('different_keys')]: steady(0) },
+    fires: ['OpenLakeLinkDiverged'],
+  },
+  {
+    name: 'differences behind another state, under two leaders',
+    samples: {
+      [linkIn('Syncing')]: steady(1),
+      [ofLink('different_keys')]: untilFailure(200),
+      [ofLink('different_keys', 2)]: afterTakeover(200),
+    },
+    fires: ['OpenLakeLinkDiverged'],
+  },
+  { name: 'differences that were repaired', samples: { [ofLink('different_keys')]: `200x${MINUTES - 7} 0x6` }, fires: [] },
+  { name: 'an archived object', samples: { [ofLink('unreadable_keys')]: steady(1) }, fires: ['OpenLakeLinkUnreadableKeys'] },
+  // The clock of promtool begins at 0.
+  {
+    name: 'no verification for a day',
+    samples: { [ofLink('verified_timestamp_seconds')]: steady(-86_400) },
+    fires: ['OpenLakeLinkNotVerified'],
+  },
+  { name: 'a verification 14 hours ago', samples: { [ofLink('verified_timestamp_seconds')]: steady(-43_200) }, fires: [] },
   { name: 'a remote that stays down', samples: { [linkIn('Unavailable')]: steady(1) }, fires: ['OpenLakeLinkUnavailable'] },
   { name: 'a short outage of a remote', samples: { [linkIn('Unavailable')]: `0x${MINUTES - 11} 1x10` }, fires: [] },
   { name: 'a link that is denied for a moment', samples: { [linkIn('Denied')]: `0x${MINUTES - 7} 1x1 0x4` }, fires: [] },
