@@ -22,6 +22,8 @@ const podCorrected: Proof = ['test/kube/odd-orders.test.ts', 'an image that cann
 const secretCorrected: Proof = ['test/kube/odd-orders.test.ts', 'then a wrong Secret: status names it, and recovers once it is fixed'];
 const slowLog: Proof = ['native/http/tests/server/slow.rs', 'a_slow_request_is_logged_with_its_latency_breakdown'];
 const linkResumes: Proof = ['test/console/links.test.ts', 'and arrive once the cause is gone'];
+const lost = (name: string): Proof => ['test/linked/loss-cases.ts', name];
+const keyFault = (name: string): Proof => ['test/linked/key-cases.ts', name];
 const memoryRaised: Proof = { neverRun: 'raising io.memory under a load that exhausts it' };
 
 export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly Proof[]>>>> = {
@@ -89,9 +91,21 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
   'A remote is unavailable': { text: [linkResumes] },
   'A link is blocked': {
     '`Denied`': [linkResumes],
+    '`Suspended`, with': [['test/linked/integrity.test.ts', 'a changed endpoint is accepted']],
     '`Suspended`': [linkResumes],
-    '`Stuck`': [['test/console/links.test.ts', 'the link recovers once it is deleted']],
+    '`Stuck`, with': [lost('a new link overwrites a newer remote object only with --force')],
+    '`Stuck`': [['test/console/links.test.ts', 'the link recovers once it is deleted'], keyFault('deleting them ends the fault')],
   },
+  'A linked bucket differs from its remote': {
+    'The remote has lost': [lost('verify --repair restores the remote'), lost('the command in its message repairs it')],
+    'The change at the remote': [lost('sync --force accepts what a held import found')],
+    'A repair leaves': [lost('can be restored there or deleted')],
+    'Keys are `Unlisted`': [lost('until the object with the name of their folder is gone')],
+  },
+  'Keys cannot be read from a remote': {
+    text: [keyFault('until it is restored or written again'), keyFault('until it is readable again')],
+  },
+  'A link is not verified': { text: [lost('verify names what a backup lacks')] },
   'Healing is stalled': {
     'Too many other drives': [['native/simulation/tests/unrecoverable.rs', 'a_backfill_waits_for_other_drives_and_ends_when_they_return']],
     'Another replacement drive': [['native/simulation/tests/replaced_at_once.rs', 'are_filled_one_after_the_other']],

@@ -49,6 +49,14 @@ export async function pass({ forward, respond }: Exchange): Promise<void> {
   respond(await forward());
 }
 
+/** Damages the body of a response, and leaves its headers as they are. */
+export async function flipBit({ forward, respond }: Exchange): Promise<void> {
+  const response = await forward();
+  const body = Buffer.from(response.body);
+  if (response.status < 300 && body.length > 0) body.writeUInt8(body.readUInt8(0) ^ 1);
+  respond({ ...response, body });
+}
+
 export function refuse(status: number, code: string, headers: OutgoingHttpHeaders = {}): Fault {
   const body = `<?xml version="1.0" encoding="UTF-8"?><Error><Code>${code}</Code><Message>Injected</Message></Error>`;
   return ({ respond }) => respond({ status, headers: { 'content-type': 'application/xml', ...headers }, body });

@@ -6,7 +6,7 @@ import { after, suite } from 'node:test';
 import { parse } from 'yaml';
 import { parseResponse } from '../../node/client/aws-client.ts';
 import { readSource, root } from '../architecture/sources.ts';
-import { type Finished, runProgram, startCluster, type TestCluster } from '../cluster/cluster.ts';
+import { type Finished, openlake, runProgram, startCluster, type TestCluster } from '../cluster/cluster.ts';
 import { type RawClient, rawClient } from '../cluster/signed-request.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { WAIT_TIMEOUT_MS, waitForValue } from '../support/wait.ts';
@@ -68,6 +68,8 @@ export type LinkedCluster = AsyncDisposable & {
   readonly clients: readonly RawClient[];
   /** Reaches the remote without faults, and is not recorded. */
   readonly remoteClient: RawClient;
+  /** Replaces the remotes other than `origin` and `hasty`. The nodes apply them a moment later. */
+  readonly redeclare: (remotes: readonly object[]) => Promise<void>;
 };
 
 /** Declares the remotes `origin` and `hasty`, whose keys are in the Secret `origin`. */
@@ -81,14 +83,16 @@ export async function startLinkedCluster(store: RemoteStore, more: Partial<Decla
   const remoteClient = stack.use(rawClient({ ...store.env, AWS_ENDPOINT_URL: plain }));
   const folder = stack.use(temporaryFolder()).path;
   const own = [remoteAt('origin', proxy.endpoint), remoteAt('hasty', proxy.endpoint, { timeoutSeconds: HASTY_TIMEOUT_SECONDS })];
-  const file = writeResource(folder, {
-    remotes: [...own, ...(more.remotes ?? [])],
-    secrets: [secret('origin', keysOf(store.env)), ...(more.secrets ?? [])],
-  });
-  const cluster = stack.use(await startCluster(file));
+  const secrets = [secret('origin', keysOf(store.env)), ...(more.secrets ?? [])];
+  const declare = (remotes: readonly object[]): string => writeResource(folder, { remotes: [...own, ...remotes], secrets });
+  const cluster = stack.use(await startCluster(declare(more.remotes ?? [])));
+  const redeclare = async (remotes: readonly object[]): Promise<void> => {
+    const { code, stdout, stderr } = await openlake(['up', '--detach', '--file', declare(remotes), '--data', cluster.dataFolder]);
+    assert.equal(code, 0, stdout + stderr);
+  };
   const clients = await clientsOf(cluster, stack);
   const kept = stack.move();
-  return { cluster, folder, proxy, clients, remoteClient, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return { cluster, folder, proxy, clients, remoteClient, redeclare, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
 export const isRead: Selector = ({ method, key }) => method === 'GET' && key !== '';

@@ -63,6 +63,9 @@ test('a new cluster resumes from a complete checkpoint, and continues the backup
     await Promise.all([bucket, new Bucket([lost.remoteClient], 'backups')].map((each) => each.must('PUT', '')));
     await rotate(bucket, 1);
     await shell(lost, commandsOf('Back up objects', PAGE));
+    await new Bucket([lost.remoteClient], 'backups', 'checkpoints/').must('DELETE', shardOf(1, 0));
+    await shell(lost, commandsOf('Repair a backup', PAGE));
+    await shell(lost, commandsOf('Verify a backup', PAGE));
     // Random delays let requests overtake each other.
     const next = random(seed);
     proxy.inject(isAny, (exchange) => sleep(next() * 200).then(() => pass(exchange)));
