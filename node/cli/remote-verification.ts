@@ -10,7 +10,7 @@ const KIND_WIDTH = 'Unreadable'.length;
 
 /** One line, whatever the key contains. */
 export function describeDifference({ kind, key, reason, repaired }: Difference): string {
-  const line = `${kind.padEnd(KIND_WIDTH)}  ${key}${reason === '' ? '' : `: ${reason}`}${repaired ? ' (uploading again)' : ''}`;
+  const line = `${kind.padEnd(KIND_WIDTH)}  ${key}${reason === '' ? '' : `: ${reason}`}${repaired ? ' (repaired)' : ''}`;
   return printable(line).replaceAll('\n', '\\n');
 }
 
@@ -74,7 +74,7 @@ export class Verification {
   #remedyForLoss(mode: string | undefined): string {
     const place = shellQuote(this.#place());
     if (this.#operation.repairs === true)
-      return 'Objects without local data cannot be uploaded again: restore them at the remote, or delete them.';
+      return 'The listed reasons say why. If objects have no local data, restore them at the remote, or delete them.';
     const repair =
       mode === 'ReadOnly'
         ? []

@@ -50,8 +50,6 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const versions = [...new Set(input.members.flatMap(({ answer }) => (answer?.info === undefined ? [] : [answer.info.version])))];
   const current = versions.length === 1 ? versions[0] : previous.version?.current;
   const healing = summarizeProgress(members);
-  const reports = input.members.map(({ answer }) => answer?.info && (answer.info.links ?? []));
-  const links = describeLinks({ reports, previous: previous.links ?? [], nowMs: input.nowMs });
   const scheme = input.isS3Private ? 'https' : 'http';
   return {
     observedGeneration: cluster.generation,
@@ -69,7 +67,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     writable: sets.length > 0 && sets.every(isWritable),
     ...(spec === undefined ? {} : { version: { target: spec.version, ...(current === undefined ? {} : { current }) } }),
     ...(input.candidates.length === 0 ? {} : { candidates: [...input.candidates].slice(0, 50) }),
-    ...(links.length === 0 ? {} : { links }),
+    ...linksOf(input),
     ...(input.rollout === undefined ? {} : { rollout: input.rollout }),
     ...(members.length === 0 ? {} : { rdma: input.rdma }),
     ...(input.certificates.length === 0 ? {} : { certificates: input.certificates }),
@@ -87,6 +85,12 @@ export function buildStatus(input: StatusInput): ClusterStatus {
         }),
     conditions: writeConditions(conditions, { previous: previous.conditions ?? [], generation: cluster.generation, nowMs: input.nowMs }),
   };
+}
+
+function linksOf({ members, cluster, nowMs }: StatusInput): Pick<ClusterStatus, 'links'> {
+  const reports = members.map(({ answer }) => answer?.info && (answer.info.links ?? []));
+  const links = describeLinks({ reports, previous: cluster.status.links ?? [], nowMs });
+  return links.length === 0 ? {} : { links };
 }
 
 /** The public URL if there is one, otherwise that of the Service. */

@@ -93,11 +93,15 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`Denied`': [linkResumes],
     '`Suspended`, with': [['test/linked/integrity.test.ts', 'a changed endpoint is accepted']],
     '`Suspended`': [linkResumes],
-    '`Stuck`, with': [lost('a new link overwrites a newer remote object only with --force')],
+    '`Stuck`, with': [lost('a new link overwrites a newer remote object only with --force'), lost('is kept by sync --force')],
     '`Stuck`': [['test/console/links.test.ts', 'the link recovers once it is deleted'], keyFault('deleting them ends the fault')],
   },
   'A linked bucket differs from its remote': {
-    'The remote has lost': [lost('verify --repair restores the remote'), lost('the command in its message repairs it')],
+    'The remote has lost': [
+      lost('verify --repair restores the remote'),
+      lost('the command in its message repairs it'),
+      lost('a read-only link holds an import too'),
+    ],
     'The change at the remote': [lost('sync --force accepts what a held import found')],
     'A repair leaves': [lost('can be restored there or deleted')],
     'Keys are `Unlisted`': [lost('until the object with the name of their folder is gone')],

@@ -103,8 +103,9 @@ export function keyCases(linked: LinkedCluster): void {
     await pair.local.put({ evicted });
     for (const command of ['flush', 'evict']) await pair.run(command);
     {
-      using _imported = pair.inject((request) => isRead(request) && readsOf('imported')(request), first(1, flipBit));
-      using _evicted = pair.inject((request) => isRead(request) && readsOf('evicted')(request), first(1, flipBit));
+      using faults = new DisposableStack();
+      for (const key of ['imported', 'evicted'])
+        faults.use(pair.inject((request) => isRead(request) && readsOf(key)(request), first(1, flipBit)));
       await pair.attempt('warm');
     }
     for (const command of ['warm', 'unlink']) await pair.run(command);

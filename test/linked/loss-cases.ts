@@ -7,6 +7,12 @@ import { isRead, type LinkedCluster, Pair } from './linked-cluster.ts';
 
 const STAMP = 'x-amz-meta-openlake-write';
 
+/** As after the replacement of the remote's drives. */
+async function recreateEmpty({ remote }: Pair): Promise<void> {
+  await remote.must('DELETE', '', { headers: { 'x-minio-force-delete': 'true' } });
+  await remote.must('PUT', '');
+}
+
 export function lossCases(linked: LinkedCluster): void {
   async function backedUp(name: string, objects: Objects, mode: string, ...options: readonly string[]): Promise<Pair> {
     const pair = await Pair.create(linked, name);
@@ -14,12 +20,6 @@ export function lossCases(linked: LinkedCluster): void {
     await pair.local.put(objects);
     await pair.run('flush');
     return pair;
-  }
-
-  /** As after the replacement of the remote's drives. */
-  async function recreateEmpty({ remote }: Pair): Promise<void> {
-    await remote.must('DELETE', '', { headers: { 'x-minio-force-delete': 'true' } });
-    await remote.must('PUT', '');
   }
 
   test('an import that would empty the bucket is held, and verify --repair restores the remote', async () => {
@@ -152,6 +152,43 @@ export function lossCases(linked: LinkedCluster): void {
     await pair.run('link', '--force');
     await pair.run('flush');
     await pair.remote.assertHolds({ corrected: 'stale', same: 'same', ours: 'new' });
+  });
+
+  test("the remote's newer object is kept by sync --force, or with Backup by a copy into the bucket", async () => {
+    const conflict = async (name: string, mode: string): Promise<Pair> => {
+      const pair = await Pair.create(linked, name);
+      await pair.local.must('PUT', '');
+      await pair.local.put({ key: 'older' });
+      await pair.remote.put({ key: 'newer' });
+      await pair.link(mode);
+      await pair.waitForStatus({ State: 'Stuck', StuckKey: 'key' });
+      return pair;
+    };
+    const [importing, backup] = await Promise.all([conflict('taken', 'WriteBack'), conflict('copied', 'Backup')]);
+    assert.match(await importing.run('status'), /openlake remote sync taken --force/);
+    await importing.run('sync', '--force');
+    assert.match(await backup.run('status'), /copy the remote's object into the bucket/);
+    await backup.local.put({ key: await backup.remote.text('key') });
+    for (const pair of [importing, backup]) {
+      await pair.run('flush');
+      for (const bucket of [pair.local, pair.remote]) await bucket.assertHolds({ key: 'newer' });
+    }
+  });
+
+  test('a read-only link holds an import too, until the objects are back or it is unlinked with its local copies', async () => {
+    const objects = randomObjects('', 200, 10);
+    const pair = await Pair.create(linked, 'held-view', objects);
+    await pair.link('ReadOnly');
+    await pair.run('warm');
+    await recreateEmpty(pair);
+    assert.match(await pair.refused('sync'), /restore them at the remote, or unlink the bucket with --force/);
+    await pair.remote.put(objects);
+    await pair.run('sync');
+    await pair.waitForStatus({ State: 'Synced' });
+    await recreateEmpty(pair);
+    await pair.refused('sync');
+    await pair.run('unlink', '--force');
+    await pair.local.assertHolds(objects);
   });
 
   test('verify reports keys that MinIO does not list, until the object with the name of their folder is gone', async () => {

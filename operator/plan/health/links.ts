@@ -17,6 +17,8 @@ type Observed = {
   readonly nowMs: number;
 };
 
+const rank = ({ reason }: ClusterLink): number => (reason === undefined ? 1 : 0);
+
 /** Those with a reason come first, so that the limit does not hide them. */
 export function describeLinks({ reports, previous, nowMs }: Observed): ClusterLink[] {
   const before = new Map(previous.map((link) => [link.bucket, link]));
@@ -24,7 +26,6 @@ export function describeLinks({ reports, previous, nowMs }: Observed): ClusterLi
   const views = new Map(reports.flatMap((links) => links ?? []).map((view) => [view.bucket, view]));
   const reported = [...views.values()].map((view) => describeLink(view, before.get(view.bucket), nowMs));
   const silent = reports.includes(undefined) ? previous.filter(({ bucket }) => !views.has(bucket)) : [];
-  const rank = ({ reason }: ClusterLink): number => (reason === undefined ? 1 : 0);
   return [...reported, ...silent.flatMap((link) => asUnknown(link, nowMs))]
     .toSorted((left, right) => rank(left) - rank(right) || (left.bucket < right.bucket ? -1 : 1))
     .slice(0, MAX_LINKS);

@@ -130,9 +130,10 @@ test('no other response passes for a verification', async () => {
   }
 });
 
+const flushing = (State: string, IsTruncated = true): string =>
+  buildXml('RemoteOperationResult', { IsTruncated, NextContinuationToken: 't', Phase: 'flush', Status: { State, Reason: 'why' } });
+
 test('the flush of a repair outlasts an outage, and reports a long block', async () => {
-  const flushing = (State: string, IsTruncated = true): string =>
-    buildXml('RemoteOperationResult', { IsTruncated, NextContinuationToken: 't', Phase: 'flush', Status: { State, Reason: 'why' } });
   const repair = { bucket: 'b', operation: 'verify', repairs: true, downloads: true } as const;
   const session = scripted(
     ...Array.from({ length: 100 }, () => [flushing('Unavailable'), UNAVAILABLE]).flat(),

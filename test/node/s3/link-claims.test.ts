@@ -41,11 +41,12 @@ function cluster() {
   return { buckets, memory, clock, renewals, link, writers };
 }
 
+const delay = async (): Promise<void> => {
+  while (draw() < 0.6) await turn();
+};
+
 /** Each call is delayed before and after its effect. Some writes of a setting report an unknown outcome. */
 function interleaving(memory: Primitives): Primitives {
-  const delay = async (): Promise<void> => {
-    while (draw() < 0.6) await turn();
-  };
   return new Proxy(memory, {
     get: (_, name: keyof Primitives) =>
       name in memory
