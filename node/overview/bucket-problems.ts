@@ -31,7 +31,7 @@ const FAULTS: readonly Trouble[] = [
   {
     state: 'Stuck',
     verbs: ['has keys that cannot be uploaded', 'have keys that cannot be uploaded'],
-    cause: 'Other objects are uploaded, but deletes wait, and the recovery point does not advance.',
+    cause: 'Other objects are uploaded, but some deletes wait, and the recovery point does not advance.',
     nextStep: "The link's status names the keys. Remove the cause, or delete these objects.",
   },
   {
@@ -56,8 +56,8 @@ const DIVERGED: Omit<Trouble, 'state'> = {
 
 const UNREADABLE: Omit<Trouble, 'state'> = {
   verbs: ['has keys that cannot be read from its remote', 'have keys that cannot be read from their remotes'],
-  cause: 'Reads of these keys fail unless their data is in this cluster.',
-  nextStep: "The link's status names the keys. Restore them at the remote, or write them again.",
+  cause: 'The remote cannot serve some objects, or refuses verifications. Reads of those without local data fail.',
+  nextStep: "The link's status has the reason. Restore the objects or the access to them at the remote, or write them again.",
 };
 
 const UNVERIFIED: Omit<Trouble, 'state'> = {

@@ -31,6 +31,7 @@ export function summarizeLink(link: Facts, nowMs: number): string {
     differenceCount > 0 && `the last verification found ${count(differenceCount, 'difference')}`,
     differenceCount === 0 && state === 'Diverged' && 'an import that would drop local data is held',
     unreadableCount > 0 && `${count(unreadableCount, 'key')} cannot be read from the remote`,
+    unreadableCount === 0 && state === 'Degraded' && 'the remote refuses verifications',
     isVerificationOverdue(link, nowMs) && 'not verified for over a day',
   ];
   return findings.filter((finding) => typeof finding === 'string').join('; ');

@@ -22,6 +22,16 @@ export function lossCases(linked: LinkedCluster): void {
     return pair;
   }
 
+  async function conflict(name: string, mode: string): Promise<Pair> {
+    const pair = await Pair.create(linked, name);
+    await pair.local.must('PUT', '');
+    await pair.local.put({ key: 'older' });
+    await pair.remote.put({ key: 'newer' });
+    await pair.link(mode);
+    await pair.waitForStatus({ State: 'Stuck', StuckKey: 'key' });
+    return pair;
+  }
+
   test('an import that would empty the bucket is held, and verify --repair restores the remote', async () => {
     const objects = { ...randomObjects('data/', 199, 100), pinned: 'stays' };
     const pair = await backedUp('emptied', objects, 'WriteBack', '--pin', 'pinned');
@@ -155,15 +165,6 @@ export function lossCases(linked: LinkedCluster): void {
   });
 
   test("the remote's newer object is kept by sync --force, or with Backup by a copy into the bucket", async () => {
-    const conflict = async (name: string, mode: string): Promise<Pair> => {
-      const pair = await Pair.create(linked, name);
-      await pair.local.must('PUT', '');
-      await pair.local.put({ key: 'older' });
-      await pair.remote.put({ key: 'newer' });
-      await pair.link(mode);
-      await pair.waitForStatus({ State: 'Stuck', StuckKey: 'key' });
-      return pair;
-    };
     const [importing, backup] = await Promise.all([conflict('taken', 'WriteBack'), conflict('copied', 'Backup')]);
     assert.match(await importing.run('status'), /openlake remote sync taken --force/);
     await importing.run('sync', '--force');
