@@ -2,7 +2,7 @@
 import type { EngineStatus, LinkStatus } from '../engine/addon.ts';
 import type { LinkView } from './schemas.ts';
 
-/** Undefined for a link that does not verify by itself. */
+/** Undefined for a link that does not verify automatically. */
 export function unverifiedSince({ uploads, verifiedMs, linkedMs }: LinkStatus): number | undefined {
   return uploads ? Math.max(verifiedMs, linkedMs) : undefined;
 }

@@ -222,7 +222,7 @@ export const LinkView = Type.Object({
   unreadableCount: Type.Optional(Type.Number()),
   /** The end of the last complete verification; 0 if there is none. */
   verifiedMs: Type.Optional(Type.Number()),
-  /** That time, or when the link was made. Absent for a link that does not upload, and so does not verify by itself. */
+  /** That time, or when the link was made. Absent for a link that does not upload, and so does not verify automatically. */
   unverifiedSinceMs: Type.Optional(Type.Number()),
 });
 

@@ -556,7 +556,7 @@ export type LinkStatus = {
   readonly unreadableKeys: readonly StuckUpload[];
   /** When the link was made. */
   readonly linkedMs: number;
-  /** Whether the mode uploads, and so verifies by itself. */
+  /** Whether the mode uploads, and so verifies automatically. */
   readonly uploads: boolean;
 };
 
