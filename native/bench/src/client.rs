@@ -6,7 +6,7 @@ use crate::client::response::{Reply, invalid, receive};
 use crate::connection::Connection;
 use crate::options::{Endpoint, Payload};
 use bytes::Bytes;
-use openlake_client::sign::{Signable, Signer, digest};
+use openlake_codec::sign::{Signable, Signer, UNSIGNED_PAYLOAD, digest};
 use openlake_fabric::{LocalRegion, OfferedRegion, Offers};
 use openlake_io::{AlignedBuffer, Runtime};
 use std::io;
@@ -122,7 +122,7 @@ impl Client {
         let mut headers = Vec::new();
         let content_sha256 = match payload {
             Payload::Signed => digest(&call.body),
-            Payload::Unsigned => "UNSIGNED-PAYLOAD".to_owned(),
+            Payload::Unsigned => UNSIGNED_PAYLOAD.to_owned(),
             Payload::Chunked => {
                 headers.push(("x-amz-decoded-content-length", call.body.len().to_string()));
                 "STREAMING-AWS4-HMAC-SHA256-PAYLOAD".to_owned()

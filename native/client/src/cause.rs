@@ -2,10 +2,10 @@
 
 use crate::call::Call;
 use crate::error::{Error, Kind, Result};
-use crate::head::Head;
 use crate::object::Location;
 use crate::request::Request;
 use crate::session::Session;
+use openlake_codec::Head;
 
 fn head_bucket(session: &Session, call: &Call<'_>, bucket: &str) -> Result<Head> {
     session.send(call, &Request::for_bucket("HEAD", bucket), &mut |response| {

@@ -177,7 +177,7 @@ impl Client {
     pub fn is_cache(&self, call: &Call<'_>, url: &str) -> Result<Option<bool>> {
         let location = Location::of_prefix(url)?;
         self.run(call, location, |session| match describe_bucket(session, call, location.bucket) {
-            Ok(head) => Ok(Some(head.get("x-openlake-cache-max-bytes").is_some())),
+            Ok(head) => Ok(Some(head.get(openlake_codec::CACHE_SIZE_HEADER).is_some())),
             Err(error) if error.code == "AccessDenied" => Ok(None),
             Err(error) => Err(error),
         })

@@ -5,8 +5,7 @@ use crate::call::Call;
 use crate::direct::{self, download::DirectBody};
 use crate::discovery;
 use crate::error::{Error, Kind, Result};
-use crate::head::Head;
-use crate::object::{Location, ObjectInfo, Verifier, encode_key};
+use crate::object::{Location, ObjectInfo, Verifier};
 use crate::pieces::{Piece, Segment};
 use crate::rdma;
 use crate::request::Request;
@@ -14,6 +13,8 @@ use crate::session::Session;
 use crate::transports::{stage, wants_rdma};
 use openlake_arena::{BufferMut, SlotLease};
 use openlake_checksum::Crc64;
+use openlake_codec::Head;
+use openlake_codec::uri::encode_key;
 use openlake_direct::MIN_BYTES;
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
 //! The error of an operation, classified by what a caller or a retry can do about it.
 
 use openlake_arena::ArenaError;
+use openlake_codec::Malformed;
 use std::fmt;
 
 pub type Result<T> = std::result::Result<T, Error>;
@@ -40,6 +41,12 @@ pub struct Error {
     pub status: u16,
     /// The bucket's region, if the server rejected the one in the request.
     pub(crate) region: Option<String>,
+}
+
+impl From<Malformed> for Error {
+    fn from(malformed: Malformed) -> Error {
+        Error::malformed(malformed.text)
+    }
 }
 
 impl Error {

@@ -1,4 +1,4 @@
-//! The S3 client behind the Python package. The load generator shares its signer, CA bundle and response parser.
+//! The S3 client behind the Python package. `native/codec` signs its requests and parses the responses.
 //!
 //! Every operation blocks, and borrows the caller's memory only until it returns. A single request runs on the calling thread, and parallel
 //! requests run on threads that end with the operation: docs/internals/decisions/0057-client-library.md.
@@ -32,7 +32,6 @@ mod direct;
 mod discovery;
 mod download;
 mod error;
-mod head;
 mod holders;
 mod link;
 mod list;
@@ -45,7 +44,6 @@ mod read;
 mod request;
 mod response;
 mod session;
-pub mod sign;
 mod stats;
 mod transports;
 mod upload;
@@ -57,7 +55,6 @@ pub use client::Client;
 pub use cluster::{Cluster, ClusterIdentity};
 pub use config::{Config, Credentials, Endpoint, Transport};
 pub use error::{Error, Kind, Result};
-pub use head::{Framing, Head};
 pub use list::{Listing, Page};
 pub use object::{Allocator, ObjectInfo};
 pub use openlake_arena::{ArenaError, Buffer, BufferMut, DeviceMemory, DeviceSpan, Gpu, RailStats, is_accessible};

@@ -5,9 +5,8 @@ use crate::error::{Error, Result};
 use crate::object::{Location, ObjectInfo};
 use crate::request::Request;
 use crate::session::Session;
-use crate::xml::{child, read_document, required};
-use percent_encoding::percent_decode_str;
-use roxmltree::Node;
+use crate::xml::read_document;
+use openlake_codec::listing::{self, Entry};
 
 #[derive(Clone, Copy, Default)]
 pub struct Listing<'a> {
@@ -40,35 +39,26 @@ pub(crate) fn list_page(session: &Session, call: &Call<'_>, prefix: Location<'_>
     if let Some(token) = listing.token {
         request = request.query("continuation-token", token);
     }
-    session.send(call, &request, &mut |response| {
-        read_document(200, &response.document()?, |root| parse_page(root, prefix.bucket))
-    })
+    session.send(call, &request, &mut |response| parse_page(&response.document()?, prefix.bucket))
 }
 
-fn parse_page(root: Node<'_, '_>, bucket: &str) -> Result<Page> {
-    let is_encoded = child(root, "EncodingType") == Some("url");
-    let url_of = |key: &str| match is_encoded {
-        // Amazon S3 encodes a space as in a form.
-        true => format!("s3://{bucket}/{}", percent_decode_str(&key.replace('+', " ")).decode_utf8_lossy()),
-        false => format!("s3://{bucket}/{key}"),
-    };
-    let named = |name| root.children().filter(move |node| node.tag_name().name() == name);
-    let folders = named("CommonPrefixes").map(|entry| required(entry, "Prefix").map(url_of));
-    let (folders, mut objects) = (folders.collect::<Result<_>>()?, Vec::new());
-    for entry in named("Contents") {
-        let size = required(entry, "Size")?;
+fn parse_page(body: &[u8], bucket: &str) -> Result<Page> {
+    let url_of = |key: &str| format!("s3://{bucket}/{key}");
+    let read = |entry: Entry<'_, '_>| {
         let info = ObjectInfo {
-            size: size
-                .parse()
-                .map_err(|_| Error::malformed(format!("Size is '{size}', expected a number")))?,
-            etag: child(entry, "ETag").unwrap_or_default().trim_matches('"').to_owned(),
+            size: entry.size()?,
+            etag: entry.etag().unwrap_or_default().to_owned(),
             ..ObjectInfo::default()
         };
-        objects.push((url_of(required(entry, "Key")?), info));
-    }
-    let next = match child(root, "IsTruncated") {
-        Some("true") => Some(required(root, "NextContinuationToken")?.to_owned()),
-        _ => None,
+        Ok((url_of(&entry.key), info))
     };
-    Ok(Page { folders, objects, next })
+    let page = read_document(body, |body| listing::Listing::parse(body, read))?;
+    if page.is_truncated && page.token.is_none() {
+        return Err(Error::malformed("the response has no NextContinuationToken element"));
+    }
+    Ok(Page {
+        folders: page.common_prefixes.iter().map(|prefix| url_of(prefix)).collect(),
+        objects: page.objects,
+        next: page.token.filter(|_| page.is_truncated),
+    })
 }

@@ -1,23 +1,11 @@
 //! The location of an object, what a response says about it, and the memory that receives it.
 
 use crate::error::{Error, Kind, Result};
-use crate::head::{CACHE_WRITE_HEADER, Head};
-use openlake_checksum::{Algorithm, Crc64, Hasher, base64};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use openlake_checksum::{Crc64, Hasher, base64};
+use openlake_codec::{CACHE_WRITE_HEADER, Head};
 
 pub(crate) const CRC64_HEADER: &str = "x-amz-checksum-crc64nvme";
 const MAX_KEY_BYTES: usize = 1024;
-/// SigV4 encodes everything but the unreserved characters of RFC 3986.
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-const RESERVED_IN_PATHS: &AsciiSet = &RESERVED.remove(b'/');
-
-pub(crate) fn encode_value(text: &str) -> String {
-    utf8_percent_encode(text, RESERVED).to_string()
-}
-
-pub(crate) fn encode_key(key: &str) -> String {
-    utf8_percent_encode(key, RESERVED_IN_PATHS).to_string()
-}
 
 pub(crate) fn crc64_of(slices: &[&[u8]]) -> u64 {
     let mut crc = Crc64::new();
@@ -119,14 +107,8 @@ pub(crate) struct Verifier(Option<(Hasher, Vec<u8>)>);
 
 impl Verifier {
     pub(crate) fn new(head: &Head, is_whole: bool) -> Verifier {
-        // A composite checksum is one of the parts' checksums, not of the bytes.
-        if !is_whole || head.has("x-amz-checksum-type", "COMPOSITE") {
-            return Verifier(None);
-        }
-        Verifier(Algorithm::ALL.into_iter().find_map(|algorithm| {
-            let value = head.get(algorithm.header_name()).filter(|value| !value.contains('-'))?;
-            Some((Hasher::new(algorithm), base64::decode(value)?))
-        }))
+        let checksum = is_whole.then(|| head.full_checksum()).flatten();
+        Verifier(checksum.map(|(algorithm, expected)| (Hasher::new(algorithm), expected)))
     }
 
     pub(crate) fn update(&mut self, bytes: &[u8]) {

@@ -5,7 +5,6 @@ use crate::config::Transport;
 use crate::connection::Wait;
 use crate::discovery;
 use crate::error::{Error, Kind, Result};
-use crate::head::Head;
 use crate::nodes::Target;
 use crate::object::{CRC64_HEADER, ObjectInfo, crc64_of, decode_crc64, encode_crc64};
 use crate::pieces::Piece;
@@ -14,6 +13,7 @@ use crate::session::Session;
 use crate::transports::{lease, unavailable, wants_rdma};
 use openlake_arena::{Buffer, Gpu, Need, Rail, SlotLease};
 use openlake_checksum::Crc64;
+use openlake_codec::Head;
 use std::sync::Arc;
 
 /// One request tries a new endpoint or another NIC this often.

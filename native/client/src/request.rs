@@ -2,13 +2,13 @@
 
 use crate::config::Credentials;
 use crate::error::Result;
-use crate::head::Head;
-use crate::object::{Location, encode_key, encode_value};
-use crate::sign::{Signable, Signer};
+use crate::object::Location;
+use openlake_codec::Head;
+use openlake_codec::sign::{EMPTY_PAYLOAD, Signable, Signer, UNSIGNED_PAYLOAD, digest};
+use openlake_codec::uri::{Query, encode_key};
 use openlake_io::blocking;
 
 const USER_AGENT: &str = concat!("openlake-client/", env!("CARGO_PKG_VERSION"));
-const UNSIGNED_PAYLOAD: &str = "UNSIGNED-PAYLOAD";
 
 /// Gets the head of 100 Continue, and returns whether the body is still to be sent.
 pub(crate) type OnContinue<'a> = &'a dyn Fn(&Head) -> Result<bool>;
@@ -20,8 +20,7 @@ pub(crate) struct Request<'a> {
     pub(crate) bucket: &'a str,
     /// Empty for a request to the bucket.
     key: &'a str,
-    /// Encoded `name=value` pairs.
-    query: Vec<String>,
+    query: Query,
     headers: Vec<(&'static str, String)>,
     pub(crate) body: Vec<&'a [u8]>,
     /// `None` for object data, which a checksum protects at a fraction of the cost.
@@ -42,10 +41,10 @@ impl<'a> Request<'a> {
             method,
             bucket,
             key: "",
-            query: Vec::new(),
+            query: Query::default(),
             headers: Vec::new(),
             body: Vec::new(),
-            body_sha256: Some("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855".to_owned()),
+            body_sha256: Some(EMPTY_PAYLOAD.to_owned()),
             commits: false,
             has_token: false,
             max_attempts: None,
@@ -61,10 +60,7 @@ impl<'a> Request<'a> {
     }
 
     pub(crate) fn query(mut self, name: &str, value: &str) -> Request<'a> {
-        let pair = format!("{name}={}", encode_value(value));
-        // SigV4 sorts by name.
-        let index = self.query.partition_point(|other| other.split('=').next() < Some(name));
-        self.query.insert(index, pair);
+        self.query.add(name, value);
         self
     }
 
@@ -101,7 +97,7 @@ impl<'a> Request<'a> {
     /// A small body, which the signature covers.
     pub(crate) fn document(mut self, text: &'a str) -> Request<'a> {
         self.body = vec![text.as_bytes()];
-        self.body_sha256 = Some(crate::sign::digest(text.as_bytes()));
+        self.body_sha256 = Some(digest(text.as_bytes()));
         self
     }
 
@@ -123,7 +119,7 @@ impl<'a> Request<'a> {
             (false, key) if key.is_empty() => format!("/{}", self.bucket),
             (false, key) => format!("/{}/{key}", self.bucket),
         };
-        let (method, query) = (self.method, self.query.join("&"));
+        let (method, query) = (self.method, self.query.text());
         let separator = if query.is_empty() { "" } else { "?" };
         let mut head = format!("{method} {path}{separator}{query} HTTP/1.1\r\nhost: {host}\r\nuser-agent: {USER_AGENT}\r\n");
         let mut headers = self.headers.clone();

@@ -2,8 +2,9 @@
 
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Result};
-use crate::head::{Framing, Head};
 use crate::xml;
+use openlake_codec::chunks::{ChunkLines, Next};
+use openlake_codec::{Framing, Head};
 
 /// Received bytes are checksummed in slices that are still in the CPU's cache.
 const SLICE_BYTES: usize = 256 << 10;
@@ -18,14 +19,14 @@ pub(crate) struct Response<'a> {
     /// Unread bytes of the body, or of its current chunk.
     left_bytes: u64,
     has_more_chunks: bool,
+    chunks: ChunkLines,
 }
 
 impl<'a> Response<'a> {
     pub(crate) fn read_head(connection: &mut Connection, wait: Wait<'_>, method: &str) -> Result<Head> {
         let mut text = Vec::with_capacity(1024);
         while !connection.read_line(wait, &mut text)? {}
-        let head = Head::parse(&text, method).map_err(|error| Error::malformed(error.to_string()))?;
-        head.ok_or_else(|| Error::malformed("the response has no status line"))
+        Head::parse(&text, method)?.ok_or_else(|| Error::malformed("the response has no status line"))
     }
 
     pub(crate) fn new(head: Head, connection: &'a mut Connection, wait: Wait<'a>) -> Response<'a> {
@@ -36,6 +37,7 @@ impl<'a> Response<'a> {
         };
         Response {
             has_more_chunks: head.framing == Framing::Chunked,
+            chunks: ChunkLines::default(),
             head,
             connection,
             wait,
@@ -43,30 +45,23 @@ impl<'a> Response<'a> {
         }
     }
 
+    /// Reads up to the next data, if the current chunk has ended.
     fn next_chunk(&mut self) -> Result<()> {
-        let mut line = Vec::new();
-        // The CRLF that ends the previous chunk.
-        if self.connection.read_line(self.wait, &mut line)? {
-            line.clear();
+        while self.left_bytes == 0 && self.has_more_chunks {
+            let mut line = Vec::new();
             self.connection.read_line(self.wait, &mut line)?;
+            match self.chunks.next(line)? {
+                Next::Data(size) => self.left_bytes = size,
+                Next::End => self.has_more_chunks = false,
+                Next::Input => {}
+            }
         }
-        let Ok(httparse::Status::Complete((_, size))) = httparse::parse_chunk_size(&line) else {
-            return Err(Error::malformed("the response has a malformed chunk size"));
-        };
-        if size == 0 {
-            // Trailers may precede the empty line.
-            while !self.connection.read_line(self.wait, &mut line)? {}
-            self.has_more_chunks = false;
-        }
-        self.left_bytes = size;
         Ok(())
     }
 
     /// Reads at least one byte into a non-empty `target`, or 0 at the end of the body.
     fn read(&mut self, target: &mut [u8]) -> Result<usize> {
-        if self.left_bytes == 0 && self.has_more_chunks {
-            self.next_chunk()?;
-        }
+        self.next_chunk()?;
         let wanted = self.left_bytes.min(target.len() as u64) as usize;
         if wanted == 0 {
             return Ok(0);
@@ -128,8 +123,7 @@ impl<'a> Response<'a> {
     pub(crate) fn error(&mut self, method: &str) -> Error {
         let status = self.head.status;
         let document = self.document();
-        let described = xml::read_document(status, document.as_deref().unwrap_or_default(), |_| Ok(())).err();
-        let described = described.filter(|error| error.status != 0);
+        let described = xml::read_error(status, document.as_deref().unwrap_or_default());
         // Callers act on a missing key, so the status does not suffice: an ingress without a route sends it too.
         if described.is_none() && status == 404 && method != "HEAD" {
             return document.err().unwrap_or_else(Error::not_from_s3);
@@ -144,7 +138,7 @@ impl<'a> Response<'a> {
 
     /// Discards a short rest of the body, and returns whether the connection can carry another request.
     pub(crate) fn finish(mut self) -> bool {
-        if self.head.has("connection", "close") || (self.left_bytes == 0 && self.has_more_chunks && self.next_chunk().is_err()) {
+        if !self.head.keeps_alive || self.next_chunk().is_err() {
             return false;
         }
         if self.has_more_chunks || self.left_bytes > MAX_DRAINED_BYTES {

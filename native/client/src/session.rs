@@ -5,13 +5,13 @@ use crate::cluster::{Cluster, ClusterIdentity, description_request, read_descrip
 use crate::config::{Config, Credentials, Endpoint};
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Kind, Result};
-use crate::head::Head;
 use crate::nodes::{Nodes, Target};
 use crate::request::Request;
 use crate::response::Response;
-use crate::sign::Signer;
 use crate::stats::Counters;
 use crate::transports::Transports;
+use openlake_codec::Head;
+use openlake_codec::sign::Signer;
 use openlake_io::{Instant, blocking};
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;

@@ -11,6 +11,7 @@ use crate::upload::upload;
 use crate::xml;
 use openlake_arena::Buffer;
 use openlake_checksum::combine;
+use openlake_codec::xml::{CompletedPart, completed_etag, completion, upload_id};
 use openlake_io::blocking;
 use std::sync::Arc;
 use std::time::Duration;
@@ -85,11 +86,7 @@ pub(crate) fn create(session: &Session, call: &Call<'_>, location: Location<'_>)
         request = request.header("x-amz-checksum-algorithm", "CRC64NVME");
         request = request.header("x-amz-checksum-type", "FULL_OBJECT");
     }
-    session.send(call, &request, &mut |response| {
-        xml::read_document(200, &response.document()?, |root| {
-            xml::required(root, "UploadId").map(str::to_owned)
-        })
-    })
+    session.send(call, &request, &mut |response| xml::read_document(&response.document()?, upload_id))
 }
 
 pub(crate) fn complete(
@@ -99,16 +96,10 @@ pub(crate) fn complete(
     parts: &[ObjectInfo],
     existing: Existing,
 ) -> Result<ObjectInfo> {
-    let mut document = String::from("<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
-    for (index, part) in parts.iter().enumerate() {
-        let (number, etag) = (index + 1, xml::escape(&part.etag));
-        document += &format!("<Part><PartNumber>{number}</PartNumber><ETag>\"{etag}\"</ETag>");
-        if let Some(crc64) = part.crc64 {
-            document += &format!("<ChecksumCRC64NVME>{}</ChecksumCRC64NVME>", encode_crc64(crc64));
-        }
-        document += "</Part>";
-    }
-    document += "</CompleteMultipartUpload>";
+    let document = completion(parts.iter().map(|part| CompletedPart {
+        etag: &part.etag,
+        crc64: part.crc64.map(encode_crc64),
+    }));
     let size: u64 = parts.iter().map(|part| part.size).sum();
     let crc64 = parts
         .iter()
@@ -119,9 +110,7 @@ pub(crate) fn complete(
         request = request.header("x-amz-checksum-type", "FULL_OBJECT");
     }
     session.send(call, &existing.commit(request.document(&document)), &mut |response| {
-        let etag = xml::read_document(200, &response.document()?, |root| {
-            xml::required(root, "ETag").map(|etag| etag.trim_matches('"').to_owned())
-        })?;
+        let etag = xml::read_document(&response.document()?, completed_etag)?;
         Ok(ObjectInfo {
             etag,
             crc64,

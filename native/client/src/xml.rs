@@ -1,33 +1,21 @@
-//! Reads the XML documents of S3 responses.
+//! Turns the XML documents of S3 responses into results.
 
 use crate::error::{Error, Result};
-use roxmltree::{Document, Node};
+use openlake_codec::Malformed;
+use openlake_codec::xml::ErrorDocument;
 
-/// Calls `read` with the root element. An `Error` document is an error even with status 200, as CompleteMultipartUpload sends it.
-pub(crate) fn read_document<T>(status: u16, bytes: &[u8], read: impl FnOnce(Node<'_, '_>) -> Result<T>) -> Result<T> {
-    let text = String::from_utf8_lossy(bytes);
-    let document = Document::parse(text.trim_start()).map_err(|error| Error::malformed(format!("the response is not XML: {error}")))?;
-    let root = document.root_element();
-    if root.has_tag_name("Error") {
-        let mut error = Error::from_status(status, child(root, "Code"), child(root, "Message"));
-        if let Some(detail) = child(root, "Detail") {
-            error.message = format!("{} {detail}", error.message);
-        }
-        error.region = child(root, "Region").map(str::to_owned);
-        return Err(error);
+/// The error that a body describes, if it is an S3 error document.
+pub(crate) fn read_error(status: u16, body: &[u8]) -> Option<Error> {
+    let document = ErrorDocument::parse(body)?;
+    let mut error = Error::from_status(status, Some(&document.code), document.message.as_deref());
+    if let Some(detail) = document.detail {
+        error.message = format!("{} {detail}", error.message);
     }
-    read(root)
+    error.region = document.region;
+    Some(error)
 }
 
-/// The text of a child element.
-pub(crate) fn child<'a>(parent: Node<'a, '_>, name: &str) -> Option<&'a str> {
-    parent.children().find(|node| node.tag_name().name() == name)?.text()
-}
-
-pub(crate) fn required<'a>(parent: Node<'a, '_>, name: &str) -> Result<&'a str> {
-    child(parent, name).ok_or_else(|| Error::malformed(format!("the response has no {name} element")))
-}
-
-pub(crate) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+/// Parses the body of a success. An `Error` document is an error even with status 200, as CompleteMultipartUpload sends it.
+pub(crate) fn read_document<T>(body: &[u8], parse: impl FnOnce(&[u8]) -> std::result::Result<T, Malformed>) -> Result<T> {
+    parse(body).map_err(|malformed| read_error(200, body).unwrap_or_else(|| malformed.into()))
 }

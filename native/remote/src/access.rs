@@ -3,6 +3,8 @@
 use crate::bucket::Target;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
+use openlake_codec::sign::Signer;
+use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -37,21 +39,46 @@ impl AccessReply {
 }
 
 pub(crate) struct Credentials {
-    pub access_key: String,
-    pub secret_key: String,
+    pub signer: RefCell<Signer>,
     pub session_token: Option<String>,
 }
 
+/// Where requests carry their signatures.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Signature {
+    Query,
+    Header,
+    /// GCS documents presigned POSTs only for its resumable uploads.
+    HeaderForPost,
+}
+
+/// An HTTP proxy between the node and the remote.
+pub(crate) struct Proxy {
+    /// The remote's host and port, for CONNECT. `None`: the remote has no TLS, and the proxy forwards each request.
+    pub tunnel: Option<String>,
+    /// The value of Proxy-Authorization.
+    pub authorization: Option<String>,
+}
+
 pub(crate) struct Access {
+    /// The origin that the administrator has declared.
+    pub endpoint: String,
+    /// Those of the proxy, if there is one.
     pub addresses: Vec<SocketAddr>,
+    pub proxy: Option<Proxy>,
     /// The Host header.
     pub host: String,
     /// `/BUCKET`, or empty if the host names the bucket.
     pub bucket_path: String,
-    pub region: String,
     /// `None`: anonymous.
     pub credentials: Option<Credentials>,
-    pub accept_encoding: String,
+    pub signature: Signature,
+    pub is_requester_paying: bool,
+    /// The remote sends objects as they are stored if a request accepts gzip.
+    pub accepts_gzip: bool,
+    /// The remote takes keys for their NFC forms.
+    pub normalizes_keys: bool,
+    pub has_opaque_etags: bool,
     pub timeout: Duration,
     pub max_requests: usize,
 }
@@ -59,20 +86,33 @@ pub(crate) struct Access {
 impl Access {
     pub(crate) fn read(reply: &AccessReply) -> Option<Access> {
         let text = |name| reply.field(name).map(str::to_owned);
+        let is = |name, value| reply.field(name) == Some(value);
         let addresses = reply.field("addresses")?.split(',').map(|address| address.parse().ok());
+        let region = reply.field("region")?;
+        let keys = reply.field("access-key").zip(reply.field("secret-key"));
         Some(Access {
+            endpoint: text("endpoint")?,
             addresses: addresses.collect::<Option<_>>()?,
+            proxy: text("proxy-target").map(|target| Proxy {
+                tunnel: reply.field("server-name").map(|_| target),
+                authorization: text("proxy-authorization"),
+            }),
             host: text("host")?,
             bucket_path: text("bucket-path")?,
-            region: text("region")?,
-            credentials: text("access-key")
-                .zip(text("secret-key"))
-                .map(|(access_key, secret_key)| Credentials {
-                    access_key,
-                    secret_key,
-                    session_token: text("session-token"),
-                }),
-            accept_encoding: text("accept-encoding")?,
+            credentials: keys.map(|(access_key, secret_key)| Credentials {
+                signer: RefCell::new(Signer::new(access_key, secret_key, region)),
+                session_token: text("session-token"),
+            }),
+            signature: match reply.field("signature")? {
+                "Query" => Signature::Query,
+                "Header" => Signature::Header,
+                "HeaderForPost" => Signature::HeaderForPost,
+                _ => return None,
+            },
+            is_requester_paying: is("request-payer", "requester"),
+            accepts_gzip: is("accept-encoding", "gzip"),
+            normalizes_keys: is("key-form", "NFC"),
+            has_opaque_etags: is("etags", "Opaque"),
             timeout: Duration::from_millis(reply.field("timeout-ms")?.parse().ok()?),
             max_requests: reply.field("max-requests")?.parse().ok()?,
         })

@@ -85,7 +85,7 @@ pub struct Listed {
     pub object: RemoteObject,
 }
 
-/// Objects in strictly ascending byte order. A truncated page has at least one.
+/// Objects in the remote's order, which is usually, but not always, ascending byte order. A truncated page has at least one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ListedPage {
     pub objects: Vec<Listed>,
@@ -126,11 +126,13 @@ pub trait RemoteBucket {
     fn first_part_bytes<'a>(&'a self, key: &'a str) -> Call<'a, Option<u64>>;
     /// Reads a range, or the whole object. `Changed` unless the object has the ETag.
     fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download>;
-    /// At most `limit` of the keys that begin with `prefix` and follow `after`. The empty key is omitted.
+    /// At most `limit` of the keys that begin with `prefix` and follow `after` in the remote's order. `after` may be the last key of
+    /// the previous page, even if it sorts before earlier ones. The empty key is omitted. An entry without a usable ETag or size has the
+    /// ETag `unknown`.
     fn list<'a>(&'a self, prefix: &'a str, after: &'a str, limit: usize) -> Call<'a, ListedPage>;
     /// Returns the ETag.
     fn put<'a>(&'a self, key: &'a str, headers: &'a [(String, String)], payload: Payload<'a>) -> Call<'a, String>;
-    /// Also succeeds if there is no such key.
+    /// Also succeeds if there is no such key, or if the remote cannot have one.
     fn delete<'a>(&'a self, key: &'a str) -> Call<'a, ()>;
     /// Returns the upload ID.
     fn create_upload<'a>(&'a self, key: &'a str, headers: &'a [(String, String)]) -> Call<'a, String>;

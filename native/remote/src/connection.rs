@@ -1,9 +1,10 @@
-//! One HTTP/1.1 connection: connecting, sending, and reading a response's head and body.
+//! One HTTP/1.1 connection: connecting, TLS, sending, and reading a response's head and body.
 
 use bytes::{Buf, Bytes};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use openlake_io::chunked::{ChunkDecoder, Event};
+use openlake_codec::chunks::{Chunks, Next};
+use openlake_codec::{Framing, Head};
 use openlake_io::{AlignedBuffer, Runtime, Socket};
 use openlake_tls::{NoSession, RECORD_BYTES, Room, Session};
 use std::cell::Cell;
@@ -32,47 +33,26 @@ pub(crate) struct Connection {
     pub is_idle: bool,
 }
 
-pub(crate) struct Head {
-    pub status: u16,
-    /// Names are in lower case.
-    pub headers: Vec<(String, String)>,
-    pub keeps_alive: bool,
-}
-
 /// What remains of a body.
-pub(crate) enum Framing {
+pub(crate) enum Rest {
     Length(u64),
-    Chunked(ChunkDecoder),
+    Chunked(Chunks),
     UntilClose,
 }
 
-impl Head {
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
-        let found = self.headers.iter().find(|(known, _)| known == name);
-        found.map(|(_, value)| value.as_str())
-    }
-
-    /// RFC 9112 section 6.3.
-    pub(crate) fn framing(&self, method: &str) -> io::Result<Framing> {
-        if method == "HEAD" || matches!(self.status, 204 | 304) {
-            return Ok(Framing::Length(0));
-        }
-        match (self.get("transfer-encoding"), self.get("content-length")) {
-            (Some(coding), _) if coding.eq_ignore_ascii_case("chunked") => Ok(Framing::Chunked(ChunkDecoder::new())),
-            (None, None) => Ok(Framing::UntilClose),
-            (None, Some(length)) if let Ok(length) = length.parse() => Ok(Framing::Length(length)),
-            _ => Err(io::Error::other("the response has an invalid Content-Length or Transfer-Encoding")),
+impl From<Framing> for Rest {
+    fn from(framing: Framing) -> Rest {
+        match framing {
+            Framing::Length(bytes) => Rest::Length(bytes),
+            Framing::Chunked => Rest::Chunked(Chunks::default()),
+            Framing::UntilClose => Rest::UntilClose,
         }
     }
 }
 
 impl Connection {
     /// To the first of the addresses that answers. The caller bounds the time.
-    pub(crate) async fn open(
-        runtime: &Runtime,
-        mut addresses: impl Iterator<Item = SocketAddr>,
-        tls: Option<rustls::ClientConnection>,
-    ) -> io::Result<Connection> {
+    pub(crate) async fn open(runtime: &Runtime, mut addresses: impl Iterator<Item = SocketAddr>) -> io::Result<Connection> {
         let (mut attempts, mut failure) = (FuturesUnordered::new(), io::Error::other("it has no address"));
         let socket = loop {
             attempts.extend(addresses.next().map(|address| runtime.connect(address)));
@@ -84,21 +64,23 @@ impl Connection {
             }
         };
         drop(attempts);
-        let tls = match tls {
-            None => None,
-            Some(client) => match Session::shake_hands(&socket, client.into(), Bytes::new(), ROOM).await {
-                Ok(session) => Some(session),
-                Err(NoSession::Failed(error)) => return Err(error),
-                Err(NoSession::NotSpoken(_)) => return Err(io::Error::other("the server does not answer with TLS")),
-            },
-        };
         Ok(Connection {
             runtime: runtime.clone(),
             socket,
-            tls,
+            tls: None,
             unread: Cell::default(),
             is_idle: false,
         })
+    }
+
+    /// The caller bounds the time.
+    pub(crate) async fn start_tls(&mut self, client: rustls::ClientConnection) -> io::Result<()> {
+        self.tls = match Session::shake_hands(&self.socket, client.into(), self.unread.take(), ROOM).await {
+            Ok(session) => Some(session),
+            Err(NoSession::Failed(error)) => return Err(error),
+            Err(NoSession::NotSpoken(_)) => return Err(io::Error::other("the server does not answer with TLS")),
+        };
+        Ok(())
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -146,10 +128,10 @@ impl Connection {
     }
 
     /// The head of the final response. The caller bounds the time.
-    pub(crate) async fn read_head(&self) -> io::Result<Head> {
+    pub(crate) async fn read_head(&self, method: &str) -> io::Result<Head> {
         let mut received = Bytes::new();
         loop {
-            match parse_head(&mut received)? {
+            match Head::parse(&received, method)?.inspect(|head| received.advance(head.length_bytes)) {
                 Some(head) if head.status < 200 => continue,
                 Some(head) => {
                     self.unread.set(received);
@@ -167,12 +149,12 @@ impl Connection {
         }
     }
 
-    /// The next piece of a body, which is never empty. The framing is `Length(0)` as soon as its end is known.
-    pub(crate) async fn read_body(&self, framing: &mut Framing, timeout: Duration) -> io::Result<Option<Bytes>> {
+    /// The next piece of a body, which is never empty. The rest is `Length(0)` as soon as its end is known.
+    pub(crate) async fn read_body(&self, rest: &mut Rest, timeout: Duration) -> io::Result<Option<Bytes>> {
         loop {
-            match framing {
-                Framing::Length(0) => return Ok(None),
-                Framing::Length(left) => {
+            match rest {
+                Rest::Length(0) => return Ok(None),
+                Rest::Length(left) => {
                     let wanted = (*left).min(PIECE_BYTES as u64) as usize;
                     let mut piece = self.take(wanted, wanted, timeout).await?;
                     if piece.len() < wanted {
@@ -182,21 +164,21 @@ impl Connection {
                     *left -= piece.len() as u64;
                     return Ok(Some(piece));
                 }
-                Framing::UntilClose => match self.take(1, PIECE_BYTES, timeout).await? {
-                    piece if piece.is_empty() => *framing = Framing::Length(0),
+                Rest::UntilClose => match self.take(1, PIECE_BYTES, timeout).await? {
+                    piece if piece.is_empty() => *rest = Rest::Length(0),
                     piece => return Ok(Some(piece)),
                 },
-                Framing::Chunked(decoder) => {
+                Rest::Chunked(chunks) => {
                     let mut input = self.take(1, PIECE_BYTES, timeout).await?;
                     if input.is_empty() {
                         return Err(closed("before the end of the response"));
                     }
-                    let event = decoder.next(&mut input).map_err(|malformed| io::Error::other(malformed.0))?;
+                    let next = chunks.next(&mut input)?;
                     self.unread.set(input);
-                    match event {
-                        Event::Data(data) => return Ok(Some(data)),
-                        Event::End => *framing = Framing::Length(0),
-                        _ => {}
+                    match next {
+                        Next::Data(data) => return Ok(Some(data)),
+                        Next::End => *rest = Rest::Length(0),
+                        Next::Input => {}
                     }
                 }
             }
@@ -228,35 +210,6 @@ impl Drop for Connection {
             self.socket.reset_on_close();
         }
     }
-}
-
-/// Removes a complete head from the front of `received`.
-fn parse_head(received: &mut Bytes) -> io::Result<Option<Head>> {
-    let mut fields = vec![httparse::EMPTY_HEADER; received.iter().filter(|byte| **byte == b'\n').count().min(2048)];
-    let mut response = httparse::Response::new(&mut fields);
-    let parsed = response.parse(received);
-    let httparse::Status::Complete(length) = parsed.map_err(|error| io::Error::other(format!("the response is not HTTP: {error}")))? else {
-        return Ok(None);
-    };
-    let mut head = Head {
-        status: response.code.unwrap_or_default(),
-        headers: Vec::with_capacity(response.headers.len()),
-        keeps_alive: response.version == Some(1),
-    };
-    for field in response.headers.iter() {
-        let name = field.name.to_ascii_lowercase();
-        let latin = |_| field.value.iter().copied().map(char::from).collect();
-        let value = str::from_utf8(field.value.trim_ascii()).map_or_else(latin, str::to_owned);
-        match head.headers.iter_mut().find(|(known, _)| *known == name) {
-            Some((_, known)) => *known = format!("{known},{value}"),
-            None => head.headers.push((name, value)),
-        }
-    }
-    head.keeps_alive &= head
-        .get("connection")
-        .is_none_or(|value| !value.to_ascii_lowercase().contains("close"));
-    received.advance(length);
-    Ok(Some(head))
 }
 
 pub(crate) fn timed_out(timeout: Duration) -> io::Error {

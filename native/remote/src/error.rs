@@ -4,7 +4,8 @@ use std::fmt;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// `NoSuchKey`, `NoSuchUpload`, or a 404 to a HEAD, which can also mean that the bucket is missing.
+    /// `NoSuchKey`, `NoSuchUpload`, or a 404 to a HEAD, which can also mean that the bucket is missing. Also a read of a name that the
+    /// remote cannot have.
     NotFound,
     /// The object has another ETag, or is shorter than the range.
     Changed,
@@ -12,9 +13,11 @@ pub enum Fault {
     Throttled,
     /// No connection, a timeout, a malformed or truncated response, or another 5xx.
     Unavailable,
-    /// The remote refuses all requests: invalid credentials or certificate, `NoSuchBucket`, or a redirect. Also a write to a cache bucket.
+    /// The remote refuses all requests: invalid credentials or certificate, `NoSuchBucket`, or a redirect. Also a write to a cache bucket,
+    /// a refusal by the proxy, and a listing that is well-formed but unusable.
     Denied,
-    /// The remote refuses this request: another 4xx.
+    /// This key cannot be used until a user acts: another 4xx, a 501, a response that is well-formed but unusable, or a key that the remote
+    /// takes for another one.
     Rejected,
     /// The administrator has not declared the remote, or does not allow the link.
     Suspended,

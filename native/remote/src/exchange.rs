@@ -2,13 +2,15 @@
 
 use crate::access::Access;
 use crate::bucket::Payload;
-use crate::connection::{Connection, Framing, Head, PIECE_BYTES, timed_out};
-use crate::document::{ErrorDocument, malformed, refusal};
+use crate::connection::{Connection, PIECE_BYTES, Rest, timed_out};
 use crate::error::{Fault, RemoteError};
-use crate::request::Request;
+use crate::failure::{Failure, malformed};
+use crate::request::{Request, SignedHead};
 use crate::service::Service;
 use bytes::Bytes;
 use futures_util::future::{Either, select};
+use openlake_codec::Head;
+use openlake_codec::xml::ErrorDocument;
 use std::cell::Cell;
 use std::io;
 use std::pin::pin;
@@ -17,11 +19,13 @@ use std::time::Duration;
 
 /// For every document but a listing.
 pub(crate) const MAX_DOCUMENT_BYTES: usize = 1 << 20;
+/// How far the remote's clock can be ahead of what its responses have shown.
+const CLOCK_ERROR_MS: u64 = 3000;
 
 /// A response whose body has not been read. Its connection is reused once it has.
 pub(crate) struct Response {
     pub head: Head,
-    framing: Framing,
+    rest: Rest,
     connection: Option<Connection>,
     service: Rc<Service>,
     timeout: Duration,
@@ -38,8 +42,8 @@ pub(crate) struct Outgoing<'a> {
 impl Response {
     /// `None`: the length is not known in advance.
     pub(crate) fn left_bytes(&self) -> Option<u64> {
-        match self.framing {
-            Framing::Length(left) => Some(left),
+        match self.rest {
+            Rest::Length(left) => Some(left),
             _ => None,
         }
     }
@@ -50,7 +54,7 @@ impl Response {
             let interrupted = || malformed("reading the response was interrupted");
             return self.left_bytes().filter(|left| *left == 0).map(|_| None).ok_or_else(interrupted);
         };
-        let piece = connection.read_body(&mut self.framing, self.timeout).await.map_err(broken)?;
+        let piece = connection.read_body(&mut self.rest, self.timeout).await.map_err(broken)?;
         match self.left_bytes() {
             Some(0) if self.head.keeps_alive => self.service.keep(connection),
             Some(0) => {}
@@ -105,7 +109,7 @@ pub(crate) async fn exchange(
     access: &Access,
     request: &Request,
     body: &mut Outgoing<'_>,
-) -> Result<Response, RemoteError> {
+) -> Result<Response, Failure> {
     let mut may_repeat = request.is_read();
     // Before the signature, which must not expire while the drives are slow.
     let mut batch = body.next_batch().await?;
@@ -114,9 +118,13 @@ pub(crate) async fn exchange(
         let is_reused = idle.is_some();
         let connection = match idle.take() {
             Some(connection) => connection,
-            None => service.connect(&access.addresses, access.timeout).await?,
+            None => service.connect(access).await?,
         };
-        let (text, validity) = request.head(access, service.now_ms());
+        let SignedHead {
+            text,
+            validity,
+            is_backdated,
+        } = request.head(access, service.now_ms());
         batch.insert(0, text.into());
         let (sent, may_be_whole) = (service.runtime.now(), Cell::new(false));
         let in_doubt = |mut error: RemoteError, is_unanswered: bool| {
@@ -124,18 +132,16 @@ pub(crate) async fn exchange(
             error
         };
         let batch = std::mem::take(&mut batch);
-        let mut head = match converse(service, &connection, batch, body, access.timeout, &may_be_whole).await? {
+        let head = match converse(service, &connection, request.method, batch, body, access.timeout, &may_be_whole).await? {
             Ok(head) => head,
             Err(error) if is_reused && error.kind() != io::ErrorKind::TimedOut && may_repeat => continue,
-            Err(error) => return Err(in_doubt(broken(error), true)),
+            Err(error) => return Err(in_doubt(broken(error), true).into()),
         };
         service.note_response(&head, sent);
         let is_untimely = !(*validity.start() * 1000..*validity.end() * 1000).contains(&service.now_ms());
-        let framing = head.framing(request.method).map_err(|error| in_doubt(broken(error), true))?;
-        head.keeps_alive &= !matches!(framing, Framing::UntilClose);
         let mut response = Response {
+            rest: head.framing.into(),
             head,
-            framing,
             connection: Some(connection),
             service: service.clone(),
             timeout: access.timeout,
@@ -143,21 +149,27 @@ pub(crate) async fn exchange(
         let status = response.head.status;
         match (status, may_be_whole.get()) {
             (200..300, true) => return Ok(response),
-            (200..300, false) => return Err(malformed(format!("status {status} before the end of the request"))),
+            (200..300, false) => return Err(malformed(format!("status {status} before the end of the request")).into()),
             _ => {}
         }
-        let document = ErrorDocument::read(&response.read_all(MAX_DOCUMENT_BYTES).await.unwrap_or_default());
-        let mut error = refusal(&response.head, document.as_ref(), request.method);
+        let is_well_in_time = !is_untimely && service.now_ms() + CLOCK_ERROR_MS < validity.end() * 1000;
+        let document = ErrorDocument::parse(&response.read_all(MAX_DOCUMENT_BYTES).await.unwrap_or_default());
+        let mut failure = Failure::of_response(&response.head, document.as_ref(), request.method);
         if matches!(status, 400 | 403) && is_untimely && access.credentials.is_some() {
             if std::mem::take(&mut may_repeat) {
                 continue;
             }
             if document.is_none() {
-                error = RemoteError::new(Fault::Unavailable, format!("{error} after the signature has expired"));
+                failure.error = RemoteError::new(Fault::Unavailable, format!("{} after the signature has expired", failure.error));
             }
         }
-        let is_unanswered = error.is_in_doubt;
-        return Err(in_doubt(error, is_unanswered));
+        if is_backdated && is_well_in_time && failure.code == "RequestTimeTooSkewed" {
+            failure.error.fault = Fault::Denied;
+            failure.error.text += " (the remote accepts a signature in a header for less than 15 minutes: set its signature to Query)";
+        }
+        let is_unanswered = failure.error.is_in_doubt;
+        failure.error = in_doubt(failure.error, is_unanswered);
+        return Err(failure);
     }
 }
 
@@ -165,6 +177,7 @@ pub(crate) async fn exchange(
 async fn converse(
     service: &Service,
     connection: &Connection,
+    method: &str,
     mut batch: Vec<Bytes>,
     body: &mut Outgoing<'_>,
     timeout: Duration,
@@ -181,7 +194,7 @@ async fn converse(
             batch = body.next_batch().await?;
         }
     });
-    let (is_sent, head) = match select(sending, pin!(connection.read_head())).await {
+    let (is_sent, head) = match select(sending, pin!(connection.read_head(method))).await {
         Either::Right((head, _)) => (false, head),
         Either::Left((sent, receiving)) => match sent? {
             Err(error) if error.kind() == io::ErrorKind::TimedOut => return Ok(Err(error)),
@@ -192,9 +205,9 @@ async fn converse(
             }
         },
     };
-    Ok(head.map(|head| Head {
-        keeps_alive: head.keeps_alive && is_sent,
-        ..head
+    Ok(head.map(|mut head| {
+        head.keeps_alive &= is_sent;
+        head
     }))
 }
 

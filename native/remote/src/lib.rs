@@ -1,26 +1,36 @@
 //! The nodes' S3 client for the remotes of linked buckets (docs/internals/linked-buckets.md).
 //!
 //! ```text
-//! remotes          caches, for each link, what the control plane answers (access)
-//!   operations       the S3 operations, and the checks of their responses (document)
-//!     exchange         one presigned request (request) and its response
-//!       service          the idle connections to an endpoint, and its clock
-//!         connection       HTTP/1.1 over TCP or TLS
-//! bucket, error    the interface, which the simulation implements too
+//! remotes              caches, for each link, what the control plane answers (access)
+//!   operations           implements the interface
+//!     reads, writes        the S3 operations on objects, and the checks of their responses (attributes)
+//!       names                keys that the remote takes for others
+//!       listing              pages, in any order and from any start
+//!         s3_bucket            what all requests of a link share
+//!           exchange             one signed request (request), its response, and what a refusal means (failure)
+//!             service              the idle connections to an endpoint, and its clock
+//!               connection           HTTP/1.1 over TCP or TLS, directly or through a proxy
+//! bucket, error        the interface, which the simulation implements too
 //! ```
 
 #![forbid(unsafe_code)]
 
 mod access;
+mod attributes;
 mod bucket;
 mod connection;
-mod document;
 mod error;
 mod exchange;
+mod failure;
+mod listing;
+mod names;
 mod operations;
+mod reads;
 mod remotes;
 mod request;
+mod s3_bucket;
 mod service;
+mod writes;
 
 pub use access::{AccessReply, AccessSource, WantedAccess};
 pub use bucket::{Call, Content, Download, Listed, ListedPage, Mode, Payload, RemoteBucket, RemoteObject, Remotes, Target};

@@ -3,7 +3,7 @@
 use crate::access::{Access, AccessReply, AccessSource, WantedAccess};
 use crate::bucket::{Call, RemoteBucket, Remotes, Target};
 use crate::error::{Fault, RemoteError};
-use crate::operations::S3Bucket;
+use crate::s3_bucket::S3Bucket;
 use crate::service::Service;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, Shared};

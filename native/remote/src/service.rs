@@ -1,13 +1,16 @@
 //! What one core keeps of a remote's endpoint: idle connections, trusted CAs, and the remote's clock.
 
-use crate::connection::{Connection, Head, timed_out};
+use crate::access::{Access, Proxy};
+use crate::connection::{Connection, timed_out};
 use crate::error::{Fault, RemoteError};
+use crate::request::USER_AGENT;
+use openlake_codec::Head;
 use openlake_io::http_date::parse_http_date;
 use openlake_io::{Instant, Runtime};
 use openlake_tls::{CaBundle, RECORD_BYTES};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -18,7 +21,7 @@ const DATE_SLACK_MS: u64 = 100;
 
 pub(crate) struct Service {
     pub runtime: Runtime,
-    /// Identifies the endpoint and its CAs.
+    /// Identifies the endpoint, its CAs and its proxy.
     pub id: String,
     /// With the name that the certificate must have.
     tls: Option<(CaBundle, String)>,
@@ -28,6 +31,7 @@ pub(crate) struct Service {
     /// The remote's time in milliseconds at an instant.
     clock: Cell<(Instant, u64)>,
     pub has_answered: Cell<bool>,
+    pub refuses_checksum_mode: Cell<bool>,
 }
 
 impl Service {
@@ -42,6 +46,7 @@ impl Service {
             opened: Cell::new(usize::from(runtime.random_u64() as u8)),
             clock: Cell::new((runtime.now(), runtime.wall_ms())),
             has_answered: Cell::new(false),
+            refuses_checksum_mode: Cell::new(false),
         });
         let (watched, sleeper) = (Rc::downgrade(&service), runtime.clone());
         runtime.spawn(async move {
@@ -73,21 +78,41 @@ impl Service {
     }
 
     /// New connections take turns among the addresses.
-    pub(crate) async fn connect(&self, addresses: &[SocketAddr], timeout: Duration) -> Result<Connection, RemoteError> {
+    pub(crate) async fn connect(&self, access: &Access) -> Result<Connection, RemoteError> {
+        let Access { addresses, timeout, .. } = access;
         let first = self.opened.replace(self.opened.get() + 1) % addresses.len().max(1);
         let addresses = addresses[first..].iter().chain(&addresses[..first]).copied();
-        let opening = async {
-            let tls = self.tls.as_ref().map(|(bundle, name)| bundle.session(name, self.runtime.wall_ms()));
-            Connection::open(&self.runtime, addresses, tls.transpose()?).await
-        };
-        let opened = self.runtime.timeout(timeout, opening).await;
-        opened.unwrap_or_else(|_| Err(timed_out(timeout))).map_err(|error| {
+        let failed = |error: io::Error| {
             let fault = match error.get_ref().and_then(|cause| cause.downcast_ref()) {
                 Some(rustls::Error::InvalidCertificate(_)) => Fault::Denied,
                 _ => Fault::Unavailable,
             };
-            RemoteError::new(fault, format!("cannot connect: {error}"))
-        })
+            let way = if access.proxy.is_some() { " through the proxy" } else { "" };
+            RemoteError::new(fault, format!("cannot connect{way}: {error}"))
+        };
+        let opening = async {
+            let mut connection = Connection::open(&self.runtime, addresses).await.map_err(failed)?;
+            if let Some(Proxy {
+                tunnel: Some(target),
+                authorization,
+            }) = &access.proxy
+            {
+                let credentials = authorization
+                    .as_ref()
+                    .map(|value| format!("proxy-authorization: {value}\r\n"))
+                    .unwrap_or_default();
+                let request = format!("CONNECT {target} HTTP/1.1\r\nhost: {target}\r\nuser-agent: {USER_AGENT}\r\n{credentials}\r\n");
+                connection.send(vec![request.into()], *timeout).await.map_err(failed)?;
+                require_tunnel(connection.read_head("CONNECT").await.map_err(failed)?.status, target)?;
+            }
+            if let Some((bundle, name)) = &self.tls {
+                let client = bundle.session(name, self.runtime.wall_ms()).map_err(failed)?;
+                connection.start_tls(client).await.map_err(failed)?;
+            }
+            Ok(connection)
+        };
+        let opened = self.runtime.timeout(*timeout, opening).await;
+        opened.unwrap_or_else(|_| Err(failed(timed_out(*timeout))))
     }
 
     /// The remote's time: that of this node, until a response contradicts it.
@@ -98,6 +123,10 @@ impl Service {
 
     /// Corrects the clock to the earliest time that the response allows, so that signatures expire early rather than late.
     pub(crate) fn note_response(&self, head: &Head, sent: Instant) {
+        // It has the time of the proxy.
+        if head.status == 407 {
+            return;
+        }
         self.has_answered.set(true);
         let Some(seconds) = head.get("date").and_then(parse_http_date) else {
             return;
@@ -108,4 +137,17 @@ impl Service {
             self.clock.set((now, earliest_ms));
         }
     }
+}
+
+fn require_tunnel(status: u16, target: &str) -> Result<(), RemoteError> {
+    let (fault, remedy) = match status {
+        200..300 => return Ok(()),
+        407 => (Fault::Denied, ": check the credentials of the proxy"),
+        408 | 429 | 500 | 502.. => (Fault::Unavailable, ""),
+        _ => (Fault::Denied, ": allow that host and port at the proxy"),
+    };
+    Err(RemoteError::new(
+        fault,
+        format!("the proxy answers CONNECT {target} with status {status}{remedy}"),
+    ))
 }

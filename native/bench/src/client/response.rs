@@ -2,7 +2,8 @@
 
 use crate::connection::Connection;
 use bytes::Bytes;
-use openlake_client::Framing;
+use openlake_codec::chunks::{Chunks, Next};
+use openlake_codec::{Framing, Head};
 use openlake_io::AlignedBuffer;
 use std::io;
 
@@ -23,108 +24,85 @@ pub struct Reply {
     pub close: bool,
 }
 
-/// The parsed head of a response.
-struct Head {
-    length: usize,
-    /// `None`: the body is chunked, as Amazon S3 sends XML documents.
-    body_bytes: Option<usize>,
-    /// Without its body.
-    reply: Reply,
-}
-
 pub fn invalid(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message)
 }
 
-fn parse_head(bytes: &[u8], method: &str) -> io::Result<Option<Head>> {
-    let Some(head) = openlake_client::Head::parse(bytes, method)? else {
-        return Ok(None);
-    };
-    let (status, length) = (head.status, head.length_bytes);
-    let body_bytes = match head.framing {
-        Framing::Length(bytes) => Some(bytes as usize),
-        Framing::Chunked => None,
-        Framing::UntilClose => return Err(invalid(format!("a response with status {status} has no content-length"))),
-    };
-    let reply = Reply {
-        status,
-        etag: head.get("etag").map(str::to_owned),
-        body: Bytes::new(),
-        moved: head.get("x-amz-rdma-reply").is_some_and(|reply| reply != "501"),
-        declined: head.is_write_declined(),
-        close: head.has("connection", "close"),
-    };
-    Ok(Some(Head { length, body_bytes, reply }))
-}
-
-/// Decodes a chunked body (RFC 9112, section 7.1). `None`: it is incomplete.
-fn decode_chunks(mut rest: &[u8]) -> io::Result<Option<Vec<u8>>> {
-    let mut chunks: Vec<&[u8]> = Vec::new();
-    loop {
-        let parsed = httparse::parse_chunk_size(rest).map_err(|_| invalid("malformed chunk size in a response".to_owned()))?;
-        let httparse::Status::Complete((start, size)) = parsed else {
-            return Ok(None);
-        };
-        if size == 0 {
-            // Trailers may precede the empty line.
-            return Ok(rest.ends_with(b"\r\n\r\n").then(|| chunks.concat()));
-        }
-        let Some((chunk, [_, _, after @ ..])) = rest[start..].split_at_checked(size as usize) else {
-            return Ok(None);
-        };
-        chunks.push(chunk);
-        rest = after;
-    }
-}
-
 /// Receives the response to a request with `method`.
 pub async fn receive(connection: &Connection, method: &str) -> io::Result<Reply> {
-    let mut received = Vec::new();
-    let mut buffer = AlignedBuffer::with_stale_capacity(RECEIVE_BYTES);
-    let mut parsed: Option<Head> = None;
-    loop {
+    let mut input = Input {
+        connection,
+        received: Vec::new(),
+        buffer: None,
+    };
+    let head = loop {
+        input.receive().await?;
+        if let Some(head) = Head::parse(&input.received, method)? {
+            break head;
+        }
+    };
+    let body = match head.framing {
+        Framing::Length(bytes) => input.up_to(head.length_bytes + bytes as usize).await?.slice(head.length_bytes..),
+        // As Amazon S3 sends XML documents.
+        Framing::Chunked => input.chunks_from(head.length_bytes).await?,
+        Framing::UntilClose => return Err(invalid(format!("a response with status {} has no content-length", head.status))),
+    };
+    Ok(Reply {
+        status: head.status,
+        etag: head.get("etag").map(str::to_owned),
+        body,
+        moved: head.get("x-amz-rdma-reply").is_some_and(|reply| reply != "501"),
+        declined: head.is_write_declined(),
+        close: !head.keeps_alive,
+    })
+}
+
+struct Input<'a> {
+    connection: &'a Connection,
+    received: Vec<u8>,
+    buffer: Option<AlignedBuffer>,
+}
+
+impl Input<'_> {
+    async fn receive(&mut self) -> io::Result<()> {
+        let mut buffer = self
+            .buffer
+            .take()
+            .unwrap_or_else(|| AlignedBuffer::with_stale_capacity(RECEIVE_BYTES));
         buffer.set_len(0);
-        let (filled, count) = connection.receive(buffer).await?;
+        let (filled, count) = self.connection.receive(buffer).await?;
         if count == 0 {
             return Err(io::Error::new(
                 io::ErrorKind::UnexpectedEof,
-                format!("the server closed the connection after {} bytes of a response", received.len()),
+                format!("the server closed the connection after {} bytes of a response", self.received.len()),
             ));
         }
-        received.extend_from_slice(filled.as_slice());
-        buffer = filled;
-        if parsed.is_none() {
-            parsed = parse_head(&received, method)?;
-        }
-        let Some(head) = parsed.take() else { continue };
-        let body = match head.body_bytes.map(|bytes| head.length + bytes) {
-            None => decode_chunks(&received[head.length..])?.map(Bytes::from),
-            Some(end) if received.len() >= end => Some(Bytes::from(std::mem::take(&mut received)).slice(head.length..end)),
-            Some(end) => {
-                received.reserve(end - received.len());
-                None
-            }
-        };
-        match body {
-            Some(body) => return Ok(Reply { body, ..head.reply }),
-            None => parsed = Some(head),
-        }
+        self.received.extend_from_slice(filled.as_slice());
+        self.buffer = Some(filled);
+        Ok(())
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_chunked_body_is_complete_only_with_its_last_byte() {
-        for end in ["0\r\n\r\n", "0\r\nname: value\r\n\r\n"] {
-            let encoded = format!("4\r\n\r\n\r\n\r\na;note\r\n0123456789\r\n{end}").into_bytes();
-            for length in 0..encoded.len() {
-                assert_eq!(decode_chunks(&encoded[..length]).unwrap(), None, "{length} bytes");
-            }
-            assert_eq!(decode_chunks(&encoded).unwrap().unwrap(), b"\r\n\r\n0123456789");
+    async fn up_to(mut self, end: usize) -> io::Result<Bytes> {
+        self.received.reserve(end.saturating_sub(self.received.len()));
+        while self.received.len() < end {
+            self.receive().await?;
         }
-        assert!(decode_chunks(b"size\r\n").is_err());
+        Ok(Bytes::from(self.received).slice(..end))
+    }
+
+    async fn chunks_from(mut self, mut start: usize) -> io::Result<Bytes> {
+        let (mut chunks, mut body) = (Chunks::default(), Vec::new());
+        loop {
+            let mut unread = Bytes::copy_from_slice(&self.received[start..]);
+            start = self.received.len();
+            loop {
+                match chunks.next(&mut unread)? {
+                    Next::Data(data) => body.extend_from_slice(&data),
+                    Next::Input => break,
+                    Next::End => return Ok(body.into()),
+                }
+            }
+            self.receive().await?;
+        }
     }
 }

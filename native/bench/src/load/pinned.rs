@@ -1,7 +1,7 @@
 //! Trusts exactly the certificates that the nodes have reported. A node knows neither their CA nor a name that they are valid for.
 
 use openlake_client::CaBundle;
-use openlake_client::sign::digest;
+use openlake_codec::sign::digest;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};

@@ -6,7 +6,7 @@ use crate::load::options::Load;
 use crate::options::Endpoint;
 use futures_util::future::join_all;
 use openlake_client::CaBundle;
-use openlake_client::sign::Signer;
+use openlake_codec::sign::Signer;
 use openlake_io::{EngineKind, Runtime};
 use std::cell::RefCell;
 

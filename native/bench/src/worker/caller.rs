@@ -4,7 +4,7 @@ use crate::client::response::Reply;
 use crate::client::{Call, Client};
 use crate::options::BenchOptions;
 use crate::report::Report;
-use openlake_client::sign::Signer;
+use openlake_codec::sign::Signer;
 use openlake_fabric::Offers;
 use openlake_io::Runtime;
 use std::io;

@@ -3,9 +3,9 @@
 use crate::call::Call;
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Kind, Result};
-use crate::head::{Framing, Head};
 use crate::response::Response;
 use crate::session::Session;
+use openlake_codec::{Framing, Head};
 use openlake_direct::{BLOCKS_HEADER, GRANT_HEADER, Holder, SHARD_PATH, ShardMap};
 use std::ops::Range;
 use std::time::Duration;
@@ -98,7 +98,7 @@ impl<'a> Channel<'a> {
             }
             (head, _) => head.map_err(|error| self.blame(error))?,
         };
-        self.closes = head.has("connection", "close");
+        self.closes = !head.keeps_alive;
         if head.status == status && matches!(head.framing, Framing::Length(_)) {
             return Ok(head);
         }

@@ -1,31 +1,12 @@
 //! Listings are complete, or errors.
 
-use crate::support::{Step, error, failure, response, simulate};
+use crate::support::{LAST, document, error, failure, keys, page, response, simulate};
 use openlake_remote::{Fault, ListedPage};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use proptest::prelude::*;
 
-const LAST: &str = "<IsTruncated>false</IsTruncated><EncodingType>url</EncodingType>";
-
-fn document(keys: &[&str], end: &str) -> String {
-    let attributes = "<LastModified>2013-05-24T00:00:01.500Z</LastModified><ETag>&quot;e&quot;</ETag><Size>5</Size>";
-    let entries: String = keys
-        .iter()
-        .flat_map(|key| ["<Contents><Key>", key, "</Key>", attributes, "</Contents>"])
-        .collect();
-    format!("<ListBucketResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">{entries}{end}</ListBucketResult>")
-}
-
-fn page(keys: &[&str], end: &str) -> Step {
-    response(200, "", &document(keys, end))
-}
-
 fn more(token: &str) -> String {
     format!("<IsTruncated>true</IsTruncated><NextContinuationToken>{token}</NextContinuationToken>")
-}
-
-fn keys(page: &ListedPage) -> Vec<&str> {
-    page.objects.iter().map(|listed| &*listed.key).collect()
 }
 
 #[test]
@@ -39,7 +20,7 @@ fn empty_pages_are_followed_and_keys_are_relative() {
         let listed = remote.list("", "", 2).await.unwrap();
         assert_eq!((keys(&listed), listed.is_truncated), (vec!["a+%41", "b"], true));
         let object = &listed.objects[0].object;
-        assert_eq!((object.size, &*object.etag, object.last_modified_ms), (5, "e", 1_369_353_601_000));
+        assert_eq!((object.size, &*object.etag, object.last_modified_ms), (5, "e", 1_369_353_601_500));
         let query = "&continuation-token=t%2F2&encoding-type=url&list-type=2&max-keys=2&prefix=p%2F&X-Amz-Signature";
         assert!(bench.last_head().starts_with("GET /corp?") && bench.last_head().contains(query));
         bench.script([page(&["p/d/f"], LAST)]);
@@ -51,33 +32,115 @@ fn empty_pages_are_followed_and_keys_are_relative() {
 }
 
 #[test]
-fn a_listing_that_may_be_short_is_an_error() {
+fn a_listing_is_never_asked_for_compressed() {
+    simulate(async |bench| {
+        bench.set("accept-encoding", "gzip");
+        bench.answer([page(&[], LAST)]);
+        bench.open().await.list("", "", 10).await.unwrap();
+        assert!(bench.last_head().contains("accept-encoding: identity"));
+    });
+}
+
+#[test]
+fn a_token_replaces_the_start() {
+    simulate(async |bench| {
+        bench.answer([page(&[], &more("t")), page(&["p/c"], LAST)]);
+        assert_eq!(keys(&bench.open().await.list("", "b", 10).await.unwrap()), ["c"]);
+        assert!(bench.last_head().contains("continuation-token=t") && !bench.last_head().contains("start-after"));
+    });
+}
+
+#[test]
+fn a_listing_that_may_be_short_is_an_outage_only_if_a_retry_can_help() {
     simulate(async |bench| {
         let remote = bench.open().await;
         let good = document(&["p/c"], LAST);
-        let bodies = [
-            document(&["p/d", "p/c"], LAST),
-            document(&["p/c", "p/c"], LAST),
-            document(&["p/b"], LAST),
-            document(&["q/c"], LAST),
-            document(&["p/c%FF"], LAST),
-            document(&["p/c"], ""),
-            document(&[], "<IsTruncated>true</IsTruncated>"),
-            document(&[], &format!("{LAST}<CommonPrefixes><Prefix>p/c/</Prefix></CommonPrefixes>")),
-            good.replace("<Size>5", "<Size>-5"),
-            good.replace("ListBucketResult", "ListAllMyBucketsResult"),
-            good[..good.len() - 5].to_owned(),
-            good + &" ".repeat(9 << 20),
-            String::new(),
+        let folder = format!("{LAST}<CommonPrefixes><Prefix>p/c/</Prefix></CommonPrefixes>");
+        let cases = [
+            (document(&["p/a", "p/b", "p/c"], LAST), Fault::Denied, "ignores start-after"),
+            (document(&["q/c"], LAST), Fault::Denied, "q/c"),
+            (document(&["p/c%FF"], LAST), Fault::Denied, "p/c%FF"),
+            (document(&["p/c"], ""), Fault::Denied, "IsTruncated"),
+            (document(&[], "<IsTruncated>true</IsTruncated>"), Fault::Denied, "does not advance"),
+            (document(&[], &folder), Fault::Denied, "p/c/"),
+            (
+                good.replace("ListBucketResult", "ListAllMyBucketsResult"),
+                Fault::Denied,
+                "ListAllMyBuckets",
+            ),
+            (good[..good.len() - 5].to_owned(), Fault::Unavailable, ""),
+            (good + &" ".repeat(9 << 20), Fault::Unavailable, ""),
+            ("<html>Back soon</html>".to_owned(), Fault::Unavailable, ""),
+            (String::new(), Fault::Unavailable, ""),
         ];
-        for (index, body) in bodies.iter().enumerate() {
-            bench.script([response(200, "", body)]);
-            assert_eq!(failure(remote.list("", "b", 10).await), (Fault::Unavailable, false), "case {index}");
+        for (body, fault, cause) in cases {
+            bench.script([response(200, "", &body)]);
+            let error = remote.list("", "b", 10).await.unwrap_err();
+            assert!(error.fault == fault && error.text.contains(cause), "{error:?}");
         }
-        (0..2).for_each(|_| bench.script([page(&[], &more("same"))]));
-        assert_eq!(failure(remote.list("", "", 10).await), (Fault::Unavailable, false));
-        bench.script([error(403, "AccessDenied", "")]);
-        assert_eq!(failure(remote.list("", "", 10).await), (Fault::Denied, false));
+        bench.answer([page(&[], &more("same")), page(&[], &more("same")), error(403, "AccessDenied", "")]);
+        for _ in 0..2 {
+            assert_eq!(failure(remote.list("", "", 10).await), (Fault::Denied, false));
+        }
+    });
+}
+
+#[test]
+fn an_entry_with_unusable_attributes_is_kept() {
+    simulate(async |bench| {
+        for (good, bad) in [("&quot;e&quot;", "W/&quot;e&quot;"), ("ETag>", "Tag>"), ("<Size>5", "<Size>-5")] {
+            bench.answer([response(200, "", &document(&["p/a"], LAST).replace(good, bad))]);
+            let listed = bench.open().await.list("", "", 10).await.unwrap();
+            assert_eq!((keys(&listed), &*listed.objects[0].object.etag), (vec!["a"], "unknown"));
+        }
+    });
+}
+
+#[test]
+fn the_remotes_order_is_kept_unless_it_ignores_the_start() {
+    simulate(async |bench| {
+        let remote = bench.open().await;
+        bench.answer([page(&["p/a", "p/f", "p/e\u{301}"], LAST)]);
+        assert_eq!(keys(&remote.list("", "", 10).await.unwrap()), ["a", "f", "e\u{301}"]);
+        bench.answer([page(&["p/e\u{301}"], &more("t")), page(&[], LAST)]);
+        assert_eq!(keys(&remote.list("", "f", 1).await.unwrap()), ["e\u{301}"]);
+        bench.answer([page(&["p/f", "p/g"], LAST)]);
+        assert_eq!(keys(&remote.list("", "f", 10).await.unwrap()), ["g"]);
+        bench.answer([page(&["p/a", "p/b"], &more("t")), page(&["p/a"], &more("t"))]);
+        assert_eq!(failure(remote.list("", "f", 2).await), (Fault::Denied, false));
+        assert_eq!(bench.methods(), "GET GET GET GET GET GET");
+    });
+}
+
+#[test]
+fn a_prefix_that_the_remote_refuses_has_no_keys() {
+    simulate(async |bench| {
+        let remote = bench.open().await;
+        for refusal in [|| error(400, "XMinioInvalidObjectName", ""), || response(414, "", "")] {
+            bench.answer([refusal(), page(&["p/a"], LAST)]);
+            assert_eq!(remote.list("a//", "", 10).await, Ok(ListedPage::default()));
+            // Not if it refuses the link's own prefix too.
+            bench.answer([refusal(), refusal(), refusal()]);
+            assert_eq!(failure(remote.list("a//", "", 10).await), (Fault::Denied, false));
+            assert_eq!(failure(remote.list("", "", 10).await), (Fault::Denied, false));
+        }
+    });
+}
+
+#[test]
+fn what_follows_a_start_that_the_remote_refuses_is_listed() {
+    simulate(async |bench| {
+        let (remote, refusal) = (bench.open().await, || error(400, "XMinioInvalidResourceName", ""));
+        bench.answer([
+            refusal(),
+            page(&["p/a/-", "p/a/.-"], &more("t")),
+            page(&["p/a/..-", "p/a/b", "p/c"], LAST),
+        ]);
+        let listed = remote.list("", "a/../x", 1).await.unwrap();
+        assert_eq!((keys(&listed), listed.is_truncated), (vec!["a/b"], true));
+        assert!(bench.seen.borrow()[1].head.contains("&start-after=p%2Fa%2F&"));
+        bench.answer([refusal(), refusal(), page(&["p/a", "p/c"], LAST)]);
+        assert_eq!(keys(&remote.list("", "b*/x", 10).await.unwrap()), ["c"]);
     });
 }
 

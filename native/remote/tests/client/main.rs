@@ -3,7 +3,10 @@
 #![forbid(unsafe_code)]
 
 mod access;
+mod accounts;
+mod attributes;
 mod listings;
+mod names;
 mod reads;
 mod support;
 mod transport;

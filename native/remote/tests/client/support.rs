@@ -4,7 +4,7 @@ use bytes::{Buf, Bytes};
 use futures_util::future::LocalBoxFuture;
 use openlake_io::{AlignedBuffer, Runtime, SimOptions, SimWorld, Socket, http_date};
 use openlake_remote::{AccessReply, AccessSource, Call, Content, Fault, HttpRemotes, Mode, Payload, RemoteBucket, RemoteError};
-use openlake_remote::{Remotes, Target, WantedAccess};
+use openlake_remote::{ListedPage, Remotes, Target, WantedAccess};
 use openlake_tls::{Room, Session};
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, VecDeque};
@@ -24,6 +24,8 @@ pub enum Step {
     Send(Bytes),
     Wait(Duration),
     Close,
+    /// As the far end of a tunnel.
+    StartTls(Arc<rustls::ServerConfig>),
 }
 
 pub struct Seen {
@@ -84,6 +86,26 @@ pub fn error(status: u16, code: &str, message: &str) -> Step {
     )
 }
 
+pub const LAST: &str = "<IsTruncated>false</IsTruncated><EncodingType>url</EncodingType>";
+
+/// A listing. `end`: its other elements.
+pub fn document(keys: &[&str], end: &str) -> String {
+    let attributes = "<LastModified>2013-05-24T00:00:01.500Z</LastModified><ETag>&quot;e&quot;</ETag><Size>5</Size>";
+    let entries: String = keys
+        .iter()
+        .flat_map(|key| ["<Contents><Key>", key, "</Key>", attributes, "</Contents>"])
+        .collect();
+    format!("<ListBucketResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">{entries}{end}</ListBucketResult>")
+}
+
+pub fn page(keys: &[&str], end: &str) -> Step {
+    response(200, "", &document(keys, end))
+}
+
+pub fn keys(page: &ListedPage) -> Vec<&str> {
+    page.objects.iter().map(|listed| &*listed.key).collect()
+}
+
 /// The fault of a failed call, and whether it is in doubt.
 #[track_caller]
 pub fn failure<T>(result: Result<T, RemoteError>) -> (Fault, bool) {
@@ -119,6 +141,8 @@ impl Bench {
         let fields = [
             ("service", "1"),
             ("addresses", &address.to_string()),
+            ("endpoint", "http://s3.test"),
+            ("signature", "Query"),
             ("host", "s3.test"),
             ("bucket-path", "/corp"),
             ("region", "us-east-1"),
@@ -173,6 +197,20 @@ impl Bench {
     pub fn script(&self, steps: impl IntoIterator<Item = Step>) {
         self.scripts.borrow_mut().push_back(steps.into_iter().collect());
     }
+    /// One response for each of the next requests.
+    pub fn answer(&self, steps: impl IntoIterator<Item = Step>) {
+        steps.into_iter().for_each(|step| self.script([Step::ReadBody, step]));
+    }
+    /// The methods of the requests since the last call, which must have used all scripts.
+    #[track_caller]
+    pub fn methods(&self) -> String {
+        assert_eq!(self.scripts.borrow().len(), 0, "unused scripts");
+        let seen = self.seen.take();
+        seen.iter()
+            .filter_map(|seen| seen.head.split(' ').next())
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
     pub fn last_head(&self) -> String {
         self.seen.borrow().last().unwrap().head.clone()
     }
@@ -201,15 +239,19 @@ impl Bench {
             busy_bytes: 128 << 10,
         };
         let config = self.tls.borrow().clone();
-        let tls = match config.map(|config| rustls::ServerConnection::new(config).unwrap()) {
-            Some(server) => Some(Session::shake_hands(&socket, server.into(), Bytes::new(), room).await.ok()?),
+        let start_tls = async |config| {
+            let server = rustls::ServerConnection::new(config).unwrap();
+            Session::shake_hands(&socket, server.into(), Bytes::new(), room).await.ok()
+        };
+        let mut tls = match config {
+            Some(config) => Some(start_tls(config).await?),
             None => None,
         };
         let mut unread = Bytes::new();
-        let mut take = async |most: usize| {
+        let mut take = async |tls: &Option<Session>, most: usize| {
             if !unread.has_remaining() {
                 let buffer = AlignedBuffer::with_capacity(64 << 10);
-                let received = match &tls {
+                let received = match tls {
                     Some(tls) => tls.receive(&socket, buffer).await,
                     None => socket.receive(buffer).await,
                 };
@@ -220,7 +262,7 @@ impl Bench {
         loop {
             let mut head = Vec::new();
             while !head.ends_with(b"\r\n\r\n") {
-                head.extend(take(1).await?);
+                head.extend(take(&tls, 1).await?);
             }
             let (head, place) = (String::from_utf8(head).unwrap(), self.seen.borrow().len());
             let length = between(&head, "content-length: ", '\r').map_or(0, |text| text.parse().unwrap());
@@ -234,7 +276,7 @@ impl Bench {
                     (Step::ReadBody, _) => {
                         let mut left: usize = length;
                         while left > 0 {
-                            let piece = take(left).await?;
+                            let piece = take(&tls, left).await?;
                             left -= piece.len();
                             self.seen.borrow_mut()[place].body.extend_from_slice(&piece);
                         }
@@ -243,6 +285,7 @@ impl Bench {
                     (Step::Send(bytes), None) => socket.send(vec![bytes]).await.ok()?,
                     (Step::Wait(time), _) => self.runtime.sleep(time).await,
                     (Step::Close, _) => return None,
+                    (Step::StartTls(config), _) => tls = Some(start_tls(config).await?),
                 }
             }
         }
@@ -252,13 +295,18 @@ impl Bench {
     fn own_answer(&self, head: &str) -> Option<Vec<Step>> {
         let now = self.runtime.wall_ms().saturating_add_signed(self.skew_ms.get()) / 1000;
         let is_valid = expiry_of(head).is_none_or(|expiry| expiry >= now && expiry <= now + 86_400);
+        let line = head.replacen("http://s3.test", "", 1);
+        let is_head_bucket = line.starts_with("HEAD /corp?") || line.starts_with("HEAD /corp ");
         let date = format!("date: {}\r\n", http_date::http_date(now));
-        (!is_valid || head.starts_with("HEAD /corp?")).then(|| vec![response(if is_valid { 200 } else { 403 }, &date, "")])
+        (!is_valid || is_head_bucket).then(|| vec![response(if is_valid { 200 } else { 403 }, &date, "")])
     }
 }
 
 /// In seconds since 1970.
 pub fn expiry_of(head: &str) -> Option<u64> {
+    if let Some(date) = between(head, "x-amz-date: ", '\r') {
+        return Some(http_date::parse_basic(date).unwrap() + 15 * 60);
+    }
     let seconds: u64 = between(head, "X-Amz-Expires=", '&')?.parse().unwrap();
     Some(http_date::parse_basic(between(head, "X-Amz-Date=", '&')?).unwrap() + seconds)
 }

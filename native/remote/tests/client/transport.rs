@@ -11,7 +11,7 @@ fn found() -> Step {
 }
 
 /// With a self-signed certificate that is marked as a CA, as `openssl req -x509` makes it. Returns it as PEM.
-fn serve_tls(bench: &Bench) -> String {
+pub fn serve_tls(bench: &Bench) -> String {
     let (mut params, key) = (
         rcgen::CertificateParams::new(["s3.test".to_owned()]).unwrap(),
         rcgen::KeyPair::generate().unwrap(),

@@ -36,7 +36,7 @@ fn keys_and_headers_that_could_be_misread_are_not_sent() {
         bench.target.borrow_mut().prefix.clear();
         let remote = bench.open().await;
         for key in ["", "/", "../k", "a/./b", "a/.."] {
-            assert_eq!(failure(remote.delete(key).await), (Rejected, false));
+            assert_eq!(failure(remote.create_upload(key, &[]).await), (Rejected, false));
         }
         for header in [("content-type", "a\r\nx-amz-acl: public-read"), ("x-amz-meta-a b", "c")] {
             assert_eq!(failure(remote.create_upload("k", &pairs(&[header])).await), (Rejected, false));
@@ -52,7 +52,8 @@ fn a_complete_request_without_the_remotes_answer_is_in_doubt() {
             (Step::Close, (Unavailable, true)),
             (Step::Wait(100 * SECOND), (Unavailable, true)),
             (send("garbage\r\n"), (Unavailable, true)),
-            (response(200, "", ""), (Unavailable, true)),
+            (response(200, "", ""), (Rejected, true)),
+            (error(501, "NotImplemented", ""), (Rejected, false)),
             (error(502, "BadGateway", ""), (Unavailable, true)),
             (error(504, "GatewayTimeout", ""), (Unavailable, true)),
             (response(503, "", "<html>no upstream</html>"), (Unavailable, true)),
@@ -159,7 +160,12 @@ fn only_the_remote_can_say_that_there_is_nothing_to_remove() {
 #[test]
 fn signatures_expire_by_the_remotes_clock() {
     simulate(async |bench| {
-        for skew_ms in [0, 600_000, -600_000, 9_000_000_000, -9_000_000_000] {
+        let skews = [0, 600_000, -600_000, 9_000_000_000, -9_000_000_000];
+        for (signature, skew_ms) in ["Query", "Header"]
+            .into_iter()
+            .flat_map(|signature| skews.map(|skew| (signature, skew)))
+        {
+            bench.set("signature", signature);
             bench.skew_ms.set(skew_ms);
             bench.forget();
             bench.script(stored());

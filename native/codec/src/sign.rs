@@ -1,7 +1,14 @@
-//! Signs requests as a client does (AWS Signature Version 4, in headers).
+//! AWS Signature Version 4, in headers or in the query.
 
+use crate::uri::Query;
 use openlake_checksum::{hex, sha256};
+use openlake_io::http_date;
+use std::ops::RangeInclusive;
 
+/// The payload hash of a request whose signature does not cover its body.
+pub const UNSIGNED_PAYLOAD: &str = "UNSIGNED-PAYLOAD";
+/// The payload hash of a request without a body.
+pub const EMPTY_PAYLOAD: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 /// The chunk size of the AWS documentation and the Go SDKs.
 const CHUNK_BYTES: usize = 64 * 1024;
 
@@ -22,10 +29,10 @@ pub struct Signable<'request> {
     pub path: &'request str,
     /// Percent-encoded, sorted query without `?`.
     pub query: &'request str,
-    /// The value of `x-amz-content-sha256`.
+    /// The payload hash, which a signature in headers sends as `x-amz-content-sha256`.
     pub content_sha256: &'request str,
     /// Further headers to sign, with lower-case names.
-    pub headers: &'request [(&'static str, String)],
+    pub headers: &'request [(&'request str, String)],
 }
 
 /// The headers of a signed request.
@@ -36,29 +43,34 @@ pub struct Signed {
     signature: String,
 }
 
+struct CanonicalHeaders {
+    names: String,
+    lines: String,
+}
+
+impl CanonicalHeaders {
+    fn new(request: &Signable<'_>, more: &[(&str, &str)]) -> CanonicalHeaders {
+        let mut sorted = Vec::with_capacity(1 + more.len() + request.headers.len());
+        sorted.push(("host", request.host));
+        sorted.extend_from_slice(more);
+        sorted.extend(request.headers.iter().map(|(name, value)| (*name, value.as_str())));
+        sorted.sort_unstable();
+        let (mut names, mut lines) = (String::with_capacity(128), String::with_capacity(256));
+        for (name, value) in sorted {
+            names.extend([if names.is_empty() { "" } else { ";" }, name]);
+            lines.extend([name, ":"]);
+            for (index, word) in value.split_ascii_whitespace().enumerate() {
+                lines.extend([if index == 0 { "" } else { " " }, word]);
+            }
+            lines.push('\n');
+        }
+        CanonicalHeaders { names, lines }
+    }
+}
+
 /// SHA-256 in hexadecimal.
 pub fn digest(bytes: &[u8]) -> String {
     hex(&sha256::digest(bytes))
-}
-
-/// `YYYYMMDDTHHMMSSZ` of a time in milliseconds since 1970 (algorithm by Howard Hinnant).
-pub fn timestamp(wall_ms: u64) -> String {
-    let seconds = wall_ms / 1000;
-    let (days, clock) = (seconds / 86_400, seconds % 86_400);
-    let shifted = days + 719_468;
-    let (era, day_of_era) = (shifted / 146_097, shifted % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_index = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_index + 2) / 5 + 1;
-    let month = if month_index < 10 { month_index + 3 } else { month_index - 9 };
-    let year = year_of_era + era * 400 + u64::from(month <= 2);
-    format!(
-        "{year:04}{month:02}{day:02}T{:02}{:02}{:02}Z",
-        clock / 3600,
-        clock / 60 % 60,
-        clock % 60
-    )
 }
 
 impl Signer {
@@ -72,43 +84,16 @@ impl Signer {
             key: [0; 32],
         }
     }
-    /// Signs a request: its host, payload hash and date.
+
+    /// Signs a request in headers. The server accepts it for 15 minutes before and after this time.
     pub fn sign(&mut self, request: &Signable<'_>, wall_ms: u64) -> Signed {
-        let date = timestamp(wall_ms);
-        let day = &date[..8];
-        if self.day != day {
-            let key = [day.as_bytes(), self.region.as_bytes(), b"s3", b"aws4_request"]
-                .iter()
-                .fold(format!("AWS4{}", self.secret_key).into_bytes(), |key, word| {
-                    sha256::hmac(&key, word).to_vec()
-                });
-            self.key.copy_from_slice(&key);
-            self.day = day.to_owned();
-        }
-        let Signable {
-            method,
-            host,
-            path,
-            query,
-            content_sha256,
-            headers,
-        } = request;
-        let mut sorted = vec![
-            ("host", *host),
-            ("x-amz-content-sha256", *content_sha256),
-            ("x-amz-date", date.as_str()),
-        ];
-        sorted.extend(headers.iter().map(|(name, value)| (*name, value.as_str())));
-        sorted.sort_unstable();
-        let names = sorted.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(";");
-        let lines: String = sorted.iter().flat_map(|(name, value)| [*name, ":", *value, "\n"]).collect();
-        let canonical = format!("{method}\n{path}\n{query}\n{lines}\n{names}\n{content_sha256}");
-        let scope = format!("{day}/{}/s3/aws4_request", self.region);
-        let to_sign = format!("AWS4-HMAC-SHA256\n{date}\n{scope}\n{}", digest(canonical.as_bytes()));
-        let signature = hex(&sha256::hmac(&self.key, to_sign.as_bytes()));
+        let date = http_date::basic(wall_ms / 1000);
+        let scope = self.scope(&date);
+        let headers = CanonicalHeaders::new(request, &[("x-amz-content-sha256", request.content_sha256), ("x-amz-date", &date)]);
+        let signature = self.signature(request, &headers, &date, &scope);
         let authorization = format!(
-            "AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={names}, Signature={signature}",
-            self.access_key
+            "AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={}, Signature={signature}",
+            self.access_key, headers.names
         );
         Signed {
             date,
@@ -117,9 +102,55 @@ impl Signer {
             signature,
         }
     }
+
+    /// The request's query with a signature that is valid in these seconds since 1970.
+    pub fn presign(&mut self, request: &Signable<'_>, session_token: Option<&str>, validity: &RangeInclusive<u64>) -> String {
+        let date = http_date::basic(*validity.start());
+        let (scope, headers) = (self.scope(&date), CanonicalHeaders::new(request, &[]));
+        let mut query = Query::of_text(request.query);
+        query.add("X-Amz-Algorithm", "AWS4-HMAC-SHA256");
+        query.add("X-Amz-Credential", &format!("{}/{scope}", self.access_key));
+        query.add("X-Amz-Date", &date);
+        query.add("X-Amz-Expires", &(validity.end() - validity.start()).to_string());
+        query.add("X-Amz-SignedHeaders", &headers.names);
+        if let Some(token) = session_token {
+            query.add("X-Amz-Security-Token", token);
+        }
+        let query = &query.text();
+        let signature = self.signature(&Signable { query, ..*request }, &headers, &date, &scope);
+        format!("{query}&X-Amz-Signature={signature}")
+    }
+
+    /// Also derives the signing key of that day.
+    fn scope(&mut self, date: &str) -> String {
+        let day = &date[..8];
+        let scope = format!("{day}/{}/s3/aws4_request", self.region);
+        if self.day != day {
+            let secret = format!("AWS4{}", self.secret_key).into_bytes();
+            let words = [day, &self.region, "s3", "aws4_request"];
+            let key = words.iter().fold(secret, |key, word| sha256::hmac(&key, word.as_bytes()).to_vec());
+            self.key.copy_from_slice(&key);
+            self.day = day.to_owned();
+        }
+        scope
+    }
+
+    fn signature(&self, request: &Signable<'_>, headers: &CanonicalHeaders, date: &str, scope: &str) -> String {
+        let parts = [
+            request.method,
+            request.path,
+            request.query,
+            &headers.lines,
+            &headers.names,
+            request.content_sha256,
+        ];
+        let to_sign = format!("AWS4-HMAC-SHA256\n{date}\n{scope}\n{}", digest(parts.join("\n").as_bytes()));
+        hex(&sha256::hmac(&self.key, to_sign.as_bytes()))
+    }
+
     /// Encodes the body of the request that was just signed as `aws-chunked`. Each chunk's signature covers the one before it.
     pub fn chunks(&self, request: &Signed, body: &[u8]) -> Vec<u8> {
-        let (Signed { date, scope, .. }, no_headers) = (request, digest(b""));
+        let (Signed { date, scope, .. }, no_headers) = (request, EMPTY_PAYLOAD);
         let mut signature = request.signature.clone();
         let mut encoded = Vec::with_capacity(body.len() + (body.len() / CHUNK_BYTES + 2) * 96);
         for chunk in body.chunks(CHUNK_BYTES).chain([&[][..]]) {
@@ -140,13 +171,6 @@ impl Signer {
 mod tests {
     use super::*;
 
-    #[test]
-    fn timestamps_are_civil_dates() {
-        assert_eq!(timestamp(0), "19700101T000000Z");
-        assert_eq!(timestamp(951_782_400_000), "20000229T000000Z");
-        assert_eq!(timestamp(1_369_353_600_000), "20130524T000000Z");
-    }
-
     /// The list example of the S3 documentation (GET ?max-keys=2&prefix=J) signs exactly these three headers. The GetObject example also
     /// signs Range.
     #[test]
@@ -157,7 +181,7 @@ mod tests {
             host: "examplebucket.s3.amazonaws.com",
             path: "/",
             query: "max-keys=2&prefix=J",
-            content_sha256: &digest(b""),
+            content_sha256: EMPTY_PAYLOAD,
             headers: &[],
         };
         let signed = signer.sign(&request, 1_369_353_600_000);
@@ -171,7 +195,7 @@ mod tests {
         let ranged = Signable {
             path: "/test.txt",
             query: "",
-            headers: &[("range", "bytes=0-9".to_owned())],
+            headers: &[("range", " bytes=0-9 ".to_owned())],
             ..request
         };
         let signature = signer.sign(&ranged, 1_369_353_600_000).signature;
