@@ -14,6 +14,8 @@ export type Component = {
   /** An SPDX expression. Debian packages have only texts. */
   readonly license: string | undefined;
   readonly texts: readonly string[];
+  /** Where the source of exactly this Debian package is kept. */
+  readonly sourceUrl?: string;
 };
 
 /** Also of the code that a package has vendored, such as the C sources of mimalloc. */
@@ -115,7 +117,8 @@ export function runtimePackages({ source }: Workspace): readonly Component[] {
 const DEBIAN_PACKAGES = `
 . /etc/os-release
 cat /var/lib/dpkg/status /var/lib/dpkg/status.d/* 2>/dev/null |
-  awk '$1 == "Package:" { name = $2 } $1 == "Architecture:" { arch = $2 } $1 == "Version:" { print name, $2, arch }' |
+  awk '/^Package:/ { name = $2; source = "" } /^Architecture:/ { arch = $2 } /^Source:/ { source = $2 " " $3 }
+    /^Version:/ { print name, $2, arch, source }' |
   while read -r name rest; do
     printf '\\0%s\\n' "$ID $VERSION_ID $name $rest"
     cat "/app/licenses/$name" 2>/dev/null || cat "/usr/share/doc/$name/copyright" 2>/dev/null || true
@@ -136,9 +139,10 @@ export function imageContents(workspace: Workspace, image: ImageName, dependenci
   const [node = '', lock = '', ...records] = readImage(workspace, image, script).split('\0');
   const installed = new Set(lockEntries(lock).map(({ name, version }) => `${name} ${version}`));
   const packages = records.map(headAndTexts).map(({ head, texts }) => {
-    const [distribution, release, name = '', version = '', architecture] = head.split(' ');
+    const [distribution, release, name = '', version = '', architecture, source = name, sourceVersion = version] = head.split(' ');
+    const sourceUrl = `https://snapshot.debian.org/package/${source}/${encodeURIComponent(sourceVersion.replaceAll(/[()]/g, ''))}/`;
     const purl = `pkg:deb/${distribution}/${name}@${encodeURIComponent(version)}?arch=${architecture}&distro=${distribution}-${release}`;
-    return { name, version, purl, license: undefined, texts };
+    return { name, version, purl, license: undefined, texts, ...(distribution === 'debian' && { sourceUrl }) };
   });
   const { head: nodeVersion, texts } = headAndTexts(node);
   return [

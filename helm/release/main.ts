@@ -36,6 +36,7 @@ function build(workspace: Workspace, buildArguments: readonly string[]): void {
   writeFileSync(join(source, LICENSES), renderLicenses([...inPackage, ...dependencies]));
   writeFileSync(join(source, 'native/python', LICENSES), renderLicenses(inWheel));
   for (const folder of [files, join(source, 'native/python')]) copyFileSync(join(source, 'LICENSE'), join(folder, 'LICENSE'));
+  copyFileSync(join(source, 'SOURCES.md'), join(files, 'SOURCES.md'));
 
   say('operator image');
   buildImage(workspace, 'operator', buildArguments);

@@ -65,5 +65,8 @@ export function renderLicenses(components: readonly Component[]): string {
     const names = group.map(({ name, version, license }) => `${name} ${version}${license === undefined ? '' : ` (${license})`}`);
     return `${names.join('\n')}\n\n${text || 'These were obtained without a license file. Their source distributions have the terms.'}`;
   });
-  return `${['OpenLake contains the following software.', ...sections].join(`\n\n${'='.repeat(80)}\n\n`)}\n`;
+  const urls = [...new Set(components.flatMap(({ sourceUrl }) => sourceUrl ?? []))].toSorted();
+  const sources =
+    urls.length === 0 ? [] : [`The Debian packages were built from these sources. SOURCES.md has the written offer.\n\n${urls.join('\n')}`];
+  return `${['OpenLake contains the following software.', ...sources, ...sections].join(`\n\n${'='.repeat(80)}\n\n`)}\n`;
 }

@@ -132,6 +132,7 @@ describe('images', () => {
       [],
     );
     for (const image of [node, operator]) assert.match(readFileSync(join(image.folder, 'app/LICENSE'), 'utf8'), /Apache License/);
+    for (const image of [node, operator]) assert.match(readFileSync(join(image.folder, 'app/SOURCES.md'), 'utf8'), /Written offer/);
     assert.ok(!existsSync(join(node.folder, 'app/operator')) && !existsSync(join(operator.folder, 'app/native')));
     for (const image of [node, operator]) {
       for (const tool of ['cargo', 'rustc', 'npm', 'gcc']) assert.ok(!existsSync(join(image.folder, 'usr/local/bin', tool)), tool);

@@ -82,6 +82,7 @@ test('the folder, the npm package and the wheel have the license texts of what t
   for (const holder of [/Microsoft Corporation, Daan Leijen/, /Meta Platforms/, /Upstream-Name: libfabric/i]) {
     assert.match(licenses, holder);
   }
+  for (const source of ['glibc', 'iproute2']) assert.match(licenses, new RegExp(`^https://snapshot.debian.org/package/${source}/\\d`, 'm'));
   assert.match(await shell(`tar -xOzf openlake-${version}.tgz package/LICENSE-THIRD-PARTY.txt`), /Daan Leijen/);
   await shell(`'${validatorPython}' -m zipfile --extract ./*.whl ../wheel`);
   assert.match(await shell('cat ../wheel/*.dist-info/licenses/*'), /Apache License[^]*^pyo3 /m);
