@@ -3,7 +3,7 @@ import http from 'node:http';
 import https from 'node:https';
 import type { Socket } from 'node:net';
 
-export type HttpRequest = Pick<https.RequestOptions, 'method' | 'headers' | 'signal' | 'ca' | 'rejectUnauthorized'> & {
+export type HttpRequest = Pick<https.RequestOptions, 'method' | 'path' | 'headers' | 'signal' | 'ca' | 'rejectUnauthorized'> & {
   readonly body?: string;
   /** Accepts a chain that ends at any certificate in `ca`, not only at a root. */
   readonly allowPartialTrustChain?: boolean;
@@ -56,5 +56,19 @@ export function httpRequest(url: string, request: HttpRequest = {}): Promise<Htt
     // The global agent has an idle timeout of its own, which must not end a slow request.
     if (idleTimeoutMs !== undefined) outgoing.on('timeout', () => fail(`did not respond within ${idleTimeoutMs} ms`));
     outgoing.on('error', reject).end(body);
+  });
+}
+
+/** Sends CONNECT on a connection to a proxy, and returns the status. After a success, the connection leads to `target`, a host and port. */
+export function requestTunnel(
+  connection: Socket,
+  target: string,
+  { headers, signal }: Pick<HttpRequest, 'headers' | 'signal'>,
+): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const options = { method: 'CONNECT', path: target, headers, signal, setHost: false, ...transportOf(connection) };
+    const outgoing = http.request(options).setHeader('host', target);
+    outgoing.on('connect', ({ statusCode = 0 }) => resolve(statusCode));
+    outgoing.on('error', reject).end();
   });
 }

@@ -3,6 +3,7 @@
  *
  * schema.ts explains the annotations and how the comments become the reference page.
  */
+import { isIP } from 'node:net';
 import { Type } from 'typebox';
 import { LINK_MODES } from '../text/link-options.ts';
 import { type Problem, Unshown } from './check.ts';
@@ -10,6 +11,9 @@ import { ORIGIN_PATTERN } from './console.ts';
 import { closed, live } from './settings.ts';
 
 export const PROVIDERS = ['AWS', 'GCS', 'R2', 'Other'] as const;
+export const ADDRESSING_STYLES = ['Path', 'VirtualHosted'] as const;
+export const SIGNATURE_PLACES = ['Query', 'Header'] as const;
+export const ETAG_KINDS = ['MD5', 'Opaque'] as const;
 export const MAX_REMOTES = 64;
 export const MAX_ALLOW_RULES = 1024;
 export const DEFAULT_REMOTE_TIMEOUT_MS = 30_000;
@@ -26,6 +30,14 @@ export const REMOTE_BUCKET = {
 };
 export const REMOTE_KEY = { pattern: '^[ -~]{1,1024}$', expected: 'up to 1024 printable ASCII characters' };
 export const SESSION_TOKEN = { pattern: '^[!-~]{1,8192}$', expected: 'a session token without spaces' };
+export const PROXY_URL = {
+  pattern: ORIGIN_PATTERN.replace('https?', 'http'),
+  maxLength: 280,
+  expected: 'an http URL without credentials or a path, as http://proxy.example.com:3128',
+};
+export const PROXY_USER = { pattern: '^[ -9;-~]{1,1024}$', expected: 'up to 1024 printable ASCII characters without a colon' };
+export const ROLE_ARN = { pattern: '^arn:[!-~]+$', maxLength: 2048, expected: 'an ARN, as arn:aws:iam::123456789012:role/openlake' };
+export const STS_ENDPOINT = { ...REMOTE_ENDPOINT, expected: 'a URL without a path, as https://sts.us-east-1.amazonaws.com' };
 
 /** Sensitive, because an invalid value may be the secret itself. */
 const SecretPath = Type.String({ pattern: '^/', maxLength: 4096, expected: 'an absolute path of a file', sensitive: true });
@@ -54,6 +66,22 @@ export const Remote = Type.Object(
     endpoint: Type.Optional(Type.String(REMOTE_ENDPOINT)),
     /** The region that requests are signed for. If absent, `auto` for `GCS` and `R2`, otherwise `us-east-1`. */
     region: Type.Optional(Type.String(REMOTE_REGION)),
+    /** `Path` or `VirtualHosted`, which puts the bucket into the host name. If absent, `VirtualHosted` only for the endpoints of `AWS`. */
+    addressing: Type.Optional(Type.Enum(ADDRESSING_STYLES)),
+    /** [Where requests carry their signatures](docs/operating/remotes.md#signatures): `Query` or `Header`. If absent, `Query`, except for POSTs to `GCS`. */
+    signature: Type.Optional(Type.Enum(SIGNATURE_PLACES)),
+    /** If `true`, requests accept the charges of Requester Pays buckets. */
+    requester_pays: Type.Optional(Type.Boolean()),
+    /** `Opaque` if the service has ETags that look like MD5s, but are not. Downloads are then not checked against them. */
+    etags: Type.Optional(Type.Enum(ETAG_KINDS, { fallback: 'MD5' })),
+    /** The URL of an HTTP proxy for all requests to the service and to `sts_endpoint`. */
+    proxy: Type.Optional(Type.String({ ...PROXY_URL, sensitive: true })),
+    /** The user name for the proxy's Basic authentication. */
+    proxy_username: Type.Optional(Type.String({ ...PROXY_USER, sensitive: true })),
+    /** The password of that user. */
+    proxy_password: Type.Optional(Type.String({ ...REMOTE_KEY, sensitive: true })),
+    /** A file that contains that password. */
+    proxy_password_file: Type.Optional(SecretPath),
     /** The access key ID. */
     access_key: Type.Optional(Type.String({ ...REMOTE_KEY, sensitive: true })),
     /** A file that contains the access key ID. */
@@ -66,9 +94,15 @@ export const Remote = Type.Object(
     session_token: Type.Optional(Type.String({ ...SESSION_TOKEN, sensitive: true })),
     /** A file that contains the session token. */
     session_token_file: Type.Optional(SecretPath),
+    /** The role that nodes assume with AssumeRoleWithWebIdentity, instead of using keys. */
+    role_arn: Type.Optional(Type.String(ROLE_ARN)),
+    /** A file that contains the OIDC token for that role. It is read for each renewal. */
+    web_identity_token_file: Type.Optional(SecretPath),
+    /** The URL of the STS service that issues the role's credentials. */
+    sts_endpoint: Type.Optional(Type.String(STS_ENDPOINT)),
     /** If `true`, requests are not signed, as for a public dataset. */
     anonymous: Type.Optional(Type.Boolean()),
-    /** The CA bundle that verifies the service (PEM). If absent, the CAs that Node.js includes. */
+    /** The CA bundle that verifies the service and `sts_endpoint` (PEM). If absent, the CAs that Node.js includes. */
     ca_file: Type.Optional(Type.String({ pattern: '^/', maxLength: 4096, expected: 'an absolute path of a file' })),
     /** The same CA bundle, inline. */
     ca: Type.Optional(Type.String({ maxLength: 262_144, expected: 'certificates as PEM' })),
@@ -97,34 +131,66 @@ export function endpointOf(remote: RemoteConfig): string {
   return remote.provider === 'GCS' ? 'https://storage.googleapis.com' : '';
 }
 
+/** The certificates of AWS do not cover a bucket with a dot in a host name. */
+export function isVirtualHosted(remote: RemoteConfig, bucket: string): boolean {
+  if (remote.addressing !== undefined) return remote.addressing === 'VirtualHosted';
+  const { hostname } = new URL(endpointOf(remote));
+  return remote.provider === 'AWS' && /\.amazonaws\.com(\.cn)?$/.test(hostname) && /^[-a-z0-9]{3,63}$/.test(bucket);
+}
+
 /** The cross-field rules (rules.ts). */
 export function remotesAreComplete({ remotes = [] }: { readonly remotes?: readonly RemoteConfig[] }): Problem[] {
   return remotes.flatMap((remote, index) => {
     const first = remotes.findIndex(({ name }) => name === remote.name);
     const repeated =
       first === index ? [] : [{ path: '.name', value: remote.name, expected: `a name that remotes[${first}] does not have` }];
-    const problems = [...repeated, ...endpointProblems(remote), ...credentialProblems(remote)];
+    const problems = [...repeated, ...endpointProblems(remote), ...credentialProblems(remote), ...proxyProblems(remote)];
     return problems.map((problem) => ({ ...problem, path: `remotes[${index}]${problem.path}` }));
   });
 }
 
 function endpointProblems(remote: RemoteConfig): Problem[] {
   const expected = remote.endpoint === undefined ? REMOTE_ENDPOINT.expected : 'a valid URL';
-  return URL.canParse(endpointOf(remote)) ? [] : [{ path: '.endpoint', value: remote.endpoint, expected }];
+  if (!URL.canParse(endpointOf(remote))) return [{ path: '.endpoint', value: remote.endpoint, expected }];
+  if (remote.addressing === 'VirtualHosted' && isIP(new URL(endpointOf(remote)).hostname.replace(/^\[|\]$/g, '')) !== 0) {
+    return [{ path: '.endpoint', value: remote.endpoint, expected: 'a host name, because the addressing is VirtualHosted' }];
+  }
+  const invalid = (['proxy', 'sts_endpoint'] as const).filter((key) => remote[key] !== undefined && !URL.canParse(remote[key]));
+  return invalid.map((key) => ({ path: `.${key}`, value: remote[key], expected: 'a valid URL' }));
 }
+
+type Key = keyof RemoteConfig;
 
 function wrongKeys(keys: readonly string[], expected: string): Problem[] {
   return [{ path: '', value: new Unshown(` has ${keys.join(' and ') || 'no credentials'}`), expected }];
 }
 
+/** The keys that are set, inline or as a file. */
+function given(remote: RemoteConfig, ...keys: readonly Key[]): string[] {
+  return keys.flatMap((key) => [key, `${key}_file`]).filter((key) => (remote[key as Key] ?? false) !== false);
+}
+
+/** If `cause` is set, so must be all of `keys`. */
+function missingKeys(remote: RemoteConfig, keys: readonly Key[], cause: string | undefined): Problem[] {
+  const missing = cause === undefined ? [] : keys.filter((key) => given(remote, key).length === 0);
+  return missing.map((key) => ({ path: `.${key}`, value: undefined, expected: `a value, because ${cause} is set` }));
+}
+
+const ROLE_KEYS = ['role_arn', 'web_identity_token_file', 'sts_endpoint'] as const;
+
 function credentialProblems(remote: RemoteConfig): Problem[] {
-  const given = (...keys: readonly (keyof RemoteConfig)[]): string[] => keys.filter((key) => (remote[key] ?? false) !== false);
-  const forms = (key: 'access_key' | 'secret_key' | 'session_token' | 'ca'): string[] => given(key, `${key}_file`);
-  const doubled = (['access_key', 'secret_key', 'session_token', 'ca'] as const).map(forms).find((keys) => keys.length > 1);
+  const inTwoForms = ['access_key', 'secret_key', 'session_token', 'ca', 'proxy_password'] as const;
+  const doubled = inTwoForms.map((key) => given(remote, key)).find((keys) => keys.length > 1);
   if (doubled !== undefined) return wrongKeys(doubled, 'one of them');
-  const keys = [...forms('access_key'), ...forms('secret_key'), ...forms('session_token')];
-  const ways = [...keys.slice(0, 1), ...given('anonymous')];
-  if (ways.length !== 1) return wrongKeys(ways, 'either access_key with secret_key, or anonymous = true');
-  const missing = keys.length === 0 ? [] : (['access_key', 'secret_key'] as const).filter((key) => forms(key).length === 0);
-  return missing.map((key) => ({ path: `.${key}`, value: undefined, expected: `a value, because ${ways.join()} is set` }));
+  const [[key], [role]] = [given(remote, 'access_key', 'secret_key', 'session_token'), given(remote, ...ROLE_KEYS)];
+  const ways = [key, role, ...given(remote, 'anonymous')].filter((way) => way !== undefined);
+  if (ways.length !== 1) return wrongKeys(ways, 'either access_key with secret_key, role_arn, or anonymous = true');
+  if (remote.anonymous === true && remote.requester_pays === true) {
+    return wrongKeys(['anonymous', 'requester_pays'], 'the credentials of the account that pays');
+  }
+  return [...missingKeys(remote, ['access_key', 'secret_key'], key), ...missingKeys(remote, ROLE_KEYS, role)];
+}
+
+function proxyProblems(remote: RemoteConfig): Problem[] {
+  return missingKeys(remote, ['proxy', 'proxy_username', 'proxy_password'], given(remote, 'proxy_username', 'proxy_password')[0]);
 }

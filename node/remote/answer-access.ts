@@ -6,9 +6,18 @@ import { createHash } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { rootCertificates } from 'node:tls';
 import { joinEndpoint } from '../config/check.ts';
-import { DEFAULT_REMOTE_REQUESTS, DEFAULT_REMOTE_TIMEOUT_MS, endpointOf, type RemoteConfig, regionOf } from '../config/remotes.ts';
+import {
+  DEFAULT_REMOTE_REQUESTS,
+  DEFAULT_REMOTE_TIMEOUT_MS,
+  endpointOf,
+  isVirtualHosted,
+  type RemoteConfig,
+  regionOf,
+} from '../config/remotes.ts';
 import { messageOf } from '../text/message-of.ts';
 import { checkLink, type LinkTarget } from './check-link.ts';
+import { addressOf, readProxy, targetOf } from './proxy.ts';
+import { roleSessions } from './role-sessions.ts';
 import { AccessError, readCa, readKeys } from './secrets.ts';
 
 type Reply = { readonly status: number; readonly headers: Readonly<Record<string, string>>; readonly body: string };
@@ -26,9 +35,12 @@ export type AccessOptions = {
 
 /** The TTL of the addresses of S3. */
 const LOOKUP_TTL_MS = 5_000;
+/** A host name has no case, so a bucket with capitals would be taken for another one. */
+const HOST_LABELS = /^[-a-z0-9]{1,63}(\.[-a-z0-9]{1,63})*$/;
 
 export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHost }: AccessOptions): (wanted: Wanted) => Promise<Reply> {
   const lookups = new Map<string, Lookup>();
+  const credentialsOfRole = roleSessions(nowMs);
 
   /** Concurrent callers share one lookup. While the resolver fails, the last addresses stay in use. */
   const addressesOf = (host: string): Promise<readonly string[]> => {
@@ -49,25 +61,28 @@ export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHo
 
   const grant = async (remote: RemoteConfig, { bucket, knownService }: Wanted): Promise<Reply> => {
     const url = new URL(endpointOf(remote));
-    const isVirtualHosted = remote.provider === 'AWS' && /\.amazonaws\.com(\.cn)?$/.test(url.hostname) && /^[-a-z0-9]{3,63}$/.test(bucket);
-    if (isVirtualHosted) url.hostname = `${bucket}.${url.hostname}`;
-    const [name, isSecure] = [url.hostname.replace(/^\[|\]$/g, ''), url.protocol === 'https:'];
-    const ca = isSecure ? readCa(remote) : '';
+    const [endpoint, isSecure, isInHost] = [url.origin, url.protocol === 'https:', isVirtualHosted(remote, bucket)];
+    if (isInHost) url.hostname = `${bucket}.${url.hostname}`;
+    if (isInHost && !(HOST_LABELS.test(bucket) && url.hostname.startsWith(`${bucket}.`) && url.origin !== endpoint)) {
+      throw new AccessError('denied', `the bucket ${bucket} cannot be part of a host name: declare a remote with the addressing Path`);
+    }
+    const [ca, proxy, own] = [isSecure ? readCa(remote) : '', readProxy(remote), addressOf(url)];
     const service = createHash('sha256')
-      .update(JSON.stringify([url.origin, ca]))
+      .update(JSON.stringify([url.origin, ca, proxy]))
       .digest('hex');
-    const [credentials, addresses] = [readKeys(remote), await addressesOf(name)];
+    // Behind a proxy, nodes may be unable to resolve the remote's name.
+    const { host, port } = proxy ?? own;
+    const keys = remote.role_arn === undefined ? Promise.resolve(readKeys(remote)) : credentialsOfRole(remote);
+    const [credentials, addresses] = await Promise.all([keys, addressesOf(host)]);
     const headers = {
       service,
-      addresses: addresses.map((address) => joinEndpoint(address, Number(url.port || (isSecure ? 443 : 80)))).join(),
+      endpoint,
+      addresses: addresses.map((address) => joinEndpoint(address, port)).join(),
       host: url.host,
-      'bucket-path': isVirtualHosted ? '' : `/${bucket}`,
-      region: regionOf(remote),
-      // Without it, GCS decompresses objects that are stored with gzip, and ignores ranges.
-      'accept-encoding': remote.provider === 'GCS' ? 'gzip' : 'identity',
-      'timeout-ms': String(remote.timeout_ms ?? DEFAULT_REMOTE_TIMEOUT_MS),
-      'max-requests': String(remote.max_requests ?? DEFAULT_REMOTE_REQUESTS),
-      ...(isSecure && { 'server-name': name }),
+      'bucket-path': isInHost ? '' : `/${bucket}`,
+      ...behaviorOf(remote),
+      ...(proxy && { 'proxy-target': targetOf(url), ...proxy.headers }),
+      ...(isSecure && { 'server-name': own.host }),
       ...(credentials && { 'access-key': credentials.accessKey, 'secret-key': credentials.secretKey }),
       ...(credentials?.sessionToken !== undefined && { 'session-token': credentials.sessionToken }),
     };
@@ -82,6 +97,21 @@ export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHo
     } catch (error) {
       return { status: error instanceof AccessError && error.kind === 'denied' ? 401 : 503, headers: {}, body: messageOf(error) };
     }
+  };
+}
+
+function behaviorOf(remote: RemoteConfig): Reply['headers'] {
+  const { provider, signature, etags = 'MD5' } = remote;
+  return {
+    region: regionOf(remote),
+    signature: signature ?? (provider === 'GCS' ? 'HeaderForPost' : 'Query'),
+    etags,
+    // Without it, GCS decompresses objects that are stored with gzip, and ignores ranges.
+    'accept-encoding': provider === 'GCS' ? 'gzip' : 'identity',
+    'timeout-ms': String(remote.timeout_ms ?? DEFAULT_REMOTE_TIMEOUT_MS),
+    'max-requests': String(remote.max_requests ?? DEFAULT_REMOTE_REQUESTS),
+    ...(provider === 'R2' && { 'key-form': 'NFC' }),
+    ...(remote.requester_pays === true && { 'request-payer': 'requester' }),
   };
 }
 

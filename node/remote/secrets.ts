@@ -1,9 +1,9 @@
-/** Reads a remote's keys and CAs. Files are read for each use, so that they can be rotated. */
+/** Reads a remote's keys, tokens and CAs. Files are read for each use, so that they can be rotated. */
 import type { RemoteConfig } from '../config/remotes.ts';
 import { messageOf } from '../text/message-of.ts';
 import { readTextLossily } from '../text/text-file.ts';
 
-type Credentials = { readonly accessKey: string; readonly secretKey: string; readonly sessionToken: string | undefined };
+export type Credentials = { readonly accessKey: string; readonly secretKey: string; readonly sessionToken: string | undefined };
 
 /** Why a remote cannot be used. `denied` needs an administrator. The message has no secrets. */
 export class AccessError extends Error {
@@ -32,7 +32,8 @@ export function readCa(remote: RemoteConfig): string | undefined {
   return remote.ca ?? readFile(remote, 'ca_file');
 }
 
-function readSecret(remote: RemoteConfig, key: FileKey): string | undefined {
+/** Throws AccessError. */
+export function readSecret(remote: RemoteConfig, key: FileKey): string | undefined {
   const text = readFile(remote, key)?.trim();
   if (text === undefined || /^[ -~]+$/.test(text)) return text;
   throw new AccessError('denied', `the content of ${key} is not valid: expected one line of printable ASCII characters`);

@@ -1,15 +1,21 @@
 /** `spec.remotes`: the S3 services that buckets can be linked to, and who may link what. The resource never contains a key. */
 import { Type } from 'typebox';
 import {
+  ADDRESSING_STYLES,
   DEFAULT_REMOTE_REQUESTS,
   DEFAULT_REMOTE_TIMEOUT_MS,
+  ETAG_KINDS,
   MAX_ALLOW_RULES,
   MAX_REMOTES,
   PROVIDERS,
+  PROXY_URL,
   REMOTE_BUCKET,
   REMOTE_ENDPOINT,
   REMOTE_NAME,
   REMOTE_REGION,
+  ROLE_ARN,
+  SIGNATURE_PLACES,
+  STS_ENDPOINT,
 } from '../../node/config/remotes.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
 import { SecretField } from './encryption.ts';
@@ -19,14 +25,42 @@ const closed = { additionalProperties: false } as const;
 export const RemoteName = (description: string) => Type.String({ ...REMOTE_NAME, maxLength: 63, description });
 export const RemoteBucket = (description: string) => Type.String({ ...REMOTE_BUCKET, maxLength: 255, description });
 
+const SecretName = (description: string) => Type.Object({ name: SecretField('', '').properties.name }, { ...closed, description });
+
+const WebIdentity = Type.Object(
+  {
+    roleArn: Type.String({ ...ROLE_ARN, description: 'Role that nodes assume with AssumeRoleWithWebIdentity.' }),
+    stsEndpoint: Type.String({ ...STS_ENDPOINT, description: "URL of the STS service that issues the role's credentials." }),
+    audience: Type.String({
+      minLength: 1,
+      maxLength: 253,
+      default: 'sts.amazonaws.com',
+      description: "Audience of the nodes' projected ServiceAccount token. Adding or removing an audience restarts the pods.",
+    }),
+    tokenFile: Type.Optional(
+      Type.String({
+        pattern: '^/',
+        maxLength: 4096,
+        expected: 'an absolute path of a file',
+        description: 'File with an OIDC token that nodes use instead of a projected one. Required for a local cluster.',
+      }),
+    ),
+  },
+  closed,
+);
+
+const HttpProxy = Type.Object(
+  {
+    url: Type.String({ ...PROXY_URL, sensitive: true, description: 'URL of an HTTP proxy for all requests to the service and to STS.' }),
+    secretRef: Type.Optional(SecretName("Secret with `username` and `password` for the proxy's Basic authentication.")),
+  },
+  closed,
+);
+
 const Credentials = Type.Object(
   {
-    secretRef: Type.Optional(
-      Type.Object(
-        { name: SecretField('', '').properties.name },
-        { ...closed, description: 'Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.' },
-      ),
-    ),
+    secretRef: Type.Optional(SecretName('Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.')),
+    webIdentity: Type.Optional(WebIdentity),
     anonymous: Type.Optional(Type.Boolean({ description: 'If `true`, requests are not signed, as for a public dataset.' })),
   },
   closed,
@@ -64,8 +98,28 @@ export const Remote = Type.Object(
         description: 'Region that requests are signed for. Defaults to `auto` for `GCS` and `R2`, otherwise to `us-east-1`.',
       }),
     ),
+    // These have no defaults in the schema: nodes of 0.3.0 ignore all remotes if one has a key that they do not know.
+    addressing: Type.Optional(
+      Type.Enum(ADDRESSING_STYLES, {
+        description:
+          '`Path` or `VirtualHosted`, which puts the bucket into the host name. Defaults to `VirtualHosted` only for the endpoints of `AWS`.',
+      }),
+    ),
+    signature: Type.Optional(
+      Type.Enum(SIGNATURE_PLACES, {
+        description: 'Where requests carry their signatures: `Query` or `Header`. Defaults to `Query`, except for POSTs to `GCS`.',
+      }),
+    ),
+    requesterPays: Type.Optional(Type.Boolean({ description: 'If `true`, requests accept the charges of Requester Pays buckets.' })),
+    etags: Type.Optional(
+      Type.Enum(ETAG_KINDS, {
+        description:
+          '`Opaque` if the service has ETags that look like MD5s, but are not. Downloads are then not checked against them. Defaults to `MD5`.',
+      }),
+    ),
+    proxy: Type.Optional(HttpProxy),
     credentials: Credentials,
-    caSecretRef: Type.Optional(SecretField('ca.crt', 'Secret with the CA bundle of the service, if it uses a private CA.')),
+    caSecretRef: Type.Optional(SecretField('ca.crt', 'Secret with the CA bundle of the service and of STS, if they use a private CA.')),
     timeoutSeconds: Type.Optional(
       Type.Integer({
         minimum: 1,
@@ -96,11 +150,15 @@ export const Remotes = Type.Array(Remote, {
   maxItems: MAX_REMOTES,
   'x-kubernetes-list-type': 'map',
   'x-kubernetes-list-map-keys': ['name'],
-  description: 'S3 services that buckets can be linked to. Changes take effect without a restart.',
+  description: 'S3 services that buckets can be linked to. Changes take effect without a restart, except those of a token audience.',
 });
 
 /** The names of the Secrets that remotes refer to. They need not be validated yet. */
 export function secretsOfRemotes(remotes: readonly Partial<RemoteSpec>[] = []): string[] {
-  const names = remotes.flatMap(({ credentials, caSecretRef }) => [credentials?.secretRef?.name, caSecretRef?.name]);
+  const names = remotes.flatMap(({ credentials, caSecretRef, proxy }) => [
+    credentials?.secretRef?.name,
+    caSecretRef?.name,
+    proxy?.secretRef?.name,
+  ]);
   return [...new Set(names)].filter((name) => name !== undefined);
 }

@@ -208,10 +208,12 @@ export const remoteRules: readonly Rule<RemoteSpec>[] = [
       endpoint !== undefined || provider === 'AWS' || provider === 'GCS' ? undefined : { field: 'endpoint', value: undefined },
   },
   {
-    cel: 'has(self.credentials.secretRef) != (has(self.credentials.anonymous) && self.credentials.anonymous)',
-    expected: 'credentials with either secretRef or anonymous: true',
-    broken: ({ credentials }) =>
-      (credentials.secretRef !== undefined) !== (credentials.anonymous === true) ? undefined : { field: 'credentials', value: credentials },
+    cel: '[has(self.credentials.secretRef), has(self.credentials.webIdentity), has(self.credentials.anonymous) && self.credentials.anonymous].exists_one(way, way)',
+    expected: 'credentials with either secretRef, webIdentity or anonymous: true',
+    broken: ({ credentials }) => {
+      const ways = [credentials.secretRef, credentials.webIdentity, credentials.anonymous].filter(Boolean);
+      return ways.length === 1 ? undefined : { field: 'credentials', value: credentials };
+    },
   },
 ];
 

@@ -130,6 +130,7 @@ export function hiddenSecrets(cluster: OpenLakeCluster): ClusterSecrets & { read
     remotes: cluster.spec.remotes?.map((remote) => ({
       ...publicSettings(remote),
       ...(remote.credentials.secretRef && { access_key: 'HIDDEN', secret_key: HIDDEN }),
+      ...(remote.proxy?.secretRef && { proxy_username: 'HIDDEN', proxy_password: HIDDEN }),
       ...(remote.caSecretRef && { ca: HIDDEN }),
       allow: remote.allow ?? [],
     })),

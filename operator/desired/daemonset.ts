@@ -25,6 +25,7 @@ import type { DesiredInput } from './config.ts';
 import { imageOf } from './image.ts';
 import { CONFIG_MOUNT, childMetadata, configSecretName, daemonSetName, poolLabels, STATE_MOUNT, serviceAccountName } from './names.ts';
 import { priorityOf } from './priority.ts';
+import { tokenAudiences, tokenFileOf } from './remote-tokens.ts';
 import { chooseRevision, describeFields } from './revision.ts';
 import { tolerationsOf } from './tolerations.ts';
 
@@ -89,7 +90,10 @@ function podSpec(input: DesiredInput, pool: PoolSpec): V1PodSpec {
       { name: 'config', secret: { secretName: configSecretName(cluster), defaultMode: 0o400 } },
       // In memory, as it holds a copy of the configuration with its secrets.
       { name: 'state', emptyDir: { medium: 'Memory' } },
-      { name: 'service-account', projected: { sources: [...serviceAccountFiles, ...vaultToken(cluster.spec)] } },
+      {
+        name: 'service-account',
+        projected: { sources: [...serviceAccountFiles, ...vaultToken(cluster.spec), ...remoteTokens(cluster.spec)] },
+      },
       ...driveVolumes(pool),
     ],
   };
@@ -108,6 +112,12 @@ const serviceAccountFiles: V1VolumeProjection[] = [
 function vaultToken({ encryption }: ClusterSpec): V1VolumeProjection[] {
   const audience = encryption.kms?.kubernetesAuth?.audience;
   return audience === undefined ? [] : [{ serviceAccountToken: { path: VAULT_TOKEN_FILE, audience, expirationSeconds: 3600 } }];
+}
+
+function remoteTokens(spec: ClusterSpec): V1VolumeProjection[] {
+  return tokenAudiences(spec).map((audience) => ({
+    serviceAccountToken: { path: tokenFileOf(audience), audience, expirationSeconds: 3600 },
+  }));
 }
 
 function container(input: DesiredInput, pool: PoolSpec): V1Container {

@@ -9,6 +9,7 @@ import { type ClusterSpec, SpecSchema } from '../api/cluster.ts';
 import { Pool, type PoolSpec } from '../api/pool.ts';
 import { hashOf } from './hash.ts';
 import { imageOf } from './image.ts';
+import { tokenAudiences } from './remote-tokens.ts';
 
 /** The template that a pool's DaemonSet has now. */
 export type LastTemplate = {
@@ -23,16 +24,18 @@ type Fields = ReadonlyMap<string, string>;
 const HASH_LENGTH = 8;
 
 /** Names that cover several fields. All others are field names. */
-const COMBINED = ['image', 'transport.rdma', 'pools.drives', 'encryption.kms.kubernetesAuth'] as const;
+const COMBINED = ['image', 'transport.rdma', 'pools.drives', 'encryption.kms.kubernetesAuth', 'remotes.credentials.webIdentity'] as const;
 
 /** The restart fields of the pool, serialized for an annotation. They include all fields of `pod`, `io` and `network`. */
 export function describeFields(spec: ClusterSpec, from: { readonly pool: PoolSpec; readonly devices: readonly string[] }): string {
   const { pod, io, network, transport } = spec;
+  const audiences = tokenAudiences(spec);
   const combined: Readonly<Record<(typeof COMBINED)[number], unknown>> = {
     image: imageOf(spec),
     'transport.rdma': from.devices.length === 0 ? undefined : [...from.devices.toSorted(), transport.rdma.count],
     'pools.drives': withoutDefaults(from.pool.drives, Pool.properties.drives),
     'encryption.kms.kubernetesAuth': spec.encryption.kms?.kubernetesAuth?.audience,
+    'remotes.credentials.webIdentity': audiences.length === 0 ? undefined : audiences,
   };
   const values = [
     ...Object.entries(combined),

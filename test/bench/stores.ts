@@ -112,7 +112,7 @@ for folder, _, names in os.walk(sys.argv[1]):
 const EMPTY_TRASH = 'rm -rf "$1"/server*/.minio.sys/tmp/.trash/*; sync --file-system "$1"';
 
 /** Several servers need the benchmark's network namespace. Each is pinned from its start, so that Go sizes its scheduler for one CPU. */
-export async function startMinio(parent: string, setup: Setup): Promise<RunningStore> {
+export async function startMinio(parent: string, setup: Setup, settings: Readonly<Record<string, string>> = {}): Promise<RunningStore> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(mkdtempDisposableSync(join(parent, 'minio-'))).path;
   const host = setup.nodes === 1 ? '127.0.0.1' : MINIO_ADDRESS;
@@ -135,6 +135,7 @@ export async function startMinio(parent: string, setup: Setup): Promise<RunningS
   );
   const env = {
     ...MINIO_ENVIRONMENT,
+    ...settings,
     PATH: process.env['PATH'],
     HOME: folder,
     MINIO_STORAGE_CLASS_STANDARD: `EC:${setup.parity}`,

@@ -92,7 +92,7 @@ const breaking: Readonly<Record<string, Change>> = {
     encryption: { kms: { address: 'https://vault.example.com' } },
   },
   'an endpoint, which only the providers AWS and GCS can omit': { remotes: [{ name: 'a', credentials: { anonymous: true } }] },
-  'credentials with either secretRef or anonymous: true': {
+  'credentials with either secretRef, webIdentity or anonymous: true': {
     remotes: [{ name: 'a', provider: 'AWS', credentials: { anonymous: false } }],
   },
   'secretRef or issuerRef, not both': { tls: { s3: { secretRef: { name: 'a' }, issuerRef: { name: 'b' } } } },

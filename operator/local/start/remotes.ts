@@ -18,7 +18,8 @@ export function readRemotes(
   { paths, given }: { readonly paths: DataPaths; readonly given?: readonly ObservedSecret[] | undefined },
 ): { readonly remotes: readonly RemoteConfig[]; readonly notes: readonly string[] } {
   const secrets = [...(given ?? []), ...readSecretFolders(paths, secretsOfRemotes(cluster.spec.remotes))];
-  const { remotes, problems } = planRemotes(cluster, { secrets, applied: cluster.spec.remotes?.length ? appliedRemotes(paths) : [] });
+  const applied = cluster.spec.remotes?.length ? appliedRemotes(paths) : [];
+  const { remotes, problems } = planRemotes(cluster, { secrets, applied, isLocal: true });
   if (given === undefined || problems.length === 0) return { remotes, notes: problems.map(describeUnusable) };
   const lines = problems.map(({ name, message }) => `Cannot use remote ${name}: ${message}`);
   throw new LocalError(

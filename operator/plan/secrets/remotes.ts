@@ -4,10 +4,12 @@
  * One unusable remote must not stop restarts, replacements or other remotes, so it is only reported.
  */
 import { check, describeProblem } from '../../../node/config/check.ts';
-import { REMOTE_KEY, Remote, type RemoteConfig, remotesAreComplete, SESSION_TOKEN } from '../../../node/config/remotes.ts';
+import { PROXY_USER, REMOTE_KEY, Remote, type RemoteConfig, remotesAreComplete, SESSION_TOKEN } from '../../../node/config/remotes.ts';
+import { SERVICE_ACCOUNT_FOLDER } from '../../../node/runtime/service-account.ts';
 import { rewriteChain } from '../../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { RemoteSpec } from '../../api/remotes.ts';
+import { tokenFileOf } from '../../desired/remote-tokens.ts';
 import type { ObservedSecret } from '../snapshot.ts';
 
 export type RemotesPlan = {
@@ -16,7 +18,12 @@ export type RemotesPlan = {
   readonly problems: readonly { readonly name: string; readonly message: string; readonly isKept: boolean }[];
 };
 
-type Sources = { readonly secrets: readonly ObservedSecret[]; readonly applied: readonly RemoteConfig[] };
+type Sources = {
+  readonly secrets: readonly ObservedSecret[];
+  readonly applied: readonly RemoteConfig[];
+  /** No kubelet projects tokens for the nodes. */
+  readonly isLocal?: boolean;
+};
 
 const KEYS = [
   { from: 'AWS_ACCESS_KEY_ID', to: 'access_key', form: REMOTE_KEY },
@@ -24,16 +31,22 @@ const KEYS = [
   { from: 'AWS_SESSION_TOKEN', to: 'session_token', form: SESSION_TOKEN },
 ] as const;
 
+/** Those of a Secret of the type kubernetes.io/basic-auth. */
+const PROXY_KEYS = [
+  { from: 'username', to: 'proxy_username', form: PROXY_USER },
+  { from: 'password', to: 'proxy_password', form: REMOTE_KEY },
+] as const;
+
 /**
  * An unusable remote keeps its applied settings as a whole, so that the old keys never go to a new endpoint. Only `allow` follows the
  * resource, because a withdrawn rule must take effect.
  */
-export function planRemotes({ spec }: OpenLakeCluster, { secrets, applied }: Sources): RemotesPlan {
+export function planRemotes({ spec }: OpenLakeCluster, sources: Sources): RemotesPlan {
   const problems: RemotesPlan['problems'][number][] = [];
   const remotes = (spec.remotes ?? []).flatMap((remote): RemoteConfig[] => {
     const { name, allow = [] } = remote;
-    const found = resolve(remote, secrets);
-    const settings = typeof found === 'string' ? applied.find((other) => other.name === name) : found;
+    const found = resolve(remote, sources);
+    const settings = typeof found === 'string' ? sources.applied.find((other) => other.name === name) : found;
     if (typeof found === 'string') problems.push({ name, message: found, isKept: settings !== undefined });
     return settings === undefined ? [] : [{ ...settings, allow }];
   });
@@ -45,12 +58,24 @@ export function describeUnusable({ name, message, isKept }: RemotesPlan['problem
 }
 
 /** The settings without `allow` and without those that come from Secrets. */
-export function publicSettings({ name, provider, endpoint, region, credentials, timeoutSeconds, maxRequests }: RemoteSpec): RemoteConfig {
+export function publicSettings(remote: RemoteSpec): RemoteConfig {
+  const { name, provider, endpoint, region, addressing, signature, etags, proxy, credentials, timeoutSeconds, maxRequests } = remote;
+  const { webIdentity } = credentials;
   return {
     name,
     provider,
     ...(endpoint !== undefined && { endpoint }),
     ...(region !== undefined && { region }),
+    ...(addressing !== undefined && { addressing }),
+    ...(signature !== undefined && { signature }),
+    ...(remote.requesterPays === true && { requester_pays: true }),
+    ...(etags === 'Opaque' && { etags }),
+    ...(proxy !== undefined && { proxy: proxy.url }),
+    ...(webIdentity !== undefined && {
+      role_arn: webIdentity.roleArn,
+      sts_endpoint: webIdentity.stsEndpoint,
+      web_identity_token_file: webIdentity.tokenFile ?? `${SERVICE_ACCOUNT_FOLDER}/${tokenFileOf(webIdentity.audience)}`,
+    }),
     ...(timeoutSeconds !== undefined && { timeout_ms: timeoutSeconds * 1000 }),
     ...(maxRequests !== undefined && { max_requests: maxRequests }),
     ...(credentials.anonymous === true && { anonymous: true }),
@@ -58,19 +83,28 @@ export function publicSettings({ name, provider, endpoint, region, credentials, 
 }
 
 /** The settings without `allow`, or what is wrong. */
-function resolve(remote: RemoteSpec, secrets: Sources['secrets']): RemoteConfig | string {
-  const { caSecretRef } = remote;
-  const { secretRef } = remote.credentials;
+function resolve(remote: RemoteSpec, { secrets, isLocal = false }: Sources): RemoteConfig | string {
+  const { caSecretRef, proxy } = remote;
+  const { secretRef, webIdentity } = remote.credentials;
+  if (isLocal && webIdentity !== undefined && webIdentity.tokenFile === undefined) {
+    return 'credentials.webIdentity.tokenFile is missing: expected a file with a token, because a local cluster has no ServiceAccount';
+  }
   const config = publicSettings(remote);
   const dataOf = (reference: { readonly name: string }): ObservedSecret['data'] | undefined =>
     secrets.find((secret) => secret.name === reference.name)?.data;
-  const missing = [secretRef, caSecretRef].find((reference) => reference !== undefined && dataOf(reference) === undefined);
+  const missing = [secretRef, caSecretRef, proxy?.secretRef].find(
+    (reference) => reference !== undefined && dataOf(reference) === undefined,
+  );
   if (missing !== undefined) return `Secret ${missing.name} does not exist`;
-  for (const { from, to, form } of secretRef === undefined ? [] : KEYS) {
-    const value = (secretRef && dataOf(secretRef)?.[from]?.trim()) ?? '';
+  const wanted = [
+    ...(secretRef === undefined ? [] : KEYS.map((key) => ({ ...key, name: secretRef.name }))),
+    ...PROXY_KEYS.flatMap((key) => (proxy?.secretRef === undefined ? [] : [{ ...key, name: proxy.secretRef.name }])),
+  ];
+  for (const { name, from, to, form } of wanted) {
+    const value = dataOf({ name })?.[from]?.trim() ?? '';
     if (new RegExp(form.pattern).test(value)) config[to] = value;
-    else if (value !== '') return `Secret ${secretRef?.name}: key ${from} is not ${form.expected}`;
-    else if (to !== 'session_token') return `Secret ${secretRef?.name}: key ${from} is missing or empty`;
+    else if (value !== '') return `Secret ${name}: key ${from} is not ${form.expected}`;
+    else if (to !== 'session_token') return `Secret ${name}: key ${from} is missing or empty`;
   }
   if (caSecretRef !== undefined) {
     config.ca = readBundle(dataOf(caSecretRef)?.[caSecretRef.key] ?? '');

@@ -38,6 +38,16 @@ test('a mistake is named, and no secret is shown', () => {
     [`[[remotes]]\nname = "r2"\nprovider = "R2"\n${KEYS}`, /^remotes\[0\]\.endpoint is missing: expected a URL/],
     [`${ORIGIN.replace('.com', '.com/bucket')}${KEYS}`, /^remotes\[0\]\.endpoint = .*expected a URL without a path/],
     [`${ORIGIN.replace('.com', '.com:70000')}${KEYS}`, /^remotes\[0\]\.endpoint = .*expected a valid URL/],
+    [`${ORIGIN}${KEYS}role_arn = "arn:a"`, /^remotes\[0\] has access_key and role_arn: /],
+    [
+      `${ORIGIN}role_arn = "arn:a"\nweb_identity_token_file = "/t"`,
+      /^remotes\[0\]\.sts_endpoint is missing: expected a value, because role_arn/,
+    ],
+    [`${ORIGIN}anonymous = true\nrequester_pays = true`, /^remotes\[0\] has anonymous and requester_pays: /],
+    [`${ORIGIN}${KEYS}proxy = "http://user:hidden@proxy:3128"`, /^remotes\[0\]\.proxy = .*expected an http URL without credentials/],
+    [`${ORIGIN}${KEYS}proxy = "http://proxy:70000"`, /^remotes\[0\]\.proxy = .*expected a valid URL/],
+    [`${ORIGIN}${KEYS}proxy = "http://proxy"\nproxy_password = "hidden"`, /^remotes\[0\]\.proxy_username is missing/],
+    [`${ORIGIN.replace('s3.example.com', '[::1]')}${KEYS}addressing = "VirtualHosted"`, /^remotes\[0\]\.endpoint = .*expected a host name/],
     [`[remotes]\n${KEYS}`, /^remotes = \(a table\): expected a list/],
   ];
   for (const [tables, expected] of cases) {

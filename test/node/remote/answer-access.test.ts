@@ -79,3 +79,41 @@ test('changed files and a changed namespace take effect', async () => {
   state.namespace = 'vision';
   assert.equal((await ask()).status, 403);
 });
+
+test('the endpoint depends neither on the addressing nor on a proxy, and only the proxy is resolved', async () => {
+  const remote = { endpoint: 'https://S3.test:443/', anonymous: true, addressing: 'VirtualHosted' } as const;
+  const direct = (await node(remote).ask()).headers;
+  assert.deepEqual([direct['endpoint'], direct['host'], direct['bucket-path']], ['https://s3.test', 'corp.s3.test', '']);
+  const { state, ask } = node({
+    ...remote,
+    proxy: 'http://proxy.test:3128',
+    proxy_username: 'a',
+    proxy_password_file: write('login', 'b\n'),
+  });
+  const { headers } = await ask();
+  assert.deepEqual(headers, {
+    ...direct,
+    service: headers['service'],
+    addresses: '192.0.2.1:3128,[2001:db8::1]:3128',
+    'proxy-target': 'corp.s3.test:443',
+    'proxy-authorization': 'Basic YTpi',
+  });
+  assert.deepEqual(state.lookups, ['proxy.test']);
+  assert.notEqual(headers['service'], direct['service']);
+  assert.equal((await node({ provider: 'AWS', addressing: 'Path', anonymous: true }).ask()).headers['bucket-path'], '/corp');
+  for (const bucket of ['Corp', 'a..b', 'a_b']) assert.equal((await node(remote).ask(bucket)).status, 401, bucket);
+});
+
+test("settings and a provider's rules reach the data plane", async () => {
+  const cases: readonly (readonly [Omit<RemoteConfig, 'name'>, string])[] = [
+    [{}, 'Query MD5 - -'],
+    [{ provider: 'GCS' }, 'HeaderForPost MD5 - -'],
+    [{ provider: 'GCS', signature: 'Query' }, 'Query MD5 - -'],
+    [{ provider: 'R2' }, 'Query MD5 NFC -'],
+    [{ signature: 'Header', etags: 'Opaque', requester_pays: true }, 'Header Opaque - requester'],
+  ];
+  for (const [remote, expected] of cases) {
+    const { headers } = await node({ endpoint: 'http://s3.test', access_key: 'a', secret_key: 'b', ...remote }).ask();
+    assert.equal(['signature', 'etags', 'key-form', 'request-payer'].map((name) => headers[name] ?? '-').join(' '), expected);
+  }
+});

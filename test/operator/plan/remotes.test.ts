@@ -2,13 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rootCertificates } from 'node:tls';
+import type { V1DaemonSet } from '@kubernetes/client-node';
 import { describeProblem } from '../../../node/config/check.ts';
 import { SHARED_FILE } from '../../../node/config/file.ts';
 import type { RemoteConfig } from '../../../node/config/remotes.ts';
+import { SERVICE_ACCOUNT_FOLDER } from '../../../node/runtime/service-account.ts';
+import { type RemoteSpec, secretsOfRemotes } from '../../../operator/api/remotes.ts';
 import { validateCluster } from '../../../operator/api/validate.ts';
 import { readAppliedSecrets } from '../../../operator/observe/applied-config.ts';
 import type { Pass } from '../../../operator/plan/actions.ts';
 import { planPass } from '../../../operator/plan/pass.ts';
+import { planRemotes } from '../../../operator/plan/secrets/remotes.ts';
 import { sampleDocument } from '../sample-cluster.ts';
 import { revisionsOf, runningSnapshot } from '../sample-snapshot.ts';
 import { condition, conditionText, filesOf, withFields } from './pass-views.ts';
@@ -76,10 +80,52 @@ test('an invalid remote is refused by its field', () => {
     [[origin, origin], /^spec.remotes\[1\].name = "origin"/],
     [[{ name: 'r2', provider: 'R2', credentials: { anonymous: true } }], /^spec.remotes\[0\].endpoint is missing/],
     [[{ ...origin, endpoint: 'https://s3.example.com/bucket' }], /expected a URL without a path/],
-    [[{ ...origin, credentials: { anonymous: false } }], /either secretRef or/],
-    [[{ ...origin, credentials: { ...origin.credentials, anonymous: true } }], /either secretRef or/],
+    [[{ ...origin, credentials: { anonymous: false } }], /either secretRef, webIdentity or/],
+    [[{ ...origin, credentials: { ...origin.credentials, anonymous: true } }], /either secretRef, webIdentity or/],
   ] as const) {
     const result = validateCluster(sampleDocument(({ spec }) => Object.assign(spec, { remotes })));
     assert.match(result.kind === 'ok' ? 'valid' : result.problems.map(describeProblem).join(), message);
   }
+});
+
+const webIdentity = { roleArn: 'arn:aws:iam::123456789012:role/openlake', stsEndpoint: 'https://sts.example.com' };
+const roleAt = (name: string, more: object = {}): object => ({
+  name,
+  provider: 'AWS',
+  credentials: { webIdentity: { ...webIdentity, ...more } },
+});
+
+test('the settings of an account reach the nodes, and the login of its proxy comes from a Secret', () => {
+  const settings = { addressing: 'Path', signature: 'Header', etags: 'Opaque' };
+  const remote = { ...origin, ...settings, requesterPays: true, proxy: { url: 'http://proxy:3128', secretRef: { name: 'proxy' } } };
+  const login = { proxy: 'http://proxy:3128', proxy_username: 'user', proxy_password: 'hidden' };
+  const pass = passWith([remote], { origin: KEYS, proxy: { username: 'user', password: 'hidden\n' } });
+  assert.deepEqual(remotesOf(pass), [{ ...RENDERED, ...settings, requester_pays: true, ...login }]);
+  assert.deepEqual(revisionsOf(pass), revisionsOf(passWith([])));
+  assert.deepEqual(secretsOfRemotes([remote as RemoteSpec]), ['origin', 'proxy']);
+  const incomplete = passWith([remote], { origin: KEYS, proxy: { username: 'user' } });
+  assert.match(conditionText(incomplete.status, 'RemotesValid'), /Secret proxy: key password is missing/);
+});
+
+test('each audience gets a projected token, and only a change of the audiences restarts pods', () => {
+  const pass = passWith([roleAt('a'), roleAt('b', { audience: 'other' }), roleAt('c')]);
+  const objects = pass.actions.flatMap((action) => (action.kind === 'apply' ? [action.object as V1DaemonSet] : []));
+  const volumes = objects.find(({ kind }) => kind === 'DaemonSet')?.spec?.template.spec?.volumes ?? [];
+  const tokens = volumes.flatMap(({ projected }) => projected?.sources ?? []).map(({ serviceAccountToken }) => serviceAccountToken);
+  const audiences = remotesOf(pass).map(
+    (remote) => tokens.find((token) => `${SERVICE_ACCOUNT_FOLDER}/${token?.path}` === remote.web_identity_token_file)?.audience,
+  );
+  assert.deepEqual(audiences, ['sts.amazonaws.com', 'other', 'sts.amazonaws.com']);
+  assert.deepEqual(revisionsOf(passWith([roleAt('x', { audience: 'other' }), roleAt('y')])), revisionsOf(pass));
+  assert.notDeepEqual(revisionsOf(passWith([roleAt('a')])), revisionsOf(pass));
+  assert.deepEqual(revisionsOf(passWith([roleAt('a', { tokenFile: '/token' })])), revisionsOf(passWith([])));
+});
+
+test('a local cluster needs a file for its token', () => {
+  const result = validateCluster(
+    sampleDocument(({ spec }) => Object.assign(spec, { remotes: [roleAt('a'), roleAt('b', { tokenFile: '/t' })] })),
+  );
+  assert.ok(result.kind === 'ok');
+  const { remotes, problems } = planRemotes(result.cluster, { secrets: [], applied: [], isLocal: true });
+  assert.deepEqual([remotes.map((remote) => remote.web_identity_token_file), problems.map(({ name }) => name)], [['/t'], ['a']]);
 });
