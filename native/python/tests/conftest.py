@@ -1,14 +1,16 @@
 """Fixtures of all Python tests: one real cluster for each run, and a new bucket and client for each test."""
 
+import json
 import os
 import shutil
+import subprocess
 import tempfile
 import uuid
 from pathlib import Path
 
 import botocore.session
 import pytest
-from local_cluster import TRANSPORTS, LocalCluster, RunningCluster
+from local_cluster import OPENLAKE, ROOT, TRANSPORTS, LocalCluster, RunningCluster, options_of
 from proxy import Proxy
 
 from openlake import Client
@@ -117,4 +119,58 @@ def proxy(request, cluster):
 @pytest.fixture
 def proxied(proxy):
     with Client("http", endpoint_url=proxy.url, max_attempts=3, timeout_seconds=3600) as client:
+        yield client
+
+
+@pytest.fixture(scope="module")
+def shared_remote(shared_cluster):
+    with Proxy(shared_cluster.env["AWS_ENDPOINT_URL"], "s3") as proxy:
+        yield proxy
+        proxy.shutdown()
+
+
+@pytest.fixture
+def remote(shared_remote):
+    yield shared_remote
+    shared_remote.before = shared_remote.after = lambda exchange: None
+
+
+@pytest.fixture(scope="module")
+def linking_cluster(shared_cluster, shared_remote, new_folder):
+    """One node whose remote is the shared cluster, behind a proxy."""
+    declared = {"name": "origin", "provider": "Other", "endpoint": shared_remote.url, "region": "us-east-1"}
+    remotes = [{**declared, "credentials": {"secretRef": {"name": "origin"}}}]
+    keys = {name: shared_cluster.env[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "origin"}, "stringData": keys}
+    resource = new_folder() / "cluster.yaml"
+    resource.write_text(
+        f"{(ROOT / 'helm/examples/one-node.yaml').read_text()}  remotes: {json.dumps(remotes)}\n---\n{json.dumps(secret)}\n"
+    )
+    with LocalCluster(new_folder(), resource) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def link(linking_cluster, bucket):
+    """Links a new bucket to `bucket` of the shared cluster, and returns its URL."""
+
+    def run(mode, *options):
+        name = f"linked-{uuid.uuid4().hex}"
+        command = [*OPENLAKE, "remote", "link", name, "--to", f"origin/{bucket}", "--mode", mode, *options]
+        done = subprocess.run(command, env={**os.environ, **linking_cluster.env}, capture_output=True, text=True)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return f"s3://{name}"
+
+    return run
+
+
+@pytest.fixture
+def local(linking_cluster):
+    with Client(**options_of(linking_cluster)) as client:
+        yield client
+
+
+@pytest.fixture
+def origin(cluster):
+    with Client("http") as client:
         yield client

@@ -27,6 +27,11 @@ def read_env(file):
     return dict(words[1].split("=", 1) for words in lines)
 
 
+def options_of(cluster):
+    names = {"endpoint_url": "AWS_ENDPOINT_URL", "aws_access_key_id": "AWS_ACCESS_KEY_ID", "aws_secret_access_key": "AWS_SECRET_ACCESS_KEY"}
+    return {option: cluster.env[name] for option, name in names.items()}
+
+
 class RunningCluster(contextlib.AbstractContextManager):
     """A cluster that the caller of pytest has started, as in test/rdma/machine. Tests cannot stop its nodes."""
 

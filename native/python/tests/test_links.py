@@ -1,84 +1,23 @@
-"""flush and warm on a cluster whose remote is the shared cluster, behind the proxy."""
+"""flush, warm, sync and verify on a cluster whose remote is the shared cluster, behind the proxy."""
 
 import asyncio
-import json
 import os
 import re
 import signal
-import subprocess
 import threading
-import uuid
 from types import SimpleNamespace
+from urllib.parse import parse_qsl, urlsplit
 
 import pytest
-from local_cluster import OPENLAKE, ROOT, LocalCluster
-from proxy import Proxy
+from local_cluster import ROOT, options_of
 
-from openlake import AsyncClient, Client, OpenLakeError, _links
+from openlake import AsyncClient, Client, Difference, OpenLakeError, Verification, _links
 
 MIB = 1 << 20
 
 
 def answer(exchange, status, code):
     exchange.status, exchange.reply = status, f"<Error><Code>{code}</Code><Message>injected</Message></Error>".encode()
-
-
-def options_of(cluster):
-    names = {"endpoint_url": "AWS_ENDPOINT_URL", "aws_access_key_id": "AWS_ACCESS_KEY_ID", "aws_secret_access_key": "AWS_SECRET_ACCESS_KEY"}
-    return {option: cluster.env[name] for option, name in names.items()}
-
-
-@pytest.fixture(scope="module")
-def shared_remote(shared_cluster):
-    with Proxy(shared_cluster.env["AWS_ENDPOINT_URL"], "s3") as proxy:
-        yield proxy
-        proxy.shutdown()
-
-
-@pytest.fixture
-def remote(shared_remote):
-    yield shared_remote
-    shared_remote.before = lambda exchange: None
-
-
-@pytest.fixture(scope="module")
-def linking_cluster(shared_cluster, shared_remote, new_folder):
-    declared = {"name": "origin", "provider": "Other", "endpoint": shared_remote.url, "region": "us-east-1"}
-    remotes = [{**declared, "credentials": {"secretRef": {"name": "origin"}}}]
-    keys = {name: shared_cluster.env[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
-    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "origin"}, "stringData": keys}
-    resource = new_folder() / "cluster.yaml"
-    resource.write_text(
-        f"{(ROOT / 'helm/examples/one-node.yaml').read_text()}  remotes: {json.dumps(remotes)}\n---\n{json.dumps(secret)}\n"
-    )
-    with LocalCluster(new_folder(), resource) as cluster:
-        yield cluster
-
-
-@pytest.fixture
-def link(linking_cluster, bucket):
-    """Links a new bucket to `bucket` of the shared cluster, and returns its URL."""
-
-    def run(mode):
-        name = f"linked-{uuid.uuid4().hex}"
-        command = [*OPENLAKE, "remote", "link", name, "--to", f"origin/{bucket}", "--mode", mode]
-        done = subprocess.run(command, env={**os.environ, **linking_cluster.env}, capture_output=True, text=True)
-        assert done.returncode == 0, done.stdout + done.stderr
-        return f"s3://{name}"
-
-    return run
-
-
-@pytest.fixture
-def local(linking_cluster):
-    with Client(**options_of(linking_cluster)) as client:
-        yield client
-
-
-@pytest.fixture
-def origin(cluster):
-    with Client("http") as client:
-        yield client
 
 
 def test_flush_returns_when_writes_and_deletes_are_at_the_remote(link, local, origin, bucket_url):
@@ -162,7 +101,7 @@ def test_the_manual_rotates_checkpoints_that_load_from_the_remote(link, linking_
     assert [*origin.list(f"{bucket_url}/step-1")] == []
 
 
-@pytest.mark.parametrize("method", ["flush", "warm"])
+@pytest.mark.parametrize("method", ["flush", "warm", "sync"])
 def test_a_bucket_that_is_not_linked_or_missing_is_an_error(origin, bucket_url, method):
     with pytest.raises(OpenLakeError, match="linked") as raised:
         getattr(origin, method)(bucket_url)
@@ -221,3 +160,88 @@ def test_a_failed_step_is_repeated_with_its_token(proxy, proxied):
     proxied.flush("s3://bucket", progress=increments.append)
     tokens = [re.findall("continuation-token=([^&]*)", exchange.path) for exchange in proxy.exchanges]
     assert (tokens, increments) == ([[], *[["a%2F%3D"]] * 5, ["b"], ["c"]], [600, 400])
+
+
+def test_sync_imports_its_prefix_also_with_force(link, local, origin, bucket_url):
+    url = link("ReadOnly")
+    for force, key in ((False, "a+b &ü/0"), (True, "a+b &ü/1")):
+        origin.put_from(f"{bucket_url}/{key}", b"new")
+        origin.put_from(f"{bucket_url}/other", b"new")
+        local.sync(f"{url}/a+b &ü/", force=force)
+        assert [info.url for info in local.list(url)][-1] == f"{url}/{key}"
+
+
+def test_a_step_with_flags_raises_the_errors_of_any_other(origin, bucket_url):
+    with pytest.raises(OpenLakeError, match="linked") as raised:
+        origin.sync(bucket_url, force=True)
+    assert raised.value.code == "InvalidBucketState"
+    with pytest.raises(FileNotFoundError):
+        origin.sync("s3://no-such-bucket/", force=True)
+    with pytest.raises(PermissionError):
+        Client("http", anonymous=True).sync(bucket_url, force=True)
+    with pytest.raises(ValueError, match="expected s3://BUCKET"):
+        origin.sync("bucket", force=True)
+    with pytest.raises(ValueError, match="force is 'false', expected True or False"):
+        origin.sync(bucket_url, force="false")
+
+
+def reply_with(proxy, replies):
+    """None is a 503."""
+
+    def step(exchange):
+        if (reply := replies.pop(0) if len(replies) > 1 else replies[0]) is None:
+            return answer(exchange, 503, "ServiceUnavailable")
+        exchange.status, exchange.reply = 200, f'<RemoteOperationResult xmlns="urn:s3">{reply}</RemoteOperationResult>'.encode()
+
+    proxy.before = step
+
+
+def running(token, phase):
+    return f"<IsTruncated>true</IsTruncated><NextContinuationToken>{token}</NextContinuationToken><Phase>{phase}</Phase>"
+
+
+def test_verify_adds_up_its_steps_and_waits_for_a_repair(proxy, proxied, monkeypatch):
+    missing = "<Difference><Key>a&amp;b</Key><Kind>Missing</Kind><Repaired>true</Repaired></Difference>"
+    archived = "<Difference><Key>c</Key><Reason>GLACIER</Reason><Kind>Archived</Kind><Repaired>false</Repaired></Difference>"
+    replies = [
+        f"{running('a/=', 'verify')}<Objects>1</Objects><Bytes>10</Bytes>{missing}",
+        None,
+        f"{running('b', 'verify')}<Objects>3</Objects><Bytes>25</Bytes>{archived}",
+        *[f"{running('c', 'flush')}<Status><State>{state}</State></Status>" for state in ("Diverged", "Degraded")],
+        "<IsTruncated>false</IsTruncated><Phase>flush</Phase><Objects>0</Objects>",
+    ]
+    reply_with(proxy, replies)
+    monkeypatch.setattr(_links, "_BLOCKED_SECONDS", 0)
+    increments = []
+    result = proxied.verify("s3://bucket/run 1/", repair=True, download=True, progress=increments.append)
+    assert result == Verification(3, 25, (Difference("a&b", "Missing", "", True), Difference("c", "Archived", "GLACIER", False)))
+    assert result.ok and increments == [10, 15]
+    queries = [dict(parse_qsl(urlsplit(exchange.path).query, keep_blank_values=True)) for exchange in proxy.exchanges]
+    assert [query.pop("continuation-token", None) for query in queries] == [None, "a/=", "a/=", "b", "c", "c"]
+    assert queries == [{"remote-verify": "", "prefix": "run 1/", "repair": "true", "download": "true"}] * 6
+    reply_with(proxy, [f"{running('c', 'flush')}<Status><State>Stuck</State></Status>"])
+    with pytest.raises(OpenLakeError, match="LinkStuck"):
+        proxied.verify("s3://bucket", repair=True)
+    reply_with(proxy, [f"<IsTruncated>false</IsTruncated><Phase>verify</Phase>{missing.replace('true', 'false')}"])
+    assert not asyncio.run(AsyncClient("http", endpoint_url=proxy.url).verify("s3://bucket")).ok
+
+
+@pytest.mark.parametrize("repair", [False, True])
+def test_a_listing_does_not_pass_for_a_verification(proxy, proxied, repair):
+    def listing(exchange):
+        exchange.status, exchange.reply = 200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
+
+    proxy.before = listing
+    with pytest.raises(OpenLakeError, match="does not support verify"):
+        proxied.verify("s3://bucket", repair=repair)
+
+
+def test_an_object_that_the_remote_cannot_serve_is_not_requested_again(proxy, proxied, origin, bucket_url):
+    info = origin.put_from(f"{bucket_url}/archived", b"data")
+    proxy.before = lambda exchange: exchange.method != "HEAD" and answer(exchange, 403, "InvalidObjectState")
+    reads = (proxied.get, lambda url: proxied.get_many([url, url]), lambda url: proxied.get_ranges_into(info, [(1, bytearray(2))]))
+    for read in reads:
+        with pytest.raises(PermissionError) as raised:
+            read(info.url)
+        assert raised.value.code == "InvalidObjectState"
+    assert proxied.stats()["retries"] == 0

@@ -6,6 +6,18 @@ from ._buffers import Buffer
 from ._client import Client, ObjectInfo
 from ._errors import OpenLakeError
 from ._native import __version__
+from ._verification import Difference, Verification
 from ._writer import ObjectWriter
 
-__all__ = ["AsyncClient", "BlockStore", "Buffer", "Client", "ObjectInfo", "ObjectWriter", "OpenLakeError", "__version__"]
+__all__ = [
+    "AsyncClient",
+    "BlockStore",
+    "Buffer",
+    "Client",
+    "Difference",
+    "ObjectInfo",
+    "ObjectWriter",
+    "OpenLakeError",
+    "Verification",
+    "__version__",
+]

@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 from ._buffers import Buffer
 from ._client import Client, ObjectInfo
 from ._engine import Progress, cancellation
+from ._verification import Verification
 
 R = TypeVar("R")
 
@@ -117,6 +118,12 @@ class AsyncClient:
 
     async def warm(self, url: str, progress: Progress | None = None) -> None:
         await self._run(self.client.warm, url, progress)
+
+    async def sync(self, url: str, *, force: bool = False) -> None:
+        await self._run(self.client.sync, url, force=force)
+
+    async def verify(self, url: str, *, repair: bool = False, download: bool = False, progress: Progress | None = None) -> Verification:
+        return await self._run(self.client.verify, url, repair=repair, download=download, progress=progress)
 
     def stats(self) -> dict[str, Any]:
         return self.client.stats()

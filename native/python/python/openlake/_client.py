@@ -16,6 +16,7 @@ from ._local_files import download_file, upload_file
 from ._object_info import ObjectInfo
 from ._reader import READ_AHEAD_BYTES, open_reader
 from ._settings import Options
+from ._verification import Verification
 from ._writer import ObjectWriter
 
 # Pickles of release 0.2.0 name ObjectInfo in this module.
@@ -223,6 +224,21 @@ class Client:
     def warm(self, url: str, progress: Progress | None = None) -> None:
         """Fetches the objects of a linked bucket whose URLs start with `url` from its remote. `progress` is called with byte increments."""
         _links.warm(self._engine, url, progress)
+
+    def sync(self, url: str, *, force: bool = False) -> None:
+        """Imports the remote's listing of the keys of a linked bucket whose URLs start with `url`.
+
+        An import that would delete or replace many objects with local data raises OpenLakeError instead, unless `force` is true.
+        """
+        _links.sync(self._engine, url, force)
+
+    def verify(self, url: str, *, repair: bool = False, download: bool = False, progress: Progress | None = None) -> Verification:
+        """Compares the objects of a linked bucket whose URLs start with `url` with its remote. Differences are returned, not raised.
+
+        `repair` uploads again what the remote lacks or has in another version, and waits for it. `download` also compares the bytes.
+        `progress` is called with increments of the compared bytes.
+        """
+        return _links.verify(self._engine, url, repair, download, progress)
 
     def stats(self) -> dict[str, Any]:
         """The counters of this process: bytes by transport, why other transports are unavailable, and requests by node."""

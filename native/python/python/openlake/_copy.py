@@ -11,6 +11,7 @@ from ._client import Client
 from ._errors import failed, not_found
 from ._local_files import PARTIAL_NAME, copy_object, has_same_content, replacing, stat_with_checksum
 from ._progress import progress_bar
+from ._requests import is_replicated
 from ._threads import in_parallel
 
 # Up to this size, one GET reads and verifies an object.
@@ -21,6 +22,9 @@ _SMALL_AT_ONCE = 32
 _FILES_PER_ROUND = 4096
 # Errors that concern one file. Any other would repeat for all.
 _CODES_OF_ONE_FILE = (None, "AccessDenied", "ChecksumMismatch", "KeyTooLongError", "NoSuchKey", "PreconditionFailed", "UnsafeKey")
+# The default `uploadLast` of a link. Such a file tells readers that its folder is complete, and a link can only keep the order of writes.
+_LAST_SUFFIXES = (".metadata", "_SUCCESS", ".index.json", "/config.json")
+_WEIGHT_SUFFIXES = (".bin", ".ckpt", ".distcp", ".pt", ".pth", ".safetensors")
 
 
 @dataclass(frozen=True)
@@ -97,7 +101,8 @@ def _download(client: Client, file: _File, path: str, advance: Callable[[int], o
     return True
 
 
-def _has_copy(client: Client, source: str, url: str) -> bool:
+def _has_copy(client: Client, source: str, url: str) -> bool | None:
+    """None if the two cannot be compared, as when there is no object at `url`."""
     engine = client._engine()
     try:
         if not is_url(source):
@@ -105,31 +110,50 @@ def _has_copy(client: Client, source: str, url: str) -> bool:
         (original, expected), (copy, found) = (stat_with_checksum(engine, each) for each in (source, url))
     except (FileNotFoundError, PermissionError):
         # The copy reports what is wrong, and may need fewer permissions.
-        return False
+        return None
     return original.size == copy.size and (original.etag == copy.etag or expected is not None and expected == found)
 
 
-def _upload(client: Client, file: _File, url: str, advance: Callable[[int], object]) -> bool:
-    if _has_copy(client, file.source, url):
+def _upload(client: Client, file: _File, url: str, advance: Callable[[int], object], replaced: list[str]) -> bool:
+    if has_copy := _has_copy(client, file.source, url):
         return False
     if is_url(file.source):
         copy_object(client._engine, file.source, url, advance)
     else:
         client.upload_file(file.source, url, progress=advance)
+    if has_copy is not None:
+        replaced.append(url)
     return True
+
+
+def _stages(files: list[_File]) -> list[list[_File]]:
+    """All other files, then those that complete a folder, the deepest first."""
+    stages: dict[tuple[bool, int], list[_File]] = {}
+    for file in files:
+        name = f"/{file.name}"
+        stages.setdefault((True, -name.count("/")) if name.endswith(_LAST_SUFFIXES) else (False, 0), []).append(file)
+    return [stages[key] for key in sorted(stages)]
+
+
+def _warn_of_mixture(client: Client, target: str, replaced: list[str]) -> None:
+    if len(replaced) > 1 and any(url.endswith(_WEIGHT_SUFFIXES) for url in replaced) and is_replicated(client._engine(), replaced[0]):
+        problem = "until all have been uploaded, the remote of this linked bucket can have old and new ones, which load together"
+        print(f"warning: the copy replaces {len(replaced)} files in {target}, and {problem}: copy to a new prefix", file=sys.stderr)
 
 
 def copy(client: Client, source: str, target: str, has_progress: bool) -> list[bool | Exception]:
     """For each file: whether it was copied or was there already, or why it failed."""
     files = _find(client, source, target)
     outcomes: list[bool | Exception] = []
+    replaced: list[str] = []
     with progress_bar("Copying", source, sum(file.size for file in files), has_progress) as bar:
         advance = bar or (lambda _: None)
 
         def copy_one(file: _File) -> bool | Exception:
             try:
                 if is_url(target):
-                    is_copied = _upload(client, file, target if file.name is None else f"{target.removesuffix('/')}/{file.name}", advance)
+                    url = target if file.name is None else f"{target.removesuffix('/')}/{file.name}"
+                    is_copied = _upload(client, file, url, advance, replaced)
                 else:
                     is_copied = _download(client, file, target if file.name is None else local_path(target, file.name), advance)
             except (OSError, ValueError) as error:
@@ -140,10 +164,12 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
             advance(0 if is_copied else file.size)
             return is_copied
 
-        for threads, is_small in ((_SMALL_AT_ONCE, True), (_LARGE_AT_ONCE, False)):
-            group = [file for file in files if (file.size <= _SMALL_BYTES) == is_small]
-            for first in range(0, len(group), _FILES_PER_ROUND):
-                outcomes += in_parallel(copy_one, group[first : first + _FILES_PER_ROUND], threads)
+        for stage in _stages(files):
+            for threads, is_small in ((_SMALL_AT_ONCE, True), (_LARGE_AT_ONCE, False)):
+                group = [file for file in stage if (file.size <= _SMALL_BYTES) == is_small]
+                for first in range(0, len(group), _FILES_PER_ROUND):
+                    outcomes += in_parallel(copy_one, group[first : first + _FILES_PER_ROUND], threads)
+    _warn_of_mixture(client, target, replaced)
     return outcomes
 
 

@@ -8,6 +8,7 @@ from concurrent.futures import CancelledError
 from contextvars import ContextVar
 from dataclasses import dataclass
 
+from botocore.credentials import ReadOnlyCredentials
 from botocore.exceptions import BotoCoreError, ClientError
 
 from . import _native
@@ -48,7 +49,7 @@ class Engine:
             # An open endpoint would leave its file in /dev/shm. Unlike atexit, this also runs in a worker process, and only for its own.
             multiprocessing.util.Finalize(self, self.native.close, exitpriority=0)
         self._anonymous = options.anonymous
-        self._applied: object = None
+        self._applied: ReadOnlyCredentials | None = None
         # Reentrant, because a signal handler may use the client.
         self._lock = threading.RLock()
 
@@ -68,6 +69,11 @@ class Engine:
             self._refresh_credentials()
 
         return watch
+
+    def credentials(self) -> ReadOnlyCredentials | None:
+        """None for an anonymous client."""
+        self._refresh_credentials()
+        return self._applied
 
     def _refresh_credentials(self) -> None:
         if self._anonymous:

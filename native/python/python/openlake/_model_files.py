@@ -1,6 +1,7 @@
 """The files of a model other than its weights. Frameworks read its configuration and tokenizer only from a local folder."""
 
 import hashlib
+import json
 import os
 import re
 from typing import Any
@@ -15,6 +16,12 @@ _WEIGHTS = re.compile(r".*\.(bin|ckpt|distcp|gguf|h5|msgpack|onnx|onnx_data|ot|p
 # Those of transformers and of sentence-transformers. Others, such as checkpoints, can be large.
 _SUBFOLDER = re.compile(r"(additional_chat_templates|\d+_\w+|\w*tokenizer\w*)/")
 _MAX_BYTES = 256 << 20
+
+CONFIG_NAME = "config.json"
+# With this field, transformers loads only the weights that it names.
+WEIGHTS_FIELD = "transformers_weights"
+# The copy of the index that a save names there: the revision of the configuration in its folder, and a digest of it.
+BOUND_INDEX = re.compile(r"model-r(\d+)-[0-9a-f]{16}\.safetensors\.index\.json")
 
 
 def model_prefix(url: str) -> str:
@@ -52,6 +59,29 @@ def mirror_model(client: Client, prefix: str, cache_folder: str) -> str:
     os.makedirs(folder, exist_ok=True)
     download_small_files(client, {name: info for name, info in files.items() if not os.path.exists(os.path.join(folder, name))}, folder)
     return folder
+
+
+def parse_config(text: bytes | None) -> dict[str, Any]:
+    """Empty for anything but a JSON object. The framework that reads the file reports that."""
+    try:
+        config = json.loads(text or b"{}")
+    except ValueError:
+        return {}
+    return config if isinstance(config, dict) else {}
+
+
+def bound_index(config: dict[str, Any]) -> re.Match[str] | None:
+    return BOUND_INDEX.fullmatch(str(config.get(WEIGHTS_FIELD)))
+
+
+def weights_url(prefix: str, folder: str) -> str:
+    """The weights that belong to the configuration in a local copy of a prefix's small files."""
+    try:
+        with open(os.path.join(folder, CONFIG_NAME), "rb") as file:
+            index = bound_index(parse_config(file.read()))
+    except FileNotFoundError:
+        return prefix
+    return prefix if index is None else prefix + index[0]
 
 
 def take_stream_options(extra_config: dict[str, Any]) -> dict[str, Any]:

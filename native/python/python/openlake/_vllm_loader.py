@@ -17,7 +17,7 @@ from vllm.model_executor.models.utils import is_pp_missing_parameter
 
 from ._client import Client
 from ._copy import is_url
-from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options
+from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options, weights_url
 from .torch import iter_tensors
 
 # In `model_loader_extra_config`, which reaches the workers: the prefix that each local folder stands for.
@@ -85,11 +85,11 @@ class OpenLakeModelLoader(DefaultModelLoader):
             raise ValueError(f"the model reads weights from {patterns}, which --load-format openlake cannot select: use a local folder")
         self.counter_before_loading_weights: float = self.counter_before_loading_weights or time.perf_counter()
         prefix, options = self._prefixes[source.model_or_path], dict(self._options)
-        if subfolder := getattr(source, "subfolder", None):
-            prefix = model_prefix(prefix + subfolder)
+        subfolder = getattr(source, "subfolder", None)
+        url = model_prefix(prefix + subfolder) if subfolder else weights_url(prefix, source.model_or_path)
         with Client(options.pop("transport", "auto")) as client:
             options.update(client=client, progress=self.load_config.use_tqdm_on_load)
-            for name, tensor in iter_tensors(prefix, names=lambda name: self._is_needed(source.prefix + name), **options):
+            for name, tensor in iter_tensors(url, names=lambda name: self._is_needed(source.prefix + name), **options):
                 yield source.prefix + name, tensor
 
 

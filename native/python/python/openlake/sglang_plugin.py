@@ -8,7 +8,7 @@ from typing import Any
 
 from ._client import Client
 from ._copy import is_url
-from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options
+from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options, weights_url
 
 # Workers inherit it: the prefix that each local folder stands for, and the options of the stream. Without it, the loader has no hook.
 _VARIABLE = "OPENLAKE_SGLANG_MODELS"
@@ -22,7 +22,7 @@ def _streamed(prefix: str, source: Any, options: dict[str, Any], is_needed: Call
         patterns = source.allow_patterns_overrides
         raise ValueError(f"the model reads weights from {patterns}, which --load-format openlake cannot select: use a local folder")
     with Client(options.pop("transport", "auto")) as client:
-        yield from iter_tensors(prefix, names=is_needed, client=client, **options)
+        yield from iter_tensors(weights_url(prefix, source.model_or_path), names=is_needed, client=client, **options)
 
 
 def _weights(original: Callable[..., Any], loader: Any, source: Any, **arguments: Any) -> Any:

@@ -16,22 +16,25 @@ from ._client import Client, ObjectInfo
 from ._copy import local_path
 from ._default_client import client_or_default
 from ._errors import not_found
-from ._model_files import download_small_files, list_model, model_prefix
+from ._model_files import download_small_files, list_model, model_prefix, weights_url
 from ._threads import in_parallel
 from .torch._header import serialize
-from .torch._process import progress_bar
-from .torch._save import StoredObject, store_weights
-from .torch._shards import INDEX_NAME, SINGLE_NAME, find_tensors
+from .torch._process import progress_bar, warn_if_cache
+from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME, find_tensors
+from .torch._store import store_files, store_model
+from .torch._weight_files import SHARD, Parts, new_save_id, total_bytes, with_save_id
 
 _INTERCEPTION = threading.RLock()
 
 
-def _weight_files(client: Client, prefix: str, files: dict[str, ObjectInfo], options: dict[str, Any]) -> list[ObjectInfo]:
+def _weight_files(client: Client, prefix: str, files: dict[str, ObjectInfo], folder: str, options: dict[str, Any]) -> list[ObjectInfo]:
     """Those that transformers would open, in its order of preference."""
     variant = f".{options['variant']}" if options.get("variant") else ""
     stems = {True: [("model", "safetensors")], False: [("pytorch_model", "bin")]}
     use_safetensors = options.get("use_safetensors")
     adapters = [info for name, info in files.items() if name in ("adapter_model.safetensors", "adapter_model.bin")]
+    if (bound := weights_url(prefix, folder)) != prefix:
+        return [*{header.source for header in find_tensors(client, bound, lambda _: True).values()}, *adapters]
     for stem, suffix in stems[True] + stems[False] if use_safetensors is None else stems[bool(use_safetensors)]:
         if (single := f"{stem}{variant}.{suffix}") in files:
             return [files[single], *adapters]
@@ -83,7 +86,7 @@ def from_pretrained(cls: Any, url: str, *arguments: Any, client: Client | None =
     try:
         download_small_files(client, files, folder)
         has_weights = hasattr(cls, "_model_mapping") or hasattr(cls, "state_dict")
-        with _in_memory(client, prefix, _weight_files(client, prefix, files, options) if has_weights else [], folder, progress):
+        with _in_memory(client, prefix, _weight_files(client, prefix, files, folder, options) if has_weights else [], folder, progress):
             loaded = cls.from_pretrained(folder, *arguments, **options)
     except BaseException:
         remove()
@@ -121,20 +124,20 @@ def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progres
     if options.get("push_to_hub"):
         raise ValueError("push_to_hub is True: expected False, because the weights are in no local folder")
     weights: dict[str, Any] = {}
-    others: list[StoredObject] = []
+    files: dict[str, Parts] = {}
     with tempfile.TemporaryDirectory(prefix="openlake-") as folder:
         with _intercepting(folder, weights) if hasattr(obj, "state_dict") else contextlib.nullcontext():
             obj.save_pretrained(folder, **options)
         for parent, _, names in os.walk(folder):
             for name in sorted(names):
                 with open(path := os.path.join(parent, name), "rb") as file:
-                    others.append((os.path.relpath(path, folder), [file.read()]))
-    # The index is last, so that it names only files that exist.
-    others.sort(key=lambda each: ".safetensors.index." in each[0])
-    objects = [(name, serialize(tensors, metadata)) for name, (tensors, metadata) in weights.items()] + others
-    is_model = SINGLE_NAME in weights or any(name == INDEX_NAME for name, _ in others)
-    if not is_model and len(weights) > 1:
-        # The index of a variant must not name a mixture of old and new shards.
-        in_parallel(client.delete, [prefix + name for name, _ in others if ".safetensors.index." in name])
-    if objects:
-        store_weights(client, (url, prefix), objects, {name: tensors for name, (tensors, _) in weights.items()}, is_model, progress)
+                    files[os.path.relpath(path, folder)] = [file.read()]
+    save_id = new_save_id()
+    for name, (tensors, metadata) in weights.items():
+        files[name] = serialize(tensors, {**(metadata or {}), SAVE_ID_KEY: save_id} if SHARD.fullmatch(name) else metadata)
+    if files:
+        store = store_model if SINGLE_NAME in weights or INDEX_NAME in files else store_files
+        files = with_save_id(files, save_id)
+        with progress_bar("Saving", url, total_bytes(files), progress) as advance:
+            written = store(client, prefix, files, advance)
+        warn_if_cache(client, url, written)

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import re
 import types
 
 import pytest
@@ -64,7 +65,7 @@ def test_a_save_supersedes_the_model_in_its_folder(client, prefix, tmp_path, old
     model = llama()
     save_model(model, prefix + file, max_shard_bytes=5000, client=client)
     saved = [file] if file else ["model-00001-of-00002.safetensors", "model-00002-of-00002.safetensors", INDEX]
-    assert names(client, prefix) == ["config.json", "generation_config.json", *saved]
+    assert [re.sub("-[0-9a-f]{16}", "", name) for name in names(client, prefix)] == ["config.json", "generation_config.json", *saved]
     ours = llama()
     load_model(ours, prefix, client=client)
     for loaded in (ours, from_pretrained(client, prefix, tmp_path / "copy")):
@@ -109,8 +110,10 @@ def test_a_save_says_what_it_may_not_list_or_delete(client, prefix, s3, bucket):
         save_file(filled(2), prefix, client=anonymous("s3:PutObject"))
     with pytest.raises(PermissionError, match="model.safetensors cannot be deleted"):
         save_file(filled(3), prefix, client=anonymous("s3:PutObject", "s3:ListBucket"))
+    previous = shards(client, prefix)
     with pytest.warns(RuntimeWarning, match="s3:ListBucket is denied"):
         save_file(filled(4), prefix, client=anonymous("s3:PutObject", "s3:GetObject", "s3:DeleteObject"))
+    assert set(previous).isdisjoint(names(client, prefix))
     assert load_file(prefix, client=client)["a"][0] == 4
 
 
@@ -135,54 +138,43 @@ def test_a_load_chooses_as_transformers_does(client, prefix):
         assert load_file(prefix, client=client)["a"][0] == 3
 
 
-@pytest.mark.parametrize("is_old_index", [False, True])
-def test_stages_never_load_different_saves(client, observed, prefix, is_old_index):
-    def stage(name):
-        try:
-            return int(load_file(prefix, names=[name], client=client)[name][0])
-        except SafetensorsError:
-            return None
+def shards(client, prefix):
+    return sorted(set(json.loads(client.get(prefix + INDEX))["weight_map"].values()))
 
-    outcomes = []
-    for allowed in range(5):
+
+@pytest.mark.parametrize("is_old_index", [False, True])
+def test_an_interrupted_save_leaves_the_previous_model_and_the_next_deletes_its_shards(client, observed, prefix, is_old_index):
+    for allowed in range(4):
         save_file(filled(1), prefix, max_shard_bytes=40, client=client)
+        assert names(client, prefix) == [*shards(client, prefix), INDEX]
         if is_old_index:
             remove_save_id_from_index(client, prefix)
         writes = itertools.count()
 
         def interrupt(method, *args, allowed=allowed, writes=writes):
             if method == "put_from" and next(writes) == allowed:
-                raise ConnectionError
+                raise KeyboardInterrupt
 
         observed.before = interrupt
-        with pytest.raises(ConnectionError):
+        with pytest.raises(KeyboardInterrupt):
             save_file(filled(2), prefix, max_shard_bytes=40, client=observed)
-        outcomes.append([stage(name) for name in "abc"])
-    assert outcomes == [[1, 1, 1]] * 2 + [[None] * 3] * 3
-    # Other readers check no save ID, but need the files of the index.
-    assert set(json.loads(client.get(prefix + INDEX))["weight_map"].values()).isdisjoint(names(client, prefix))
+        assert [int(load_file(prefix, names=[name], client=client)[name][0]) for name in "abc"] == [1, 1, 1]
 
 
-def test_a_first_shard_that_is_stored_despite_an_error_keeps_the_model_unreadable(client, observed, prefix):
-    save_file(filled(1), prefix, max_shard_bytes=40, client=client)
-
-    def lose_response(method, *args):
-        if method == "put_from" and "00001-of" in args[0]:
-            client.put_from(*args)
-            raise ConnectionError
-
-    observed.before = lose_response
-    with pytest.raises(ConnectionError):
-        save_file(filled(2), prefix, max_shard_bytes=40, client=observed)
+def test_a_model_that_an_earlier_release_left_unfinished_fails_until_it_is_saved_again(client, prefix):
+    client.put_from(prefix + "model-00001-of-00001.safetensors", safetensors.torch.save(filled(1)))
+    client.put_from(prefix + INDEX, json.dumps({"weight_map": {"a": "save-in-progress-or-interrupted.safetensors"}}).encode())
     with pytest.raises(SafetensorsError, match="interrupted"):
-        load_file(prefix, names=["c"], client=client)
+        load_file(prefix, client=client)
+    save_file(filled(2), prefix, client=client)
+    assert names(client, prefix) == [*shards(client, prefix), INDEX]
 
 
 def test_a_shard_of_another_save_fails_the_load(client, prefix):
-    shard = prefix + "model-00001-of-00003.safetensors"
     save_file(filled(1), prefix, max_shard_bytes=40, client=client)
-    old = client.get(shard)
+    old = client.get(prefix + shards(client, prefix)[0])
     save_file(filled(2), prefix, max_shard_bytes=40, client=client)
+    shard = prefix + shards(client, prefix)[0]
     client.put_from(shard, old)
     with pytest.raises(SafetensorsError, match="different saves"):
         load_file(prefix, names=["a"], client=client)
@@ -194,18 +186,18 @@ def test_a_shard_of_another_save_fails_the_load(client, prefix):
 def test_an_interrupted_save_beside_a_single_file_leaves_vllm_no_mixture(client, observed, prefix):
     save_file(filled(1), prefix + "model.safetensors", client=client)
 
-    def fail_at(shard):
+    def fail_with(error):
         def interrupt(method, *args):
-            if method == "put_from" and shard in args[0]:
-                raise ConnectionError
+            if method == "put_from" and "00002-of" in args[0]:
+                raise error
 
         observed.before = interrupt
-        with pytest.raises(ConnectionError):
+        with pytest.raises(error):
             save_file(filled(2), prefix, max_shard_bytes=40, client=observed)
 
-    fail_at("00001-of")
+    fail_with(ConnectionError)
     assert names(client, prefix) == ["model.safetensors"]
-    fail_at("00002-of")
+    fail_with(KeyboardInterrupt)
     assert set(json.loads(client.get(prefix + INDEX))["weight_map"].values()).isdisjoint(names(client, prefix))
     with pytest.warns(RuntimeWarning, match="delete the outdated one"):
         assert [tensor[0] for tensor in load_file(prefix, client=client).values()] == [1, 1, 1]

@@ -183,7 +183,7 @@ def test_a_sharded_model_by_index_and_by_prefix(client, observed, prefix):
     tensors, index = layers(), prefix + "model.safetensors.index.json"
     save_file(tensors, prefix, max_shard_bytes=800, client=client)
     files = json.loads(client.get(index))["weight_map"]
-    assert files["layer.4"] == "model-00003-of-00003.safetensors"
+    assert re.fullmatch(r"model-[0-9a-f]{16}-00003-of-00003\.safetensors", files["layer.4"])
     assert_same({name: safetensors.torch.load(client.get(prefix + file))[name] for name, file in files.items()}, tensors)
     assert_same(load_file(prefix, client=client), tensors)
     assert_same(load_file(prefix.rstrip("/"), client=client), tensors)
@@ -203,8 +203,9 @@ def test_a_sharded_model_by_index_and_by_prefix(client, observed, prefix):
         load_file(prefix, client=client)
 
 
-def test_shards_of_an_interrupted_overwrite_are_not_mixed(client, observed, prefix):
-    save_file(layers(), prefix, max_shard_bytes=800, client=client)
+def test_a_failed_overwrite_leaves_the_previous_model_and_nothing_else(client, observed, prefix):
+    save_file(tensors := layers(), prefix, max_shard_bytes=800, client=client)
+    before = list(client.list(prefix))
 
     def interrupt(method, *args):
         if method == "put_from" and any(call[0] == method for call in observed.calls):
@@ -213,8 +214,8 @@ def test_shards_of_an_interrupted_overwrite_are_not_mixed(client, observed, pref
     observed.before = interrupt
     with pytest.raises(ConnectionError):
         save_file(layers(), prefix, max_shard_bytes=800, client=observed)
-    with pytest.raises(SafetensorsError, match="different saves"):
-        load_file(prefix, client=client)
+    assert_same(load_file(prefix, client=client), tensors)
+    assert list(client.list(prefix)) == before
 
 
 def test_an_ambiguous_prefix_and_a_wrong_index(client, prefix):

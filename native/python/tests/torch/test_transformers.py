@@ -79,21 +79,30 @@ def test_shards_and_variants_equal_local_ones_and_replace_the_previous_model(cli
     for options in ({"max_shard_size": "20KB"}, {"variant": "half"}):
         save_pretrained(mixtral, prefix.rstrip("/"), **options)
         mixtral.save_pretrained(tmp_path, **options)
-    assert stored(client, prefix) == local(tmp_path)
+    saved, expected = {re.sub("-[0-9a-f]{16}", "", name): data for name, data in stored(client, prefix).items()}, local(tmp_path)
+    assert saved.keys() == expected.keys()
+    # Shards and their index also have the save's ID.
+    assert all(saved[name] == data for name, data in expected.items() if "-of-" not in name and ".index." not in name)
     for options in ({}, {"variant": "half", "dtype": torch.bfloat16}):
         state = from_pretrained(AutoModelForCausalLM, prefix, **options).state_dict()
         assert all(torch.equal(state[name], tensor.to(state[name].dtype)) for name, tensor in mixtral.state_dict().items())
 
 
-def test_an_interrupted_overwrite_does_not_load(observed, prefix, mixtral):
-    def fail_second_shard(method, url=None, *_):
-        if method == "put_from" and "model-00002" in url:
-            raise KeyboardInterrupt
+def test_an_interrupted_overwrite_loads_the_previous_model_or_fails(observed, prefix, mixtral):
+    def interrupt_at(name):
+        def interrupt(method, url=None, *_):
+            if method == "put_from" and name in url:
+                raise KeyboardInterrupt
+
+        observed.before = interrupt
+        with pytest.raises(KeyboardInterrupt):
+            save_pretrained(mixtral, prefix, max_shard_size="20KB", client=observed)
 
     save_pretrained(mixtral, prefix, max_shard_size="20KB")
-    observed.before = fail_second_shard
-    with pytest.raises(KeyboardInterrupt):
-        save_pretrained(mixtral, prefix, max_shard_size="20KB", client=observed)
+    mixtral.config.step = 2
+    interrupt_at("-00002-of-")
+    assert not hasattr(from_pretrained(AutoModelForCausalLM, prefix).config, "step")
+    interrupt_at("/config.json")
     with pytest.raises(SafetensorsError, match="interrupted"):
         from_pretrained(AutoModelForCausalLM, prefix)
     with pytest.raises(FileNotFoundError, match="has no objects"):

@@ -1,60 +1,52 @@
 """What a save does about other weights in its folder, so that transformers and vLLM load what it has saved."""
 
-import contextlib
 import functools
 import itertools
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from .. import Client
 from .._errors import denied, failed
+from .._model_files import BOUND_INDEX, CONFIG_NAME, bound_index, parse_config
 from ._process import error_code, warn
 from ._shards import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, if_visible
+from ._weight_files import SHARD, files_in_index, whole_name
 
-_SHARD = re.compile(r"model(\.safetensors)?-\d+-of-\d+\.safetensors")
-_PICKLED = re.compile(r"pytorch_model(-\d+-of-\d+)?\.bin")
+_PICKLED = re.compile(r"pytorch_model((-[0-9a-f]{16})?-\d+-of-\d+)?\.bin")
+_VARIANT = re.compile(r"model\.(?!safetensors)[^/]+\.safetensors")
 # Listing only these skips the checkpoints and datasets that may lie below the same prefix.
-_STEMS = (SINGLE_NAME, "model-0", "consolidated", "pytorch_model")
+_STEMS = ("model.", "model-", "consolidated", "pytorch_model")
 # One page of a listing.
 _MAX_LISTED = 1000
 
 
 @dataclass(frozen=True)
 class Folder:
-    """The files of weights before a save. Without the permission to list them, only those with fixed names are known."""
+    """The files of weights before a save. Without the permission to list them, only those that readers would open are known."""
 
     client: Client
     prefix: str
     names: frozenset[str]
     is_listed: bool
 
-    def would_mix(self, shards: Collection[str]) -> bool:
-        """Whether a reader could take old weights and some of these shards for one model. Without an index, vLLM loads every file."""
-        has_only_single = SINGLE_NAME in self.names and INDEX_NAME not in self.names
-        return not self.is_listed or not self.names.isdisjoint(shards) or has_only_single
+    def shards(self) -> list[str]:
+        return sorted(name for name in self.names if SHARD.fullmatch(name) and whole_name(name) == SINGLE_NAME)
 
-    @contextlib.contextmanager
-    def withdrawing_model(self, placeholder: bytes, first_shard: str) -> Iterator[None]:
-        """Replaces the index, before the first shard is written. If that write fails without effect, the previous model is put back."""
-        url, stat = self.prefix + INDEX_NAME, functools.partial(self.client.stat, self.prefix + first_shard)
-        index, shard = if_visible(lambda: self.client.get(url)), if_visible(stat)
-        self.client.put_from(url, placeholder)
-        try:
-            yield
-        except BaseException:
-            with contextlib.suppress(OSError):
-                is_unchanged = if_visible(stat) == shard
-                if is_unchanged and index is not None:
-                    self.client.put_from(url, index)
-                elif is_unchanged and self.is_listed and INDEX_NAME not in self.names:
-                    self.client.delete(url)
-            raise
+    def bound_indexes(self) -> list[str]:
+        return sorted(filter(BOUND_INDEX.fullmatch, self.names))
+
+    def weights(self) -> list[str]:
+        """The files of the model that a save replaces. Those that readers look for come first."""
+        return [name for name in (SINGLE_NAME, INDEX_NAME) if name in self.names] + self.bound_indexes() + self.shards()
+
+    def has_variants(self) -> bool:
+        return any(map(_VARIANT.fullmatch, self.names))
 
     def remove_superseded(self, saved: Collection[str]) -> None:
         """Deletes the other form of the model, as `save_pretrained` deletes old shards. Other formats are not ours to delete."""
         others = sorted(self.names.difference(saved))
-        for name in [name for name in others if name in (SINGLE_NAME, INDEX_NAME)] + list(filter(_SHARD.fullmatch, others)):
+        for name in [name for name in self.weights() if name not in saved]:
             try:
                 self.client.delete(self.prefix + name)
             except OSError as error:
@@ -82,11 +74,16 @@ class Folder:
 def inspect_folder(client: Client, prefix: str) -> Folder:
     """Raises FileExistsError if the folder has weights that a reader would prefer, and that a save does not replace."""
     try:
-        names = frozenset(entry.url[len(prefix) :] for stem in _STEMS for entry in client.list(prefix + stem))
+        names = frozenset(entry.url[len(prefix) :] for stem in _STEMS for entry in client.list_folder(prefix + stem)[0])
     except PermissionError as error:
         if error_code(error) != "AccessDenied":
             raise
         found = [name for name in (SINGLE_NAME, INDEX_NAME) if if_visible(functools.partial(client.stat, prefix + name))]
+        # No later save overwrites these, so they would stay for good.
+        if INDEX_NAME in found:
+            found += files_in_index(if_visible(lambda: client.get(prefix + INDEX_NAME)))
+        if index := bound_index(parse_config(if_visible(lambda: client.get(prefix + CONFIG_NAME)))):
+            found.append(index[0])
         return Folder(client, prefix, frozenset(found), is_listed=False)
     if preferred := sorted(filter(CONSOLIDATED.fullmatch, names)):
         raise FileExistsError(f"{prefix} has {', '.join(preferred)}, which vLLM would load instead: delete it, or save to another prefix")

@@ -1,25 +1,20 @@
 """Saves tensors as one safetensors file, or as shards with an index."""
 
-import contextlib
-import json
-import uuid
 from collections.abc import Mapping
 
 import torch
 
 from .. import Client
-from ._folder import inspect_folder
 from ._header import METADATA_KEY, check_dtype, serialize
 from ._pretrained import derived_patterns, renamed_weights
 from ._process import client_or_default, progress_bar, warn, warn_if_cache
-from ._shards import INDEX_NAME, INDEX_SUFFIX, SAVE_ID_KEY, SINGLE_NAME, UNFINISHED_NAME, check_url
+from ._shards import INDEX_NAME, INDEX_SUFFIX, SAVE_ID_KEY, SINGLE_NAME, check_url
+from ._store import store_model
 from ._tensors import batches, check_memory, is_plain, shared_groups
 from ._transfer import size_of, write_object
+from ._weight_files import Parts, encode_index, new_save_id, shard_name, total_bytes
 
 _SHARD_BYTES = 5_000_000_000
-
-# A name below a prefix, and what is concatenated.
-StoredObject = tuple[str, list[bytes | torch.Tensor]]
 
 
 def _check(tensors: Mapping[str, torch.Tensor], metadata: Mapping[str, str] | None) -> None:
@@ -42,14 +37,6 @@ def _check(tensors: Mapping[str, torch.Tensor], metadata: Mapping[str, str] | No
             raise TypeError(f"metadata has {key!r}: {value!r}: expected strings")
 
 
-def _index(tensors: Mapping[str, torch.Tensor], files: Mapping[str, list[str]], save_id: str) -> bytes:
-    index = {
-        "metadata": {"total_size": sum(map(size_of, tensors.values())), SAVE_ID_KEY: save_id},
-        "weight_map": {name: file for file, names in files.items() for name in names},
-    }
-    return json.dumps(index, indent=2).encode()
-
-
 def _write(
     tensors: Mapping[str, torch.Tensor], url: str, metadata: Mapping[str, str] | None, shard_bytes: int, client: Client, progress: bool
 ) -> None:
@@ -59,45 +46,21 @@ def _write(
     if shard_bytes < 1:
         raise ValueError(f"max_shard_bytes is {shard_bytes}: expected a positive number")
     prefix, _, file = url.rpartition("/")
-    prefix, save_id = prefix + "/", uuid.uuid4().hex
+    files: dict[str, Parts]
     if file:
-        files = {file: list(tensors)}
-        objects = [(file, serialize(tensors, metadata))]
+        files = {file: serialize(tensors, metadata)}
     else:
-        shards = list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))
-        files = {f"model-{number:05}-of-{len(shards):05}.safetensors": names for number, names in enumerate(shards, 1)}
+        save_id, shards = new_save_id(), list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))
+        names = {shard_name(save_id, number, len(shards)): shard for number, shard in enumerate(shards, 1)}
         marked = {"format": "pt", **(metadata or {}), SAVE_ID_KEY: save_id}
-        objects = [(shard, serialize({name: tensors[name] for name in names}, marked)) for shard, names in files.items()]
-        # Last, so that it names only files that exist.
-        objects.append((INDEX_NAME, [_index(tensors, files, save_id)]))
-    by_file = {name: {each: tensors[each] for each in names} for name, names in files.items()}
-    store_weights(client, (url, prefix), objects, by_file, file in ("", SINGLE_NAME), progress, save_id)
-
-
-def store_weights(
-    client: Client,
-    place: tuple[str, str],
-    objects: list[StoredObject],
-    files: Mapping[str, Mapping[str, torch.Tensor]],
-    is_model: bool,
-    progress: bool,
-    save_id: str = "",
-) -> None:
-    """Stores objects in order. `place`: the caller's URL and the prefix. `is_model`: `files` replace the model in that folder."""
-    url, prefix = place
-    tensors = {name: tensor for each in files.values() for name, tensor in each.items()}
-    folder = inspect_folder(client, prefix) if is_model else None
-    (first, first_parts), *others = objects
-    withdrawal: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
-    if folder is not None and len(files) > 1 and folder.would_mix(files):
-        withdrawal = folder.withdrawing_model(_index(tensors, {UNFINISHED_NAME: list(tensors)}, save_id), first)
-    with progress_bar("Saving", url, sum(size_of(part) for _, parts in objects for part in parts), progress) as advance:
-        with withdrawal:
-            written = write_object(client, prefix + first, first_parts, advance)
-        for name, parts in others:
-            write_object(client, prefix + name, parts, advance)
-    if folder is not None:
-        folder.remove_superseded({name for name, _ in objects})
+        files = {each: serialize({name: tensors[name] for name in shard}, marked) for each, shard in names.items()}
+        weight_map = {name: each for each, shard in names.items() for name in shard}
+        files[INDEX_NAME] = [encode_index(weight_map, sum(map(size_of, tensors.values())), save_id)]
+    with progress_bar("Saving", url, total_bytes(files), progress) as advance:
+        if file in ("", SINGLE_NAME):
+            written = store_model(client, prefix + "/", files, advance)
+        else:
+            written = write_object(client, url, files[file], advance)
     warn_if_cache(client, url, written)
 
 

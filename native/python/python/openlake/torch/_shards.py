@@ -18,9 +18,9 @@ INDEX_NAME = "model.safetensors.index.json"
 INDEX_SUFFIX = ".index.json"
 # Mistral's own layout: the same weights under other names. transformers ignores these files, and vLLM prefers them.
 CONSOLIDATED = re.compile(r"consolidated[^/]*\.safetensors")
-# In the metadata of each shard that `save_file` writes, and of the index. Shards are replaced one by one, so a save can leave a mixture.
+# In the metadata of each shard and of the index. Releases up to 0.3.0 replaced shards one by one, which could leave a mixture.
 SAVE_ID_KEY = "openlake_save_id"
-# While shards are replaced, the index names this file. It never exists, so other readers fail too instead of loading a mixture.
+# While a folder has parts of two saves, the index names this file. It never exists, so other readers fail too instead of loading a mixture.
 UNFINISHED_NAME = "save-in-progress-or-interrupted.safetensors"
 _NUMBERED = re.compile(r"(.*)-\d+-of-(\d+)\.safetensors")
 
@@ -159,7 +159,11 @@ def _find_by_index(client: Client, url: str, index: _Index, is_wanted: Callable[
 
 def _find_in(client: Client, url: str, found: _Index | list[str], is_wanted: Callable[[str], bool]) -> dict[str, Header]:
     if isinstance(found, _Index):
-        return _find_by_index(client, url, found, is_wanted)
+        files = set(found.files.values())
+        if found.save_id is None or [file.rpartition("/")[2] for file in files] != [SINGLE_NAME]:
+            return _find_by_index(client, url, found, is_wanted)
+        # A save replaces this file in place, so the index may still list the tensors of the previous one.
+        found = list(files)
     headers = _read_headers(client, set(found))
     _check_one_save(url, headers)
     tensors: dict[str, Header] = {}

@@ -1,0 +1,75 @@
+"""The rare requests to an OpenLake cluster that the extension module cannot express. Each opens its own connection to the endpoint."""
+
+import contextlib
+import http.client
+import re
+import ssl
+from collections.abc import Mapping
+from typing import NamedTuple
+from urllib.parse import quote, urlencode, urlsplit
+from xml.etree import ElementTree
+
+from botocore.auth import S3SigV4Auth
+from botocore.awsrequest import AWSRequest
+
+from ._engine import Engine
+from ._errors import denied, failed, not_found
+
+
+class Response(NamedTuple):
+    status: int
+    headers: http.client.HTTPMessage
+    body: bytes
+
+
+def send(engine: Engine, method: str, url: str, query: Mapping[str, str], extra_seconds: float = 0) -> Response:
+    """One attempt of a request without a body. `extra_seconds`: how long the node may work before it responds."""
+    settings, endpoint = engine.settings, urlsplit(engine.settings.endpoint_url)
+    target = f"/{quote(url.removeprefix('s3://'))}?{urlencode(query, quote_via=quote)}".removesuffix("?")
+    request = AWSRequest(method, f"{endpoint.scheme}://{endpoint.netloc}{target}")
+    if (credentials := engine.credentials()) is not None:
+        S3SigV4Auth(credentials, "s3", settings.region).add_auth(request)
+    timeout = settings.timeout_ms / 1000 + extra_seconds
+    try:
+        connection = http.client.HTTPConnection(endpoint.netloc, timeout=timeout)
+        if settings.ca_pem is not None:
+            # Bundles have comments in other scripts, which `cadata` refuses.
+            context = ssl.create_default_context(cadata=settings.ca_pem.encode("ascii", "ignore").decode())
+            # The certificates that the extension module accepts need not have every extension of RFC 5280.
+            context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+            connection = http.client.HTTPSConnection(endpoint.netloc, timeout=timeout, context=context)
+        with contextlib.closing(connection):
+            connection.request(method, target, headers=dict(request.headers.items()))
+            response = connection.getresponse()
+            return Response(response.status, response.headers, response.read())
+    except (OSError, http.client.HTTPException) as error:
+        code = "TlsError" if isinstance(error, ssl.SSLError) else "ConnectionFailed"
+        raise failed(f"{url}: {settings.endpoint_url}: {error}", code) from error
+
+
+def post(engine: Engine, url: str, query: Mapping[str, str], extra_seconds: float) -> bytes:
+    """To the bucket of `url`, with the rest of it as `prefix`. Raises what the extension module would."""
+    if not isinstance(url, str) or not (place := re.fullmatch(r"(s3://[^/]+)/?(.*)", url, re.DOTALL)):
+        raise ValueError(f"url is {url!r}, expected s3://BUCKET or s3://BUCKET/PREFIX")
+    status, _, body = send(engine, "POST", place[1], {**query, **({"prefix": place[2]} if place[2] else {})}, extra_seconds)
+    if status < 300:
+        return body
+    # A proxy that has given up on a node sends no S3 document.
+    code, message = "ServiceUnavailable" if status in (502, 503, 504) else "HttpError", f"HTTP status {status}"
+    with contextlib.suppress(ElementTree.ParseError):
+        document = ElementTree.fromstring(body)
+        code, message = document.findtext("{*}Code") or code, document.findtext("{*}Message") or message
+    kinds = {} if code == "HttpError" else {401: denied, 403: denied, 404: not_found}
+    raise kinds.get(status, failed)(f"{url}: {message}", code)
+
+
+def is_replicated(engine: Engine, url: str) -> bool:
+    """Whether a link uploads this object to a remote. It needs only s3:GetObject, and is false without that."""
+    if engine.native.stats()["server"] == "s3":
+        return False
+    for _ in range(min(engine.settings.max_attempts, 3)):
+        with contextlib.suppress(OSError):
+            if (response := send(engine, "HEAD", url, {})).status < 500:
+                return "x-amz-replication-status" in response.headers
+    # What a save does for a linked bucket is harmless in any other.
+    return True

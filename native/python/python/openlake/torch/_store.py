@@ -1,0 +1,183 @@
+"""Stores the files of a save so that readers find one save, also at the remote of a linked bucket.
+
+A link uploads keys in any order, and skips versions that are overwritten. So the order of writes protects only the readers of the bucket
+itself. At the remote, names do: an index names the shards of its own save, and config.json names an index that only its own saves write.
+"""
+
+import contextlib
+import hashlib
+import posixpath
+from collections.abc import Collection, Mapping
+
+from .. import Client, ObjectInfo, _native
+from .._local_files import stat_with_checksum
+from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
+from .._requests import is_replicated
+from .._threads import in_parallel
+from ._folder import Folder, inspect_folder
+from ._process import Progress, warn
+from ._shards import INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME, if_visible
+from ._transfer import write_object
+from ._weight_files import (
+    INDEX,
+    SHARD,
+    Parts,
+    content,
+    encode_index,
+    encode_json,
+    files_in_index,
+    index_of_file,
+    new_save_id,
+    shard_name,
+    whole_name,
+)
+
+_PLACEHOLDER = encode_index({"unfinished": UNFINISHED_NAME}, 0, "unfinished")
+
+
+def _list(client: Client, stem: str) -> list[ObjectInfo]:
+    return if_visible(lambda: client.list_folder(stem)[0]) or []
+
+
+def _exists(client: Client, url: str) -> bool:
+    """A HEAD for a missing key would ask the remote of a linked bucket, and a save must succeed while that is down."""
+    return any(info.url == url for info in _list(client, url))
+
+
+def _changed(client: Client, prefix: str, files: Mapping[str, Parts]) -> list[str]:
+    """The files that replace an object with other content. Tensors are not compared."""
+
+    def is_changed(name: str) -> bool:
+        if not _exists(client, prefix + name):
+            return False
+        try:
+            (info, crc64), data = stat_with_checksum(client._engine(), prefix + name), content(files[name])
+        except OSError:
+            return True
+        if info.size != len(data):
+            return True
+        return hashlib.md5(data, usedforsecurity=False).hexdigest() != info.etag if crc64 is None else _native.crc64(data, 0) != crc64
+
+    names = sorted(files)
+    return [name for name, differs in zip(names, in_parallel(is_changed, names), strict=True) if differs]
+
+
+def _warn_of_mixture(prefix: str, changed: Collection[str]) -> None:
+    if len(changed) > 1:
+        problem = "until all have been uploaded, the remote of this linked bucket can have old and new ones, which load together"
+        warn(f"the save replaces {', '.join(changed)} in {prefix}, and {problem}: save to a new prefix")
+
+
+def _in_order(files: Mapping[str, Parts]) -> list[str]:
+    """Readers begin with a configuration and an index, so those follow the files that they need."""
+    return sorted(files, key=lambda name: (not SHARD.fullmatch(name), bool(INDEX.fullmatch(name)), posixpath.basename(name) == CONFIG_NAME))
+
+
+def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progress | None) -> list[ObjectInfo]:
+    """Shards have new names, so a failure leaves the previous model as it was."""
+    client, prefix = folder.client, folder.prefix
+    shards = [name for name in weights if SHARD.fullmatch(name) and name not in folder.names]
+    # Without an index, vLLM loads every file in the folder.
+    needs_placeholder = bool(shards and folder.weights()) and INDEX_NAME not in folder.names
+    if needs_placeholder:
+        client.put_from(prefix + INDEX_NAME, _PLACEHOLDER)
+    written: list[ObjectInfo] = []
+    try:
+        for name, parts in weights.items():
+            written.append(write_object(client, prefix + name, parts, advance))
+    except Exception:
+        with contextlib.suppress(OSError):
+            # The write that failed may have taken effect.
+            for name in shards[: len(written) + 1] + ([INDEX_NAME] if needs_placeholder else []):
+                client.delete(prefix + name)
+        raise
+    return written
+
+
+def _bound_name(folder: Folder, config: Mapping[str, object]) -> tuple[str, int]:
+    """The name of the index for a configuration, and how many configurations the weights in this folder have had."""
+    url = folder.prefix + CONFIG_NAME
+    revision = max((int(index[1]) for name in folder.names if (index := BOUND_INDEX.fullmatch(name))), default=1)
+    if folder.weights() and (not folder.is_listed or _exists(folder.client, url)):
+        stored = {}
+        # It may have been evicted to a remote that is down. It then counts as another.
+        with contextlib.suppress(OSError):
+            stored = parse_config(folder.client.get(url))
+        stored.pop(WEIGHTS_FIELD, None)
+        revision += encode_json(stored) != encode_json(config)
+    return f"model-r{revision}-{hashlib.sha256(encode_json(config)).hexdigest()[:16]}.safetensors.index.json", revision
+
+
+def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance: Progress | None) -> ObjectInfo:
+    """Replaces the model in a folder. `files` has model.safetensors, or shards and their index, and may have other files."""
+    folder, save_id, others = inspect_folder(client, prefix), new_save_id(), dict(files)
+    index = content(others.pop(INDEX_NAME)) if INDEX_NAME in others else None
+    weights = {name: others.pop(name) for name in ([SINGLE_NAME] if index is None else files_in_index(index)) if name in others}
+    config = parse_config(content(others.get(CONFIG_NAME, [])))
+    if bound_index(config):
+        # Releases of transformers that do not know the field save it again.
+        del config[WEIGHTS_FIELD]
+        others[CONFIG_NAME] = [encode_json(config)]
+    changed, previous = _changed(client, prefix, others), folder.weights()
+    # transformers would ignore the argument `variant`, and other libraries may refuse the field.
+    can_bind = "transformers_version" in config and WEIGHTS_FIELD not in config and not folder.has_variants()
+
+    is_linked = bool(previous) and is_replicated(client._engine(), prefix + previous[0])
+    bound, revision = _bound_name(folder, config) if can_bind and (is_linked or not previous) else (None, 1)
+    if is_linked and revision > 1 and index is None:
+        # The remote may still have an earlier configuration, which leads to model.safetensors.
+        weights = {shard_name(save_id, 1, 1): weights[SINGLE_NAME]}
+    written = _write_weights(folder, weights, advance)
+    if not previous and written and (can_bind or index is None):
+        is_linked = is_replicated(client._engine(), written[0].url)
+
+    bound = bound if is_linked else None
+    indexes = [bound] if bound else []
+    if CONFIG_NAME not in others:
+        # The stored configuration must lead to the new weights.
+        indexes += folder.bound_indexes()
+    # A remote without an index would leave vLLM a single file together with the shards of another save.
+    indexes += [INDEX_NAME] if index is not None or is_linked else []
+    if index is None and indexes:
+        index = index_of_file(*next(iter(weights.items())), save_id)
+    if bound:
+        others[CONFIG_NAME] = [encode_json({**config, WEIGHTS_FIELD: bound})]
+        changed = [name for name in changed if name != CONFIG_NAME]
+    elif changed and INDEX_NAME in indexes:
+        # An interrupted save must not leave the previous weights with a new configuration.
+        client.put_from(prefix + INDEX_NAME, _PLACEHOLDER)
+    rest = [(name, others[name]) for name in _in_order(others)]
+    # The last of these switches readers to the new model.
+    position = len(rest) - bool(bound)
+    rest[position:position] = [(name, [index or b""]) for name in indexes]
+    written += [write_object(client, prefix + name, parts, advance if name in files else None) for name, parts in rest]
+    folder.remove_superseded({*weights, *indexes})
+    if is_linked and previous:
+        _warn_of_mixture(prefix, ["the weights", *changed])
+    return written[0]
+
+
+def _remove_superseded(client: Client, prefix: str, saved: Collection[str], before: Collection[str]) -> None:
+    # Readers prefer a single file to an index, and ignore shards that no index names.
+    for name in sorted(set(before).difference(saved), key=lambda name: bool(SHARD.fullmatch(name))):
+        try:
+            client.delete(prefix + name)
+        except OSError as error:
+            if whole_name(name) == name:
+                raise
+            warn(f"the weights are saved, but the older {prefix}{name} cannot be deleted: {error}")
+            return
+
+
+def store_files(client: Client, prefix: str, files: Mapping[str, Parts], advance: Progress | None) -> ObjectInfo:
+    """For any other folder of a framework, such as a tokenizer, an adapter, a variant or a pipeline."""
+    wholes = {whole for name in files if (whole := whole_name(name))}
+    stems = {posixpath.join(posixpath.dirname(whole), posixpath.basename(whole).partition(".")[0]) for whole in wholes}
+    listed = [info.url[len(prefix) :] for stem in sorted(stems) for info in _list(client, prefix + stem)]
+    changed = _changed(client, prefix, {name: parts for name, parts in files.items() if not SHARD.fullmatch(name)})
+    for name in _in_order(files):
+        written = write_object(client, prefix + name, files[name], advance)
+    _remove_superseded(client, prefix, files, [name for name in listed if whole_name(name) in wholes])
+    if len(changed) > 1 and is_replicated(client._engine(), written.url):
+        _warn_of_mixture(prefix, changed)
+    return written

@@ -1,0 +1,84 @@
+"""The names of shards and their indexes. A name has its save's ID, so no order of uploads gives an index the shards of another save."""
+
+import json
+import posixpath
+import re
+import uuid
+from collections.abc import Mapping
+
+import torch
+
+from .._model_files import parse_config
+from ._shards import SAVE_ID_KEY
+from ._transfer import size_of
+
+# What is concatenated to an object.
+Parts = list[bytes | torch.Tensor]
+
+# The ID precedes the numbers, because transformers and SGLang recognize a shard by the end of its name.
+SHARD = re.compile(r"(?P<stem>.+?)(-[0-9a-f]{16})?(?P<numbers>-\d+-of-\d+)(?P<format>\.safetensors|\.bin)")
+INDEX = re.compile(r"(?P<stem>.+)(?P<format>\.safetensors|\.bin)\.index(?P<variant>\.[^/]+)?\.json")
+
+
+def new_save_id() -> str:
+    return uuid.uuid4().hex[-16:]
+
+
+def shard_name(save_id: str, number: int, count: int) -> str:
+    return f"model-{save_id}-{number:05}-of-{count:05}.safetensors"
+
+
+def whole_name(name: str) -> str | None:
+    """The name that the weights of this file, shard or index have as a single file. None for other files."""
+    if shard := SHARD.fullmatch(name):
+        # Qwen names its shards model.safetensors-N-of-M.safetensors.
+        return shard["stem"].removesuffix(shard["format"]) + shard["format"]
+    if index := INDEX.fullmatch(name):
+        return index["stem"] + (index["variant"] or "") + index["format"]
+    return name if name.endswith((".safetensors", ".bin")) else None
+
+
+def total_bytes(files: Mapping[str, Parts]) -> int:
+    return sum(size_of(part) for parts in files.values() for part in parts)
+
+
+def content(parts: Parts) -> bytes:
+    """Without the elements of tensors."""
+    return b"".join(part for part in parts if isinstance(part, bytes))
+
+
+def encode_json(document: object) -> bytes:
+    """As transformers writes it."""
+    return (json.dumps(document, indent=2, sort_keys=True) + "\n").encode()
+
+
+def encode_index(weight_map: Mapping[str, str], size: int, save_id: str) -> bytes:
+    return json.dumps({"metadata": {"total_size": size, SAVE_ID_KEY: save_id}, "weight_map": weight_map}, indent=2).encode()
+
+
+def index_of_file(name: str, parts: Parts, save_id: str) -> bytes:
+    """For the result of `serialize`."""
+    tensors = [each for each in json.loads(content(parts)[8:]) if each != "__metadata__"]
+    return encode_index(dict.fromkeys(tensors, name), sum(map(size_of, parts[1:])), save_id)
+
+
+def files_in_index(text: bytes | None) -> list[str]:
+    weight_map = parse_config(text).get("weight_map")
+    return sorted({file for file in weight_map.values() if isinstance(file, str)}) if isinstance(weight_map, dict) else []
+
+
+def with_save_id(files: Mapping[str, Parts], save_id: str) -> dict[str, Parts]:
+    """Renames the shards in a folder that a framework has saved. Those that no index lists are found by name, and keep it."""
+    result = dict(files)
+    for index in filter(INDEX.fullmatch, files):
+        folder, text = posixpath.dirname(index), content(files[index])
+        shards = [shard for file in files_in_index(text) if (shard := SHARD.fullmatch(file)) and posixpath.join(folder, file) in result]
+        renamed = {shard[0]: f"{shard['stem']}-{save_id}{shard['numbers']}{shard['format']}" for shard in shards}
+        for old, new in renamed.items():
+            result[posixpath.join(folder, new)] = result.pop(posixpath.join(folder, old))
+        if renamed:
+            document = json.loads(text)
+            document["weight_map"] = {name: renamed.get(file, file) for name, file in document["weight_map"].items()}
+            document["metadata"] = {**(document.get("metadata") or {}), SAVE_ID_KEY: save_id}
+            result[index] = [encode_json(document)]
+    return result
