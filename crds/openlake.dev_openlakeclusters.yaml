@@ -863,6 +863,47 @@ spec:
                         pattern: ^[A-Za-z0-9][-_A-Za-z0-9]{0,62}$
                         maxLength: 63
                         description: Region that requests are signed for. Defaults to `auto` for `GCS` and `R2`, otherwise to `us-east-1`.
+                      addressing:
+                        type: string
+                        enum:
+                          - Path
+                          - VirtualHosted
+                        description: "`Path` or `VirtualHosted`, which puts the bucket into the host name. Defaults to `VirtualHosted` only for the endpoints of `AWS`."
+                      signature:
+                        type: string
+                        enum:
+                          - Query
+                          - Header
+                        description: "Where requests carry their signatures: `Query` or `Header`. Defaults to `Query`, except for POSTs to `GCS`."
+                      requesterPays:
+                        type: boolean
+                        description: If `true`, requests accept the charges of Requester Pays buckets.
+                      etags:
+                        type: string
+                        enum:
+                          - MD5
+                          - Opaque
+                        description: "`Opaque` if the service has ETags that look like MD5s, but are not. Downloads are then not checked against them. Defaults to `MD5`."
+                      proxy:
+                        type: object
+                        properties:
+                          url:
+                            type: string
+                            pattern: ^http://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?/?$
+                            maxLength: 280
+                            description: URL of an HTTP proxy for all requests to the service and to STS.
+                          secretRef:
+                            type: object
+                            properties:
+                              name:
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                            description: Secret with `username` and `password` for the proxy's Basic authentication.
+                            required:
+                              - name
+                        required:
+                          - url
                       credentials:
                         type: object
                         properties:
@@ -876,6 +917,33 @@ spec:
                             description: Secret with `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and, optionally, `AWS_SESSION_TOKEN`.
                             required:
                               - name
+                          webIdentity:
+                            type: object
+                            properties:
+                              roleArn:
+                                type: string
+                                pattern: ^arn:[!-~]+$
+                                maxLength: 2048
+                                description: Role that nodes assume with AssumeRoleWithWebIdentity.
+                              stsEndpoint:
+                                type: string
+                                pattern: ^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?/?$
+                                maxLength: 280
+                                description: URL of the STS service that issues the role's credentials.
+                              audience:
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                default: sts.amazonaws.com
+                                description: Audience of the nodes' projected ServiceAccount token. Adding or removing an audience restarts the pods.
+                              tokenFile:
+                                type: string
+                                pattern: ^/
+                                maxLength: 4096
+                                description: File with an OIDC token that nodes use instead of a projected one. Required for a local cluster.
+                            required:
+                              - roleArn
+                              - stsEndpoint
                           anonymous:
                             type: boolean
                             description: If `true`, requests are not signed, as for a public dataset.
@@ -891,7 +959,7 @@ spec:
                             minLength: 1
                             maxLength: 253
                             default: ca.crt
-                        description: Secret with the CA bundle of the service, if it uses a private CA.
+                        description: Secret with the CA bundle of the service and of STS, if they use a private CA.
                         required:
                           - name
                       timeoutSeconds:
@@ -945,13 +1013,13 @@ spec:
                     x-kubernetes-validations:
                       - rule: has(self.endpoint) || self.provider in ['AWS', 'GCS']
                         message: expected an endpoint, which only the providers AWS and GCS can omit
-                      - rule: has(self.credentials.secretRef) != (has(self.credentials.anonymous) && self.credentials.anonymous)
-                        message: "expected credentials with either secretRef or anonymous: true"
+                      - rule: "[has(self.credentials.secretRef), has(self.credentials.webIdentity), has(self.credentials.anonymous) && self.credentials.anonymous].exists_one(way, way)"
+                        message: "expected credentials with either secretRef, webIdentity or anonymous: true"
                   maxItems: 64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
-                  description: S3 services that buckets can be linked to. Changes take effect without a restart.
+                  description: S3 services that buckets can be linked to. Changes take effect without a restart, except those of a token audience.
                 service:
                   type: object
                   properties:

@@ -222,8 +222,8 @@ function systemTests(): readonly Defined[] {
     // The number of system calls depends on scheduling.
     ...files({ ...withReleaseBuild('cluster', 'python'), usesAllCores: true }, /^test\/cluster\/request-cost\./),
     ...files(withNodes('cluster', 'python', 'dex'), /^test\/cluster\/identities\/openid-provider\./),
-    ...files(withNodes('linked'), /^test\/linked\/(?!integrity\.|minio\.|migration\.|recovery\.)/),
-    ...files(withNodes('linked', 'python', 'minio', 'minio client'), /^test\/linked\/(integrity|minio|migration|recovery)\./),
+    ...files(withNodes('linked'), /^test\/linked\/(?!accounts\.|integrity\.|minio\.|migration\.|recovery\.)/),
+    ...files(withNodes('linked', 'python', 'minio', 'minio client'), /^test\/linked\/(accounts|integrity|minio|migration|recovery)\./),
     ...files(withNodes('console', 'chromium'), /^test\/console\/(?!oidc\.)/),
     ...files(withNodes('console', 'chromium', 'dex'), /^test\/console\/oidc\./),
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
