@@ -57,7 +57,10 @@ export async function startHttpProxy(
   server.on('connect', (incoming: IncomingMessage, client: Socket) => {
     const admitted = admit(incoming, incoming.url ?? '');
     client.on('error', () => {});
-    if ('status' in admitted) return void client.end(`HTTP/1.1 ${admitted.status} Refused\r\ncontent-length: 0\r\n\r\n`);
+    if ('status' in admitted) {
+      client.end(`HTTP/1.1 ${admitted.status} Refused\r\ncontent-length: 0\r\n\r\n`);
+      return;
+    }
     const onward = connect(admitted.port, '127.0.0.1').on('error', () => client.destroy());
     client.on('close', () => onward.destroy()).write('HTTP/1.1 200 Connection established\r\n\r\n');
     client.pipe(onward).pipe(client);
