@@ -14,21 +14,16 @@ export type LinkPrimitives = {
   linkStep(bucket: string, request: RawStepRequest): Promise<RawStep>;
 };
 
-/** For a data plane that does not verify yet. */
-const NO_FAULTS = { verifiedMs: 0, differenceCount: 0, differentKeys: [], unreadableCount: 0, unreadableKeys: [] };
-const NO_DIFFERENCES = { differences: [] };
-
 export function linkPrimitives(native: NativeEngine, calls: Calls): LinkPrimitives {
   return {
     async linkBucket(bucket, link, { isForced }) {
       await calls.run((id) => native.linkBucket(id, bucket, link, isForced));
     },
     async readLinks(bucket) {
-      const links = present((await calls.run((id) => native.readLinks(id, bucket))).links, 'links');
-      return links.map((link) => ({ ...link, status: Object.assign({}, NO_FAULTS, link.status) }));
+      return present((await calls.run((id) => native.readLinks(id, bucket))).links, 'links');
     },
     async linkStep(bucket, request) {
-      return Object.assign({}, NO_DIFFERENCES, present((await calls.run((id) => native.linkStep(id, bucket, request))).step, 'step'));
+      return present((await calls.run((id) => native.linkStep(id, bucket, request))).step, 'step');
     },
   };
 }

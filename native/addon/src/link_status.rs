@@ -26,7 +26,7 @@ pub struct RawLink {
     pub pins: Vec<String>,
 }
 
-/// A key that cannot be uploaded.
+/// A key that cannot be uploaded or read, or that differs at the remote.
 #[napi(object)]
 pub struct StuckUpload {
     pub key: String,
@@ -36,7 +36,9 @@ pub struct StuckUpload {
 /// The state of a link in the whole cluster.
 #[napi(object)]
 pub struct LinkStatus {
-    #[napi(ts_type = "'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking'")]
+    #[napi(
+        ts_type = "'Synced' | 'Syncing' | 'Importing' | 'Stuck' | 'Unavailable' | 'Denied' | 'Suspended' | 'Unlinking' | 'Diverged' | 'Degraded'"
+    )]
     pub state: String,
     /// Empty unless something is wrong.
     pub reason: String,
@@ -57,6 +59,18 @@ pub struct LinkStatus {
     pub stuck_count: f64,
     /// The first ten.
     pub stuck_keys: Vec<StuckUpload>,
+    /// When the link was made.
+    pub linked_ms: f64,
+    /// Whether the mode uploads, and so verifies automatically.
+    pub uploads: bool,
+    /// The end of the last complete verification. 0: there was none.
+    pub verified_ms: f64,
+    /// The objects that the remote lacks or has in another version, and the first ten.
+    pub difference_count: f64,
+    pub different_keys: Vec<StuckUpload>,
+    /// The keys that cannot be read from the remote, up to 100, and the first ten.
+    pub unreadable_count: f64,
+    pub unreadable_keys: Vec<StuckUpload>,
 }
 
 /// What nodes have counted for a link since they started.
@@ -99,12 +113,34 @@ pub struct NodeLink {
 pub struct RawStep {
     /// For the next step; URL-safe. Absent: the operation is complete.
     pub token: Option<String>,
-    /// The operation of which this step was a part: `warm` begins with a `sync`.
-    #[napi(ts_type = "'flush' | 'sync' | 'warm' | 'evict' | 'unlink'")]
+    /// The operation of which this step was a part: `warm` begins with a `sync`, and a repair ends with a `flush`.
+    #[napi(ts_type = "'flush' | 'sync' | 'warm' | 'evict' | 'unlink' | 'verify'")]
     pub phase: String,
     /// All steps of the phase so far. Not for `flush`, whose progress is the link's status.
     pub objects: f64,
     pub bytes: f64,
+    /// What this step of a `verify` has found.
+    pub differences: Vec<RawDifference>,
+}
+
+/// A key in which a bucket and its remote differ.
+#[napi(object)]
+pub struct RawDifference {
+    pub key: String,
+    #[napi(ts_type = "'Missing' | 'Different' | 'Unlisted' | 'Unreadable' | 'Archived' | 'RemoteOnly'")]
+    pub kind: String,
+    /// May be empty.
+    pub reason: String,
+    pub is_repaired: bool,
+}
+
+pub fn difference_object(difference: object::Difference) -> RawDifference {
+    RawDifference {
+        key: difference.key,
+        kind: format!("{:?}", difference.kind),
+        reason: difference.reason,
+        is_repaired: difference.is_repaired,
+    }
 }
 
 pub fn report_object(report: object::LinkReport) -> LinkReport {
@@ -137,6 +173,7 @@ pub fn node_link_object(link: object::NodeLink) -> NodeLink {
 }
 
 fn status_object(status: object::LinkStatus) -> LinkStatus {
+    let keys = |keys: Vec<(String, String)>| keys.into_iter().map(|(key, reason)| StuckUpload { key, reason }).collect();
     LinkStatus {
         state: format!("{:?}", status.state),
         reason: status.reason,
@@ -150,11 +187,14 @@ fn status_object(status: object::LinkStatus) -> LinkStatus {
         remote_bytes: status.remote_bytes as f64,
         imported_ms: status.imported_ms as f64,
         stuck_count: status.stuck_count as f64,
-        stuck_keys: status
-            .stuck_keys
-            .into_iter()
-            .map(|(key, reason)| StuckUpload { key, reason })
-            .collect(),
+        stuck_keys: keys(status.stuck_keys),
+        linked_ms: status.linked_ms as f64,
+        uploads: status.uploads,
+        verified_ms: status.verified_ms as f64,
+        difference_count: status.difference_count as f64,
+        different_keys: keys(status.different_keys),
+        unreadable_count: status.unreadable_count as f64,
+        unreadable_keys: keys(status.unreadable_keys),
     }
 }
 

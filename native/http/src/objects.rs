@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use openlake_direct::ShardMap;
 use openlake_object::{
-    AskedEncryption, AskedLock, Bearer, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, MemoryLease,
-    NewEncryption, ObjectBody, ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, SmallObject, Store, StoreError, StoredBytes,
-    UploadInfo, VersionId,
+    AskedEncryption, AskedLock, Bearer, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, LinkedStore,
+    MemoryLease, NewEncryption, ObjectBody, ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, SmallObject, Store, StoreError,
+    StoredBytes, UploadInfo, VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
@@ -225,7 +225,7 @@ fn unreserved(name: &str) -> Result<&str, StoreError> {
     }
 }
 
-impl Objects for Store {
+impl Objects for LinkedStore {
     type Reader = ObjectBody;
     async fn bucket(&self, name: &str) -> Result<BucketView, StoreError> {
         self.signer_record(unreserved(name)?).await
@@ -256,7 +256,7 @@ impl Objects for Store {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
-        Store::get_for(self, purpose, bucket, key, version, range).await
+        LinkedStore::get_for(self, purpose, bucket, key, version, range).await
     }
     async fn encryption_of_new(
         &self,
@@ -276,13 +276,13 @@ impl Objects for Store {
         Store::has_spare_memory(self, bytes)
     }
     async fn head(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
-        Store::head(self, bucket, key, version).await
+        LinkedStore::head(self, bucket, key, version).await
     }
     async fn peek(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
-        Store::peek(self, bucket, key, version).await
+        LinkedStore::peek(self, bucket, key, version).await
     }
     async fn get_small(&self, bucket: BucketView, keys: &[Bytes]) -> Vec<Option<SmallObject>> {
-        Store::get_small(self, bucket, keys).await
+        LinkedStore::get_small(self, bucket, keys).await
     }
     async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<bool>, StoreError> {
         Store::exists_cached(self, bucket, keys).await
@@ -294,16 +294,16 @@ impl Objects for Store {
         version: Option<VersionId>,
         part: (u16, bool),
     ) -> Result<(ObjectInfo, Option<(u64, u64)>), StoreError> {
-        Store::part_span(self, bucket, key, version, part).await
+        LinkedStore::part_span(self, bucket, key, version, part).await
     }
     async fn lock_of_new(&self, name: &str, bucket: BucketView, asked: AskedLock) -> Result<Vec<(String, String)>, StoreError> {
         Store::lock_of_new(self, name, bucket, asked).await
     }
     async fn put(&self, target: PutTarget, call: Option<CallMark>, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
-        Store::put_in_call(self, target, call, body).await
+        LinkedStore::put_in_call(self, target, call, body).await
     }
     async fn delete(&self, target: PutTarget, call: Option<CallMark>) -> Result<Option<VersionId>, StoreError> {
-        Store::delete_in_call(self, target, call).await
+        LinkedStore::delete_in_call(self, target, call).await
     }
     async fn delete_version(
         &self,
@@ -312,7 +312,7 @@ impl Objects for Store {
         version: VersionId,
         bypasses_governance: bool,
     ) -> Result<Option<Removed>, StoreError> {
-        Store::delete_version(self, bucket, key, version, bypasses_governance).await
+        LinkedStore::delete_version(self, bucket, key, version, bypasses_governance).await
     }
     async fn was_written_in(&self, bucket: BucketView, key: &Bytes, call: CallMark) -> bool {
         Store::was_written_in(self, bucket, key, call).await.unwrap_or(false)
@@ -331,6 +331,6 @@ impl Objects for Store {
         number: u16,
         body: &mut dyn Body,
     ) -> Result<ObjectInfo, StoreError> {
-        Store::put_part(self, bucket, key, upload, number, body).await
+        LinkedStore::put_part(self, bucket, key, upload, number, body).await
     }
 }

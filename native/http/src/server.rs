@@ -24,7 +24,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_fabric::{QueuePairs, Regions};
 use openlake_io::{Instant, Listener, Runtime};
-use openlake_object::{AddressCredits, Store};
+use openlake_object::{AddressCredits, LinkedStore};
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -112,7 +112,7 @@ pub struct Server {
 
 impl Server {
     /// Binds and serves until shut down. `GET /-/live` is answered at once; everything else 503 until `open`.
-    pub fn start(runtime: &Runtime, store: &Store, control: Rc<dyn Control>, options: ServerOptions) -> std::io::Result<Server> {
+    pub fn start(runtime: &Runtime, store: &LinkedStore, control: Rc<dyn Control>, options: ServerOptions) -> std::io::Result<Server> {
         Server::start_over(runtime, store.clone(), control, options)
     }
     /// As `start`, over any implementation of [`Objects`].

@@ -15,7 +15,7 @@ use crate::node::places::Places;
 use crate::plan::NodePlan;
 use openlake_http::{ControlReply, DigestCores, LogCollector, Tables};
 use openlake_io::{RemoteHandle, Runtime};
-use openlake_object::{MasterKey, NodeState, RebalanceOptions};
+use openlake_object::{MasterKey, NodeLinks, NodeState, RebalanceOptions};
 use openlake_peer::{AddressCredits, Clock, ClusterLayout, Fences, IncarnationMap, PeerTls, SharedPort};
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -58,6 +58,7 @@ pub struct Node {
     /// Paces the RDMA clients that state no credit.
     pub(crate) address_credits: Arc<AddressCredits>,
     pub(crate) node_state: Arc<NodeState>,
+    pub(crate) links: Arc<NodeLinks>,
     tables: Mutex<Arc<Tables>>,
     state: Mutex<State>,
     replies: Mutex<BTreeMap<usize, Vec<(u64, ControlReply)>>>,
@@ -76,6 +77,7 @@ impl Node {
             control_plane,
             control: Arc::default(),
             node_state,
+            links: Arc::default(),
             clock,
             fences,
             port: SharedPort::new(plan.settings.receive_window_bytes),

@@ -5,14 +5,14 @@ use openlake_folder::Folder;
 use openlake_http::Objects;
 use openlake_object::{
     AskedEncryption, AskedLock, BodyError, BucketQuery, BucketReport, BucketSettings, BucketView, CacheLimits, CompletePart, Condition,
-    ListPage, Listing, LockChange, Metadata, MetadataChange, NewEncryption, ObjectInfo, PartInfo, PartList, PartRange, PutTarget,
-    RemainsKind, Removed, Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
+    LinkedStore, ListPage, Listing, LockChange, Metadata, MetadataChange, NewEncryption, ObjectInfo, PartInfo, PartList, PartRange,
+    PutTarget, RemainsKind, Removed, Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
 };
 
 /// One core's access to the objects. [`Store`] documents the guarantees of each operation.
 #[derive(Clone)]
 pub enum Storage {
-    Drives(Store),
+    Drives(LinkedStore),
     Folder(Folder),
 }
 

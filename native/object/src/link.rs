@@ -1,45 +1,71 @@
 //! Linked buckets (linked-buckets.md). Each file depends only on those in the rows below it:
 //!
 //! ```text
-//! links                                   starts a core's part; the public API
-//! leader   requests   worker   status     a link's background work; clients' requests; jobs of any node; reports
-//! round    warm   unlink   flush   read
-//! send   import   evict   fetch
-//! plan   upload   refresh   change
-//! records   context                       changes of a key's record; what a core knows, and its way to other nodes
-//! lease  node  job  state  settings  step  window  failure  signal  wire
+//! links                                       starts a core's part; the administrator's API
+//! linked_store   operations   leader   worker   report
+//!                                             clients' requests; a link's background work; jobs of any node; its status
+//! admission   read   round   audit   warm   unlink
+//! failed   fetched_parts
+//! send   room   verify   import   fetch   flush
+//! plan   upload   evict   refresh   conflict   pairs   change
+//! look   read_back   checksum   faults
+//! records   findings   context                changes of a key's record; the health record; what a core knows, and its way to other nodes
+//! lease  node  job  state  health  link_status  settings  step  tally  difference
+//! holds  stamp  strikes  stuck  window  failure  stored  signal  wire
 //! ```
 
 #[macro_use]
 mod wire;
 
+mod admission;
+mod audit;
 mod change;
+mod checksum;
+mod conflict;
 mod context;
+pub(crate) mod difference;
 mod evict;
+mod failed;
 mod failure;
+mod faults;
 mod fetch;
+mod fetched_parts;
+mod findings;
 mod flush;
+mod health;
+mod holds;
 mod import;
 mod job;
 mod leader;
 mod lease;
+pub(crate) mod link_status;
+pub(crate) mod linked_store;
 pub(crate) mod links;
+mod look;
 pub(crate) mod node;
+mod operations;
+mod pairs;
 mod plan;
 mod read;
+mod read_back;
 mod records;
 mod refresh;
-mod requests;
+pub(crate) mod report;
+mod room;
 mod round;
 mod send;
 pub(crate) mod settings;
 mod signal;
-pub(crate) mod state;
-pub(crate) mod status;
+mod stamp;
+mod state;
 pub(crate) mod step;
+mod stored;
+mod strikes;
 mod stuck;
+mod tally;
 mod unlink;
 mod upload;
+mod verify;
 mod warm;
 mod window;
 mod worker;

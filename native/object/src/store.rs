@@ -9,7 +9,6 @@ mod etag;
 mod exists;
 pub(crate) mod get;
 pub(crate) mod granted_shard;
-pub(crate) mod linked;
 mod multipart;
 pub(crate) mod object_body;
 mod object_lock;
@@ -40,7 +39,6 @@ use crate::maintenance::drives::LocalDrives;
 use crate::maintenance::reconciler::Reconciler;
 use crate::metadata::Metadata;
 use crate::metadata::info::{CacheWrite, ObjectInfo};
-use crate::metadata::link_mark::lacks_headers;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::sweep::ReplacedUploads;
 use crate::multipart::upload::UploadId;
@@ -52,7 +50,6 @@ use crate::set::destination::Destination;
 use crate::set::operation::Operation;
 use crate::set::redirect::{across_layouts, following};
 use crate::set::slots::Slots;
-use crate::store::linked::LinkHooks;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Drive, Key, Space};
 use openlake_io::Runtime;
@@ -99,7 +96,6 @@ pub struct Store {
     pub(crate) coordinator: Rc<Coordinator>,
     pub(crate) buckets: Rc<Buckets>,
     pub(crate) state: Arc<NodeState>,
-    pub(crate) links: Rc<LinkHooks>,
     /// All slots of this node.
     slots: Rc<[LocalSlot]>,
     settings_cache: Rc<SettingsCache>,
@@ -156,7 +152,6 @@ impl Store {
                 state: state.clone(),
                 replaced_uploads: ReplacedUploads::default(),
             }),
-            links: Rc::default(),
             slots: options.slots.into(),
             settings_cache,
             quotas,
@@ -210,18 +205,8 @@ impl Store {
     }
     fn find_head<'a>(&'a self, bucket: BucketView, key: &'a Bytes, version: Option<VersionId>, need: Need) -> Pending<'a, ObjectInfo> {
         Box::pin(async move {
-            let mut has_asked_remote = !bucket.imports();
-            loop {
-                let found = following(async || find(&self.operation(bucket, key, Intent::Read).await?, version, need).await).await;
-                let is_incomplete = || match &found {
-                    Ok((_, located)) => need == Need::Head && lacks_headers(&located.head),
-                    Err(error) => matches!(error, StoreError::NoSuchKey | StoreError::NoSuchVersion),
-                };
-                if std::mem::replace(&mut has_asked_remote, true) || !is_incomplete() {
-                    return found.map(|(_, located)| ObjectInfo::of(&located.head));
-                }
-                self.links.look_up(bucket, key).await?;
-            }
+            let found = following(async || find(&self.operation(bucket, key, Intent::Read).await?, version, need).await).await;
+            found.map(|(_, located)| ObjectInfo::of(&located.head))
         })
     }
     /// An object without its body, and the range of its part: (first, length). A plain object is its own part 1. `part`: its number, and
@@ -234,7 +219,6 @@ impl Store {
         part: (u16, bool),
     ) -> Pending<'a, (ObjectInfo, Option<(u64, u64)>)> {
         Box::pin(async move {
-            self.links.look_up(bucket, key).await?;
             let (head, span) = following(async || {
                 let operation = self.operation(bucket, key, Intent::Read).await?;
                 get::part_span(&operation, version, part)
@@ -255,10 +239,7 @@ impl Store {
     }
     /// A page of keys.
     pub fn list(&self, bucket: BucketView, listing: Listing) -> Pending<'_, ListPage> {
-        Box::pin(async move {
-            self.links.await_import(bucket, &listing).await?;
-            across_layouts(&self.coordinator, async || list::list(&self.coordinator, bucket, &listing).await).await
-        })
+        Box::pin(async move { across_layouts(&self.coordinator, async || list::list(&self.coordinator, bucket, &listing).await).await })
     }
 }
 

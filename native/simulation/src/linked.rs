@@ -1,10 +1,11 @@
 //! Linked buckets in the theme `Features`: a backup of the archive, and a bucket in the mode `WriteBack` whose clients write, read, evict and
 //! flush while the remote is unreliable. No acknowledged write is lost, the remote never goes back, and after a flush both sides are equal.
-//! A third bucket has the mode `ReadOnly`.
+//! A third bucket has the mode `ReadOnly`. Between events, the remote loses and changes objects.
 
 pub mod client;
 mod ledger;
 mod read_only;
+mod wrong_remote;
 
 use crate::archive::{self, at_some_node, patiently};
 use crate::cluster::Cluster;
@@ -43,7 +44,7 @@ fn keys() -> impl Iterator<Item = String> {
 fn is_excused(error: &StoreError) -> bool {
     match error {
         StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::Busy | StoreError::Moved => true,
-        StoreError::Body(error) => error.code == "SlowDown",
+        StoreError::Body(error) => error.code == "SlowDown" || error.message.starts_with("Some objects cannot be"),
         _ => false,
     }
 }
@@ -229,10 +230,12 @@ impl Linked {
     fn check_uploads(&self, cluster: &mut Cluster) -> Result<(), String> {
         self.with(cluster, Feature::Backup, async |linked: Linked, client: LinkClient| {
             linked.history.count("backups compared");
-            client.flush_and_compare(&linked.remote).await
+            client.flush_and_compare(&linked.remote).await?;
+            linked.spoil_and_repair(&client).await
         })?;
         self.with(cluster, Feature::WriteBack, async |linked: Linked, client: LinkClient| {
             client.flush_and_compare(&linked.remote).await?;
+            linked.empty_and_restore(&client).await?;
             let evicted = client.operate(LinkOperation::Evict).await;
             let evicted = evicted.map_err(|error| format!("evicting: {error:?}"))?;
             linked.history.count_many("linked keys evicted", evicted.objects as usize);

@@ -8,7 +8,7 @@ use crate::remote::Remote;
 use openlake_drive::{Adoption, Drive, DriveOptions, MountCheck, Tuning};
 use openlake_fabric::{RegionPool, SimMemory, SimRegions};
 use openlake_io::Runtime;
-use openlake_object::{HealOptions, Links, LocalSlot, MasterKey, NodeState, RebalanceOptions, Slots, Store, StoreOptions};
+use openlake_object::{HealOptions, Links, LocalSlot, MasterKey, NodeLinks, NodeState, RebalanceOptions, Slots, Store, StoreOptions};
 use openlake_peer::{
     Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, IncarnationMap, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId,
     TlsOptions, Versions,
@@ -225,7 +225,14 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
     let store = Store::over(&runtime, way_to_slots, options_of_store);
     let stores: Vec<Store> = std::iter::once(store.clone()).chain(others).collect();
     store.drives.set_rebalance(options.rebalance.get());
-    let start_links = |store| Some(Links::start(store, options.remote.as_ref()?.access(&runtime, options.node)));
+    let node_links = Arc::<NodeLinks>::default();
+    let start_links = |store| {
+        Some(Links::start(
+            store,
+            node_links.clone(),
+            options.remote.as_ref()?.access(&runtime, options.node),
+        ))
+    };
     let links = stores.iter().filter_map(start_links).collect();
     let settling = store.clone();
     runtime.spawn(async move { settling.reconciler.resolve_loop().await });

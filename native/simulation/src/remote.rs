@@ -12,7 +12,7 @@ use crate::value::{content, metadata};
 use bytes::Bytes;
 use contents::{Contents, Effect};
 pub use contents::{Objects, StoredObject};
-use openlake_io::{Instant, Runtime, SimWorld};
+use openlake_io::{Instant, Runtime, SimOptions, SimWorld};
 use openlake_remote::{Fault, Remotes};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -69,10 +69,14 @@ pub enum Fate {
     Lost,
     /// The body of a download ends halfway.
     Cut,
+    /// The body of a download has a wrong bit.
+    Flipped,
 }
 
 type Rule = Box<dyn FnMut(&Request) -> Fate>;
 type Hook = Box<dyn FnMut(&str, &Objects) -> Result<(), String>>;
+/// The place of a key in listings; `None`: they omit it.
+type Order = Box<dyn Fn(&str) -> Option<String>>;
 
 struct State {
     contents: Contents,
@@ -81,9 +85,15 @@ struct State {
     requests: Vec<Request>,
     rule: Rule,
     hook: Hook,
+    order: Order,
+    endpoint: &'static str,
     downloads: usize,
     most_downloads: usize,
     downloaded_bytes: u64,
+}
+
+fn wall_ms(at: Instant) -> u64 {
+    SimOptions::default().start_wall_ms + at.since(Instant(0)).as_millis() as u64
 }
 
 /// A cheap handle.
@@ -102,6 +112,8 @@ impl Remote {
             requests: Vec::new(),
             rule: Box::new(|_| Fate::Answered),
             hook: Box::new(|_, _| Ok(())),
+            order: Box::new(|key| Some(key.to_owned())),
+            endpoint: "https://simulated",
             downloads: 0,
             most_downloads: 0,
             downloaded_bytes: 0,
@@ -147,7 +159,38 @@ impl Remote {
     /// A write by someone else than the cluster.
     pub fn write(&self, key: &str, value: u64, size: u64) {
         let object = StoredObject::new(Bytes::from(content(value, 0, size as usize)), metadata(value).pairs);
-        self.settled(|state| state.contents.objects.insert(key.to_owned(), object));
+        let modified_ms = wall_ms(self.world.now());
+        self.edit(|objects| objects.insert(key.to_owned(), StoredObject { modified_ms, ..object }));
+    }
+    /// The same by a program that keeps the object's other metadata.
+    pub fn rewrite(&self, key: &str, value: u64, size: u64) {
+        let known = self.objects().remove(key).map(|object| object.headers).unwrap_or_default();
+        self.write(key, value, size);
+        self.edit_object(key, |object| {
+            let others: Vec<_> = known
+                .into_iter()
+                .filter(|(name, _)| object.headers.iter().all(|(own, _)| own != name))
+                .collect();
+            object.headers.extend(others);
+        });
+    }
+    /// Any change by someone else than the cluster, or by a fault.
+    pub fn edit<T>(&self, change: impl FnOnce(&mut Objects) -> T) -> T {
+        self.settled(|state| change(&mut state.contents.objects))
+    }
+    pub fn edit_object(&self, key: &str, change: impl FnOnce(&mut StoredObject)) {
+        self.edit(|objects| objects.get_mut(key).map(change));
+    }
+    pub fn now_ms(&self) -> u64 {
+        wall_ms(self.world.now())
+    }
+    /// Decides the place of each key in listings, and whether they have it.
+    pub fn set_order(&self, order: impl Fn(&str) -> Option<String> + 'static) {
+        self.state.borrow_mut().order = Box::new(order);
+    }
+    /// Declares another endpoint. The objects stay.
+    pub fn set_endpoint(&self, endpoint: &'static str) {
+        self.state.borrow_mut().endpoint = endpoint;
     }
     /// A delete by someone else than the cluster.
     pub fn delete(&self, key: &str) {
@@ -184,8 +227,10 @@ impl Remote {
     fn settled<T>(&self, look: impl FnOnce(&mut State) -> T) -> T {
         let (state, now) = (&mut *self.state.borrow_mut(), self.world.now());
         while let Some(due) = state.scheduled.first_entry().filter(|entry| entry.key().0 <= now) {
-            let effect = due.remove();
-            let Some(key) = state.contents.apply(effect) else { continue };
+            let ((at, _), effect) = due.remove_entry();
+            let Some(key) = state.contents.apply(effect, wall_ms(at)) else {
+                continue;
+            };
             let value = state.contents.objects.get(&key).map(StoredObject::value);
             self.history.event(now, &format!("the remote has {key}: {value:?}"));
             if let Err(problem) = (state.hook)(&key, &state.contents.objects) {

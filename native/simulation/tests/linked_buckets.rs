@@ -2,8 +2,12 @@
 
 mod backlog;
 mod checkpoints;
+mod key_faults;
+mod lost_remote;
 mod node_faults;
 mod reads;
+mod relinking;
+mod room;
 mod scene;
 mod unrecoverable;
 mod uploads;

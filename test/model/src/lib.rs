@@ -18,6 +18,7 @@ pub mod fencing;
 pub mod linearizability;
 pub mod linked_key;
 pub mod linked_order;
+pub mod linked_trust;
 pub mod lost_set;
 pub mod object_versioning;
 pub mod prepared;

@@ -1,7 +1,7 @@
 //! The calls of the control plane for linked buckets.
 
 use crate::engine::NativeEngine;
-use crate::link_status::{RawLink, RawStep, report_object};
+use crate::link_status::{RawLink, RawStep, difference_object, report_object};
 use crate::queue::{Failure, Payload};
 use napi::{Error, Result};
 use napi_derive::napi;
@@ -11,21 +11,26 @@ use openlake_object::{LinkOperation, LinkSettings, Links, Mode, Target};
 /// One step of an operation on a linked bucket.
 #[napi(object)]
 pub struct RawStepRequest {
-    #[napi(ts_type = "'flush' | 'sync' | 'warm' | 'evict' | 'unlink'")]
+    #[napi(ts_type = "'flush' | 'sync' | 'warm' | 'evict' | 'unlink' | 'verify'")]
     pub operation: String,
-    /// Only for `sync`, `warm` and `evict`.
+    /// Only for `sync`, `warm`, `evict` and `verify`.
     pub prefix: String,
     /// That of the previous step.
     pub token: Option<String>,
-    /// Only for `unlink`.
+    /// Only for `sync` and `unlink`.
     pub is_forced: bool,
+    /// Only for `verify`: it uploads again what differs.
+    pub repairs: bool,
+    /// Only for `verify`: it compares the bytes too.
+    pub reads_data: bool,
 }
 
 #[napi]
 impl NativeEngine {
-    /// Links a bucket, or changes the options of its link.
+    /// Links a bucket, or changes the options of its link. `isForced`: older objects may replace newer ones at the remote, and a changed
+    /// endpoint is accepted.
     #[napi]
-    pub fn link_bucket(&self, call: u32, bucket: String, link: RawLink) -> Result<()> {
+    pub fn link_bucket(&self, call: u32, bucket: String, link: RawLink, is_forced: bool) -> Result<()> {
         let mode = Mode::named(&link.mode).ok_or_else(|| Error::from_reason(format!("unknown mode {}", link.mode)))?;
         let settings = LinkSettings {
             target: Target {
@@ -42,7 +47,8 @@ impl NativeEngine {
             pins: link.pins,
         };
         self.run(call, async move |serving| {
-            links_of(&serving)?.link(&bucket, settings).await?;
+            let link = if is_forced { Links::force_link } else { Links::link };
+            link(links_of(&serving)?, &bucket, settings).await?;
             Ok(Payload::Nothing)
         })
     }
@@ -61,17 +67,27 @@ impl NativeEngine {
     /// Works on an operation for a few seconds.
     #[napi]
     pub fn link_step(&self, call: u32, bucket: String, request: RawStepRequest) -> Result<()> {
+        let RawStepRequest {
+            is_forced,
+            repairs,
+            reads_data,
+            ..
+        } = request;
         let operations = [
             ("flush", LinkOperation::Flush),
-            ("sync", LinkOperation::Sync),
-            ("warm", LinkOperation::Warm),
-            ("evict", LinkOperation::Evict),
             (
-                "unlink",
-                LinkOperation::Unlink {
-                    is_forced: request.is_forced,
+                "sync",
+                if is_forced {
+                    LinkOperation::ForcedSync
+                } else {
+                    LinkOperation::Sync
                 },
             ),
+            ("sync", LinkOperation::Sync),
+            ("verify", LinkOperation::Verify { repairs, reads_data }),
+            ("warm", LinkOperation::Warm),
+            ("evict", LinkOperation::Evict),
+            ("unlink", LinkOperation::Unlink { is_forced }),
         ];
         let named = operations.into_iter().find(|(name, _)| *name == request.operation);
         let (_, operation) = named.ok_or_else(|| Error::from_reason(format!("unknown operation {}", request.operation)))?;
@@ -85,6 +101,7 @@ impl NativeEngine {
                 phase: phase.map_or("", |(name, _)| name).to_owned(),
                 objects: step.objects as f64,
                 bytes: step.bytes as f64,
+                differences: step.differences.into_iter().map(difference_object).collect(),
             }))
         })
     }

@@ -134,6 +134,7 @@ pub(crate) static SUB_RESOURCES: &[SubResource] = &[
     named("remote-evict").extension().logged("REMOTE_EVICT").bucket_post("s3:EvictBucketRemote"),
     named("remote-flush").extension().logged("REMOTE_FLUSH").bucket_post("s3:FlushBucketRemote"),
     named("remote-sync").extension().logged("REMOTE_SYNC").bucket_post("s3:SyncBucketRemote"),
+    named("remote-verify").extension().logged("REMOTE_VERIFY").bucket_post("s3:VerifyBucketRemote"),
     named("remote-warm").extension().logged("REMOTE_WARM").bucket_post("s3:WarmBucketRemote"),
     named("renameObject"),
     named("replication").sigv2().logged("REPLICATION").bucket("s3:GetReplicationConfiguration", "s3:PutReplicationConfiguration"),

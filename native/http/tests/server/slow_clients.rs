@@ -9,7 +9,7 @@ use crate::world::{Recorder, tables};
 use futures_util::future::join_all;
 use openlake_http::{Limits, Server, ServerOptions};
 use openlake_io::Runtime;
-use openlake_object::{Condition, Store};
+use openlake_object::{Condition, LinkedStore, Store};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
@@ -127,7 +127,13 @@ pub fn with_node(connections: u32, body_bytes: usize, test: impl AsyncFnOnce(Nod
             tables: tables(limits),
             logs: std::sync::Arc::default(),
         };
-        let server = Server::start(&runtime, &store, Rc::new(Recorder::default()), options).expect("binds");
+        let server = Server::start(
+            &runtime,
+            &LinkedStore::without_links(store.clone()),
+            Rc::new(Recorder::default()),
+            options,
+        )
+        .expect("binds");
         server.open();
         test(Node {
             runtime,

@@ -110,7 +110,8 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     store.drives.set_rebalance(plan.rebalance);
     let control = ControlPort::start(runtime, core, node.control_plane.clone(), node.control.clone());
     store.set_key_service(control.clone());
-    let links = Links::start(&store, remotes::over(runtime, control.clone()));
+    let links = Links::start(&store, node.links.clone(), remotes::over(runtime, control.clone()));
+    let store = links.store();
     let options = ServerOptions {
         listen: plan.listen_s3,
         tables: node.tables(),

@@ -108,7 +108,7 @@ async fn has_pending_deletes(buckets: &Rc<Buckets>, view: BucketView) -> Result<
     let mut next = view.link.filter(|link| link.mirrors_deletes).map(|_| Bytes::new());
     while let Some(after) = next {
         let page = list_pending(&buckets.coordinator, view, &after, 1).await?;
-        if !page.rows.is_empty() {
+        if page.unknown.map_or(Ok(!page.rows.is_empty()), Err)? {
             return Ok(true);
         }
         next = page.next;

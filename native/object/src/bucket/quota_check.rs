@@ -25,6 +25,7 @@ const ASK_AGAIN: Duration = Duration::from_secs(5);
 const MAX_BUCKETS: usize = 65_536;
 /// Counting open uploads reads the record of every multipart object, so it is left out while this many more objects fit.
 const AMPLE_ROOM_OBJECTS: u64 = 100_000;
+const WOULD_ADD: &str = "this request would add";
 
 #[derive(Clone, Copy)]
 struct Known {
@@ -174,7 +175,7 @@ impl Quotas {
     }
     /// What counts against a bucket's quota. Parts of deleted objects stay a while for their readers; they are left out if it matters for
     /// staying within `room_bytes`.
-    async fn used_by(&self, bucket: BucketView, room_bytes: u64) -> Amount {
+    pub async fn used_by(&self, bucket: BucketView, room_bytes: u64) -> Amount {
         let coordinator = &self.buckets.coordinator;
         let usage = sum(coordinator, Some(bucket.id)).await.of(bucket.id);
         let used = Amount::of_usage(&usage);
@@ -194,6 +195,11 @@ impl Quotas {
     }
 }
 
+/// Whether the text of a `QuotaExceeded` is about bytes, and not about the number of objects.
+pub(crate) fn lacks_bytes(refusal: &str) -> bool {
+    refusal.contains(WOULD_ADD)
+}
+
 fn in_words(quota: Amount, Sample { used, uploads }: Sample, more: Amount) -> String {
     if used.objects.saturating_add(uploads).saturating_add(more.objects) > quota.objects {
         let counted = match uploads {
@@ -206,7 +212,7 @@ fn in_words(quota: Amount, Sample { used, uploads }: Sample, more: Amount) -> St
         );
     }
     format!(
-        "The bucket's quota is {} bytes, and it contains {}; this request would add {}.",
+        "The bucket's quota is {} bytes, and it contains {}; {WOULD_ADD} {}.",
         quota.bytes, used.bytes, more.bytes
     )
 }

@@ -9,9 +9,8 @@ use crate::set::client_latency::NodeLatency;
 use crate::set::cluster_version::RecordedVersion;
 use openlake_encryption::KeyRing;
 use openlake_peer::{Clock, Fences};
-use std::any::Any;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex};
 
 /// One for each node, made before the first [`crate::Store`].
 #[derive(Debug)]
@@ -25,8 +24,6 @@ pub struct NodeState {
     pub(crate) cluster_version: Arc<RecordedVersion>,
     pub(crate) client_latency: Arc<NodeLatency>,
     pub(crate) span_workers: Arc<SpanWorkers>,
-    /// What the links of all cores share. Its type belongs to a higher layer.
-    pub(crate) links: OnceLock<Arc<dyn Any + Send + Sync>>,
     /// One of the cores is reloading the records of buckets.
     pub(crate) is_reloading: AtomicBool,
     join_status: Mutex<String>,
@@ -45,7 +42,6 @@ impl NodeState {
             cluster_version: Arc::default(),
             client_latency: Arc::default(),
             span_workers: Arc::default(),
-            links: OnceLock::new(),
             is_reloading: AtomicBool::new(false),
             join_status: Mutex::new("not started".to_owned()),
         })

@@ -10,7 +10,7 @@ use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::{BodyError, StoreError};
 use crate::link::context::{Context, Link};
-use crate::link::settings::{LinkSettings, setting_name};
+use crate::link::settings::{Binding, LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
 use bytes::Bytes;
@@ -20,8 +20,9 @@ use openlake_remote::{Mode, Target};
 use std::rc::Rc;
 
 impl Context {
-    /// Links a bucket, or changes the options of its link to the same target.
-    pub async fn link_to(self: &Rc<Self>, name: &str, mut wanted: LinkSettings) -> Result<(), StoreError> {
+    /// Links a bucket, or changes the options of its link to the same target. `is_forced`: pending versions may replace newer objects,
+    /// and the remote's endpoint is accepted whatever it has.
+    pub async fn link_to(self: &Rc<Self>, name: &str, mut wanted: LinkSettings, is_forced: bool) -> Result<(), StoreError> {
         let (buckets, mode) = (&self.store.buckets, wanted.target.mode);
         if buckets.coordinator.cluster_version() < JOBS_SINCE {
             let reason = "a node runs a release that does not support linked buckets, or has not been reached yet";
@@ -30,17 +31,25 @@ impl Context {
         wanted.mirrors_deletes = mode == Mode::WriteBack || mode == Mode::Backup && wanted.mirrors_deletes;
         let first = live_record(buckets, name).await?.view;
         check_kind(name, first, mode)?;
-        let id = match first.link {
+        let (id, binding) = match first.link {
             Some(view) => {
                 let known = self.link(name).await?;
-                if known.settings == wanted && !view.is_unlinking {
+                let mut binding = known.binding.clone();
+                if is_forced {
+                    let remote = known.any_remote().await?;
+                    binding = Binding {
+                        endpoint: remote.endpoint().to_owned(),
+                        compare_before_ms: 0,
+                    };
+                }
+                if known.settings == wanted && known.binding == binding && !view.is_unlinking {
                     return bring_into_force(buckets, name, first).await;
                 }
                 check_target(name, &known.settings.target, &wanted.target)?;
                 if wanted.mirrors_deletes && !view.mirrors_deletes && view.mode.uploads() {
                     require_settled_deletes(&known).await?;
                 }
-                view.id
+                (view.id, binding)
             }
             None if mode == Mode::ReadOnly && self.has_objects(first).await? => {
                 return Err(StoreError::invalid_state(format!(
@@ -48,14 +57,29 @@ impl Context {
                 )));
             }
             None => {
-                self.probe(name, &wanted.target).await?;
-                buckets.coordinator.next_ballot(first.revision).clock
+                let endpoint = self.probe(name, &wanted.target).await?;
+                let ballot = buckets.coordinator.next_ballot(first.revision);
+                let compare_before_ms = if is_forced { 0 } else { ballot.time_ms() };
+                (
+                    ballot.clock,
+                    Binding {
+                        endpoint,
+                        compare_before_ms,
+                    },
+                )
             }
         };
         if mode.uploads() && !first.link.is_some_and(|view| view.mode.uploads()) {
             self.require_durable_remote(name, &wanted.target).await?;
         }
-        settings::write(buckets, name, &setting_name(id), Some(wanted.encode().into()), &Condition::None).await?;
+        settings::write(
+            buckets,
+            name,
+            &setting_name(id),
+            Some(wanted.encode(&binding).into()),
+            &Condition::None,
+        )
+        .await?;
         let (mirrors_deletes, is_unlinking) = (wanted.mirrors_deletes, false);
         for _ in 0..MAX_RACES {
             let old = live_record(buckets, name).await?;
@@ -103,13 +127,14 @@ impl Context {
         Ok(false)
     }
 
-    /// Finds a wrong address, bucket or key while the caller can still correct it.
-    async fn probe(&self, name: &str, target: &Target) -> Result<(), StoreError> {
-        match self
-            .retrying(async || Ok(self.remotes.open(name, target).await?.list("", "", 1).await?))
-            .await
-        {
-            Ok(_) => Ok(()),
+    /// Finds a wrong address, bucket or key while the caller can still correct it. Returns the endpoint.
+    async fn probe(&self, name: &str, target: &Target) -> Result<String, StoreError> {
+        let list = async || {
+            let remote = self.remotes.open(name, target).await?;
+            Ok(remote.list("", "", 1).await.map(|_| remote.endpoint().to_owned())?)
+        };
+        match self.retrying(list).await {
+            Ok(endpoint) => Ok(endpoint),
             Err(failure) if failure.is_transient() => Err(failure.into()),
             Err(failure) => Err(StoreError::Body(BodyError::new("InvalidRequest", failure.text))),
         }
@@ -126,6 +151,27 @@ impl Context {
             format!("{remote}/{bucket} is a cache bucket, which may drop any object, expected a durable one for the mode {mode}.");
         Err(StoreError::Body(BodyError::new("InvalidRequest", message)))
     }
+}
+
+/// Records the remote's endpoint, unless the link's options have changed meanwhile.
+pub(super) async fn rebind(link: &Link, endpoint: &str, compare_before_ms: u64) -> Result<(), StoreError> {
+    let binding = Binding {
+        endpoint: endpoint.to_owned(),
+        compare_before_ms,
+    };
+    let (text, name) = (link.settings.encode(&binding), setting_name(link.view.id));
+    let unchanged = Condition::Matches {
+        etag: link.setting_etag,
+        parts: 0,
+    };
+    Box::pin(settings::write(
+        &link.store().buckets,
+        &link.name,
+        &name,
+        Some(text.into()),
+        &unchanged,
+    ))
+    .await
 }
 
 /// A delete that was made to stay local must not reach the remote after a change of the link.

@@ -6,9 +6,10 @@ use crate::error::StoreError;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Job, Outcome, PART_BYTES, Task};
 use crate::link::lease::Lease;
-use crate::link::node::{Count, Counters, LinkCounters, Node, Reads};
-use crate::link::settings::{LinkSettings, setting_name};
+use crate::link::node::{Count, Counters, LinkCounters, NodeLinks, Reads};
+use crate::link::settings::{Binding, LinkSettings, setting_name};
 use crate::link::state::State;
+use crate::link::strikes::Strikes;
 use crate::link::window::Window;
 use crate::link::wire::{decode, encode, hash};
 use crate::set::bucket_view::{BucketView, LinkView};
@@ -17,6 +18,8 @@ use crate::store::Store;
 use bytes::Bytes;
 use foldhash::HashMap;
 use futures_util::future::join_all;
+use futures_util::lock::Mutex;
+use openlake_drive::Ballot;
 use openlake_io::Instant;
 use openlake_peer::{CallError, NodeAnswer, NodeRequest, SlotId};
 use openlake_remote::{Call, Fault, RemoteBucket, Remotes};
@@ -34,7 +37,7 @@ const NODES_KNOWN_FOR: Duration = Duration::from_millis(250);
 
 pub(super) struct Context {
     pub store: Store,
-    pub node: Arc<Node>,
+    pub node: Arc<NodeLinks>,
     pub remotes: Rc<dyn Remotes>,
     /// The links that this core leads, by bucket id.
     pub leases: RefCell<BTreeMap<u64, Rc<Lease>>>,
@@ -42,7 +45,9 @@ pub(super) struct Context {
     pub plan_keys: Cell<usize>,
     /// Bounds what uploads take of the memory for bodies, as a slow remote makes them hold it for long.
     pub kept: Rc<BodyBudget>,
+    pub strikes: Strikes,
     links: RefCell<HashMap<u64, Rc<Link>>>,
+    /// By link id.
     counters: RefCell<HashMap<u64, Arc<Counters>>>,
     reachable: RefCell<(Instant, Rc<[u32]>)>,
 }
@@ -55,12 +60,38 @@ pub(super) struct Link {
     pub bucket: BucketView,
     pub view: LinkView,
     pub settings: LinkSettings,
+    pub binding: Binding,
+    /// Of the setting that has both.
+    pub setting_etag: [u8; 16],
     pub counters: Arc<Counters>,
     pub is_imported: Cell<bool>,
     /// The pending bytes, and when to read them again.
     pub backlog: Cell<(u64, Instant)>,
     /// Of warm-ups.
     pub window: Window,
+    pub room: Evictions,
+}
+
+/// What a core remembers between evictions.
+#[derive(Default)]
+pub(super) struct Evictions {
+    /// Held while room is made for a write.
+    pub turn: Mutex<()>,
+    /// The origins of objects that could not be evicted, and until when they are passed over.
+    pub kept: RefCell<BTreeMap<Ballot, Instant>>,
+    /// Until when writes of at least so many bytes are refused.
+    pub hopeless: Cell<Option<(u64, Instant)>>,
+    /// The last eviction for full drives.
+    pub relieved_at: Cell<Option<Instant>>,
+}
+
+/// Of all nodes that answer.
+#[derive(Default)]
+pub(super) struct Reports {
+    pub counters: LinkCounters,
+    /// The use of the fullest drive, in thousandths.
+    pub fill: u32,
+    pub reads: Reads,
 }
 
 pub(super) fn not_linked(name: &str) -> StoreError {
@@ -68,7 +99,7 @@ pub(super) fn not_linked(name: &str) -> StoreError {
 }
 
 impl Context {
-    pub fn new(store: &Store, node: Arc<Node>, remotes: Rc<dyn Remotes>) -> Rc<Context> {
+    pub fn new(store: &Store, node: Arc<NodeLinks>, remotes: Rc<dyn Remotes>) -> Rc<Context> {
         Rc::new(Context {
             store: store.clone(),
             node,
@@ -76,6 +107,7 @@ impl Context {
             leases: RefCell::default(),
             plan_keys: Cell::new(50_000),
             kept: BodyBudget::new(KEPT_BYTES),
+            strikes: Strikes::default(),
             links: RefCell::default(),
             counters: RefCell::default(),
             reachable: RefCell::new((Instant(0), Rc::default())),
@@ -89,17 +121,21 @@ impl Context {
             return Ok(link.clone());
         }
         let text = Box::pin(settings::read(&self.store.buckets, name, &setting_name(view.id))).await?;
-        let settings = text.and_then(|setting| LinkSettings::decode(&setting.text, view));
+        let changed = || StoreError::Unavailable(format!("the link of bucket {name} was changed concurrently"));
+        let setting = text.ok_or_else(changed)?;
         let link = Rc::new(Link {
             context: self.clone(),
             name: name.to_owned(),
             bucket,
             view,
-            settings: settings.ok_or_else(|| StoreError::Unavailable(format!("the link of bucket {name} was changed concurrently")))?,
-            counters: self.counters(bucket.id),
+            settings: LinkSettings::decode(&setting.text, view).ok_or_else(changed)?,
+            binding: Binding::decode(&setting.text),
+            setting_etag: setting.etag,
+            counters: self.counters(view.id),
             is_imported: Cell::new(false),
             backlog: Cell::new((0, Instant(0))),
             window: Window::new(),
+            room: Evictions::default(),
         });
         self.links.borrow_mut().insert(bucket.id, link.clone());
         Ok(link)
@@ -126,17 +162,18 @@ impl Context {
         let forgotten: Vec<_> = self.links.borrow_mut().extract_if(|_, link| !keeps(link)).collect();
         drop(forgotten);
     }
-    pub fn counters(&self, bucket: u64) -> Arc<Counters> {
+    pub fn counters(&self, link: u64) -> Arc<Counters> {
         let mut counters = self.counters.borrow_mut();
-        counters.entry(bucket).or_insert_with(|| self.node.new_counters(bucket)).clone()
+        counters.entry(link).or_insert_with(|| self.node.new_counters(link)).clone()
     }
-    pub fn note_read(&self, bucket: u64, key: &[u8], count: Count) {
+    pub fn note_read(&self, bucket: BucketView, key: &[u8], count: Count) {
+        let Some(link) = bucket.link else { return };
         let mut counters = self.counters.borrow_mut();
         counters
-            .entry(bucket)
-            .or_insert_with(|| self.node.new_counters(bucket))
+            .entry(link.id)
+            .or_insert_with(|| self.node.new_counters(link.id))
             .add(count, 1);
-        self.node.note_read(bucket, key, self.store.coordinator.runtime.wall_ms());
+        self.node.note_read(bucket.id, key, self.store.coordinator.runtime.wall_ms());
     }
     /// This node, and those to which it has a connection.
     pub fn reachable(&self) -> Rc<[u32]> {
@@ -205,8 +242,30 @@ impl Link {
     pub fn coordinator(&self) -> &Rc<Coordinator> {
         &self.context.store.coordinator
     }
+    /// The store that has the clean objects.
     pub async fn remote(&self) -> Result<Rc<dyn RemoteBucket>, Failure> {
+        let remote = self.any_remote().await?;
+        self.check_endpoint(&*remote).map(|()| remote)
+    }
+    /// Whichever store is declared now, for requests that change neither side.
+    pub async fn any_remote(&self) -> Result<Rc<dyn RemoteBucket>, Failure> {
         Ok(self.context.remotes.open(&self.name, &self.settings.target).await?)
+    }
+    pub fn check_endpoint(&self, remote: &dyn RemoteBucket) -> Result<(), Failure> {
+        let (name, known, declared) = (&self.settings.target.remote, &self.binding.endpoint, remote.endpoint());
+        if known.is_empty() || known == declared {
+            return Ok(());
+        }
+        let text = format!("The endpoint of the remote {name} has changed from {known} to {declared}");
+        Err(Failure::new(Cause::Suspended, text))
+    }
+    pub async fn is_remote_empty(&self) -> Result<bool, Failure> {
+        let page = self.any_remote().await?.list("", "", 1).await;
+        Ok(page.map_err(|error| Failure::from(error).of_remote())?.objects.is_empty())
+    }
+    /// Whether the remote answers at all.
+    pub async fn probe(&self) -> Result<(), Failure> {
+        self.is_remote_empty().await.map(drop)
     }
     /// Counts a request to the remote.
     pub async fn counted<T>(&self, call: Call<'_, T>) -> Result<T, Failure> {
@@ -258,14 +317,13 @@ impl Link {
             outcome => outcome,
         }
     }
-    /// Of all nodes that answer: their counters, the use of the fullest drive in thousandths, and on request the recent reads.
-    pub async fn reports(&self, with_reads: bool) -> (LinkCounters, u32, Reads) {
-        let (nodes, key, mut all) = (self.context.reachable(), Bytes::new(), <(LinkCounters, u32, Reads)>::default());
+    pub async fn reports(&self, with_reads: bool) -> Reports {
+        let (nodes, key, mut all) = (self.context.reachable(), Bytes::new(), Reports::default());
         for report in join_all(nodes.iter().map(|node| self.run_on(*node, &key, Task::Report { with_reads }))).await {
             if let Ok(Outcome::Report { counters, fill, reads }) = report {
-                all.0.iter_mut().zip(counters).for_each(|(sum, count)| *sum += count);
-                all.1 = all.1.max(fill);
-                all.2.merge(&reads);
+                all.counters.iter_mut().zip(counters).for_each(|(sum, count)| *sum += count);
+                all.fill = all.fill.max(fill);
+                all.reads.merge(&reads);
             }
         }
         all

@@ -1,11 +1,13 @@
-//! Replaces clean objects by stubs: on request, and above a bucket's size or the drives' high-water mark.
+//! Replaces clean objects by stubs, once the remote has shown that it can serve them.
 
-use crate::bucket::usage::sum;
 use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
+use crate::link::faults::{Skipped, Work, name_last, refuse_known};
+use crate::link::health::{FaultKind, Health};
 use crate::link::node::Count;
-use crate::link::records::{PAGE, own_row};
+use crate::link::read_back::prove_readable;
+use crate::link::records::PAGE;
 use crate::link::step::Progress;
 use crate::list::page::{Listing, Walk, walk};
 use crate::list::set_cursor::after;
@@ -15,168 +17,129 @@ use crate::multipart::part::upload_of;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Ballot, Head, Shows, Space};
-use std::collections::BTreeMap;
 
 const KEYS_AT_ONCE: usize = 32;
-/// The most objects that one pass evicts.
-const MAX_VICTIMS: usize = 100_000;
 
 /// What can give way.
-enum Victim {
-    Object(Bytes, Box<Head>),
-    /// The parts of the stub with this origin.
-    Parts(Bytes, Ballot),
+pub(super) struct Victim {
+    pub key: Bytes,
+    pub origin: Ballot,
+    pub bytes: u64,
+    /// `None`: the fetched parts of the stub with this origin.
+    pub head: Option<Box<Head>>,
 }
 
-impl Link {
-    fn is_evictable(&self, key: &[u8], head: &Head) -> bool {
-        head.size > 0 && self.mark_of(head).is_some_and(|mark| mark.residency == Residency::Clean) && !self.settings.is_pinned(key)
+impl Victim {
+    pub fn of(link: &Link, key: Bytes, head: Head) -> Option<Victim> {
+        let is_clean = head.size > 0 && link.mark_of(&head).is_some_and(|mark| mark.residency == Residency::Clean);
+        (is_clean && !link.settings.is_pinned(&key)).then(|| Victim {
+            key,
+            origin: head.origin,
+            bytes: head.size,
+            head: Some(Box::new(head)),
+        })
     }
 
-    /// Returns whether it gave way. An object stays unless the remote confirms that it has it.
-    async fn evict(&self, victim: &Victim) -> Result<bool, Failure> {
-        let evicted = match victim {
-            Victim::Parts(key, stub) => self.upload_of(key, *stub).await?.abort().await.map_err(Failure::from),
-            Victim::Object(key, head) => self.evict_object(key, head).await,
+    /// Returns whether it gave way.
+    async fn evict(&self, link: &Link, health: &Health) -> Result<bool, Failure> {
+        let evicted = match &self.head {
+            None => link.upload_of(&self.key, self.origin).await?.abort().await.map_err(Failure::from),
+            Some(head) => {
+                refuse_known(link, health, FaultKind::DamagedCopy, (&self.key, head))?;
+                self.evict_object(link, head).await
+            }
         };
         match evicted {
-            Ok(()) => self.counters.add(Count::Evictions, 1),
-            Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => return Ok(false),
-            Err(failure) => return Err(failure),
+            Err(failure) if failure.cause == Cause::Superseded => Ok(false),
+            evicted => evicted.map(|()| true).inspect(|_| link.counters.add(Count::Evictions, 1)),
         }
-        Ok(true)
     }
 
-    async fn evict_object(&self, key: &Bytes, head: &Head) -> Result<(), Failure> {
-        let (remote, name) = (self.remote().await?, self.settings.remote_key(key)?);
-        let theirs = self.context.retrying(async || self.counted(remote.head(name)).await).await?;
-        match self.mark_of(head) {
-            Some(mark) if (mark.etag, head.size) == (&theirs.etag, theirs.size) => {
-                self.put_stub(key, head, &head.metadata, mark.etag).await
+    async fn evict_object(&self, link: &Link, head: &Head) -> Result<(), Failure> {
+        match prove_readable(link, &self.key, head).await {
+            Err(failure)
+                if failure.cause == Cause::Superseded && link.current(&self.key).await?.is_some_and(|now| now.origin == head.origin) =>
+            {
+                let text = "the remote lacks it, or has another version. 'openlake remote verify' compares both sides";
+                return Err(Failure::new(Cause::Rejected, text));
             }
-            _ => Box::pin(self.refresh(key)).await.and(Err(Failure::superseded())),
+            proven => proven?,
         }
+        let mark = link.mark_of(head).ok_or_else(Failure::superseded)?;
+        link.put_stub(&self.key, head, &head.metadata, mark.etag).await
     }
+}
 
-    /// The large objects with a prefix of which only some parts were fetched: key, origin of the stub, bytes.
-    pub async fn partial_fetches(&self, prefix: &str) -> Result<Vec<(Bytes, Ballot, u64)>, StoreError> {
-        let listing = Listing::new(prefix.as_bytes(), b"", b"", PAGE);
-        let (mut start, mut found) = (Some(listing.prefix.clone()), Vec::new());
-        while start.is_some() {
-            let wanted = Some(&(|head: &Head| is_fetched(head) && is_in_progress(head)) as &dyn Fn(&Head) -> bool);
-            let (space, shows) = (Space::Upload, Shows::Objects);
-            let page = walk(
-                self.coordinator(),
-                self.bucket,
-                &listing,
-                &Walk {
-                    space,
-                    start,
-                    wanted,
-                    shows,
-                },
-            )
-            .await?;
-            for (key, id) in page.rows.iter().filter_map(|(name, _)| upload_of(name, Space::Upload)) {
-                let stub = Ballot::from_bytes(id);
-                let bytes = self
-                    .upload_of(&key, stub)
-                    .await?
-                    .parts()
-                    .await?
-                    .iter()
-                    .map(|(part, _)| part.size)
-                    .sum();
-                found.push((key, stub, bytes));
-            }
-            start = page.next.map(|name| after(&name));
-        }
-        Ok(found)
-    }
+/// What has given way.
+#[derive(Default)]
+pub(super) struct Evicted {
+    pub objects: u64,
+    pub bytes: u64,
+    /// The origins of those that have failed while the remote answered.
+    pub failed: Vec<Ballot>,
+}
 
-    /// Evicts a page of the keys with a prefix. Returns whether that was the last one.
-    pub async fn evict_page(&self, prefix: &str, progress: &mut Progress) -> Result<bool, Failure> {
-        let (rows, end) = self.page(prefix, &progress.after).await?;
-        let objects = rows.into_iter().filter(|(key, head)| self.is_evictable(key, head));
-        let mut victims: Vec<_> = objects
-            .map(|(key, head)| (head.size, Victim::Object(key, Box::new(head))))
-            .collect();
-        if end.is_none() {
-            let partial = self
-                .partial_fetches(prefix)
-                .await?
-                .into_iter()
-                .filter(|(key, ..)| !self.settings.is_pinned(key));
-            victims.extend(partial.map(|(key, stub, bytes)| (bytes, Victim::Parts(key, stub))));
-        }
-        let (objects, bytes) = self.evict_all(victims).await?;
-        (progress.objects, progress.bytes) = (progress.objects + objects, progress.bytes + bytes);
-        Ok(end.map(|end| progress.after = end).is_none())
-    }
-
-    /// Returns how many gave way, and their bytes.
-    async fn evict_all(&self, victims: Vec<(u64, Victim)>) -> Result<(u64, u64), Failure> {
-        let evict = async |(bytes, victim): (u64, Victim)| Ok::<_, Failure>(Box::pin(self.evict(&victim)).await?.then_some(bytes));
-        let add = async |(objects, sum), bytes: Option<u64>| Ok((objects + u64::from(bytes.is_some()), sum + bytes.unwrap_or(0)));
-        stream::iter(victims)
-            .map(evict)
-            .buffer_unordered(KEYS_AT_ONCE)
-            .try_fold((0, 0), add)
+pub(super) async fn evict_all(link: &Link, victims: &[Victim], skipped: &Skipped<'_>) -> Result<Evicted, Failure> {
+    let health = Health::read(link).await?;
+    let evict = async |victim: &Victim| {
+        skipped
+            .sift(&victim.key, victim.head.as_deref(), Box::pin(victim.evict(link, &health)).await)
             .await
+    };
+    let outcomes: Vec<Option<bool>> = stream::iter(victims).map(evict).buffered(KEYS_AT_ONCE).try_collect().await?;
+    let mut evicted = Evicted::default();
+    for (victim, outcome) in victims.iter().zip(outcomes) {
+        match outcome {
+            Some(true) => (evicted.objects, evicted.bytes) = (evicted.objects + 1, evicted.bytes + victim.bytes),
+            Some(false) => {}
+            None => evicted.failed.push(victim.origin),
+        }
     }
+    Ok(evicted)
+}
 
-    /// The size above which the bucket evicts. Clean objects must leave room in a quota for writes.
-    pub async fn size_limit(&self) -> u64 {
-        let quota = self.store().quotas.quota_of(self.bucket, Some(&self.name)).await.bytes;
-        let limits = [self.settings.max_bytes, if quota == u64::MAX { 0 } else { quota / 10 * 9 }];
-        limits.into_iter().filter(|limit| *limit > 0).min().unwrap_or(u64::MAX)
+/// The large objects with a prefix of which only some parts were fetched, pinned ones too.
+pub(super) async fn partial_fetches(link: &Link, prefix: &str) -> Result<Vec<Victim>, StoreError> {
+    let listing = Listing::new(prefix.as_bytes(), b"", b"", PAGE);
+    let (mut start, mut found) = (Some(listing.prefix.clone()), Vec::new());
+    while start.is_some() {
+        let uploads = Walk {
+            space: Space::Upload,
+            start,
+            wanted: Some(&|head: &Head| is_fetched(head) && is_in_progress(head)),
+            shows: Shows::Objects,
+        };
+        let page = walk(link.coordinator(), link.bucket, &listing, &uploads).await?;
+        for (key, id) in page.rows.iter().filter_map(|(name, _)| upload_of(name, Space::Upload)) {
+            let origin = Ballot::from_bytes(id);
+            let parts = link.upload_of(&key, origin).await?.parts().await?;
+            let (bytes, head) = (parts.iter().map(|(part, _)| part.size).sum(), None);
+            found.push(Victim { key, origin, bytes, head });
+        }
+        start = page.next.map(|name| after(&name));
     }
+    Ok(found)
+}
 
-    /// Evicts the least recently read objects, until the bucket is a tenth below its limit and has given up `pressure` thousandths.
-    /// False: that was needed, and nothing gave way.
-    pub async fn make_room(&self, pressure: u64) -> Result<bool, Failure> {
-        let limit = self.size_limit().await;
-        if limit == u64::MAX && pressure == 0 {
-            return Ok(true);
-        }
-        let usage = sum(self.coordinator(), Some(self.bucket.id)).await.of(self.bucket.id);
-        if usage.bytes + usage.loose_parts().1 <= limit && pressure == 0 {
-            return Ok(true);
-        }
-        // Other loose parts belong to clients' uploads, or are about to be removed.
-        let partial = if usage.loose_parts().1 > 0 {
-            self.partial_fetches("").await?
-        } else {
-            Vec::new()
-        };
-        let used = usage.bytes + partial.iter().map(|(.., bytes)| bytes).sum::<u64>();
-        let wanted = (used / 1000 * pressure).max(if used > limit { used - limit / 10 * 9 } else { 0 });
-        if wanted == 0 {
-            return Ok(true);
-        }
-        let (.., reads) = self.reports(true).await;
-        let (mut coldest, mut bytes) = (BTreeMap::new(), 0);
-        let mut offer = |key: &Bytes, since: Ballot, size: u64, victim: Victim| {
-            coldest.insert((since.time_ms().max(reads.last_ms(self.bucket.id, key)), since), (size, victim));
-            bytes += size;
-            while coldest.last_key_value().is_some_and(|(_, (size, _))| bytes - size >= wanted) || coldest.len() > MAX_VICTIMS {
-                bytes -= coldest.pop_last().map_or(0, |(_, (size, _))| size);
-            }
-        };
-        for (key, stub, size) in partial.into_iter().filter(|(key, ..)| !self.settings.is_pinned(key)) {
-            offer(&key, stub, size, Victim::Parts(key.clone(), stub));
-        }
-        let mut next = Some(String::new());
-        while let Some(after) = next {
-            let (rows, end) = self.page("", &after).await?;
-            for (key, head) in rows.into_iter().filter(|(key, head)| self.is_evictable(key, head)) {
-                let (own, head) = own_row(&key, &head);
-                offer(&key, head.origin, head.size, Victim::Object(own, Box::new(head)));
-            }
-            next = end;
-        }
-        self.evict_all(coldest.into_values().collect())
-            .await
-            .map(|(objects, _)| objects > 0)
+/// Evicts a page of the keys with a prefix. Returns whether that was the last one.
+pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progress) -> Result<bool, Failure> {
+    let (page, skipped) = (link.page(prefix, &progress.after).await?, Skipped::new(link, Work::Evict));
+    skipped.note_unknown(page.unknown);
+    let mut victims: Vec<_> = page
+        .rows
+        .into_iter()
+        .filter_map(|(key, head)| Victim::of(link, key, head))
+        .collect();
+    if page.end.is_none() {
+        let partial = partial_fetches(link, prefix).await?.into_iter();
+        victims.extend(partial.filter(|victim| !link.settings.is_pinned(&victim.key)));
     }
+    let evicted = evict_all(link, &victims, &skipped).await?;
+    (progress.objects, progress.bytes) = (progress.objects + evicted.objects, progress.bytes + evicted.bytes);
+    match skipped.finish().await {
+        // An error would lose the count.
+        Err(_) if evicted.objects > 0 => return Ok(false),
+        faults => name_last(&faults?, &mut progress.refusal),
+    }
+    Ok(page.end.map(|end| progress.after = end).is_none())
 }

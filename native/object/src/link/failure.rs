@@ -4,6 +4,8 @@ use crate::error::{BodyError, StoreError};
 use crate::read::version::ReadError;
 use openlake_remote::{Fault, RemoteError};
 
+const DAMAGE: &str = "the remote's bytes differ from";
+
 /// A status shows the last of these that occurred in a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
@@ -15,7 +17,9 @@ pub(super) enum Cause {
     Lost,
     Throttled,
     Unavailable,
+    /// This key fails until someone acts.
     Rejected,
+    /// All keys do.
     Denied,
     Suspended,
 }
@@ -45,6 +49,23 @@ impl Failure {
     }
     pub fn superseded() -> Failure {
         Failure::new(Cause::Superseded, "the object was changed during the transfer")
+    }
+    /// `source`: what the bytes were compared with.
+    pub fn damage(source: &str) -> Failure {
+        Failure::new(Cause::Rejected, format!("{DAMAGE} {source}"))
+    }
+    /// By its text, which passes through older nodes and through errors of a body.
+    pub fn is_damage(&self) -> bool {
+        self.text.contains(DAMAGE)
+    }
+    pub fn unknown_state(error: &StoreError) -> Failure {
+        let text = format!("the drives cannot tell which version is current. Overwrite or delete the key if that lasts: {error}");
+        Failure::new(Cause::Local, text)
+    }
+    /// For a request that is about no single key: its refusal is one of the whole remote.
+    pub fn of_remote(self) -> Failure {
+        let cause = if self.cause == Cause::Rejected { Cause::Denied } else { self.cause };
+        Failure { cause, ..self }
     }
     /// Whether another attempt may succeed soon.
     pub fn is_transient(&self) -> bool {
@@ -90,11 +111,13 @@ impl From<ReadError> for Failure {
     }
 }
 
-/// Clients get a 503, also if the remote refuses the cluster: a 403 or a 404 would blame their own request.
+/// Clients get a 503, also if the remote refuses the cluster: `AccessDenied` or a 404 would blame their own request. Only
+/// a permanent fault of the key gives an error that they do not retry.
 impl From<Failure> for StoreError {
     fn from(failure: Failure) -> StoreError {
         match failure.cause {
             Cause::Throttled => StoreError::Body(BodyError::new("SlowDown", failure.text)),
+            Cause::Rejected => StoreError::Body(BodyError::new("InvalidObjectState", failure.text)),
             _ => StoreError::Unavailable(failure.text),
         }
     }

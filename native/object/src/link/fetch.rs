@@ -7,15 +7,19 @@ use crate::bucket::quota_ledger::{Admission, Amount};
 use crate::commit::condition::Condition;
 use crate::commit::rules::WriteRules;
 use crate::error::{BodyError, StoreError};
+use crate::link::checksum::{Check, Checked};
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
+use crate::link::faults::refuse_known;
+use crate::link::health::{FaultKind, Health};
 use crate::link::job::{Outcome, Parts};
 use crate::link::node::Count;
 use crate::link::records::with_headers;
+use crate::link::refresh::{Occasion, refresh};
 use crate::metadata::encryption::{ENCRYPTION, SERVICE_KEY};
 use crate::metadata::link_mark::{Residency, as_fetched, is_stub, lacks_headers};
 use crate::metadata::{Metadata, value_of, with_pairs, without_pairs};
-use crate::multipart::part::{CompletePart, PartRange};
+use crate::multipart::part::PartRange;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::read::locate::{Need, locate};
@@ -26,6 +30,7 @@ use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::DataKey;
 use openlake_remote::{Content, Download};
 use std::ops::Range;
+use std::rc::Rc;
 
 /// A response of the remote as the body of a write.
 struct Fetched {
@@ -56,9 +61,15 @@ impl Body for Fetched {
 }
 
 impl Fetched {
-    fn new(download: Download, length: u64) -> Fetched {
-        Fetched {
+    fn new(download: Download, length: u64, check: Option<Check>) -> Fetched {
+        let content = Checked {
             content: download.content,
+            check,
+            left_bytes: length,
+            is_damaged: Rc::default(),
+        };
+        Fetched {
+            content: Box::new(content),
             length,
             metadata: Bytes::new(),
             data_key: None,
@@ -74,7 +85,7 @@ impl Link {
         let stub = stub.ok_or_else(Failure::superseded)?;
         self.settings.remote_key(key)?;
         if number > 0 && lacks_headers(&stub) {
-            return Box::pin(self.refresh(key)).await.and(Err(Failure::superseded()));
+            return refresh(self, key, Occasion::Read).await.and(Err(Failure::superseded()));
         }
         self.context
             .retrying(async || match Parts::of(stub.size) {
@@ -86,12 +97,19 @@ impl Link {
 
     /// Opens the remote's object that a record stands for. If the remote has another one, the record follows it.
     pub async fn download(&self, key: &Bytes, head: &Head, range: Option<Range<u64>>) -> Result<Download, Failure> {
-        let (remote, mark) = (self.remote().await?, self.mark_of(head).ok_or_else(Failure::superseded)?);
+        let (remote, mark) = (self.any_remote().await?, self.mark_of(head).ok_or_else(Failure::superseded)?);
         match self.counted(remote.get(self.settings.remote_key(key)?, mark.etag, range)).await {
             Ok(download) if download.object.size == head.size => return Ok(download),
             Err(failure) if failure.cause != Cause::Superseded => return Err(failure),
-            _ => Box::pin(self.refresh(key)).await?,
+            _ => refresh(self, key, Occasion::Read).await?,
         };
+        // Otherwise the caller would begin again for ever.
+        if is_stub(head) && self.current(key).await?.is_some_and(|current| current.origin == head.origin) {
+            return Err(Failure::new(
+                Cause::Unavailable,
+                "the remote's responses to a HEAD and a GET contradict each other",
+            ));
+        }
         Err(Failure::superseded())
     }
 
@@ -134,7 +152,8 @@ impl Link {
             true => with_headers(&stub.metadata, &download.object),
             false => stub.metadata.clone(),
         };
-        let mut body = Fetched::new(download, stub.size);
+        let check = Check::of_object(self, key, stub, &download.object).await?;
+        let mut body = Fetched::new(download, stub.size, check);
         (body.metadata, body.data_key) = self.clean_metadata(key, stub, &metadata).await?;
         let (operation, write_id) = (self.operation(key).await?, self.coordinator().new_write_id());
         let received = receive_object(&operation, write_id, &mut body).await;
@@ -173,8 +192,17 @@ impl Link {
             return Ok(outcome);
         }
         let (first, length) = parts.span(number);
+        // A part may have no checksum of its own, so none is served of an object that was found damaged.
+        refuse_known(
+            self,
+            &Health::read(self).await.unwrap_or_default(),
+            FaultKind::DamagedStub,
+            (key, stub),
+        )?;
         let _admission = self.admit_fetch(key, Amount::of_part(length)).await?;
-        let mut body = Fetched::new(self.download(key, stub, Some(first..first + length)).await?, length);
+        let download = self.download(key, stub, Some(first..first + length)).await?;
+        let check = Check::of_part(self, key, stub, number, &download.object);
+        let mut body = Fetched::new(download, length, check);
         let put = id.put_part(number, &mut body).await;
         put.map_err(|error| body.failure.take().unwrap_or_else(|| error.into()))?;
         self.counters.add(Count::DownloadedBytes, length);
@@ -182,7 +210,7 @@ impl Link {
     }
 
     /// Creates the upload of a stub unless it exists, and returns its metadata.
-    async fn open_upload(&self, key: &Bytes, stub: &Head, id: &UploadId<'_>) -> Result<Bytes, Failure> {
+    pub async fn open_upload(&self, key: &Bytes, stub: &Head, id: &UploadId<'_>) -> Result<Bytes, Failure> {
         for _ in 0..2 {
             let Some(found) = locate(&id.record()?, Need::Head).await? else {
                 let (metadata, _) = self.clean_metadata(key, stub, &stub.metadata).await?;
@@ -201,25 +229,5 @@ impl Link {
             break;
         }
         Err(Failure::superseded())
-    }
-
-    /// Replaces a stub by its upload, if that has all parts. Returns whether it has.
-    pub async fn complete_fetch(&self, key: &Bytes, stub: Ballot, parts: Parts) -> Result<bool, Failure> {
-        let id = self.upload_of(key, stub).await?;
-        let mut stored = id.parts().await?;
-        stored.sort_unstable_by_key(|(part, _)| (part.number, std::cmp::Reverse(part.origin)));
-        stored.dedup_by_key(|(part, _)| part.number);
-        if stored.len() != usize::from(parts.count()) {
-            return Ok(false);
-        }
-        let named: Vec<_> = stored
-            .iter()
-            .map(|(part, _)| CompletePart {
-                number: part.number,
-                etag: part.etag,
-            })
-            .collect();
-        id.complete(&named, &Condition::Version(stub), None, &[]).await?;
-        Ok(true)
     }
 }

@@ -1,17 +1,25 @@
-//! Compares the remote's listing with the bucket's, page by page.
+//! Makes the bucket follow the remote's listing. A first pass changes all that costs no object, and counts the rest. A second pass drops
+//! and replaces those objects, unless they are many (linked-buckets.md, "Imports").
 
 use crate::error::StoreError;
+use crate::link::conflict::{Rival, rival_of};
 use crate::link::context::Link;
+use crate::link::difference::DifferenceKind;
 use crate::link::failure::{Cause, Failure};
+use crate::link::faults::{Skipped, Work, name_last};
+use crate::link::findings::hold_text;
+use crate::link::health::Health;
+use crate::link::look::is_untouched;
+use crate::link::pairs::{Pair, pairs};
 use crate::link::records::PAGE;
+use crate::link::refresh::{Loss, Occasion, Refreshed, can_be_lost, refresh};
 use crate::link::state::Import;
+use crate::link::tally::Tally;
 use crate::list::page::{Listing, list_heads};
 use crate::metadata::link_mark::Residency;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use openlake_drive::{Head, Kind};
-use openlake_remote::RemoteObject;
-use std::collections::BTreeMap;
+use openlake_drive::Kind;
 use std::time::Duration;
 
 const KEYS_AT_ONCE: usize = 64;
@@ -19,92 +27,255 @@ const KEYS_AT_ONCE: usize = 64;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long a client's listing waits for the first import.
 const LIST_WAIT: Duration = Duration::from_secs(10);
+/// Beyond so many losses, the listing alone counts further ones: asking for each key of an emptied remote would cost two requests.
+const MAX_CONFIRMED: u64 = 1000;
 
-impl Link {
-    /// Imports the keys with a prefix that follow `import.after`, up to a page. Returns whether that was the last one.
-    pub async fn import_page(&self, prefix: &str, import: &mut Import) -> Result<bool, Failure> {
+/// An import of the keys with a prefix.
+pub(super) struct Importer<'link> {
+    pub link: &'link Link,
+    pub prefix: &'link str,
+    /// The remote is right, however many objects that costs.
+    pub is_forced: bool,
+}
+
+/// How far it has come.
+#[derive(Clone, Default)]
+pub(super) struct Pass {
+    pub import: Import,
+    pub tally: Tally,
+    /// The last key that it had to skip, and why.
+    pub refusal: String,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Imported {
+    Partly,
+    Wholly,
+    /// All but what would have cost objects. The text names the remedies.
+    Held(String),
+}
+
+#[derive(Default)]
+struct Page {
+    end: Option<String>,
+    objects: u64,
+    bytes: u64,
+    local: u64,
+    losses: Vec<Loss>,
+    /// The missing keys that only the listing shows.
+    unconfirmed: u64,
+}
+
+impl Importer<'_> {
+    /// Imports a page. After an error, the same `pass` repeats it.
+    pub async fn advance(&self, pass: &mut Pass) -> Result<Imported, Failure> {
+        let Pass { import, tally, refusal } = pass;
+        let confirms = self.is_forced || tally.is_second_pass || tally.losses() < MAX_CONFIRMED;
+        let page = self.compare_page(&import.after, confirms, refusal).await?;
+        let (mut next, count) = (tally.clone(), page.losses.len() as u64);
+        let imported = if self.is_forced {
+            self.accept(&page.losses).await?;
+            page.end.as_ref().map_or(Imported::Wholly, |_| Imported::Partly)
+        } else if !tally.is_second_pass {
+            count_losses(&mut next, &page, &import.after);
+            match page.end {
+                Some(_) => Imported::Partly,
+                None => self.decide(&mut next, &page).await?,
+            }
+        } else if count <= tally.losses() {
+            self.accept(&page.losses).await?;
+            // What remains of the losses that the first pass has allowed.
+            (next.missing, next.replaced) = (tally.losses() - count, 0);
+            if page.end.is_none() || next.missing == 0 {
+                Imported::Wholly
+            } else {
+                Imported::Partly
+            }
+        } else {
+            // The remote has lost more since.
+            next = Tally::default();
+            Imported::Partly
+        };
+        if imported == Imported::Wholly && self.prefix.is_empty() && !next.is_partial {
+            self.note_agreement().await?;
+        }
+        if !tally.is_second_pass {
+            (import.objects, import.bytes) = (import.objects + page.objects, import.bytes + page.bytes);
+        }
+        match (&imported, tally.is_second_pass, next.is_second_pass, page.end) {
+            (Imported::Partly, false, true, _) => import.after = next.second_pass_after.clone().unwrap_or_default(),
+            (Imported::Partly, true, false, _) | (Imported::Partly, .., None) => {
+                (import.after, import.objects, import.bytes) = Default::default()
+            }
+            (.., Some(end)) => import.after = end,
+            _ => {}
+        }
+        *tally = next;
+        Ok(imported)
+    }
+
+    /// At the end of the first pass.
+    async fn decide(&self, tally: &mut Tally, last: &Page) -> Result<Imported, Failure> {
+        let link = self.link;
+        if tally.losses() == 0 {
+            return Ok(Imported::Wholly);
+        }
+        if tally.is_partial {
+            *tally = Tally::default();
+            return Ok(Imported::Partly);
+        }
+        // While an import is held, a repair or a restore may be on its way, and leave only a few differences.
+        let is_held = tally.is_bulk(link.view.mode.uploads()) || !Health::read(link).await?.hold.is_empty();
+        if is_held || tally.missing > 0 && link.is_remote_empty().await? {
+            let text = hold_text(link, tally);
+            let hold = |health: &mut Health| {
+                health.hold.clone_from(&text);
+                if health.found.losses() < tally.losses() {
+                    health.found = tally.clone();
+                }
+            };
+            Health::update(link, &hold).await?;
+            return Ok(Imported::Held(text));
+        }
+        if tally.losses() == last.losses.len() as u64 {
+            return self.accept(&last.losses).await.map(|()| Imported::Wholly);
+        }
+        tally.is_second_pass = true;
+        Ok(Imported::Partly)
+    }
+
+    /// The bucket has followed the remote, so only the differences that no import follows remain.
+    async fn note_agreement(&self) -> Result<(), StoreError> {
+        let forget = |health: &mut Health| {
+            health.hold.clear();
+            health.found = health.found.without_losses();
+        };
+        Health::update(self.link, &forget).await
+    }
+
+    async fn accept(&self, losses: &[Loss]) -> Result<(), Failure> {
+        let accept = async |loss: &Loss| match loss.accept(self.link).await {
+            // It was written, evicted or tagged meanwhile.
+            Err(failure) if failure.cause == Cause::Superseded => {
+                match refresh(self.link, &loss.key, Occasion::Import { listed_ms: 0 }).await? {
+                    Refreshed::Loss(loss) => loss.accept(self.link).await,
+                    Refreshed::Absent | Refreshed::Followed => Ok(()),
+                }
+            }
+            accepted => accepted,
+        };
+        let accepted = stream::iter(losses).map(|loss| Box::pin(accept(loss)));
+        accepted.buffer_unordered(KEYS_AT_ONCE).try_collect().await
+    }
+
+    async fn compare_page(&self, after: &str, confirms: bool, refusal: &mut String) -> Result<Page, Failure> {
+        let link = self.link;
+        let compare = async {
+            let (skipped, mut page) = (Skipped::new(link, Work::Compare), Page::default());
+            let pairs = pairs(link, &*link.remote().await?, self.prefix, after, &skipped).await?;
+            let mut to_compare = Vec::new();
+            for (key, pair) in &pairs.keys {
+                let ours = pair.ours.as_ref().filter(|head| can_be_lost(link, head));
+                page.local += u64::from(ours.is_some());
+                page.objects += u64::from(pair.theirs.is_some());
+                page.bytes += pair.theirs.as_ref().map_or(0, |theirs| theirs.size);
+                match ours.is_some() && pair.theirs.is_none() && !confirms {
+                    true => page.unconfirmed += 1,
+                    false => to_compare.push((key, pair)),
+                }
+            }
+            let compared = stream::iter(to_compare)
+                .map(async |(key, pair)| skipped.sift(key, pair.ours.as_ref(), self.compare(key, pair).await).await);
+            let losses: Vec<_> = compared.buffer_unordered(KEYS_AT_ONCE).try_collect().await?;
+            page.losses = losses.into_iter().flatten().flatten().map(|loss| *loss).collect();
+            page.losses.sort_unstable_by(|one, other| one.key.cmp(&other.key));
+            name_last(&skipped.finish().await?, refusal);
+            Ok(Page { end: pairs.end, ..page })
+        };
         let late = || Failure::new(Cause::Local, "the import of a page took too long");
-        let compared = self
-            .coordinator()
-            .runtime
-            .timeout(PAGE_TIMEOUT, Box::pin(self.compare_page(prefix, import)));
+        let compared = link.coordinator().runtime.timeout(PAGE_TIMEOUT, Box::pin(compare));
         compared.await.map_err(|_| late())?
     }
 
-    async fn compare_page(&self, prefix: &str, import: &mut Import) -> Result<bool, Failure> {
-        let remote = self.remote().await?;
-        let (ours, our_end) = self.page(prefix, &import.after).await?;
-        let theirs = self
-            .context
-            .retrying(async || self.counted(remote.list(prefix, &import.after, PAGE)).await)
-            .await?;
-        let their_end = theirs.objects.last().filter(|_| theirs.is_truncated).map(|last| last.key.clone());
-        let end = our_end.into_iter().chain(their_end).min();
-        let mut keys: BTreeMap<Bytes, (Option<Head>, Option<RemoteObject>)> = BTreeMap::new();
-        for (key, head) in ours {
-            keys.entry(key).or_default().0 = Some(head);
-        }
-        for listed in theirs.objects {
-            keys.entry(listed.key.into()).or_default().1 = Some(listed.object);
-        }
-        keys.retain(|key, _| end.as_ref().is_none_or(|end| key <= end));
-        let compared = stream::iter(&keys).map(|(key, (ours, theirs))| self.compare(key, ours.as_ref(), theirs.as_ref()));
-        compared.buffer_unordered(KEYS_AT_ONCE).try_collect::<()>().await?;
-        for object in keys.values().filter_map(|(_, theirs)| theirs.as_ref()) {
-            (import.objects, import.bytes) = (import.objects + 1, import.bytes + object.size);
-        }
-        Ok(end.map(|end| import.after = end).is_none())
-    }
-
-    /// Listings are no snapshots, so a difference only leads to a look at the key itself. A new key needs none.
-    async fn compare(&self, key: &Bytes, ours: Option<&Head>, theirs: Option<&RemoteObject>) -> Result<(), Failure> {
-        match (ours.map(|head| (head, self.mark_of(head))), theirs) {
-            (Some((_, None)), _) => return Ok(()),
-            (Some((head, Some(mark))), Some(object)) if (mark.etag, head.size) == (&object.etag, object.size) => return Ok(()),
-            (None, Some(object)) => match self.put_stub_of(key, None, object, Residency::Listed).await {
+    /// A difference only leads to a look at the key itself. A new key needs none.
+    async fn compare(&self, key: &Bytes, pair: &Pair) -> Result<Option<Box<Loss>>, Failure> {
+        let link = self.link;
+        match (&pair.ours, &pair.theirs) {
+            (Some(head), Some(_)) if link.is_pending(head) && self.is_forced => {
+                if let Rival::Newer(theirs) = Box::pin(rival_of(link, &*link.remote().await?, key, head)).await? {
+                    link.put_stub_of(key, Some(head), &theirs, Residency::Stub).await?;
+                }
+                return Ok(None);
+            }
+            (Some(head), _) if link.is_pending(head) => return Ok(None),
+            (Some(head), Some(listed)) if is_untouched(link, head, listed) => return Ok(None),
+            (None, Some(listed)) => match link.put_stub_of(key, None, listed, Residency::Listed).await {
                 Err(failure) if failure.cause == Cause::Superseded => {
-                    if self.current(key).await?.is_some_and(|head| head.kind == Kind::Data) {
-                        return Ok(());
+                    let current = link.current(key).await?;
+                    if current.is_some_and(|head| head.kind == Kind::Data && is_untouched(link, &head, listed)) {
+                        return Ok(None);
                     }
                 }
-                stored => return stored,
+                stored => return stored.map(|()| None),
             },
             _ => {}
         }
-        match Box::pin(self.refresh(key)).await {
-            // One key that the remote refuses to describe must not keep all later ones from being imported.
-            Err(failure) if failure.cause == Cause::Rejected && ours.is_some() => Ok(()),
-            refreshed => refreshed.map(drop),
+        let listed_ms = pair.theirs.as_ref().map_or(0, |listed| listed.last_modified_ms);
+        match refresh(link, key, Occasion::Import { listed_ms }).await? {
+            Refreshed::Loss(loss) => Ok(Some(loss)),
+            Refreshed::Absent | Refreshed::Followed => Ok(None),
         }
     }
+}
 
-    /// Returns once the keys of a listing are imported. Until the leader's first import has passed them, this one imports them itself.
-    pub async fn await_import(&self, listing: &Listing) -> Result<(), StoreError> {
-        if self.is_imported.get() {
-            return Ok(());
-        }
-        let (state, prefix) = (self.state().await?, String::from_utf8_lossy(&listing.prefix));
-        let done = state.importing.map(|import| import.after).unwrap_or_default();
-        if state.imported.is_some() || *done > *prefix && !done.starts_with(&*prefix) {
-            return Ok(());
-        }
-        let (mut import, until) = (Import::default(), self.coordinator().after(LIST_WAIT));
-        import.after = String::from_utf8_lossy(&listing.after).into_owned().max(done);
-        // Longer than the client's page, which reaches further if keys are deleted meanwhile.
-        let longer = Listing {
-            limit: listing.limit + PAGE,
-            ..listing.clone()
+fn count_losses(tally: &mut Tally, page: &Page, after: &str) {
+    tally.local += page.local;
+    tally.missing += page.unconfirmed;
+    for loss in &page.losses {
+        let (count, kind) = match loss.theirs {
+            Some(_) => (&mut tally.replaced, DifferenceKind::Different),
+            None => (&mut tally.missing, DifferenceKind::Missing),
         };
-        while self.coordinator().runtime.now() < until {
-            let end = list_heads(self.coordinator(), self.bucket, &longer).await?.next;
-            if end.is_some_and(|end| end <= import.after) || self.import_page(&prefix, &mut import).await? {
-                return Ok(());
-            }
-        }
-        Err(Failure::new(
-            Cause::Throttled,
-            format!("The first import of bucket {} has not reached these keys yet.", self.name),
-        )
-        .into())
+        *count += 1;
+        tally.add_example(&loss.key, &format!("{kind:?}"));
+        tally.second_pass_after.get_or_insert_with(|| after.to_owned());
     }
+}
+
+/// Returns once the keys of a listing are imported. Until the leader's first import has passed them, this one imports them itself.
+pub(super) async fn await_import(link: &Link, listing: &Listing) -> Result<(), StoreError> {
+    if link.is_imported.get() {
+        return Ok(());
+    }
+    let (state, prefix) = (link.state().await?, String::from_utf8_lossy(&listing.prefix));
+    let done = state.importing.map(|import| import.after).unwrap_or_default();
+    if state.imported.is_some() || *done > *prefix && !done.starts_with(&*prefix) {
+        return Ok(());
+    }
+    let (mut after, until) = (
+        String::from_utf8_lossy(&listing.after).into_owned().max(done),
+        link.coordinator().after(LIST_WAIT),
+    );
+    let importer = Importer {
+        link,
+        prefix: &prefix,
+        is_forced: false,
+    };
+    // Longer than the client's page, which reaches further if keys are deleted meanwhile.
+    let longer = Listing {
+        limit: listing.limit + PAGE,
+        ..listing.clone()
+    };
+    while link.coordinator().runtime.now() < until {
+        let end = list_heads(link.coordinator(), link.bucket, &longer).await?.next;
+        if end.is_some_and(|end| end <= after) {
+            return Ok(());
+        }
+        match importer.compare_page(&after, false, &mut String::new()).await?.end {
+            Some(end) => after = end,
+            None => return Ok(()),
+        }
+    }
+    let text = format!("The first import of bucket {} has not reached these keys yet.", link.name);
+    Err(Failure::new(Cause::Throttled, text).into())
 }

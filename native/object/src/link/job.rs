@@ -5,12 +5,15 @@
 //! task     1 upload   head, choice u8, deadline u64      2 upload part  head, upload id text, number u16
 //!          3 delete   head, marks u8, deadline u64       4 refresh
 //!          5 fetch    stub 16, number u16                6 flush        term u64, round u64
-//!          7 report   with reads u8
+//!          7 report   with reads u8                      8 complete     stub 16
+//!          9 room     bytes u64, drives are full u8
 //! outcome  1 done                                        2 failed       cause u8, in doubt u8, text
 //!          3 deleted  head                               4 sent         etag text
 //!          5 fetched  write id 16, metadata bytes        6 flushing     round u64, done u8
 //!          7 report   counters list u64, fill u32, reads list u64
 //! ```
+//!
+//! Nodes of 0.3.0 give no outcome for tasks 8 and 9, so the node that asked does them itself.
 
 use crate::link::failure::Failure;
 use bytes::Bytes;
@@ -67,6 +70,15 @@ pub(super) enum Task {
     Report {
         with_reads: bool,
     },
+    /// Checks the fetched parts of a stub, and replaces it by them, if it has all.
+    Complete {
+        stub: Ballot,
+    },
+    /// Evicts for a write that was refused.
+    MakeRoom {
+        bytes: u64,
+        are_drives_full: bool,
+    },
 }
 
 #[derive(Clone, Debug)]
@@ -104,6 +116,7 @@ wire_enum!(Choice { 1 => Newest {}, 2 => Listed {}, 3 => Unchanged {} });
 wire_enum!(Task {
     1 => Upload { listed, choice, not_after_ms }, 2 => UploadPart { listed, upload, number }, 3 => Delete { listed, marks, not_after_ms },
     4 => Refresh {}, 5 => Fetch { stub, number }, 6 => Flush { term, round }, 7 => Report { with_reads },
+    8 => Complete { stub }, 9 => MakeRoom { bytes, are_drives_full },
 });
 wire_enum!(Outcome {
     1 => Done {}, 2 => Failed { failure }, 3 => Deleted { tombstone }, 4 => Sent { etag }, 5 => Fetched { write_id, metadata },

@@ -1,10 +1,14 @@
-//! Chooses a link's leader, and runs its background work: rounds, imports and eviction.
+//! Chooses a link's leader, and runs its background work: rounds, imports, verifications and eviction.
 
 use crate::error::StoreError;
-use crate::link::context::{Context, Link, not_linked};
+use crate::link::audit::{follow_endpoint, review, verify_if_due};
+use crate::link::context::{Context, Link, Reports, not_linked};
 use crate::link::failure::{Cause, Failure};
+use crate::link::health::Health;
+use crate::link::import::{Imported, Importer, Pass};
 use crate::link::lease::Lease;
 use crate::link::node::Count;
+use crate::link::room::{RELIEF_TAKES, keep_below_limit};
 use crate::link::round::{self, Ending};
 use crate::link::send::abort_uploads;
 use crate::link::state::Import;
@@ -23,9 +27,9 @@ const TICK: Duration = Duration::from_secs(1);
 const STANDBY_TICKS: u32 = 20;
 /// An idle link lists each erasure set once in this time, or in a tick if that is longer.
 const PAUSE_PER_SET: Duration = Duration::from_millis(20);
-/// Freed space shows in the drives' use only after readers had their time.
-const RELIEF_TAKES: Duration = Duration::from_secs(30);
 const REPORT_EVERY: Duration = Duration::from_secs(3);
+const REVIEW_EVERY: Duration = Duration::from_secs(5);
+const VERIFY_CHECK_EVERY: Duration = Duration::from_secs(30);
 /// The use of a drive, in thousandths, above which eviction begins, and that it aims for.
 const HIGH_FILL: u32 = 850;
 const LOW_FILL: u32 = 750;
@@ -36,6 +40,10 @@ struct Leader {
     link: RefCell<Rc<Link>>,
     /// The use of the cluster's fullest drive, in thousandths.
     fill: Cell<u32>,
+    /// Why the remote's new endpoint is not in use.
+    relocation: RefCell<Option<Failure>>,
+    /// The import has failed, which a probe cannot refute.
+    has_import_failed: Cell<bool>,
 }
 
 /// Leads the link with this id whenever no other node does. Returns when the link has ended.
@@ -50,8 +58,14 @@ pub(super) async fn stand_by(context: Rc<Context>, name: String, id: u64) {
         if let Some(link) = link.filter(|_| context.node_for(id) == coordinator.node || tick % STANDBY_TICKS == STANDBY_TICKS - 1)
             && let Ok(Some(lease)) = Lease::acquire(coordinator, link.bucket.id, id).await
         {
-            let (link, fill) = (RefCell::new(link), Cell::new(0));
-            Box::pin(Leader { lease, link, fill }.lead()).await;
+            let leader = Leader {
+                lease,
+                link: RefCell::new(link),
+                fill: Cell::new(0),
+                relocation: RefCell::default(),
+                has_import_failed: Cell::new(false),
+            };
+            Box::pin(leader.lead()).await;
         }
         coordinator.runtime.sleep(TICK).await;
     }
@@ -62,12 +76,6 @@ async fn current(context: &Rc<Context>, name: &str, id: u64) -> Result<Option<Rc
     match context.link(name).await {
         Err(error) if error == StoreError::NoSuchBucket || error == not_linked(name) => Ok(None),
         link => Ok(Some(link?).filter(|link| link.view.id == id)),
-    }
-}
-
-impl Link {
-    async fn probe(&self) -> Result<(), Failure> {
-        Ok(self.remote().await?.list("", "", 1).await.map(drop)?)
     }
 }
 
@@ -93,6 +101,9 @@ impl Leader {
             self.imports().boxed_local(),
             self.evictions().boxed_local(),
             self.watch().boxed_local(),
+            self.reviews().boxed_local(),
+            self.verifications().boxed_local(),
+            self.endpoints().boxed_local(),
         ];
         let ((), ended, others) = select_all(work.into_iter().chain(more)).await;
         drop(others);
@@ -101,6 +112,7 @@ impl Leader {
             if let Ok(remote) = link.remote().await {
                 abort_uploads(&link, &self.lease, &*remote).await;
             }
+            let _ = Health::remove(&link).await;
             self.lease.release().await;
         }
     }
@@ -126,9 +138,11 @@ impl Leader {
             let (coordinator, number) = (link.coordinator(), lease.round.get() + 1);
             let (began, began_ms, before) = (coordinator.runtime.now(), coordinator.wall_ms(), self.summary());
             lease.round.set(number);
-            let ending = match link.view.mode.uploads() {
-                true => round::run(&link, lease, &window, &mut stuck).await,
-                false => link
+            let relocation = self.relocation.borrow().clone();
+            let ending = match (relocation, link.view.mode.uploads()) {
+                (Some(failure), _) => Err(failure),
+                (None, true) => round::run(&link, lease, &window, &mut stuck).await,
+                (None, false) => link
                     .remote()
                     .await
                     .map(|_| Ending::Complete)
@@ -220,7 +234,8 @@ impl Leader {
     }
 
     async fn imports(&self) {
-        let (mut failures, mut ended_ms) = (0, 0);
+        let (mut failures, mut ended_ms, mut pass) = (0, 0, Pass::default());
+        pass.tally.is_partial = self.lease.state.borrow().importing.is_some();
         loop {
             let link = self.link();
             let (now_ms, interval_ms) = (link.coordinator().wall_ms(), link.settings.sync_interval_seconds * 1000);
@@ -235,17 +250,25 @@ impl Leader {
                     ..Import::default()
                 }))
             };
-            let Some(mut import) = import.filter(|_| link.view.mode.imports() && !link.view.is_unlinking) else {
+            let Some(import) = import.filter(|_| link.view.mode.imports() && !link.view.is_unlinking) else {
+                self.has_import_failed.set(false);
                 self.sleep(TICK).await;
                 continue;
             };
-            let imported = link.import_page("", &mut import).await;
+            let importer = Importer {
+                link: &link,
+                prefix: "",
+                is_forced: false,
+            };
+            pass.import = import;
+            let imported = Box::pin(importer.advance(&mut pass)).await;
+            self.has_import_failed.set(imported.is_err());
             (failures, ended_ms) = (if imported.is_ok() { 0 } else { failures + 1 }, link.coordinator().wall_ms());
-            if let Ok(is_done) = imported {
+            if let Ok(imported) = &imported {
                 let mut state = self.lease.state.borrow_mut();
-                state.importing = Some(import);
-                if is_done {
-                    state.imported = state.importing.take();
+                state.importing = Some(pass.import.clone());
+                if *imported != Imported::Partly {
+                    (state.imported, pass) = (state.importing.take(), Pass::default());
                 }
             }
             self.note_import_failure(imported.err());
@@ -267,15 +290,46 @@ impl Leader {
             if !link.view.mode.imports() {
                 continue;
             }
-            let (counters, fill, _) = link.reports(false).await;
+            let Reports { counters, fill, .. } = link.reports(false).await;
             self.fill.set(fill);
             let failures = counters[Count::FailedRequests as usize] + counters[Count::ThrottledRequests as usize];
             let is_suspect =
                 std::mem::replace(&mut known_failures, failures) < failures || self.lease.state.borrow().import_failure.is_some();
-            if is_suspect && self.lease.state.borrow().importing.is_none() {
+            if is_suspect && !self.has_import_failed.get() && self.lease.state.borrow().importing.is_none() {
                 let probed = link.context.retrying(async || link.probe().await).await;
                 self.note_import_failure(probed.err());
             }
+        }
+    }
+
+    async fn reviews(&self) {
+        let mut asked_ms = BTreeMap::new();
+        loop {
+            let _ = Box::pin(review(&self.link(), &self.lease, &mut asked_ms)).await;
+            self.sleep(REVIEW_EVERY).await;
+        }
+    }
+
+    async fn verifications(&self) {
+        loop {
+            self.sleep(VERIFY_CHECK_EVERY).await;
+            while self.link().view.mode.uploads() && Box::pin(verify_if_due(&self.link())).await == Ok(true) {}
+        }
+    }
+
+    async fn endpoints(&self) {
+        loop {
+            let link = self.link();
+            let began = link.coordinator().runtime.now();
+            let failure = Box::pin(follow_endpoint(&link)).await.err();
+            let pause = match failure {
+                Some(_) => (TICK * 3).max(link.coordinator().runtime.now().since(began) * 4),
+                None => TICK,
+            };
+            if self.relocation.replace(failure.clone()) != failure {
+                self.lease.round_wanted.notify();
+            }
+            self.sleep(pause).await;
         }
     }
 
@@ -292,7 +346,7 @@ impl Leader {
                 (pressure, relieved_at) = (u64::from((fill - LOW_FILL) * 1000 / fill), link.coordinator().after(RELIEF_TAKES));
             }
             let began = link.coordinator().runtime.now();
-            let made = Box::pin(link.make_room(pressure)).await;
+            let made = Box::pin(keep_below_limit(&link, pressure)).await;
             let took = link.coordinator().runtime.now().since(began);
             pause = if made == Ok(true) {
                 TICK.max(took)

@@ -2,6 +2,7 @@
 
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
+use crate::link::health::Health;
 use crate::link::signal::Signal;
 use crate::link::state::{Doubt, State};
 use crate::link::wire::hash;
@@ -10,7 +11,7 @@ use openlake_drive::Ballot;
 use openlake_io::Instant;
 use openlake_peer::MAX_SKEW_MS;
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -30,6 +31,12 @@ pub(super) struct Lease {
     sending: RefCell<BTreeMap<u64, Ballot>>,
     /// When each doubt ends, by the monotonic clock: a step of the wall clock must not end it early.
     doubts: RefCell<BTreeMap<(u64, Ballot), Instant>>,
+    /// The keys of doubts that the link's health does not name yet.
+    pub doubted: RefCell<BTreeSet<u64>>,
+    /// As last read, for this node's metrics.
+    pub health: RefCell<Health>,
+    /// Counts the versions that were sent.
+    pub sent: Cell<u64>,
     /// No request is sent after this time, as the stored record says.
     not_after_ms: Cell<u64>,
     /// The latest of those times so far, by the monotonic clock.
@@ -59,11 +66,15 @@ impl Lease {
         // All the time that was left at the last renewal: the clocks may have been stepped since.
         let renewed_ms = state.renewed_ms;
         let end_of = |doubt: &Doubt| coordinator.after(Duration::from_millis(doubt.until_ms.saturating_sub(renewed_ms)));
+        let doubted = RefCell::new(state.doubts.iter().map(|doubt| doubt.key_hash).collect());
         let doubts = std::mem::take(&mut state.doubts).into_iter();
         let lease = Lease {
             coordinator: coordinator.clone(),
             bucket,
             doubts: RefCell::new(doubts.map(|doubt| ((doubt.key_hash, doubt.origin), end_of(&doubt))).collect()),
+            doubted,
+            health: RefCell::default(),
+            sent: Cell::new(0),
             state: RefCell::new(state),
             doubt_ms: Cell::new(0),
             sending: RefCell::default(),
@@ -191,6 +202,7 @@ impl Lease {
         if may_be_running {
             end = end.max(self.end_of_doubt(self.last_deadline.get()));
         }
+        self.doubted.borrow_mut().insert(hash(0, key));
         let mut doubts = self.doubts.borrow_mut();
         let known = doubts.entry((hash(0, key), origin)).or_insert(end);
         *known = end.max(*known);

@@ -3,15 +3,16 @@
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::lookup::live_record;
 use crate::error::{Pending, StoreError};
-use crate::link::context::{Context, Link, not_linked};
+use crate::link::context::{Context, not_linked};
 use crate::link::leader::stand_by;
-use crate::link::node::{Node, NodeLink};
-use crate::link::requests::Requests;
+use crate::link::link_status::LinkStatus;
+use crate::link::linked_store::LinkedStore;
+use crate::link::node::{NodeLink, NodeLinks};
+use crate::link::operations;
+use crate::link::report::LinkReport;
 use crate::link::settings::LinkSettings;
 use crate::link::signal::Signal;
-use crate::link::state::Import;
-use crate::link::status::LinkReport;
-use crate::link::step::{LinkOperation, Progress, STEP, Step};
+use crate::link::step::{LinkOperation, Step};
 use crate::link::wire::{decode, encode};
 use crate::link::worker::Worker;
 use crate::store::Store;
@@ -21,7 +22,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_remote::Remotes;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,16 +42,20 @@ pub struct Links {
     changed: Rc<Signal>,
 }
 
+/// Lives as long as the core's tasks. The cached links refer to their context.
+struct Lifetime(Rc<Context>);
+
+impl Drop for Lifetime {
+    fn drop(&mut self) {
+        self.0.forget_links(|_| false);
+    }
+}
+
 impl Links {
     /// To be called once for each core's store.
-    pub fn start(store: &Store, remotes: Rc<dyn Remotes>) -> Links {
-        let shared = store.state.links.get_or_init(|| Arc::new(Node::default())).clone();
-        let (context, (queue, jobs)) = (
-            Context::new(store, shared.downcast().unwrap_or_default(), remotes),
-            mpsc::unbounded(),
-        );
-        let (core, requests) = (context.node.join(queue), Rc::new(Requests(context.clone())));
-        store.links.set(Rc::downgrade(&requests) as Weak<Requests>);
+    pub fn start(store: &Store, node: Arc<NodeLinks>, remotes: Rc<dyn Remotes>) -> Links {
+        let (context, (queue, jobs)) = (Context::new(store, node, remotes), mpsc::unbounded());
+        let (core, lifetime) = (context.node.join(queue), Lifetime(context.clone()));
         let handler = Rc::downgrade(&context);
         store.coordinator.slots.on_job(Box::new(move |job| {
             let outcome = handler.upgrade().zip(decode(&job)).map(|(context, job)| context.submit(job));
@@ -70,10 +75,14 @@ impl Links {
         let watcher = links.clone();
         store.coordinator.runtime.spawn(Worker::run(context, jobs));
         store.coordinator.runtime.spawn(async move {
-            let _requests = requests;
+            let _lifetime = lifetime;
             watcher.watch(core).await;
         });
         links
+    }
+    /// The store for clients' requests.
+    pub fn store(&self) -> LinkedStore {
+        LinkedStore::new(&self.context)
     }
     /// Sets how many objects a round keeps in memory.
     pub fn set_plan_keys(&self, keys: usize) {
@@ -82,7 +91,21 @@ impl Links {
 
     /// Links a bucket, or changes the options of its link. It is in effect on every node when this returns.
     pub fn link<'a>(&'a self, bucket: &'a str, settings: LinkSettings) -> Pending<'a, ()> {
-        Box::pin(async move { self.context.link_to(bucket, settings).await.inspect(|()| self.changed.notify()) })
+        Box::pin(async move {
+            self.context
+                .link_to(bucket, settings, false)
+                .await
+                .inspect(|()| self.changed.notify())
+        })
+    }
+    /// The same, but objects from before the link replace newer ones at the remote, and a changed endpoint is accepted.
+    pub fn force_link<'a>(&'a self, bucket: &'a str, settings: LinkSettings) -> Pending<'a, ()> {
+        Box::pin(async move {
+            self.context
+                .link_to(bucket, settings, true)
+                .await
+                .inspect(|()| self.changed.notify())
+        })
     }
 
     /// The link of one bucket, with its counters, or the links of all.
@@ -106,16 +129,19 @@ impl Links {
     /// This node's links, if this is the core that leads.
     pub fn of_node(&self) -> Vec<NodeLink> {
         let Context { store, node, leases, .. } = &*self.context;
-        let of_bucket = |(name, (_, id)): (&String, &(u64, u64))| {
+        let of_bucket = |(name, (link, id)): (&String, &(u64, u64))| {
             let view = store.buckets.table.fresh(name).and_then(|bucket| bucket.link);
-            let status = leases
-                .borrow()
-                .get(id)
-                .zip(view)
-                .map(|(lease, view)| lease.state.borrow().status(view, store.coordinator.wall_ms()));
+            let status = leases.borrow().get(id).zip(view).map(|(lease, view)| {
+                LinkStatus::of(
+                    (name, view),
+                    &lease.state.borrow(),
+                    &lease.health.borrow(),
+                    store.coordinator.wall_ms(),
+                )
+            });
             NodeLink {
                 bucket: name.clone(),
-                counters: node.counted(*id),
+                counters: node.counted(*link),
                 status,
             }
         };
@@ -125,40 +151,8 @@ impl Links {
     /// Works on an operation for a few seconds. `token`: that of the previous step.
     pub fn step<'a>(&'a self, bucket: &'a str, operation: LinkOperation, prefix: &'a str, token: Option<&'a str>) -> Pending<'a, Step> {
         Box::pin(async move {
-            let coordinator = &self.context.store.coordinator;
             live_record(&self.context.store.buckets, bucket).await?;
-            let mut link = self.context.link(bucket).await?;
-            if !link.view.mode.imports() && matches!(operation, LinkOperation::Sync | LinkOperation::Warm | LinkOperation::Evict) {
-                let message =
-                    format!("The bucket {bucket} is linked in the mode Backup, expected ReadOnly or WriteBack for this operation.");
-                return Err(StoreError::invalid_state(message));
-            }
-            let first = if operation == LinkOperation::Warm {
-                LinkOperation::Sync
-            } else {
-                operation
-            };
-            let mut progress = token.map_or_else(
-                || Ok(Progress::new(link.view.id, first)),
-                |token| Progress::parse(token, link.view.id),
-            )?;
-            // A token must not lend the permission for one operation to another.
-            if ![first, operation].contains(&progress.phase) {
-                progress = Progress::new(link.view.id, first);
-            }
-            let until = coordinator.after(STEP);
-            loop {
-                let is_done = Box::pin(link.advance(prefix, &mut progress)).await?;
-                if is_done && progress.phase != operation {
-                    link.check_fits(progress.bytes).await?;
-                    progress = Progress::new(link.view.id, operation);
-                } else if is_done || coordinator.runtime.now() >= until {
-                    return Ok(progress.into_step(is_done));
-                }
-                link = Some(self.context.link(bucket).await?)
-                    .filter(|link| link.view.id == progress.link)
-                    .ok_or_else(|| not_linked(bucket))?;
-            }
+            operations::step(&self.context, bucket, operation, prefix, token).await
         })
     }
 
@@ -205,47 +199,12 @@ impl Links {
             };
             if self.known.borrow_mut().insert(name.clone(), ids) != Some(ids) {
                 let links = self.clone();
-                self.context.counters(ids.1);
+                self.context.counters(ids.0);
                 store.coordinator.runtime.spawn(async move {
                     stand_by(links.context.clone(), name, ids.0).await;
                     links.known.borrow_mut().retain(|_, known| *known != ids);
                 });
             }
-        }
-    }
-}
-
-impl Link {
-    /// Does the next part of a phase. Returns whether that was the last.
-    async fn advance(&self, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
-        match progress.phase {
-            LinkOperation::Flush => self.flush(progress).await,
-            LinkOperation::Warm => Box::pin(self.warm(prefix, progress)).await,
-            LinkOperation::Evict => Ok(Box::pin(self.evict_page(prefix, progress)).await?),
-            LinkOperation::Unlink { is_forced } => Box::pin(self.unlink(is_forced, progress)).await,
-            LinkOperation::Sync => {
-                let Progress { after, objects, bytes, .. } = progress.clone();
-                let mut import = Import {
-                    began_ms: 0,
-                    after,
-                    objects,
-                    bytes,
-                };
-                let is_done = self.import_page(prefix, &mut import).await?;
-                (progress.after, progress.objects, progress.bytes) = (import.after, import.objects, import.bytes);
-                Ok(is_done)
-            }
-        }
-    }
-
-    /// Refuses a warm-up that would evict its own objects.
-    async fn check_fits(&self, bytes: u64) -> Result<(), StoreError> {
-        match self.size_limit().await {
-            limit if bytes > limit => Err(StoreError::invalid_state(format!(
-                "The objects to warm have {bytes} bytes, expected at most {limit}, above which the bucket {} evicts.",
-                self.name
-            ))),
-            _ => Ok(()),
         }
     }
 }

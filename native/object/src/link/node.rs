@@ -1,7 +1,7 @@
 //! What the cores of a node share for links: the queues of their jobs, counters, and the times of recent reads.
 
 use crate::link::job::{Job, Outcome};
-use crate::link::state::LinkStatus;
+use crate::link::link_status::LinkStatus;
 use crate::link::wire::hash;
 use futures_channel::{mpsc, oneshot};
 use std::collections::BTreeMap;
@@ -51,10 +51,11 @@ impl Counters {
     }
 }
 
+/// One for each node, which all its cores get.
 #[derive(Default)]
-pub(super) struct Node {
+pub struct NodeLinks {
     queues: Mutex<Vec<mpsc::UnboundedSender<Queued>>>,
-    /// By bucket id.
+    /// By link id.
     counters: Mutex<BTreeMap<u64, Vec<Arc<Counters>>>>,
     /// The use of each core's fullest drive, in thousandths.
     fills: Mutex<BTreeMap<usize, u32>>,
@@ -65,46 +66,46 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Node {
+impl NodeLinks {
     /// Adds a core, and returns its number. Core 0 leads links.
-    pub fn join(&self, queue: mpsc::UnboundedSender<Queued>) -> usize {
+    pub(super) fn join(&self, queue: mpsc::UnboundedSender<Queued>) -> usize {
         let mut queues = lock(&self.queues);
         queues.push(queue);
         queues.len() - 1
     }
     /// Jobs of the same affinity go to the same core. The result is canceled if that has stopped.
-    pub fn submit(&self, affinity: u64, job: Job) -> oneshot::Receiver<Outcome> {
+    pub(super) fn submit(&self, affinity: u64, job: Job) -> oneshot::Receiver<Outcome> {
         let ((done, outcome), queues) = (oneshot::channel(), lock(&self.queues));
         if let Some(queue) = queues.get(affinity as usize % queues.len().max(1)) {
             let _ = queue.unbounded_send((job, done));
         }
         outcome
     }
-    pub fn new_counters(&self, bucket: u64) -> Arc<Counters> {
+    pub(super) fn new_counters(&self, link: u64) -> Arc<Counters> {
         let counters = Arc::<Counters>::default();
-        lock(&self.counters).entry(bucket).or_default().push(counters.clone());
+        lock(&self.counters).entry(link).or_default().push(counters.clone());
         counters
     }
-    pub fn counted(&self, bucket: u64) -> LinkCounters {
+    pub(super) fn counted(&self, link: u64) -> LinkCounters {
         let all = lock(&self.counters);
-        std::array::from_fn(|index| all.get(&bucket).into_iter().flatten().map(|core| core.0[index].load(Relaxed)).sum())
+        std::array::from_fn(|index| all.get(&link).into_iter().flatten().map(|core| core.0[index].load(Relaxed)).sum())
     }
-    pub fn has_links(&self) -> bool {
+    pub(super) fn has_links(&self) -> bool {
         !lock(&self.counters).is_empty()
     }
-    pub fn set_fill(&self, core: usize, fill: u32) {
+    pub(super) fn set_fill(&self, core: usize, fill: u32) {
         lock(&self.fills).insert(core, fill);
     }
-    pub fn fill(&self) -> u32 {
+    pub(super) fn fill(&self) -> u32 {
         lock(&self.fills).values().copied().max().unwrap_or_default()
     }
-    pub fn note_read(&self, bucket: u64, key: &[u8], now_ms: u64) {
+    pub(super) fn note_read(&self, bucket: u64, key: &[u8], now_ms: u64) {
         let reads = self.reads.get_or_init(|| (0..READ_PLACES).map(|_| AtomicU64::new(0)).collect());
         let key_hash = hash(bucket, key);
         reads[key_hash as usize % READ_PLACES].store(key_hash & !TIME_MASK | now_ms & TIME_MASK, Relaxed);
     }
     /// All places, or none.
-    pub fn reads(&self) -> Vec<u64> {
+    pub(super) fn reads(&self) -> Vec<u64> {
         self.reads.get().into_iter().flatten().map(|read| read.load(Relaxed)).collect()
     }
 }

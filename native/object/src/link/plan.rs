@@ -19,8 +19,11 @@ use std::rc::Rc;
 
 /// The most last keys whose bytes a plan holds.
 const MAX_HELD: usize = 64;
+const MAX_UNKNOWN: usize = 64;
 
 pub(super) type Versions = BTreeMap<Bytes, Head>;
+/// The keys of which the drives cannot tell whether they are pending.
+pub(super) type Unknown = BTreeMap<Bytes, StoreError>;
 pub(super) type Held = BTreeMap<Bytes, (Rc<Operation>, Located)>;
 
 #[derive(Default)]
@@ -38,6 +41,11 @@ pub(super) struct Plan {
     pub has_more_objects: bool,
     pub has_more_deletes: bool,
     pub backlog: Backlog,
+    pub unknown: Unknown,
+}
+
+pub(super) fn folder_of(key: &[u8]) -> &[u8] {
+    &key[..key.iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1)]
 }
 
 /// The times of the versions below folders.
@@ -49,7 +57,7 @@ impl Folders<'_> {
     }
     /// The earliest and the latest one in the folder of `key`, at any depth.
     fn times_ms(&mut self, key: &Bytes) -> Option<(u64, u64)> {
-        let folder = key.slice(..key.iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1));
+        let folder = key.slice(..folder_of(key).len());
         *self.1.entry(folder).or_insert_with_key(|folder| {
             let below = self.0.range(folder.clone()..).take_while(|(key, _)| key.starts_with(folder));
             let times = below.map(|(_, head)| last_modified_ms(head));
@@ -69,12 +77,24 @@ impl Folders<'_> {
 
 impl Link {
     /// Visits the pending keys that follow `after` while `visit` returns true. Returns the key at which it did not.
-    async fn each_pending(&self, after: Bytes, visit: &mut dyn FnMut(&Bytes, &Head) -> bool) -> Result<Option<Bytes>, StoreError> {
+    async fn each_pending(
+        &self,
+        after: Bytes,
+        unknown: &mut Unknown,
+        visit: &mut dyn FnMut(&Bytes, &Head) -> bool,
+    ) -> Result<Option<Bytes>, StoreError> {
         let mut next = Some(after);
         while let Some(after) = next {
             let page = Box::pin(list_pending(self.coordinator(), self.bucket, &after, PAGE)).await?;
             if let Some((key, _)) = page.rows.iter().find(|(key, head)| !visit(key, head)) {
                 return Ok(Some(key.clone()));
+            }
+            if let Some((key, error)) = page.next.clone().zip(page.unknown) {
+                // So many are an outage.
+                if unknown.len() >= MAX_UNKNOWN {
+                    return Err(error);
+                }
+                unknown.insert(key, error);
             }
             next = page.next;
         }
@@ -88,7 +108,7 @@ impl Link {
             versions.extend(selects(key, head).then(|| own_row(key, head)));
             versions.len() < self.context.plan_keys.get()
         };
-        let next = self.each_pending(after, &mut add).await?;
+        let next = self.each_pending(after, &mut Unknown::new(), &mut add).await?;
         Ok((versions, next))
     }
 
@@ -100,14 +120,17 @@ impl Link {
             most -= 1;
             most > 0
         };
-        let stopped = self.each_pending(Bytes::new(), &mut count).await?;
-        Ok(stopped.is_none().then_some(backlog))
+        let mut unknown = Unknown::new();
+        let stopped = self.each_pending(Bytes::new(), &mut unknown, &mut count).await?;
+        backlog.objects += unknown.len() as u64;
+        Ok((stopped.is_none() && unknown.len() < most).then_some(backlog))
     }
 
     /// `cut_ms`: a version with an earlier time was begun before the round.
     /// `has_failed`: whether the previous round could not send a key.
     pub async fn plan(&self, cut_ms: u64, has_failed: &dyn Fn(&Bytes) -> bool) -> Result<Plan, StoreError> {
         let (mut plan, most) = (Plan::default(), self.context.plan_keys.get());
+        let mut unknown = Unknown::new();
         for listing in 1..=3 {
             // Whether a key was found that needs the next listing for what was written before it.
             let mut needs_next = false;
@@ -137,7 +160,7 @@ impl Link {
                 }
                 true
             };
-            self.each_pending(Bytes::new(), &mut add).await?;
+            self.each_pending(Bytes::new(), &mut unknown, &mut add).await?;
             if !needs_next || plan.has_more_objects {
                 break;
             }
@@ -156,6 +179,7 @@ impl Link {
             .extend(plan.held.iter().map(|(key, (_, located))| (key.clone(), located.head.clone())));
         plan.deletes
             .retain(|key, _| !plan.objects.contains_key(key) && !plan.last.contains_key(key));
-        Ok(plan)
+        plan.backlog.objects += unknown.len() as u64;
+        Ok(Plan { unknown, ..plan })
     }
 }

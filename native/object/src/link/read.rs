@@ -1,31 +1,29 @@
 //! A client's read of a linked bucket: from the drives, from parts as they are fetched, or straight from the remote.
 
 use crate::admission::Intent;
-use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::error::{Pending, StoreError};
+use crate::link::checksum::{Check, Checked};
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
+use crate::link::fetched_parts::open_parts;
 use crate::link::job::{Outcome, Parts, Task};
 use crate::link::node::Count;
 use crate::link::records::{has_same_bytes, with_headers};
 use crate::link::worker::ABSENT_FOR;
 use crate::metadata::link_mark::{is_stub, lacks_headers};
 use crate::metadata::version_id::VersionId;
-use crate::multipart::manifest::{Excerpt, ManifestPart};
-use crate::multipart::part_reader::PartReader;
 use crate::read::stripe_reader::LEAST_BYTES;
 use crate::set::bucket_view::BucketView;
-use crate::set::redirect::following;
-use crate::store::get::{self, Opened, Purpose, Range};
+use crate::store::get::{Opened, Purpose, Range};
 use crate::store::object_body::{Continuation, ObjectBody, Source};
-use crate::store::object_key;
 use crate::write::copy_version::is_inline;
 use crate::write::put::needed_to_store;
 use bytes::Bytes;
 use futures_channel::oneshot;
 use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::encrypted_length;
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -49,28 +47,11 @@ struct Reader {
     stalled: (u64, u32),
     /// Of a copy: for its reads and its write.
     memory: Option<Hold>,
+    /// The client has received wrong bytes, so its response must not end well.
+    is_damaged: Rc<Cell<bool>>,
 }
 
 impl Context {
-    async fn get_stored(
-        &self,
-        bucket: BucketView,
-        object: (&Bytes, Option<VersionId>),
-        read: (Option<Range>, Purpose),
-    ) -> Result<Opened, StoreError> {
-        following(async || {
-            get::get(
-                &self.store.coordinator,
-                (object_key(bucket, object.0), object.1),
-                bucket,
-                read.0,
-                read.1,
-            )
-            .await
-        })
-        .await
-    }
-
     /// Gives a key the record that the remote calls for, unless it has a complete one.
     pub async fn look_up(self: &Rc<Self>, bucket: BucketView, key: &Bytes) -> Result<(), StoreError> {
         let link = self.link_of(bucket).await?;
@@ -88,21 +69,21 @@ impl Context {
     }
 
     pub async fn get(
-        self: Rc<Self>,
+        self: &Rc<Self>,
         bucket: BucketView,
-        (key, version): (Bytes, Option<VersionId>),
+        (key, version): (&Bytes, Option<VersionId>),
         (range, purpose): (Option<Range>, Purpose),
     ) -> Result<Opened, StoreError> {
         let (mut has_asked_remote, mut count) = (!bucket.imports(), Count::Hits);
         for _ in 0..RESTARTS {
-            let opened = self.get_stored(bucket, (&key, version), (range, purpose)).await;
+            let opened = self.store.open(bucket, (key, version), (range, purpose)).await;
             let is_incomplete = match &opened {
                 // The response to a small object's fetch has the headers.
                 Ok((head, ..)) => lacks_headers(head) && (head.size == 0 || Parts::of(head.size).is_some()),
                 Err(error) => matches!(error, StoreError::NoSuchKey | StoreError::NoSuchVersion),
             };
             if is_incomplete && !std::mem::replace(&mut has_asked_remote, true) {
-                Box::pin(self.look_up(bucket, &key)).await?;
+                Box::pin(self.look_up(bucket, key)).await?;
                 continue;
             }
             let (head, first, length, body) = opened?;
@@ -110,7 +91,7 @@ impl Context {
             if is_miss {
                 count = Count::Misses;
             } else if bucket.imports() {
-                self.note_read(bucket.id, &key, count);
+                self.note_read(bucket, key, count);
             }
             if !is_miss && is_inline(&head) && !head.coding.manifest {
                 return Ok((head, first, length, body));
@@ -125,12 +106,13 @@ impl Context {
                 fetches: BTreeMap::new(),
                 stalled: (0, 0),
                 memory: None,
+                is_damaged: Rc::default(),
             });
             let body = match is_miss {
                 false => body,
                 true => match Box::pin(reader.begin(first, purpose)).await {
                     Err(failure) if failure.cause == Cause::Superseded => continue,
-                    body => body.inspect(|_| self.note_read(bucket.id, &key, count))?,
+                    body => body.inspect(|_| self.note_read(bucket, key, count))?,
                 },
             };
             return Ok((reader.head.clone(), first, length, body.continued_by(reader, length)));
@@ -194,29 +176,10 @@ impl Reader {
         let Outcome::Fetched { write_id, metadata } = outcome.map_err(|_| Failure::superseded())?? else {
             return Err(Failure::superseded());
         };
-        let ((start, size), coordinator) = (parts.span(number), link.coordinator());
-        let (etag, origin, length) = ([0; 16], Ballot::ZERO, self.end.min(start + size) - first);
-        let (upload, parts) = (
-            stub.to_bytes(),
-            vec![ManifestPart {
-                number,
-                size,
-                write_id,
-                etag,
-                origin,
-            }],
-        );
-        let opening = Opening::of(&coordinator.keys, &object_key(self.bucket, &self.key), &metadata).await?;
-        let place = self.admit(length).await?;
-        let operation = link.store().operation(self.bucket, &self.key, Intent::Read).await?;
-        let reader = PartReader::open(
-            &operation,
-            (Excerpt { upload, start, parts }, opening.clone()),
-            (first, length),
-            false,
-        )
-        .await?;
-        Ok(ObjectBody::new(Source::Parts(Box::new(reader)), opening, place))
+        let (start, size) = parts.span(number);
+        let end = self.end.min(start + size);
+        let place = self.admit(end - first).await?;
+        open_parts(link, (&self.key, &self.head), (&[(number, write_id)], &metadata), first..end, place).await
     }
 
     /// Passes the rest through without storing it.
@@ -229,14 +192,23 @@ impl Reader {
         if lacks_headers(&self.head) {
             self.head.metadata = with_headers(&self.head.metadata, &download.object);
         }
+        let content = Checked {
+            check: match first == 0 && self.end == self.head.size {
+                true => Check::of_object(link, &self.key, &self.head, &download.object).await?,
+                false => None,
+            },
+            content: download.content,
+            left_bytes: self.end - first,
+            is_damaged: self.is_damaged.clone(),
+        };
         let place = self.admit(self.end - first).await?;
-        Ok(ObjectBody::new(Source::Remote(download.content), None, place))
+        Ok(ObjectBody::new(Source::Remote(Box::new(content)), None, place))
     }
 
     /// Opens the rest from whatever record has these bytes now, or else from the remote.
     async fn reopen(&mut self, first: u64) -> Result<ObjectBody, Failure> {
         let read = (Some(Range::FromTo(first, self.end - 1)), Purpose::Reply);
-        let found = self.context.get_stored(self.bucket, (&self.key, self.version), read).await;
+        let found = self.context.store.open(self.bucket, (&self.key, self.version), read).await;
         match found {
             Ok((head, .., body)) if has_same_bytes(&head, &self.head) && !is_stub(&head) && self.stalled.1 < RESTARTS / 2 => {
                 self.head = head;
@@ -261,7 +233,7 @@ impl Continuation for Reader {
         Box::pin(async move {
             loop {
                 self.stalled = (left, if self.stalled.0 == left { self.stalled.1 + 1 } else { 0 });
-                if self.stalled.1 >= RESTARTS {
+                if self.stalled.1 >= RESTARTS || self.is_damaged.get() {
                     return Err(StoreError::Unavailable(
                         "read: the object was overwritten, or cannot be read".to_owned(),
                     ));

@@ -8,11 +8,11 @@ use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
-use crate::link::wire::hash;
-use crate::list::page::{HeadPage, Listing, list_heads};
+use crate::link::stamp::{STAMP, Stamp, USER_PREFIX, travels};
+use crate::list::page::{HeadPage, Listing, Walk, walk_past_unknown};
 use crate::metadata::encryption::ENVELOPE;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{LinkMark, Residency, is_stub, parse_etag};
+use crate::metadata::link_mark::{LinkMark, PART_DIGESTS, Residency, is_stub, parse_etag, seen_at};
 use crate::metadata::version_id::as_same_version;
 use crate::metadata::{METADATA_BYTES, Metadata, STORED_MS, pairs_of, with_pairs, without_pairs};
 use crate::protocol::proposal::Proposal;
@@ -24,22 +24,21 @@ use crate::store::change_metadata::restamped;
 use crate::write::put::{propose_tombstone, put_payload_under};
 use bytes::Bytes;
 use futures_util::FutureExt;
-use openlake_drive::{FETCHED, Head, Kind, WriteId};
+use openlake_drive::{FETCHED, Head, Kind, Shows, WriteId};
 use openlake_remote::RemoteObject;
 use std::rc::Rc;
 
-/// The header that tells an upload of ours from another writer's.
-pub(super) const STAMP: &str = "x-amz-meta-openlake-write";
-const USER_PREFIX: &str = "x-amz-meta-";
 /// The limit of S3. An object whose own metadata leaves no room has no stamp, which only costs shortcuts.
 const USER_METADATA_BYTES: usize = 2048;
 /// The keys of one request, locally and at the remote.
 pub(super) const PAGE: usize = 1000;
 
-/// Whether a stored header travels to and from the remote.
-fn travels(name: &str) -> bool {
-    let is_standard = matches!(name, "cache-control" | "expires") || name.starts_with("content-");
-    (is_standard || name.starts_with(USER_PREFIX)) && name != STAMP
+pub(super) struct LocalPage {
+    pub rows: Vec<(Bytes, Head)>,
+    /// The key at which it ends, unless it is the last.
+    pub end: Option<String>,
+    /// It has only this key, whose state is unknown.
+    pub unknown: Option<(Bytes, StoreError)>,
 }
 
 /// Whether two records have the same bytes, as far as a client can tell.
@@ -93,12 +92,15 @@ impl Link {
     pub async fn current(&self, key: &Bytes) -> Result<Option<Head>, StoreError> {
         Ok(self.locate(key, Need::Head).await?.map(|(_, located)| located.head))
     }
-    /// The objects that follow a key, and the key at which the page ends unless it is the last.
-    pub async fn page(&self, prefix: &str, after: &str) -> Result<(Vec<(Bytes, Head)>, Option<String>), StoreError> {
+    /// The objects that follow a key.
+    pub async fn page(&self, prefix: &str, after: &str) -> Result<LocalPage, StoreError> {
         let (coordinator, listing) = (self.coordinator(), Listing::new(prefix.as_bytes(), b"", after.as_bytes(), PAGE));
-        let HeadPage { rows, next, .. } =
-            across_layouts(coordinator, async || list_heads(coordinator, self.bucket, &listing).await).await?;
-        Ok((rows, next.map(|next| String::from_utf8_lossy(&next).into_owned())))
+        let objects = Walk::objects(&listing, Shows::Objects);
+        let list = async || walk_past_unknown(coordinator, self.bucket, &listing, &objects).await;
+        let HeadPage { rows, next, unknown, .. } = Box::pin(across_layouts(coordinator, list)).await?;
+        let end = next.as_ref().map(|next| String::from_utf8_lossy(next).into_owned());
+        let unknown = next.zip(unknown);
+        Ok(LocalPage { rows, end, unknown })
     }
     pub fn mark_of<'head>(&self, head: &'head Head) -> Option<LinkMark<'head>> {
         LinkMark::of(head, self.view.id)
@@ -110,13 +112,18 @@ impl Link {
         let link = self.view.id;
         LinkMark { link, residency, etag }.put_on(metadata)
     }
-    /// Identifies an object across changes of its tags, its eviction and its fetch: `LINK-TIME-HASH`.
-    pub fn stamp(&self, head: &Head) -> String {
-        let headers = pairs_of(&head.metadata).filter(|(name, _)| travels(name));
-        let content = headers.fold(hash(head.size, &head.etag), |sum, (name, value)| {
-            sum ^ hash(hash(0, name.as_bytes()), value.as_bytes())
-        });
-        format!("{:016x}-{:012x}-{content:016x}", self.view.id, last_modified_ms(head))
+    /// Identifies an object across changes of its tags, its eviction and its fetch.
+    pub fn stamp(&self, head: &Head) -> Stamp {
+        Stamp::new(
+            self.view.id,
+            last_modified_ms(head),
+            (head.size, &head.etag),
+            pairs_of(&head.metadata),
+        )
+    }
+    /// In the mark of an object that is pending because the remote has lost it.
+    pub fn repair_id(&self) -> u64 {
+        !self.view.id
     }
     pub fn is_same_object(&self, one: &Head, other: &Head) -> bool {
         one.kind == other.kind && (one.origin == other.origin || one.kind == Kind::Data && self.stamp(one) == self.stamp(other))
@@ -124,7 +131,7 @@ impl Link {
     pub fn headers_to_send(&self, head: &Head) -> Vec<(String, String)> {
         let own = pairs_of(&head.metadata).filter(|(name, _)| travels(name));
         let mut headers: Vec<_> = own.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        headers.push((STAMP.to_owned(), self.stamp(head)));
+        headers.push((STAMP.to_owned(), self.stamp(head).text()));
         let user = headers.iter().filter(|(name, _)| name.starts_with(USER_PREFIX));
         if user.map(|(name, value)| name.len() + value.len()).sum::<usize>() > USER_METADATA_BYTES {
             headers.pop();
@@ -132,19 +139,31 @@ impl Link {
         headers
     }
 
-    /// Notes that the remote has this version under `etag`, unless the key has another one by now.
-    pub async fn mark_clean(&self, key: &Bytes, sent: &Head, etag: &str) -> Result<(), Failure> {
+    /// Notes that the remote has this version under `etag`, unless the key has another one by now. `digests`: of its parts.
+    pub async fn mark_clean(&self, key: &Bytes, sent: &Head, etag: &str, digests: Option<&str>) -> Result<(), Failure> {
+        let now_ms = self.coordinator().wall_ms();
+        let clean = |metadata: &Bytes| {
+            let digests = digests.filter(|digests| metadata.len() + digests.len() < METADATA_BYTES - 1024);
+            let metadata = with_pairs(
+                &without_pairs(metadata, &[PART_DIGESTS]),
+                digests.map(|digests| (PART_DIGESTS, digests)),
+            );
+            self.marked(&seen_at(&metadata, now_ms), Residency::Clean, etag)
+        };
         let marked = match sent.kind {
             Kind::Tombstone => {
                 self.put_tombstone(key, sent, &as_same_version(sent, &sent.metadata, last_modified_ms(sent)))
                     .await
             }
-            Kind::Data => {
-                self.rewrite(key, sent, |metadata| self.marked(metadata, Residency::Clean, etag))
-                    .await
-            }
+            Kind::Data => self.rewrite(key, sent, clean).await,
         };
         marked.or_else(|failure| if failure.cause == Cause::Superseded { Ok(()) } else { Err(failure) })
+    }
+    /// Makes a clean object pending.
+    pub async fn upload_again(&self, key: &Bytes, head: &Head) -> Result<(), Failure> {
+        let (link, residency, etag) = (self.repair_id(), Residency::Clean, "");
+        self.rewrite(key, head, |metadata| LinkMark { link, residency, etag }.put_on(metadata))
+            .await
     }
     /// Changes the metadata of an object that has its data.
     pub async fn rewrite(&self, key: &Bytes, object: &Head, change: impl Fn(&Bytes) -> Bytes) -> Result<(), Failure> {
@@ -179,7 +198,12 @@ impl Link {
         residency: Residency,
     ) -> Result<(), Failure> {
         let (etag, etag_parts) = parse_etag(&object.etag);
-        let stored = with_pairs(&Bytes::new(), [(STORED_MS, object.last_modified_ms.to_string().as_str())]);
+        // In whole seconds, as the response to a HEAD has it.
+        let stored_ms = (object.last_modified_ms / 1000 * 1000).to_string();
+        let stored = seen_at(
+            &with_pairs(&Bytes::new(), [(STORED_MS, stored_ms.as_str())]),
+            object.last_modified_ms,
+        );
         let label = Label {
             etag,
             etag_parts,

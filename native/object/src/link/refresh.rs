@@ -2,76 +2,151 @@
 
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
-use crate::link::records::{STAMP, with_headers};
-use crate::metadata::link_mark::Residency;
-use crate::metadata::without_pairs;
+use crate::link::health::Health;
+use crate::link::look::{has_bytes_of, has_headers_of, look};
+use crate::link::records::with_headers;
+use crate::link::stamp::Stamp;
+use crate::link::wire::hash;
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::link_mark::{Residency, seen_at, seen_ms};
 use bytes::Bytes;
-use openlake_drive::{Head, Kind, LINK_MARK};
+use openlake_drive::{Head, Kind};
 use openlake_remote::RemoteObject;
 
 const RACES: u32 = 4;
 
-impl Link {
-    /// Returns false if neither side has the key. It begins again after a lost race, which must not leave the key without a record.
-    pub async fn refresh(&self, key: &Bytes) -> Result<bool, Failure> {
-        for _ in 0..RACES {
-            match self.try_refresh(key).await {
-                Err(failure) if failure.cause == Cause::Superseded => {}
-                refreshed => return refreshed,
-            }
-        }
-        let text = format!("the remote's responses for {} contradict each other", String::from_utf8_lossy(key));
-        Err(Failure::new(Cause::Rejected, text))
-    }
+/// Who asks.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Occasion {
+    Read,
+    /// With the time that the listing shows for the key, or 0.
+    Import {
+        listed_ms: u64,
+    },
+}
 
-    async fn try_refresh(&self, key: &Bytes) -> Result<bool, Failure> {
-        let found = self.current(key).await?;
-        let Ok(name) = self.settings.remote_key(key) else {
-            return Ok(false);
-        };
-        if found.as_ref().is_some_and(|head| self.is_pending(head)) {
-            return Ok(true);
-        }
-        let (remote, object) = (self.remote().await?, found.as_ref().filter(|head| head.kind == Kind::Data));
-        let changed = match self.context.retrying(async || self.counted(remote.head(name)).await).await {
-            Ok(theirs) => match object {
-                Some(head) => self.follow(key, head, &theirs).await,
-                None => self.put_stub_of(key, found.as_ref(), &theirs, Residency::Stub).await,
-            },
-            Err(failure) if failure.cause == Cause::Superseded => {
-                // A HEAD gets the same 404 if the remote bucket is missing.
-                let page = self.context.retrying(async || self.counted(remote.list(name, "", 1)).await).await?;
-                if page.objects.first().is_some_and(|first| first.key == name) {
-                    return Err(failure);
-                }
-                let Some(head) = object else { return Ok(false) };
-                self.put_tombstone(key, head, &Bytes::new()).await
-            }
-            Err(failure) => Err(failure),
-        };
-        changed.map(|()| true)
-    }
+pub(super) enum Refreshed {
+    /// Neither side has the key.
+    Absent,
+    Followed,
+    /// Nothing was changed.
+    Loss(Box<Loss>),
+}
 
-    /// For a key that has a stub or a clean object.
-    async fn follow(&self, key: &Bytes, head: &Head, theirs: &RemoteObject) -> Result<(), Failure> {
-        let Some(mark) = self.mark_of(head) else { return Ok(()) };
-        let stamp = theirs.headers.iter().find(|(name, _)| name == STAMP).map_or("", |(_, stamp)| stamp);
-        let (own, is_same_size) = (self.stamp(head), theirs.size == head.size);
-        // Stamps of one link sort by time.
-        let is_older_upload = stamp.get(..16) == own.get(..16) && stamp.get(..29) < own.get(..29);
-        match mark.residency {
-            Residency::Listed if is_same_size && mark.etag == theirs.etag => {
-                self.put_stub(key, head, &with_headers(&head.metadata, theirs), mark.etag).await
-            }
-            _ if is_same_size && mark.etag == theirs.etag => Ok(()),
-            // A request that was sent twice has given the same object another ETag.
-            Residency::Stub if is_same_size && stamp == own => self.put_stub(key, head, &head.metadata, &theirs.etag).await,
-            Residency::Clean if is_same_size && stamp == own => self.mark_clean(key, head, &theirs.etag).await,
-            // A request has taken effect later than any should. The object is uploaded again.
-            Residency::Clean if is_older_upload && self.view.mode.uploads() => {
-                self.rewrite(key, head, |metadata| without_pairs(metadata, &[LINK_MARK])).await
-            }
-            _ => self.put_stub_of(key, Some(head), theirs, Residency::Stub).await,
+/// A change at the remote that would cost an object. Only an import follows it, once it knows how many there are.
+pub(super) struct Loss {
+    pub key: Bytes,
+    head: Head,
+    /// `None`: the remote lacks the key.
+    pub theirs: Option<RemoteObject>,
+}
+
+impl Loss {
+    pub async fn accept(&self, link: &Link) -> Result<(), Failure> {
+        match &self.theirs {
+            Some(theirs) => link.put_stub_of(&self.key, Some(&self.head), theirs, Residency::Stub).await,
+            None => link.put_tombstone(&self.key, &self.head, &Bytes::new()).await,
         }
     }
+}
+
+/// Whether an import counts a record. An evicted object has no data to lose, but its absence shows that a backup is lost.
+pub(super) fn can_be_lost(link: &Link, head: &Head) -> bool {
+    let residency = link.mark_of(head).map(|mark| mark.residency);
+    residency == Some(Residency::Clean) || residency == Some(Residency::Stub) && link.view.mode.uploads()
+}
+
+/// It begins again after a lost race, which must not leave the key without a record.
+pub(super) async fn refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Refreshed, Failure> {
+    for _ in 0..RACES {
+        match Box::pin(try_refresh(link, key, occasion)).await {
+            Err(failure) if failure.cause == Cause::Superseded => {}
+            refreshed => return refreshed,
+        }
+    }
+    let text = format!("the remote's responses for {} contradict each other", String::from_utf8_lossy(key));
+    Err(Failure::new(Cause::Unavailable, text))
+}
+
+async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Refreshed, Failure> {
+    let found = link.current(key).await?;
+    let Ok(name) = link.settings.remote_key(key) else {
+        return Ok(Refreshed::Absent);
+    };
+    if found.as_ref().is_some_and(|head| link.is_pending(head)) {
+        return Ok(Refreshed::Followed);
+    }
+    let theirs = look(link, &*link.remote().await?, name).await?;
+    let Some(head) = found.as_ref().filter(|head| head.kind == Kind::Data) else {
+        let Some(theirs) = theirs else { return Ok(Refreshed::Absent) };
+        link.put_stub_of(key, found.as_ref(), &theirs, Residency::Stub).await?;
+        return Ok(Refreshed::Followed);
+    };
+    let has_data = link.mark_of(head).is_some_and(|mark| mark.residency == Residency::Clean);
+    if let Some(theirs) = &theirs {
+        if has_bytes_of(head, theirs) {
+            let listed_ms = if let Occasion::Import { listed_ms } = occasion {
+                listed_ms
+            } else {
+                0
+            };
+            return follow_attributes(link, key, head, theirs, listed_ms)
+                .await
+                .map(|()| Refreshed::Followed);
+        }
+        if has_data && is_late_upload(link, key, head, theirs).await? {
+            return link.upload_again(key, head).await.map(|()| Refreshed::Followed);
+        }
+    }
+    let is_loss = has_data || occasion != Occasion::Read && theirs.is_none() && can_be_lost(link, head);
+    let (key, head) = (key.clone(), head.clone());
+    let loss = Loss { key, head, theirs };
+    if !is_loss {
+        return loss.accept(link).await.map(|()| Refreshed::Followed);
+    }
+    // The remote may have answered with a client's later write.
+    match link
+        .current(&loss.key)
+        .await?
+        .is_some_and(|current| current.origin == loss.head.origin)
+    {
+        true => Ok(Refreshed::Loss(Box::new(loss))),
+        false => Err(Failure::superseded()),
+    }
+}
+
+/// For an object whose bytes the remote has. Its headers, its time or even its ETag may be new.
+pub(super) async fn follow_attributes(link: &Link, key: &Bytes, head: &Head, theirs: &RemoteObject, listed_ms: u64) -> Result<(), Failure> {
+    let Some(mark) = link.mark_of(head) else { return Ok(()) };
+    let modified_ms = listed_ms.max(theirs.last_modified_ms);
+    let is_modified = modified_ms > seen_ms(head) || mark.etag != theirs.etag;
+    if !is_modified && mark.residency != Residency::Listed {
+        return Ok(());
+    }
+    let change = |metadata: &Bytes| {
+        let metadata = seen_at(metadata, modified_ms.max(seen_ms(head)));
+        match mark.residency != Residency::Listed && has_headers_of(head, theirs) {
+            true => metadata,
+            false => with_headers(&metadata, theirs),
+        }
+    };
+    let clean = |metadata: &Bytes| link.marked(&change(metadata), Residency::Clean, &theirs.etag);
+    match mark.residency {
+        Residency::Clean => link.rewrite(key, head, clean).await,
+        Residency::Stub | Residency::Listed => link.put_stub(key, head, &change(&head.metadata), &theirs.etag).await,
+    }
+}
+
+/// Whether an earlier upload of the key has taken effect later than any should. Without a request in doubt, an older version at the
+/// remote is one that someone has restored, and so is one that the remote stored before ours.
+async fn is_late_upload(link: &Link, key: &[u8], head: &Head, theirs: &RemoteObject) -> Result<bool, Failure> {
+    let is_older = Stamp::of(theirs).is_some_and(|stamp| stamp.link == link.view.id && stamp.time_ms < last_modified_ms(head));
+    if !is_older || !link.view.mode.uploads() || theirs.last_modified_ms < seen_ms(head) / 1000 * 1000 {
+        return Ok(false);
+    }
+    Ok(Health::read(link)
+        .await?
+        .doubted
+        .iter()
+        .any(|doubted| doubted.key_hash == hash(0, key)))
 }

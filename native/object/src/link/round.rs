@@ -1,10 +1,11 @@
 //! One round of a link's leader: objects, then last keys, then deletes (linked-buckets.md, "Order across keys").
 
 use crate::link::context::Link;
+use crate::link::failed::Failed;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::Outcome;
 use crate::link::lease::Lease;
-use crate::link::plan::{Folders, Plan, Versions};
+use crate::link::plan::{Folders, Plan, Unknown, Versions, folder_of};
 use crate::link::send::{Sender, abort_uploads};
 use crate::link::state::KeyNote;
 use crate::link::stuck::{MAX_WAITS, Stuck, Wait};
@@ -41,14 +42,11 @@ pub(super) enum Ending {
 }
 
 struct Round<'leader> {
-    sender: Sender<'leader>,
-    earlier: &'leader BTreeMap<Bytes, Stuck>,
-    stuck: RefCell<BTreeMap<Bytes, Stuck>>,
-    /// What has not reached the remote, so that last keys beside it wait.
-    missing: RefCell<Versions>,
+    sender: &'leader Sender<'leader>,
+    failed: Failed<'leader>,
+    unknown: Unknown,
     /// The tombstones of objects that were deleted before they could be read.
     vanished: RefCell<Versions>,
-    failure: RefCell<Option<Failure>>,
     outages: Cell<u32>,
 }
 
@@ -58,7 +56,7 @@ pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
     let mut plan = Box::pin(link.plan(cut_ms, &|key| stuck.contains_key(key))).await?;
     lease.state.borrow_mut().backlog = plan.backlog;
     let remote = link.remote().await;
-    if plan.objects.is_empty() && plan.last.is_empty() && plan.deletes.is_empty() {
+    if plan.objects.is_empty() && plan.last.is_empty() && plan.deletes.is_empty() && plan.unknown.is_empty() {
         if let Ok(remote) = &remote {
             abort_uploads(link, lease, &**remote).await;
         }
@@ -70,53 +68,48 @@ pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
     lease.doubt_ms.set(2 * remote.timeout().as_millis() as u64);
     window.set_most(remote.max_requests());
     abort_uploads(link, lease, &*remote).await;
+    let sender = Sender {
+        link,
+        lease,
+        window,
+        remote,
+        held: std::mem::take(&mut plan.held),
+        has_stopped: Cell::new(false),
+    };
     let round = Round {
-        sender: Sender {
-            link,
-            lease,
-            window,
-            remote,
-            held: std::mem::take(&mut plan.held),
-            has_stopped: Cell::new(false),
-        },
-        earlier: stuck,
-        stuck: RefCell::default(),
-        missing: RefCell::default(),
+        sender: &sender,
+        failed: Failed::new(&sender, stuck),
+        unknown: std::mem::take(&mut plan.unknown),
         vanished: RefCell::default(),
-        failure: RefCell::default(),
         outages: Cell::new(0),
     };
+    for (key, error) in &round.unknown {
+        round.failed.postpone(key, None, Failure::unknown_state(error), None);
+    }
     let ending = match plan.has_more_objects {
         false => Box::pin(round.send_plan(plan, cut_ms)).await?,
         true => Box::pin(round.send_backlog(plan.last.len() >= link.context.plan_keys.get(), cut_ms)).await?,
     };
-    let (failure, has_stopped) = (round.failure.take(), round.sender.has_stopped.get());
+    let (failure, has_stopped) = (round.failed.failure.take(), round.sender.has_stopped.get());
     let ending = if has_stopped {
         Ending::Stopped
     } else {
         failure.as_ref().map_or(ending, |_| Ending::Incomplete)
     };
-    *stuck = round.stuck.take();
+    *stuck = round.failed.stuck.take();
     publish(lease, stuck, failure);
     Ok(ending)
 }
 
 fn publish(lease: &Lease, stuck: &BTreeMap<Bytes, Stuck>, failure: Option<Failure>) {
     let rejected = || stuck.iter().filter(|(_, stuck)| stuck.is_reported());
-    let note = |(key, stuck): (&Bytes, &Stuck)| KeyNote {
-        key: String::from_utf8_lossy(key).into_owned(),
-        text: stuck.failure.text.clone(),
-    };
+    let note = |(key, stuck): (&Bytes, &Stuck)| KeyNote::new(key, &stuck.failure.text);
     let mut state = lease.state.borrow_mut();
     (state.stuck_count, state.stuck) = (rejected().count() as u64, rejected().take(STUCK_SHOWN).map(note).collect());
     state.upload_failure = failure;
 }
 
 impl Round<'_> {
-    fn has_failed(&self) -> bool {
-        self.failure.borrow().is_some()
-    }
-
     async fn send_plan(&self, plan: Plan, cut_ms: u64) -> Result<Ending, Failure> {
         self.send(plan.objects, true).await;
         // A folder that is being deleted may lack objects that never reached the remote. It must not look newer than a complete one.
@@ -124,10 +117,10 @@ impl Round<'_> {
         let (mut intact, mut damaged) = (Versions::new(), Versions::new());
         for (key, head) in plan.last {
             let is_changing = being_deleted.has_later(&key, &head);
-            let waited = self.previous(&key, Cause::Superseded, Some(Wait::Deletes));
+            let waited = self.failed.previous(&key, Cause::Superseded, Some(Wait::Deletes));
             if is_changing && waited.is_none_or(|stuck| stuck.rounds < MAX_WAITS) {
                 let failure = Failure::new(Cause::Superseded, "objects in its folder are being deleted");
-                self.postpone(&key, &head, failure, Some(Wait::Deletes));
+                self.failed.postpone(&key, Some(&head), failure, Some(Wait::Deletes));
             } else if is_changing || plan.has_more_deletes || deleted.has_later(&key, &head) {
                 damaged.insert(key, head);
             } else {
@@ -135,25 +128,26 @@ impl Round<'_> {
             }
         }
         self.send_last(intact).await;
-        if self.has_failed() || plan.has_lost_last {
+        if self.failed.blocks_deletes() || plan.has_lost_last {
             return Ok(Ending::Unfinished);
         }
-        self.send_last(damaged).await;
+        self.send_last(self.failed.without_held(damaged)).await;
         // A checkpoint loses its last key first, so that it never looks complete when it is not.
         let is_last = |key: &Bytes| self.sender.link.settings.is_last(key);
         let (last, others) = plan.deletes.into_iter().partition(|(key, _)| is_last(key));
         for (of_last, versions) in [(true, last), (false, others)] {
-            let is_old =
-                |key: &Bytes, head: &Head| head.kind == Kind::Tombstone && is_last(key) == of_last && head.origin.time_ms() < cut_ms;
+            let is_old = |key: &Bytes, head: &Head| {
+                head.kind == Kind::Tombstone && is_last(key) == of_last && head.origin.time_ms() < cut_ms && !self.failed.is_held(key)
+            };
             match plan.has_more_deletes {
-                _ if self.has_failed() => {}
+                _ if self.failed.blocks_deletes() => {}
                 true => self.send_all(&is_old).await?,
-                false => self.send(versions, true).await,
+                false => self.send(self.failed.without_held(versions), true).await,
             }
         }
-        if !self.has_failed() {
+        if !self.failed.blocks_deletes() {
             // They stay pending, so that the next round still sees which folders are damaged.
-            self.send(self.vanished.take(), false).await;
+            self.send(self.failed.without_held(self.vanished.take()), false).await;
         }
         Ok(if plan.has_more_deletes {
             Ending::Unfinished
@@ -206,16 +200,18 @@ impl Round<'_> {
         }
         for versions in by_depth.into_values().rev() {
             let (waiting, ready): (Versions, Versions) = {
-                let missing = self.missing.borrow();
+                let missing = self.failed.missing.borrow();
                 let mut folders = Folders::of(&missing);
-                versions.into_iter().partition(|(key, head)| folders.has_earlier(key, head))
+                let has_unknown = |key: &Bytes| self.unknown.keys().any(|unknown| unknown.starts_with(folder_of(key)));
+                versions
+                    .into_iter()
+                    .partition(|(key, head)| folders.has_earlier(key, head) || has_unknown(key))
             };
             for (key, head) in &waiting {
-                self.fail(
-                    key,
-                    head,
-                    Failure::new(Cause::Superseded, "it waits for an earlier object in its folder"),
-                );
+                // Until a key fails that may succeed soon, all that is missing has a permanent fault.
+                let wait = (!self.failed.blocks_deletes() && self.vanished.borrow().is_empty()).then_some(Wait::Fault);
+                let failure = Failure::new(Cause::Superseded, "it waits for an earlier object in its folder");
+                self.failed.postpone(key, Some(head), failure, wait);
             }
             self.send(ready, true).await;
         }
@@ -228,21 +224,27 @@ impl Round<'_> {
             remote,
             has_stopped,
             ..
-        } = &self.sender;
+        } = self.sender;
         let (now, mut due) = (link.coordinator().runtime.now(), Vec::new());
         let is_flush = lease.flushed_round.get() == lease.round.get();
         for (key, head) in &versions {
-            match self.earlier.get(key).filter(|stuck| stuck.origin == head.origin) {
-                Some(stuck) if now < stuck.retry_at() && !is_flush => self.note(key, head, stuck.clone()),
+            match self.failed.earlier.get(key).filter(|stuck| stuck.origin == head.origin) {
+                Some(stuck) if now < stuck.retry_at() && !is_flush => self.failed.note(key, Some(head), stuck.clone()),
                 // Before the log: for the next leader, every logged version is in doubt.
                 _ if lease.in_doubt(key).iter().any(|origin| *origin != head.origin) => {
                     let text = "an earlier request for the key has an unknown outcome, and may still take effect";
-                    self.postpone(key, head, Failure::new(Cause::Local, text), Some(Wait::Doubt));
+                    self.failed
+                        .postpone(key, Some(head), Failure::new(Cause::Local, text), Some(Wait::Doubt));
                 }
                 // First, so that the link is not `Stuck` during a long round once the key is readable again.
                 Some(stuck) if stuck.is_unreadable() => due.push((0, false, key, head)),
                 // Keys that fail every time must not stop a round before the others, and those that keep changing must not wait.
-                stuck => due.push((stuck.map_or(0, |stuck| stuck.rounds), !self.earlier.contains_key(key), key, head)),
+                stuck => due.push((
+                    stuck.map_or(0, |stuck| stuck.rounds),
+                    !self.failed.earlier.contains_key(key),
+                    key,
+                    head,
+                )),
             }
         }
         due.sort_by_key(|(rounds, is_new, ..)| (*rounds, *is_new));
@@ -255,7 +257,7 @@ impl Round<'_> {
             .flatten()
             .for_each_concurrent(remote.max_requests(), async |(.., key, head)| {
                 if !has_stopped.get() {
-                    let may_be_unreadable = self.previous(key, Cause::Local, None).is_some();
+                    let may_be_unreadable = self.failed.previous(key, Cause::Local, None).is_some();
                     self.note_outcome(key, head, self.sender.send(key, head, marks, may_be_unreadable).await);
                 }
                 lease.unlog(key);
@@ -266,82 +268,39 @@ impl Round<'_> {
     fn note_outcome(&self, key: &Bytes, head: &Head, outcome: Result<Outcome, Failure>) {
         let Sender {
             link, lease, has_stopped, ..
-        } = &self.sender;
+        } = self.sender;
         match outcome {
             // A large object may be a whole checkpoint, and a last key stands for one. The previous one has to stay then.
             Ok(Outcome::Deleted { .. }) if link.settings.is_last(key) || !is_inline(head) || head.coding.manifest => {
-                self.fail(
+                self.failed.fail(
                     key,
                     head,
                     Failure::new(Cause::Superseded, "it was deleted before it could be uploaded"),
                 );
             }
             Ok(Outcome::Deleted { tombstone }) => {
-                self.missing.borrow_mut().insert(key.clone(), head.clone());
+                self.failed.missing.borrow_mut().insert(key.clone(), head.clone());
                 self.vanished.borrow_mut().insert(key.clone(), tombstone);
             }
             Ok(_) => {
                 let mut state = lease.state.borrow_mut();
                 state.backlog.remove(head);
-                let has_recovered = self.earlier.get(key).is_some_and(Stuck::is_unreadable);
+                let has_recovered = self.failed.earlier.get(key).is_some_and(Stuck::is_unreadable);
                 state
                     .upload_failure
                     .take_if(|failure| failure.cause != Cause::Rejected || has_recovered);
                 self.outages.set(0);
+                lease.sent.set(lease.sent.get() + 1);
             }
             Err(_) if has_stopped.get() => {}
             Err(failure) => {
-                self.outages
-                    .set(self.outages.get() + u32::from(matches!(failure.cause, Cause::Unavailable | Cause::Throttled)));
+                let is_singled_out = self.failed.earlier.get(key).is_some_and(|stuck| stuck.is_singled_out);
+                let is_outage = matches!(failure.cause, Cause::Unavailable | Cause::Throttled) && !is_singled_out;
+                self.outages.set(self.outages.get() + u32::from(is_outage));
                 let is_refused = matches!(failure.cause, Cause::Denied | Cause::Suspended);
                 has_stopped.set(is_refused || self.outages.get() >= MAX_OUTAGES || lease.doubts() > MAX_DOUBTS);
-                self.fail(key, head, failure);
+                self.failed.fail(key, head, failure);
             }
         }
-    }
-
-    /// A key's failure in the previous round, if it was of this kind.
-    fn previous(&self, key: &Bytes, cause: Cause, wait: Option<Wait>) -> Option<&Stuck> {
-        self.earlier
-            .get(key)
-            .filter(|stuck| stuck.failure.cause == cause && stuck.wait == wait)
-    }
-
-    fn fail(&self, key: &Bytes, head: &Head, failure: Failure) {
-        self.postpone(key, head, failure, None);
-    }
-
-    fn postpone(&self, key: &Bytes, head: &Head, failure: Failure, wait: Option<Wait>) {
-        let (previous, now) = (
-            self.previous(key, failure.cause, wait),
-            self.sender.link.coordinator().runtime.now(),
-        );
-        let stuck = Stuck {
-            origin: head.origin,
-            rounds: previous.map_or(0, |stuck| stuck.rounds) + 1,
-            failure,
-            wait,
-            first_failed_at: previous.map_or(now, |stuck| stuck.first_failed_at),
-            failed_at: now,
-        };
-        self.note(key, head, stuck);
-    }
-
-    fn note(&self, key: &Bytes, head: &Head, stuck: Stuck) {
-        let (failure, severity) = (stuck.failure_of_link(), |failure: &Failure| failure.cause as u8);
-        if self
-            .failure
-            .borrow()
-            .as_ref()
-            .is_none_or(|known| severity(known) < severity(&failure))
-        {
-            let text = format!("{}: {}", String::from_utf8_lossy(key), failure.text);
-            self.failure.replace(Some(Failure { text, ..failure }));
-        }
-        if self.stuck.borrow().len() >= self.sender.link.context.plan_keys.get() {
-            return self.sender.has_stopped.set(true);
-        }
-        self.missing.borrow_mut().insert(key.clone(), head.clone());
-        self.stuck.borrow_mut().insert(key.clone(), stuck);
     }
 }

@@ -1,14 +1,17 @@
 //! The leader's side of one key's upload or delete: chooses nodes, retries, and notes which requests are in doubt.
 
+use crate::link::checksum::part_digests;
+use crate::link::conflict::{Rival, refusal, rival_of};
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Choice, Outcome, Parts, Task};
 use crate::link::lease::Lease;
 use crate::link::node::Count;
 use crate::link::plan::Held;
-use crate::link::records::STAMP;
+use crate::link::stamp::Stamp;
 use crate::link::state::KeyNote;
 use crate::link::window::Window;
+use crate::metadata::link_mark::LinkMark;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
@@ -44,6 +47,14 @@ impl Sender<'_> {
     /// `may_be_unreadable`: its key had a local failure in the previous round.
     pub async fn send(&self, key: &Bytes, listed: &Head, marks: bool, may_be_unreadable: bool) -> Result<Outcome, Failure> {
         let (link, lease) = (self.link, self.lease);
+        match Box::pin(rival_of(link, &*self.remote, key, listed)).await? {
+            Rival::None => {}
+            Rival::Newer(_) => return Err(refusal(link)),
+            Rival::Equal(theirs) => {
+                let marked = link.until(lease.not_after_ms(), link.mark_clean(key, listed, &theirs.etag, None));
+                return Box::pin(marked).await.map(|()| Outcome::Done);
+            }
+        }
         if let Some(parts) = Parts::of(listed.size) {
             let retries = if may_be_unreadable {
                 Retries::ManyUnlessLocal
@@ -138,14 +149,17 @@ impl Sender<'_> {
     async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts, retries: Retries) -> Result<(), Failure> {
         let (link, remote) = (self.link, &self.remote);
         let (name, stamp) = (link.check_uploadable(key, listed)?, link.stamp(listed));
-        // An earlier attempt may have succeeded unnoticed.
+        // An earlier attempt may have succeeded unnoticed. Before a repair, the stamp may be on other bytes.
+        let may_have_arrived = !is_repair(link, listed) && !self.lease.in_doubt(key).is_empty();
         let arrived = async || {
             let theirs = link.counted(remote.head(name)).await.ok()?;
-            let is_ours = theirs.size == listed.size && theirs.headers.iter().any(|(name, value)| name == STAMP && *value == stamp);
+            let is_ours = theirs.size == listed.size && Stamp::of(&theirs) == Some(stamp);
             is_ours.then_some(theirs.etag)
         };
-        if let Some(etag) = arrived().await {
-            return link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag)).await;
+        if may_have_arrived && let Some(etag) = arrived().await {
+            return link
+                .until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, None))
+                .await;
         }
         let headers = link.headers_to_send(listed);
         let create = async |_| link.counted(remote.create_upload(name, &headers)).await;
@@ -178,12 +192,19 @@ impl Sender<'_> {
         };
         let etag = match self.attempts(Retries::Many, 0, Some((key, listed)), complete).await {
             Ok(etag) => etag,
+            Err(failure) if is_repair(link, listed) => return Err(failure),
             Err(failure) => arrived().await.ok_or(failure)?,
         };
         self.lease.state.borrow_mut().uploads.retain(|open| *open != note);
         link.counters.add(Count::UploadedObjects, 1);
-        link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag)).await
+        let digests = part_digests(&etags);
+        link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, digests.as_deref()))
+            .await
     }
+}
+
+fn is_repair(link: &Link, head: &Head) -> bool {
+    LinkMark::of(head, link.repair_id()).is_some()
 }
 
 /// Aborts the multipart uploads that earlier rounds or leaders have left open at the remote, as far as it answers.

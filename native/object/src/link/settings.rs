@@ -23,21 +23,45 @@ pub struct LinkSettings {
     pub pins: Vec<String>,
 }
 
+/// What a link has recorded about its remote, in the same setting. Nodes of 0.3.0 ignore these lines.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Binding {
+    /// The store that has the clean objects. Empty: not recorded yet.
+    pub endpoint: String,
+    /// A version from before this time is not sent over a newer object. 0: all are.
+    pub compare_before_ms: u64,
+}
+
+impl Binding {
+    pub fn decode(text: &str) -> Binding {
+        Binding {
+            endpoint: get(text, "endpoint").map(unescape).unwrap_or_default(),
+            compare_before_ms: get(text, "compare-before-ms").and_then(|text| text.parse().ok()).unwrap_or(0),
+        }
+    }
+}
+
 pub(super) fn setting_name(link: u64) -> String {
     format!("link-{link:016x}")
 }
 
 impl LinkSettings {
     /// The mode and `mirrors_deletes` are in the bucket's record.
-    pub(super) fn encode(&self) -> String {
+    pub(super) fn encode(&self, binding: &Binding) -> String {
         let Target {
             remote, bucket, prefix, ..
         } = &self.target;
-        let texts = [("remote", remote), ("bucket", bucket), ("prefix", prefix)].into_iter();
+        let texts = [
+            ("remote", remote),
+            ("bucket", bucket),
+            ("prefix", prefix),
+            ("endpoint", &binding.endpoint),
+        ]
+        .into_iter();
         let texts = texts.chain(self.upload_last.iter().map(|suffix| ("last", suffix)));
         let mut text = format!(
-            "max-bytes {}\nmax-pending-bytes {}\nsync-seconds {}\n",
-            self.max_bytes, self.max_pending_bytes, self.sync_interval_seconds
+            "max-bytes {}\nmax-pending-bytes {}\nsync-seconds {}\ncompare-before-ms {}\n",
+            self.max_bytes, self.max_pending_bytes, self.sync_interval_seconds, binding.compare_before_ms
         );
         for (keyword, value) in texts.chain(self.pins.iter().map(|prefix| ("pin", prefix))) {
             let _ = writeln!(

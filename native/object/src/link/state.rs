@@ -1,6 +1,6 @@
-//! The state record of a link, which only its leader writes, and the status that it shows.
+//! The state record of a link, which only its leader writes.
 //!
-//! Its key is `link/ID` in the reserved bucket, with the bucket's id. It has no copies. Its payload has the forms of the wire protocol:
+//! Its key is `link/ID` in the reserved bucket, with the bucket's id.
 //!
 //! ```text
 //! state    format u8 (1), link u64, leader u32, term u64, renewed u64, doubts list, open uploads list note, synced through u64,
@@ -14,19 +14,15 @@
 //!
 //! A new leader keeps each doubt for `until` minus `renewed` milliseconds.
 
-use crate::bucket::reserved::{at_home, read_stored};
 use crate::commit::condition::Condition;
-use crate::commit::label::Label;
 use crate::error::StoreError;
-use crate::link::failure::{Cause, Failure};
-use crate::link::wire::{decode, encode};
+use crate::link::failure::Failure;
+use crate::link::stored;
+use crate::link::wire::encode;
 use crate::set::bucket_view::LinkView;
 use crate::set::coordinator::Coordinator;
-use crate::write::put::{put_payload, put_tombstone};
 use openlake_drive::{Ballot, Head, Kind};
 use std::rc::Rc;
-
-const FORMAT: u8 = 1;
 
 /// A request for this version of a key may take effect at the remote until this time. Only its distance from `renewed_ms` counts.
 #[derive(Clone, Debug)]
@@ -113,6 +109,13 @@ wire_struct!(State {
     importing
 });
 
+impl KeyNote {
+    pub fn new(key: &[u8], text: &str) -> KeyNote {
+        let (key, text) = (String::from_utf8_lossy(key).into_owned(), text.to_owned());
+        KeyNote { key, text }
+    }
+}
+
 impl Backlog {
     pub fn add(&mut self, link: LinkView, head: &Head) {
         self.objects += u64::from(head.kind == Kind::Data);
@@ -130,38 +133,6 @@ impl Backlog {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LinkState {
-    Synced,
-    Syncing,
-    Importing,
-    Stuck,
-    Unavailable,
-    Denied,
-    Suspended,
-    Unlinking,
-}
-
-/// A link in the whole cluster.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LinkStatus {
-    pub state: LinkState,
-    pub reason: String,
-    pub pending_objects: u64,
-    pub pending_deletes: u64,
-    pub pending_bytes: u64,
-    /// The recovery point; 0: there is none yet.
-    pub synced_through_ms: u64,
-    pub lag_ms: u64,
-    pub is_imported: bool,
-    pub remote_objects: u64,
-    pub remote_bytes: u64,
-    pub imported_ms: u64,
-    pub stuck_count: u64,
-    /// Key and reason.
-    pub stuck_keys: Vec<(String, String)>,
-}
-
 fn record_name(bucket: u64) -> String {
     format!("link/{bucket:016x}")
 }
@@ -169,21 +140,7 @@ fn record_name(bucket: u64) -> String {
 impl State {
     /// The state of a link, and the condition that its record is unchanged. Of an earlier link of the bucket, only the doubts count.
     pub async fn read(coordinator: &Rc<Coordinator>, bucket: u64, link: u64) -> Result<(State, Condition), StoreError> {
-        let stored = at_home(coordinator, &record_name(bucket), read_stored).await?;
-        let (mut state, condition) = match stored.filter(|stored| stored.is_live()) {
-            None => (State::default(), Condition::Absent),
-            Some(stored) => {
-                let state = stored.payload.strip_prefix(&[FORMAT]).and_then(decode);
-                let unreadable = || StoreError::Unavailable("the link's state was written by a newer release".to_owned());
-                (
-                    state.ok_or_else(unreadable)?,
-                    Condition::Matches {
-                        etag: stored.head.etag,
-                        parts: 0,
-                    },
-                )
-            }
-        };
+        let (mut state, condition) = stored::read::<State>(coordinator, &record_name(bucket)).await?;
         if state.link > link {
             return Err(StoreError::Unavailable("the bucket was linked again".to_owned()));
         }
@@ -206,58 +163,18 @@ impl State {
     }
     /// Returns the condition that the record is still this one.
     pub async fn write(&self, coordinator: &Rc<Coordinator>, bucket: u64, condition: &Condition) -> Result<Condition, StoreError> {
-        let (payload, etag) = ([&[FORMAT], &encode(self)[..]].concat().into(), coordinator.new_write_id().0);
-        let label = Label { etag, ..Label::default() };
-        let write = async |record: &Rc<_>| put_payload(record, coordinator.new_write_id(), &payload, &label, condition).await;
-        at_home(coordinator, &record_name(bucket), write).await?;
-        Ok(Condition::Matches { etag, parts: 0 })
+        stored::write(coordinator, &record_name(bucket), &encode(self), condition).await
     }
-    pub async fn remove(coordinator: &Rc<Coordinator>, bucket: u64, condition: &Condition) -> Result<Ballot, StoreError> {
-        at_home(coordinator, &record_name(bucket), async |record| {
-            put_tombstone(record, condition).await
-        })
-        .await
-    }
-
-    pub fn status(&self, link: LinkView, now_ms: u64) -> LinkStatus {
-        let failure = self.upload_failure.as_ref().or(self.import_failure.as_ref());
-        let is_pending = self.backlog != Backlog::default();
-        let is_imported = self.imported.is_some() || !link.mode.imports();
-        let state = match failure.map(|failure| failure.cause) {
-            _ if link.is_unlinking => LinkState::Unlinking,
-            Some(Cause::Suspended) => LinkState::Suspended,
-            Some(Cause::Denied) => LinkState::Denied,
-            Some(Cause::Rejected) if self.upload_failure.is_none() => LinkState::Denied,
-            Some(Cause::Rejected) => LinkState::Stuck,
-            Some(Cause::Unavailable | Cause::Throttled) => LinkState::Unavailable,
-            _ if !is_imported => LinkState::Importing,
-            _ if is_pending => LinkState::Syncing,
-            _ => LinkState::Synced,
-        };
-        let import = self.imported.clone().or(self.importing.clone()).unwrap_or_default();
-        let since_ms = self.synced_through_ms.max(link.id >> 16);
-        LinkStatus {
-            state,
-            reason: failure.map(|failure| failure.text.clone()).unwrap_or_default(),
-            pending_objects: self.backlog.objects,
-            pending_deletes: self.backlog.deletes,
-            pending_bytes: self.backlog.bytes,
-            synced_through_ms: self.synced_through_ms,
-            lag_ms: if is_pending { now_ms.saturating_sub(since_ms) } else { 0 },
-            is_imported,
-            remote_objects: import.objects,
-            remote_bytes: import.bytes,
-            imported_ms: self.imported.as_ref().map_or(0, |import| import.began_ms),
-            stuck_count: self.stuck_count,
-            stuck_keys: self.stuck.iter().map(|note| (note.key.clone(), note.text.clone())).collect(),
-        }
+    pub async fn remove(coordinator: &Rc<Coordinator>, bucket: u64, condition: &Condition) -> Result<(), StoreError> {
+        stored::remove(coordinator, &record_name(bucket), condition).await
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::link::wire::hash;
+    use crate::link::failure::Cause;
+    use crate::link::wire::{decode, hash};
     use openlake_checksum::hex;
 
     #[test]

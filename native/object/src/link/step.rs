@@ -1,8 +1,10 @@
 //! Operations on a link run in steps of a few seconds, so that any node can continue them. The client holds their state, as a token.
 
 use crate::error::StoreError;
+use crate::link::difference::Difference;
+use crate::link::tally::Tally;
 use crate::link::wire::{decode, encode};
-use openlake_checksum::hex;
+use openlake_checksum::{hex, vec_from_hex};
 use std::time::Duration;
 
 /// How long a step works before it reports.
@@ -12,12 +14,24 @@ pub(super) const STEP: Duration = Duration::from_secs(2);
 pub enum LinkOperation {
     Flush,
     Sync,
+    /// Follows the remote, however many objects that costs.
+    ForcedSync,
     Warm,
     Evict,
-    Unlink { is_forced: bool },
+    Unlink {
+        is_forced: bool,
+    },
+    /// `reads_data`: it also downloads the objects that have local data.
+    Verify {
+        repairs: bool,
+        reads_data: bool,
+    },
 }
 
-wire_enum!(LinkOperation { 1 => Flush {}, 2 => Sync {}, 3 => Warm {}, 4 => Evict {}, 5 => Unlink { is_forced } });
+wire_enum!(LinkOperation {
+    1 => Flush {}, 2 => Sync {}, 3 => Warm {}, 4 => Evict {}, 5 => Unlink { is_forced }, 6 => ForcedSync {},
+    7 => Verify { repairs, reads_data },
+});
 
 /// The progress of an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,6 +42,8 @@ pub struct Step {
     /// Of all steps of the phase so far.
     pub objects: u64,
     pub bytes: u64,
+    /// What this step of a verification has found.
+    pub differences: Vec<Difference>,
 }
 
 /// What a token says.
@@ -45,8 +61,11 @@ pub(super) struct Progress {
     pub bytes: u64,
     /// Of the object that follows `after`.
     pub partial_bytes: u64,
-    /// The last object that a warm-up had to skip, and why.
+    /// The last object that had to be skipped and why, or why an import is held.
     pub refusal: String,
+    /// It follows the other fields after a hyphen, once it has more than `local`, which is in `count` until then. So nodes of 0.3.0
+    /// continue an operation until it finds a difference, and refuse its token from then on.
+    pub tally: Tally,
 }
 
 wire_struct!(Progress {
@@ -58,7 +77,8 @@ wire_struct!(Progress {
     objects,
     bytes,
     partial_bytes,
-    refusal
+    refusal;
+    tally
 });
 
 impl Progress {
@@ -73,21 +93,43 @@ impl Progress {
             bytes: 0,
             partial_bytes: 0,
             refusal: String::new(),
+            tally: Tally::default(),
         }
     }
     pub fn parse(token: &str, link: u64) -> Result<Progress, StoreError> {
-        let byte = |at: usize| u8::from_str_radix(token.get(at..at + 2)?, 16).ok();
-        let bytes: Option<Vec<u8>> = (0..token.len()).step_by(2).map(byte).collect();
-        let progress = bytes.and_then(|bytes| decode::<Progress>(&bytes));
+        let (fields, tally) = token.split_once('-').unwrap_or((token, ""));
+        let progress = vec_from_hex(fields)
+            .and_then(|bytes| decode::<Progress>(&bytes))
+            .and_then(|mut progress| {
+                match tally {
+                    "" if progress.is_comparing() => progress.tally.local = progress.count,
+                    "" => {}
+                    tally => progress.tally = decode(&vec_from_hex(tally)?)?,
+                }
+                Some(progress)
+            });
         let invalid = || StoreError::Invalid("The continuation token is not one of this link: start the operation again.".to_owned());
         progress.filter(|progress| progress.link == link).ok_or_else(invalid)
     }
-    pub fn into_step(self, is_done: bool) -> Step {
+    fn is_comparing(&self) -> bool {
+        matches!(self.phase, LinkOperation::Sync | LinkOperation::Verify { .. })
+    }
+    fn token(&self) -> String {
+        let count = if self.is_comparing() { self.tally.local } else { self.count };
+        let fields = hex(&encode(&Progress { count, ..self.clone() }));
+        let local = self.tally.local;
+        match self.tally == (Tally { local, ..Tally::default() }) {
+            true => fields,
+            false => format!("{fields}-{}", hex(&encode(&self.tally))),
+        }
+    }
+    pub fn into_step(self, is_done: bool, differences: Vec<Difference>) -> Step {
         Step {
-            token: (!is_done).then(|| hex(&encode(&self))),
+            token: (!is_done).then(|| self.token()),
             phase: self.phase,
             objects: self.objects,
             bytes: self.bytes.saturating_add(self.partial_bytes),
+            differences,
         }
     }
 }

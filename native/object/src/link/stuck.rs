@@ -18,6 +18,8 @@ const UNREADABLE_PAUSE: Duration = Duration::from_secs(4);
 pub(super) enum Wait {
     Deletes,
     Doubt,
+    /// For a key in its folder that has a permanent fault.
+    Fault,
 }
 
 #[derive(Clone)]
@@ -29,6 +31,10 @@ pub(super) struct Stuck {
     pub rounds: u32,
     pub first_failed_at: Instant,
     pub failed_at: Instant,
+    /// How many versions the leader had sent by then.
+    pub sent: u64,
+    /// Other keys have reached the remote between its failures, so those are no outage.
+    pub is_singled_out: bool,
 }
 
 impl Stuck {
@@ -37,14 +43,22 @@ impl Stuck {
         match self.failure.cause {
             Cause::Rejected => true,
             Cause::Superseded | Cause::Local => self.rounds > MAX_WAITS,
-            Cause::Lost | Cause::Throttled | Cause::Unavailable | Cause::Denied | Cause::Suspended => false,
+            Cause::Unavailable => self.is_unreadable(),
+            Cause::Lost | Cause::Throttled | Cause::Denied | Cause::Suspended => false,
         }
     }
 
-    /// A lost part or a lost master key fails a read just as a restart does. Only the duration distinguishes them.
+    /// A lost part or a lost master key fails a read just as a restart does, and a remote can fail for one key as it does in an
+    /// outage. Only the duration distinguishes them.
     pub fn is_unreadable(&self) -> bool {
         let has_lasted = self.rounds > MAX_WAITS && self.failed_at.since(self.first_failed_at) >= UNREADABLE_AFTER;
-        self.failure.cause == Cause::Local && self.wait.is_none() && has_lasted
+        let is_of_key = self.failure.cause == Cause::Local || self.failure.cause == Cause::Unavailable && self.is_singled_out;
+        is_of_key && self.wait.is_none() && has_lasted
+    }
+
+    /// Whether it fails until someone acts.
+    pub fn is_permanent(&self) -> bool {
+        self.wait == Some(Wait::Fault) || self.failure_of_link().cause == Cause::Rejected
     }
 
     pub fn failure_of_link(&self) -> Failure {

@@ -6,7 +6,9 @@ use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::link::context::Link;
+use crate::link::evict::partial_fetches;
 use crate::link::failure::Failure;
+use crate::link::records::LocalPage;
 use crate::link::settings::setting_name;
 use crate::link::step::{LinkOperation, Progress};
 use crate::metadata::link_mark::is_stub;
@@ -67,7 +69,13 @@ impl Link {
                 *progress = Progress::new(progress.link, progress.phase);
                 progress.version = record.view.revision.clock;
             }
-            let (rows, end) = self.page("", &progress.after).await?;
+            let LocalPage { rows, end, unknown } = self.page("", &progress.after).await?;
+            if let Some((key, _)) = unknown {
+                let key = String::from_utf8_lossy(&key);
+                return Err(StoreError::Unavailable(format!(
+                    "the state of {key} is unknown. Overwrite or delete it if that lasts"
+                )));
+            }
             let stubs: Vec<_> = rows.iter().filter(|(_, head)| is_stub(head)).collect();
             if let Some((key, _)) = stubs.first().filter(|_| !is_forced) {
                 let key = String::from_utf8_lossy(key);
@@ -86,9 +94,9 @@ impl Link {
                 progress.after = end;
                 return Ok(false);
             }
-            for (key, stub, _) in self.partial_fetches("").await? {
+            for partial in partial_fetches(self, "").await? {
                 // Otherwise the sweep of uploads removes it.
-                let _ = self.upload_of(&key, stub).await?.abort().await;
+                let _ = self.upload_of(&partial.key, partial.origin).await?.abort().await;
             }
         }
         if !is_forced && let Some(reason) = self.why_pending().await? {

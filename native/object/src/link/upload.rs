@@ -4,6 +4,7 @@ use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Choice, Outcome, Parts};
+use crate::link::look::look;
 use crate::link::node::Count;
 use crate::metadata::Metadata;
 use crate::metadata::lost::loss_mark;
@@ -15,6 +16,7 @@ use crate::store::get::{Purpose, open_range};
 use crate::store::object_body::ObjectBody;
 use bytes::Bytes;
 use futures_util::future::poll_fn;
+use openlake_checksum::hex;
 use openlake_checksum::md5::Md5;
 use openlake_drive::{Head, Kind};
 use openlake_remote::{Call, Content, Fault, Payload, RemoteError};
@@ -102,8 +104,10 @@ impl Link {
         let head = located.head.clone();
         let (name, remote) = (self.check_uploadable(key, &head)?, self.remote().await?);
         let headers = self.headers_to_send(&head);
+        let mut digest = String::new();
         let put = async |payload: Payload<'_>| {
             let Payload { length, md5, content } = payload;
+            digest = hex(&md5);
             self.counted(remote.put(name, &headers, Payload { length, md5, content })).await
         };
         let etag = match self.send_range(operation, located, (0, head.size), put).await {
@@ -114,7 +118,8 @@ impl Link {
             etag => etag?,
         };
         self.counters.add(Count::UploadedObjects, 1);
-        self.mark_clean(key, &head, &etag).await?;
+        self.mark_clean(key, &head, &etag, Some(&*digest).filter(|digest| *digest != etag))
+            .await?;
         Ok(Outcome::Done)
     }
 
@@ -145,10 +150,16 @@ impl Link {
             return Ok(Outcome::Done);
         }
         if let (true, Ok(name)) = (self.view.mirrors_deletes, self.settings.remote_key(key)) {
-            self.counted(self.remote().await?.delete(name)).await?;
+            let remote = self.remote().await?;
+            match self.counted(remote.delete(name)).await {
+                // A key that the remote refuses to name, or that someone has deleted there instead, is not there.
+                Err(failure) if failure.cause == Cause::Rejected && look(self, &*remote, name).await != Ok(None) => return Err(failure),
+                Err(failure) if failure.cause != Cause::Rejected => return Err(failure),
+                _ => {}
+            }
         }
         if marks {
-            self.mark_clean(key, listed, "").await?;
+            self.mark_clean(key, listed, "", None).await?;
         }
         Ok(Outcome::Done)
     }

@@ -3,12 +3,14 @@
 use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
-use crate::link::job::{Parts, Task};
+use crate::link::faults::{Skipped, Work, name_last};
+use crate::link::job::{Outcome, Parts, Task};
 use crate::link::step::{Progress, STEP};
 use crate::metadata::link_mark::{is_stub, lacks_headers};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::Head;
+use std::cell::RefCell;
 use std::pin::pin;
 use std::rc::Rc;
 
@@ -22,7 +24,7 @@ struct Piece {
 }
 
 impl Link {
-    /// Returns whether all objects are stored.
+    /// Returns whether all objects are stored, or skipped.
     pub async fn warm(&self, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
         let (most, before) = (self.remote().await?.max_requests(), (progress.objects, progress.count));
         self.window.set_most(most);
@@ -32,11 +34,7 @@ impl Link {
             .timeout(STEP, Box::pin(self.warm_all(prefix, most, progress)))
             .await;
         match warmed {
-            Ok(Ok(())) if progress.refusal.is_empty() => Ok(true),
-            Ok(Ok(())) => Err(StoreError::invalid_state(format!(
-                "Some objects cannot be fetched, such as {}",
-                progress.refusal
-            ))),
+            Ok(Ok(())) => Ok(true),
             Ok(Err(failure)) if failure.cause == Cause::Superseded => {
                 self.context.back_off(0).await;
                 Ok(false)
@@ -49,8 +47,14 @@ impl Link {
 
     async fn warm_all(&self, prefix: &str, most: usize, progress: &mut Progress) -> Result<(), Failure> {
         let (resumed, parts_done) = (progress.version, progress.count as u16);
+        let unknown = RefCell::new(String::new());
         let pages = stream::try_unfold(Some(progress.after.clone()), async |after| match after {
-            Some(after) => self.page(prefix, &after).await.map(Some).map_err(Failure::from),
+            Some(after) => {
+                let (page, skipped) = (self.page(prefix, &after).await?, Skipped::new(self, Work::Fetch));
+                skipped.note_unknown(page.unknown);
+                name_last(&skipped.finish().await?, &mut unknown.borrow_mut());
+                Ok::<_, Failure>(Some((page.rows, page.end)))
+            }
             None => Ok(None),
         });
         let objects = pages.map_ok(|rows| stream::iter(rows).map(Ok::<_, Failure>)).try_flatten();
@@ -70,9 +74,16 @@ impl Link {
         let mut fetched = pin!(pieces.try_flatten().map_ok(|piece| self.fetch_piece(piece)).try_buffered(most));
         while let Some(Piece { object, number, refusal }) = fetched.try_next().await? {
             let (key, head) = &*object;
+            if !unknown.borrow().is_empty() {
+                progress.refusal = unknown.take();
+            }
             if let Some(text) = refusal {
                 progress.after = String::from_utf8_lossy(key).into_owned();
-                progress.refusal = format!("{}: {text}", progress.after);
+                (progress.refusal, progress.partial_bytes) = (format!("{}: {text}", progress.after), 0);
+                continue;
+            }
+            // An earlier part was refused.
+            if progress.after.as_bytes() == key {
                 continue;
             }
             let parts = Parts::of(head.size).filter(|_| number > 0);
@@ -81,16 +92,26 @@ impl Link {
                 (progress.version, progress.count, progress.partial_bytes) = (head.origin.clock, number.into(), first + length);
                 continue;
             }
+            let completed = match parts {
+                Some(_) => self.run_joined(key, Task::Complete { stub: head.origin }).await,
+                None => Ok(Outcome::Done),
+            };
             // Any failure from here on begins the object again, as parts may have been evicted.
             (progress.version, progress.count, progress.partial_bytes) = (0, 0, 0);
-            if let Some(parts) = parts {
-                let completed = self.complete_fetch(key, head.origin, parts).await;
-                if self.current(key).await?.is_some_and(|current| is_stub(&current)) {
+            let name = String::from_utf8_lossy(key).into_owned();
+            match completed {
+                Err(failure) if failure.cause == Cause::Rejected => progress.refusal = format!("{name}: {}", failure.text),
+                completed if parts.is_some() && self.current(key).await?.is_some_and(|current| is_stub(&current)) => {
                     return Err(completed.err().unwrap_or_else(Failure::superseded));
                 }
+                _ => (progress.objects, progress.bytes) = (progress.objects + 1, progress.bytes + head.size),
             }
-            progress.after = String::from_utf8_lossy(key).into_owned();
-            (progress.objects, progress.bytes) = (progress.objects + 1, progress.bytes + head.size);
+            // Otherwise what was local already would give way to the rest.
+            self.context.node.note_read(self.bucket.id, key, self.coordinator().wall_ms());
+            progress.after = name;
+        }
+        if !unknown.borrow().is_empty() {
+            progress.refusal = unknown.take();
         }
         Ok(())
     }
@@ -101,7 +122,7 @@ impl Link {
             return Ok((key, head));
         }
         match self.window.run(1, self.run_joined(&key, Task::Refresh)).await {
-            Err(failure) if failure.cause != Cause::Rejected => return Err(failure),
+            Err(failure) if !matches!(failure.cause, Cause::Rejected | Cause::Unavailable) => return Err(failure),
             // Its fetch reports why.
             refreshed if refreshed.is_err() || self.settings.remote_key(&key).is_err() => return Ok((key, head)),
             _ => {}
@@ -119,11 +140,12 @@ impl Link {
         match self.window.run(weight, self.run_joined(key, Task::Fetch { stub, number })).await {
             // An earlier step's fetch has ended meanwhile.
             Err(failure) if failure.cause == Cause::Superseded && self.current(key).await?.is_none_or(|head| !is_stub(&head)) => Ok(piece),
-            Err(failure) if failure.cause == Cause::Rejected => {
-                piece.refusal = Some(failure.text);
+            fetched => {
+                let skipped = Skipped::new(self, Work::Fetch);
+                skipped.sift(key, Some(head), fetched).await?;
+                piece.refusal = skipped.finish().await?.pop().map(|fault| fault.text);
                 Ok(piece)
             }
-            fetched => fetched.map(|_| piece),
         }
     }
 }

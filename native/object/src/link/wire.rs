@@ -3,15 +3,16 @@
 use bytes::Bytes;
 use openlake_peer::{Wire, Writer, decode_all};
 
+/// A field after a semicolon is not encoded, and has its default when decoded.
 macro_rules! wire_struct {
-    ($name:ident { $($field:ident),* }) => {
+    ($name:ident { $($field:ident),* $(; $other:ident)? }) => {
         impl openlake_peer::Wire for $name {
             const MIN_BYTES: usize = 1;
             fn encode(&self, writer: &mut openlake_peer::Writer<'_>) {
                 $(openlake_peer::Wire::encode(&self.$field, writer);)*
             }
             fn decode(cursor: &mut openlake_peer::Cursor<'_>) -> Result<Self, openlake_peer::DecodeError> {
-                Ok($name { $($field: openlake_peer::Wire::decode(cursor)?),* })
+                Ok($name { $($field: openlake_peer::Wire::decode(cursor)?,)* $($other: Default::default())? })
             }
         }
     };

@@ -3,8 +3,12 @@
 use crate::bucket::lookup::live_record;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
+use crate::link::faults::blamed;
+use crate::link::fetched_parts::complete_fetch;
 use crate::link::job::{Job, Outcome, Parts, Task};
 use crate::link::node::Queued;
+use crate::link::refresh::{Occasion, Refreshed, refresh};
+use crate::link::room::make_room_for;
 use crate::link::step::STEP;
 use bytes::Bytes;
 use foldhash::{HashMap, HashSet};
@@ -44,6 +48,7 @@ impl Worker {
             let flight = match job.task {
                 Task::Refresh => Some((job.link, job.key.clone(), Ballot::ZERO, 0)),
                 Task::Fetch { stub, number } => Some((job.link, job.key.clone(), stub, number)),
+                Task::Complete { stub } => Some((job.link, job.key.clone(), stub, u16::MAX)),
                 _ => None,
             };
             if let Some(flight) = &flight {
@@ -90,9 +95,17 @@ impl Worker {
                 not_after_ms,
             } => link.until(not_after_ms, Box::pin(link.delete(key, &listed, marks))).await,
             Task::UploadPart { listed, upload, number } => Box::pin(link.upload_part(key, &listed, &upload, number)).await,
-            Task::Refresh => Box::pin(self.refresh(&link, key)).await.map(|()| Outcome::Done),
+            Task::Refresh => blamed(&link, key, Box::pin(self.refresh(&link, key)).await)
+                .await
+                .map(|()| Outcome::Done),
+            Task::Complete { stub } => blamed(&link, key, Box::pin(complete_fetch(&link, key, stub)).await)
+                .await
+                .map(|()| Outcome::Done),
+            Task::MakeRoom { bytes, are_drives_full } => {
+                Box::pin(make_room_for(&link, bytes, are_drives_full)).await.map(|()| Outcome::Done)
+            }
             Task::Fetch { stub, number } => {
-                let outcome = Box::pin(link.fetch(key, stub, number)).await?;
+                let outcome = blamed(&link, key, Box::pin(link.fetch(key, stub, number)).await).await?;
                 if number > 0 {
                     self.complete_soon(link, key.clone(), stub);
                 }
@@ -100,7 +113,7 @@ impl Worker {
             }
             Task::Flush { term, round } => self.flush(&link, term, round).await,
             Task::Report { with_reads } => Ok(Outcome::Report {
-                counters: node.counted(link.bucket.id).to_vec(),
+                counters: node.counted(link.view.id).to_vec(),
                 fill: node.fill(),
                 reads: if with_reads { node.reads() } else { Vec::new() },
             }),
@@ -119,7 +132,7 @@ impl Worker {
         {
             return Ok(());
         }
-        if !link.refresh(key).await? {
+        if matches!(refresh(link, key, Occasion::Read).await?, Refreshed::Absent) {
             let mut absent = self.absent.borrow_mut();
             if absent.len() >= MAX_ABSENT {
                 absent.clear();
@@ -141,9 +154,9 @@ impl Worker {
             let pause_ms = 50 + parts.map_or(0, |parts| u64::from(parts.count()));
             link.coordinator().runtime.sleep(Duration::from_millis(pause_ms)).await;
             worker.completions.borrow_mut().remove(&stub);
-            if let Some(parts) = parts {
+            if parts.is_some() {
                 // The next read of the stub tries again.
-                let _ = link.complete_fetch(&key, stub, parts).await;
+                let _ = link.run_joined(&key, Task::Complete { stub }).await;
             }
         });
     }

@@ -88,6 +88,8 @@ pub(crate) struct HeadPage {
     pub rows: Vec<(Bytes, Head)>,
     pub prefixes: Vec<Bytes>,
     pub next: Option<Bytes>,
+    /// The page is empty, because the state of its first key is unknown. That key is `next`. Only from [`walk_past_unknown`].
+    pub unknown: Option<StoreError>,
 }
 
 /// The page behind [`crate::Store::list`].
@@ -102,16 +104,10 @@ pub(crate) async fn list(coordinator: &Rc<Coordinator>, bucket: BucketView, list
 
 /// Lists objects of a bucket.
 pub(crate) async fn list_heads(coordinator: &Rc<Coordinator>, bucket: BucketView, listing: &Listing) -> Result<HeadPage, StoreError> {
-    let objects = Walk {
-        space: Space::Object,
-        start: start_of(listing),
-        wanted: None,
-        shows: Shows::Objects,
-    };
-    walk(coordinator, bucket, listing, &objects).await
+    walk(coordinator, bucket, listing, &Walk::objects(listing, Shows::Objects)).await
 }
 
-/// Lists the objects and tombstones that the bucket's remote may lack.
+/// Lists the objects and tombstones that the bucket's remote may lack, past keys in an unknown state.
 pub(crate) async fn list_pending(
     coordinator: &Rc<Coordinator>,
     bucket: BucketView,
@@ -120,13 +116,11 @@ pub(crate) async fn list_pending(
 ) -> Result<HeadPage, StoreError> {
     let Some(link) = bucket.link else { return Ok(HeadPage::default()) };
     let listing = Listing::new(b"", b"", after, limit);
-    let pending = Walk {
-        space: Space::Object,
-        start: start_of(&listing),
-        wanted: None,
-        shows: link.pending(),
-    };
-    across_layouts(coordinator, async || walk(coordinator, bucket, &listing, &pending).await).await
+    let pending = Walk::objects(&listing, link.pending());
+    across_layouts(coordinator, async || {
+        walk_past_unknown(coordinator, bucket, &listing, &pending).await
+    })
+    .await
 }
 
 /// Which records a page is made of.
@@ -139,11 +133,33 @@ pub(crate) struct Walk<'walk> {
     pub shows: Shows,
 }
 
+impl Walk<'_> {
+    pub fn objects(listing: &Listing, shows: Shows) -> Walk<'static> {
+        Walk {
+            space: Space::Object,
+            start: start_of(listing),
+            wanted: None,
+            shows,
+        }
+    }
+}
+
 /// Most rows skipped in one page, and most deleted keys that a set passes for it.
 const MAX_PASSED: usize = 20_000;
 
 /// A page of the records that `of` names. Common prefixes are those of object keys, also for their uploads, parts and versions.
 pub(crate) async fn walk(
+    coordinator: &Rc<Coordinator>,
+    bucket: BucketView,
+    listing: &Listing,
+    of: &Walk<'_>,
+) -> Result<HeadPage, StoreError> {
+    let mut page = walk_past_unknown(coordinator, bucket, listing, of).await?;
+    page.unknown.take().map_or(Ok(page), Err)
+}
+
+/// The same for background work, which must not stop at one key.
+pub(crate) async fn walk_past_unknown(
     coordinator: &Rc<Coordinator>,
     bucket: BucketView,
     listing: &Listing,
@@ -188,7 +204,11 @@ pub(crate) async fn walk(
         if let Some(name) = blocked.filter(|blocked| smallest.is_none_or(|smallest| smallest >= blocked)) {
             if last.is_none() {
                 let mut at_name = cursors.iter_mut().filter(|cursor| cursor.blocked_at() == Some(&name));
-                return at_name.next().map_or(Ok(()), SetCursor::end).map(|()| page);
+                match at_name.next().map_or(Ok(()), SetCursor::end) {
+                    Err(error) if error.is_outage() => (page.unknown, page.next) = (Some(error), Some(name)),
+                    ended => ended?,
+                }
+                return Ok(page);
             }
             page.next = last;
             return Ok(page);

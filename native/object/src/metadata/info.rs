@@ -1,5 +1,6 @@
 //! The attributes of an object that clients see.
 
+use crate::metadata::link_mark::is_listed_mark;
 use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::metadata::{Metadata, STORED_MS, value_of};
 use openlake_drive::{Ballot, FETCHED, Head, LINK_MARK, is_stub_mark};
@@ -54,6 +55,10 @@ impl ObjectInfo {
     /// Whether its ETag may be a remote's, which need not be a digest of its bytes.
     pub fn has_remote_etag(&self) -> bool {
         self.metadata.get(LINK_MARK).is_some()
+    }
+    /// Whether it is a stub that a listing has made.
+    pub(crate) fn lacks_headers(&self) -> bool {
+        self.metadata.get(LINK_MARK).is_some_and(is_listed_mark)
     }
     /// The parts that a client can read by number; 0 if its ETag has no count. What came from a remote is one part.
     pub fn parts_count(&self) -> u16 {

@@ -2,11 +2,18 @@
 //!
 //! The pair `openlake-remote` is `LINK STATE ETAG`: the link's id as 16 hex digits, a word, and the remote's ETag, which is empty for a
 //! tombstone. A record without the mark of the bucket's link is pending.
+//!
+//! Beside it, `openlake-remote-seen-ms` is the time up to which the remote's object is known to be unchanged, and `openlake-remote-parts`
+//! has the first hex digits of the MD5 of each uploaded part, or the whole MD5 of one upload if that is not the ETag.
+//! Older records have neither, and older nodes keep both.
 
 use crate::metadata::{unhex, value_of, with_pairs, without_pairs};
 use bytes::Bytes;
 use openlake_checksum::{hex, md5};
 use openlake_drive::{FETCHED, Head, LINK_MARK, is_stub_mark, split_link_mark};
+
+const SEEN_MS: &str = "openlake-remote-seen-ms";
+pub(crate) const PART_DIGESTS: &str = "openlake-remote-parts";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Residency {
@@ -77,8 +84,21 @@ pub(crate) fn as_fetched(metadata: &Bytes, stub: &Head) -> Bytes {
     with_pairs(metadata, [(FETCHED, format!("{}-{}", hex(&stub.etag), stub.etag_parts).as_str())])
 }
 
+pub(crate) fn is_listed_mark(text: &str) -> bool {
+    LinkMark::parse(text).is_some_and(|mark| mark.residency == Residency::Listed)
+}
+
 /// Whether a record is a stub that a listing has made.
 pub(crate) fn lacks_headers(head: &Head) -> bool {
-    let mark = || value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
-    head.payload_size == 0 && mark().is_some_and(|mark| mark.residency == Residency::Listed)
+    head.payload_size == 0 && value_of(&head.metadata, LINK_MARK).is_some_and(is_listed_mark)
+}
+
+/// A later modification at the remote may have changed the object's headers without its ETag.
+pub(crate) fn seen_ms(head: &Head) -> u64 {
+    let noted = value_of(&head.metadata, SEEN_MS).and_then(|text| text.parse().ok());
+    noted.unwrap_or(head.origin.time_ms())
+}
+
+pub(crate) fn seen_at(metadata: &Bytes, time_ms: u64) -> Bytes {
+    with_pairs(&without_pairs(metadata, &[SEEN_MS]), [(SEEN_MS, time_ms.to_string().as_str())])
 }

@@ -50,6 +50,10 @@ pub struct LinkView {
 }
 
 impl LinkView {
+    /// When the link was made.
+    pub(crate) fn made_ms(self) -> u64 {
+        self.id >> 16
+    }
     /// The versions that the remote may lack.
     pub(crate) fn pending(self) -> Shows {
         Shows::Pending { link: self.id }

@@ -19,7 +19,6 @@ use crate::set::bucket_view::BucketView;
 use crate::set::noncurrent_key::noncurrent_version_of;
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
-use crate::store::linked::Write;
 use crate::store::{Store, object_key};
 use crate::write::copy_version::{copy_marked, copy_version};
 use crate::write::preserve::only_while_preserved;
@@ -45,7 +44,6 @@ impl Store {
     ) -> Pending<'a, ObjectInfo> {
         self.coordinator.note_client();
         Box::pin(following(async move || {
-            self.links.admit_write(bucket, key, Write::Change, true).await?;
             for _ in 0..TRIES {
                 let object = self.operation(bucket, key, Intent::Write).await?;
                 let (operation, located) = match find(&object, version, Need::Data { first: 0, count: 1 }).await {

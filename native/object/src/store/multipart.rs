@@ -15,7 +15,6 @@ use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::upload::{UploadInfo, new_upload_id};
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::{across_layouts, following};
-use crate::store::linked::Write;
 use crate::store::{PutTarget, Store, check_key, info_of_label, object_key};
 use bytes::Bytes;
 
@@ -24,7 +23,6 @@ impl Store {
     pub fn create_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, metadata: Metadata) -> Pending<'a, [u8; 16]> {
         Box::pin(async move {
             check_key(key)?;
-            self.links.admit_write(bucket, key, Write::Data, false).await?;
             // An open upload counts as an object, because its Complete is never refused.
             let _admission = self.quotas.admit(bucket, Amount::of_object(0)).await?;
             let mut upload = new_upload_id(&self.coordinator);
@@ -54,7 +52,6 @@ impl Store {
         Box::pin(async move {
             self.coordinator.note_client();
             let size = body.length();
-            self.links.admit_write(bucket, key, Write::Data, false).await?;
             let _admission = self.quotas.admit(bucket, Amount::of_part(size)).await?;
             let id = self.upload(bucket, key, upload, Intent::Write).await?;
             let (origin, label) = id.put_part(number, body).await?;
@@ -119,7 +116,6 @@ impl Store {
         lock: &'a [(String, String)],
     ) -> Pending<'a, ObjectInfo> {
         Box::pin(following(async move || {
-            self.admit_by_link(&target, Write::Change).await?;
             let id = self.upload(target.bucket, &target.key, upload, Intent::Write).await?;
             id.complete(parts, &target.condition, expected, lock).await
         }))

@@ -30,7 +30,6 @@ impl Store {
         range: PartRange,
     ) -> Pending<'a, (ObjectInfo, Vec<PartInfo>, usize)> {
         Box::pin(following(async move || {
-            self.links.look_up(bucket, key).await?;
             for _ in 0..LOOKS {
                 let newest = self.operation(bucket, key, Intent::Read).await?;
                 let (operation, located) = find(&newest, version, Need::Data { first: 0, count: 1 }).await?;

@@ -6,7 +6,7 @@ use crate::metadata::link_mark::is_stub;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
-use crate::store::get::{self, Purpose, Range};
+use crate::store::get::{self, Opened, Purpose, Range};
 use crate::store::object_body::ObjectBody;
 use crate::store::{Store, object_key};
 use bytes::Bytes;
@@ -34,14 +34,8 @@ impl Store {
         Box::pin(async move {
             self.coordinator.note_client();
             let began = self.coordinator.runtime.now();
-            let (head, first, length, body) = match bucket.link {
-                Some(_) => self.links.get()?.get(bucket, (key.clone(), version), (range, purpose)).await?,
-                None => {
-                    following(async || get::get(&self.coordinator, (object_key(bucket, key), version), bucket, range, purpose).await)
-                        .await?
-                }
-            };
-            if bucket.link.is_none() && is_stub(&head) {
+            let (head, first, length, body) = self.open(bucket, (key, version), (range, purpose)).await?;
+            if is_stub(&head) {
                 return Err(StoreError::Unavailable(
                     "read: only a remote has the object's data, and the bucket is not linked".to_owned(),
                 ));
@@ -49,5 +43,14 @@ impl Store {
             self.coordinator.note_served(began);
             Ok((ObjectInfo::of(&head), first, length, body))
         })
+    }
+    /// The record and its stored bytes. A stub has none.
+    pub(crate) async fn open(
+        &self,
+        bucket: BucketView,
+        (key, version): (&Bytes, Option<VersionId>),
+        (range, purpose): (Option<Range>, Purpose),
+    ) -> Result<Opened, StoreError> {
+        following(async || get::get(&self.coordinator, (object_key(bucket, key), version), bucket, range, purpose).await).await
     }
 }

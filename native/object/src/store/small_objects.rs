@@ -54,12 +54,6 @@ impl Store {
             drop(room);
             for (index, read) in found.into_iter().flatten() {
                 objects[index] = read.and_then(|(head, pieces)| self.small_object(&head, pieces));
-                if bucket.imports()
-                    && objects[index].is_some()
-                    && let Ok(links) = self.links.get()
-                {
-                    links.note_hit(bucket, &keys[index]);
-                }
             }
             coordinator.note_served(began);
             objects

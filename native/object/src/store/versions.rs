@@ -8,7 +8,6 @@ use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::{across_layouts, following};
-use crate::store::linked::Write;
 use crate::store::{PutTarget, Store};
 use crate::versions::list::{self, VersionMarker, VersionPage};
 use crate::versions::removal::{self, MayGo, Removed};
@@ -35,7 +34,6 @@ impl Store {
                 }
                 return Ok(None);
             }
-            self.links.admit_write(bucket, key, Write::Change, true).await?;
             let coordinator = self.coordinator.clone();
             let may_go: MayGo = Rc::new(
                 move |head: &Head| match is_locked(&head.metadata, coordinator.wall_ms(), bypasses_governance) {
@@ -56,7 +54,6 @@ impl Store {
     ) -> Pending<'a, VersionPage> {
         Box::pin(async move {
             let listing = Listing::new(prefix, delimiter, &after.key, limit);
-            self.links.await_import(bucket, &listing).await?;
             let coordinator = &self.coordinator;
             across_layouts(coordinator, async || list::list(coordinator, bucket, &listing, after.version).await).await
         })

@@ -12,7 +12,6 @@ use crate::read::locate::{self, Need};
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
-use crate::store::linked::Write;
 use crate::store::{PutTarget, Store, check_key, info_of_label, object_key};
 use crate::write::preserve::versioned_write;
 use crate::write::put;
@@ -36,7 +35,6 @@ impl Store {
             check_key(&target.key)?;
             self.coordinator.note_client();
             let began = self.coordinator.runtime.now();
-            self.admit_by_link(&target, Write::Data).await?;
             let _admission = self.admit(&target, body.length()).await?;
             body.want_checksum(None).map_err(StoreError::Body)?;
             prepare_blind_write(&self.coordinator, &object_key(target.bucket, &target.key), target.bucket.terms()).await;
@@ -70,7 +68,6 @@ impl Store {
     pub fn delete_in_call(&self, target: PutTarget, call: Option<CallMark>) -> Pending<'_, Option<VersionId>> {
         Box::pin(async move {
             check_key(&target.key)?;
-            self.admit_by_link(&target, Write::Change).await?;
             prepare_blind_write(&self.coordinator, &object_key(target.bucket, &target.key), target.bucket.terms()).await;
             let origin = following(async || {
                 let (operation, rules) = self.write_operation(&target).await?;
@@ -88,10 +85,6 @@ impl Store {
             let found = following(async || locate::locate(&self.operation(bucket, key, Intent::Read).await?, Need::Peek).await).await?;
             Ok(found.is_some_and(|located| call.wrote(&located.head)))
         })
-    }
-    pub(super) async fn admit_by_link(&self, target: &PutTarget, write: Write) -> Result<(), StoreError> {
-        let reads = target.condition != Condition::None;
-        self.links.admit_write(target.bucket, &target.key, write, reads).await
     }
     /// For a new write. Only conditions can fail because of an earlier try.
     fn write_id(&self, target: &PutTarget, call: Option<CallMark>) -> WriteId {

@@ -81,7 +81,7 @@ pub(crate) async fn list(
         limit: listing.limit + 1 - pages.count(),
         ..listing.clone()
     };
-    let HeadPage { rows, prefixes, next } = walk(coordinator, bucket, &listing, &objects).await?;
+    let HeadPage { rows, prefixes, next, .. } = walk(coordinator, bucket, &listing, &objects).await?;
     let (mut rows, mut prefixes) = (rows.into_iter().peekable(), prefixes.into_iter().peekable());
     loop {
         let prefix_is_next = match (rows.peek(), prefixes.peek()) {

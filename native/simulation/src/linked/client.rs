@@ -6,8 +6,8 @@ use crate::remote::Remote;
 use crate::value::{ValueBody, first_wrong_byte, metadata, value_of};
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, BucketView, CompletePart, Condition, LinkOperation, LinkSettings, LinkStatus, Links, Listing, Mode, ObjectBody,
-    ObjectInfo, PutTarget, Range, Step, Store, StoreError, Target,
+    AskedEncryption, BucketView, CompletePart, Condition, LinkOperation, LinkSettings, LinkStatus, LinkedStore, Links, Listing, Mode,
+    ObjectBody, ObjectInfo, PutTarget, Range, Step, StoreError, Target,
 };
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,6 +34,11 @@ pub fn settings(bucket: &str, mode: Mode) -> LinkSettings {
     }
 }
 
+/// Whether an import has stopped, because it would lose objects in bulk.
+pub fn is_held(error: &StoreError) -> bool {
+    matches!(error, StoreError::Body(error) if error.message.starts_with("The import is held."))
+}
+
 /// Reads the rest of a body, which must have the bytes of `value` in the range `first..end`.
 pub async fn read_rest(body: &mut ObjectBody, value: u64, (mut first, end): (u64, u64)) -> Result<(), StoreError> {
     while let Some(bytes) = body.next().await.transpose()? {
@@ -51,7 +56,7 @@ pub async fn read_rest(body: &mut ObjectBody, value: u64, (mut first, end): (u64
 #[derive(Clone)]
 pub struct LinkClient {
     pub serving: Serving,
-    pub store: Store,
+    pub store: LinkedStore,
     pub links: Links,
     pub name: &'static str,
 }
@@ -59,8 +64,8 @@ pub struct LinkClient {
 impl LinkClient {
     /// On the node's last core, which does not lead unless it is the only one.
     pub fn new(serving: Serving, name: &'static str) -> LinkClient {
-        let core = serving.stores.len() - 1;
-        let (store, links) = (serving.stores[core].clone(), serving.links[core].clone());
+        let links = serving.links[serving.stores.len() - 1].clone();
+        let store = links.store();
         LinkClient {
             serving,
             store,
@@ -147,9 +152,9 @@ impl LinkClient {
         let report = self.links.reports(Some(self.name)).await?.pop();
         Ok(report.ok_or(StoreError::NoSuchBucket)?.status)
     }
-    /// Repeats the steps of an operation, and returns the last one.
+    /// Repeats the steps of an operation, and returns the last one with the differences of all.
     pub async fn operate(&self, operation: LinkOperation) -> Result<Step, StoreError> {
-        let (runtime, mut token) = (&self.serving.runtime, None);
+        let (runtime, mut token, mut differences) = (&self.serving.runtime, None, Vec::new());
         let began = runtime.now();
         while runtime.now().since(began) < OPERATION_LIMIT {
             match patiently(&self.serving, async || {
@@ -157,8 +162,13 @@ impl LinkClient {
             })
             .await
             {
-                Ok(step) if step.token.is_none() => return Ok(step),
-                Ok(step) => token = step.token,
+                Ok(mut step) => {
+                    differences.append(&mut step.differences);
+                    if step.token.is_none() {
+                        return Ok(Step { differences, ..step });
+                    }
+                    token = step.token;
+                }
                 Err(StoreError::Body(error)) if error.code == "SlowDown" => {}
                 Err(error) => return Err(error),
             }

@@ -1,6 +1,6 @@
 //! A bucket in the mode `ReadOnly`. Its remote changes only between events, so every answer that is not a 503 must be the remote's.
 
-use super::client::LinkClient;
+use super::client::{LinkClient, is_held};
 use super::{Linked, SIZES, is_excused, keys};
 use crate::archive::patiently;
 use crate::random::Random;
@@ -94,7 +94,11 @@ impl Linked {
         let failed = |error: StoreError| format!("the read-only bucket: {error:?}");
         patiently(&client.serving, compare).await.map_err(failed)?;
         change(self);
-        client.operate(LinkOperation::Sync).await.map_err(failed)?;
+        match client.operate(LinkOperation::Sync).await {
+            Err(error) if is_held(&error) => client.operate(LinkOperation::ForcedSync).await,
+            imported => imported,
+        }
+        .map_err(failed)?;
         patiently(&client.serving, compare).await.map_err(failed)?;
         let is_read = |operation| matches!(operation, Operation::Head | Operation::Get | Operation::List);
         let writes = self

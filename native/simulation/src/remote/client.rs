@@ -146,10 +146,10 @@ impl Remotes for Client {
 
 impl RemoteBucket for Client {
     fn endpoint(&self) -> &str {
-        "simulated"
+        self.remote.state.borrow().endpoint
     }
-    fn first_part_bytes<'a>(&'a self, _key: &'a str) -> Call<'a, Option<u64>> {
-        Box::pin(async { Ok(None) })
+    fn first_part_bytes<'a>(&'a self, key: &'a str) -> Call<'a, Option<u64>> {
+        Box::pin(async move { Ok(self.begin(Operation::Head, key).await?.object().await?.part_bytes) })
     }
     fn timeout(&self) -> Duration {
         TIMEOUT
@@ -166,10 +166,16 @@ impl RemoteBucket for Client {
     fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download> {
         Box::pin(async move {
             let exchange = self.begin(Operation::Get, key).await?;
-            let object = exchange.object().await?;
+            let mut object = exchange.object().await?;
             let range = range.map_or(0..object.bytes.len(), |range| range.start as usize..range.end as usize);
             if object.etag != etag || range.end > object.bytes.len() {
                 return Err(failure(Fault::Changed, key));
+            }
+            if object.is_archived {
+                return Err(failure(Fault::Rejected, key));
+            }
+            if exchange.fate == Fate::Flipped && !range.is_empty() {
+                object.damage(range.start);
             }
             Ok(Download {
                 object: object.attributes(),
@@ -183,11 +189,16 @@ impl RemoteBucket for Client {
             let page = |state: &mut State| {
                 let objects = state.contents.objects.range(exchange.key.clone()..);
                 let below = objects.take_while(|(key, _)| key.starts_with(&exchange.key));
-                let relative = below.map(|(key, object)| (&key[self.prefix.len()..], object));
-                let mut listed = relative.filter(|(key, _)| *key > after).map(|(key, object)| Listed {
-                    key: key.to_owned(),
+                let place = |key: &str| (state.order)(key);
+                let start = place(&format!("{}{after}", self.prefix)).unwrap_or_else(|| format!("{}{after}", self.prefix));
+                let mut placed: Vec<_> = below.filter_map(|(key, object)| Some((place(key)?, key, object))).collect();
+                placed.sort_by(|(one, ..), (other, ..)| one.cmp(other));
+                let mut listed = placed.iter().filter(|(place, ..)| *place > start).map(|(_, key, object)| Listed {
+                    key: key[self.prefix.len()..].to_owned(),
                     object: RemoteObject {
+                        last_modified_ms: object.modified_ms,
                         headers: Vec::new(),
+                        has_md5_etag: false,
                         ..object.attributes()
                     },
                 });

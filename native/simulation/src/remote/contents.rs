@@ -2,13 +2,10 @@
 
 use crate::value::{first_wrong_byte, value_of};
 use bytes::Bytes;
-use openlake_checksum::{hex, md5};
+use openlake_checksum::{hex, md5, vec_from_hex};
 use openlake_object::{LEAST_PART_BYTES, Metadata};
 use openlake_remote::RemoteObject;
 use std::collections::BTreeMap;
-
-/// 2020-01-01. Nothing may depend on the remote's clock.
-const MODIFIED_MS: u64 = 1_577_836_800_000;
 
 pub type Objects = BTreeMap<String, StoredObject>;
 pub(super) type Headers = Vec<(String, String)>;
@@ -18,12 +15,41 @@ pub struct StoredObject {
     pub bytes: Bytes,
     pub etag: String,
     pub headers: Headers,
+    pub modified_ms: u64,
+    /// The size of its first part, if it was uploaded in parts.
+    pub part_bytes: Option<u64>,
+    /// It can be described, but not read.
+    pub is_archived: bool,
 }
 
 impl StoredObject {
     pub(super) fn new(bytes: Bytes, headers: Headers) -> StoredObject {
         let etag = hex(&md5::digest(&bytes));
-        StoredObject { bytes, etag, headers }
+        StoredObject {
+            bytes,
+            etag,
+            headers,
+            modified_ms: 0,
+            part_bytes: None,
+            is_archived: false,
+        }
+    }
+    /// Flips a bit, and leaves the ETag.
+    pub fn damage(&mut self, at: usize) {
+        let mut bytes = self.bytes.to_vec();
+        bytes[at] ^= 1;
+        self.bytes = bytes.into();
+    }
+    /// Gives it the ETag of an upload in parts of these sizes. The last size repeats.
+    pub fn cut(&mut self, sizes: &[usize]) {
+        let (mut rest, mut digests) = (&self.bytes[..], Vec::new());
+        while !rest.is_empty() {
+            let (part, after) = rest.split_at(rest.len().min(sizes[digests.len().min(sizes.len() - 1)]));
+            digests.push(md5::digest(part));
+            rest = after;
+        }
+        self.etag = format!("{}-{}", hex(&md5::digest(&digests.concat())), digests.len());
+        self.part_bytes = Some(sizes[0] as u64);
     }
     /// The value that its metadata names.
     pub fn value(&self) -> Option<u64> {
@@ -39,9 +65,11 @@ impl StoredObject {
         RemoteObject {
             size: self.bytes.len() as u64,
             etag: self.etag.clone(),
-            last_modified_ms: MODIFIED_MS,
+            last_modified_ms: self.modified_ms / 1000 * 1000,
             headers: self.headers.clone(),
-            ..RemoteObject::default()
+            is_archived: self.is_archived,
+            has_md5_etag: true,
+            checksum: None,
         }
     }
 }
@@ -83,18 +111,20 @@ impl Contents {
         let parts: Vec<&StoredObject> = (1..).zip(etags).map(part).collect::<Option<_>>()?;
         let (size, leading) = (parts.first()?.bytes.len(), parts.split_last()?.1);
         let is_regular = |part: &&StoredObject| part.bytes.len() == size && size as u64 >= LEAST_PART_BYTES;
+        let digests: Vec<u8> = etags.iter().filter_map(|etag| vec_from_hex(etag)).flatten().collect();
         leading.iter().all(is_regular).then(|| StoredObject {
             bytes: parts.iter().map(|part| &part.bytes[..]).collect::<Vec<_>>().concat().into(),
-            etag: format!("{}-{}", hex(&md5::digest(etags.concat().as_bytes())), etags.len()),
-            headers: upload.headers.clone(),
+            etag: format!("{}-{}", hex(&md5::digest(&digests)), etags.len()),
+            part_bytes: Some(size as u64),
+            ..StoredObject::new(Bytes::new(), upload.headers.clone())
         })
     }
 
     /// Returns the key of the object that has changed.
-    pub fn apply(&mut self, effect: Effect) -> Option<String> {
+    pub fn apply(&mut self, effect: Effect, modified_ms: u64) -> Option<String> {
         match effect {
             Effect::Put(key, object) => {
-                self.objects.insert(key.clone(), object);
+                self.objects.insert(key.clone(), StoredObject { modified_ms, ..object });
                 Some(key)
             }
             Effect::Delete(key) => self.objects.remove(&key).map(|_| key),
@@ -109,7 +139,7 @@ impl Contents {
             }
             Effect::CompleteUpload(id, object) => {
                 let key = self.uploads.remove(&id)?.key;
-                self.apply(Effect::Put(key, object))
+                self.apply(Effect::Put(key, object), modified_ms)
             }
             Effect::AbortUpload(id) => {
                 self.uploads.remove(&id);

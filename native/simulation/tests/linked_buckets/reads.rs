@@ -258,6 +258,8 @@ fn on_full_drives_misses_stream_and_uploads_and_evictions_go_on() {
         for value in 0.. {
             match client.put(&format!("key-{value}"), value, 4 * BULK_BYTES).await {
                 Err(StoreError::Full) => return,
+                // Until the leader has found that it cannot upload.
+                Err(StoreError::Body(error)) if error.code == "SlowDown" => client.sleep(seconds(1)).await,
                 written => drop(written.expect("a write")),
             }
         }

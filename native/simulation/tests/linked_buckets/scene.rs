@@ -1,14 +1,16 @@
 //! A cluster with one linked bucket. The remote has its keys below `b/`.
 
+use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Answer, Head, Key, Request, Space, Want};
 use openlake_io::SimOptions;
-use openlake_object::{HealOptions, LinkOperation, LinkSettings, LinkStatus, Mode, Step, StoreError};
+use openlake_object::{DifferenceKind, HealOptions, LinkOperation, LinkSettings, LinkStatus, Mode, Step, StoreError};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
 use openlake_simulation::linked::client::{LinkClient, settings};
 use openlake_simulation::node::usual_healing;
 use openlake_simulation::remote::{Fate, Operation, Remote};
 use openlake_simulation::shape::Shape;
+use std::ops::Range;
 use std::time::Duration;
 
 pub const BUCKET: &str = "b";
@@ -20,6 +22,14 @@ const LIMIT: Duration = Duration::from_secs(600);
 
 pub const fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
+}
+
+/// The S3 code and the message of a refusal.
+pub fn refusal<T: std::fmt::Debug>(result: Result<T, StoreError>) -> (&'static str, String) {
+    match result {
+        Err(StoreError::Body(error)) => (error.code, error.message),
+        other => panic!("{other:?}"),
+    }
 }
 
 /// Scrubs and comparisons would take most of the time.
@@ -144,6 +154,37 @@ impl Scene {
     }
     pub fn operate(&mut self, operation: LinkOperation) -> Step {
         self.run(async move |client| client.operate(operation).await).expect("it ends")
+    }
+    pub fn attempt(&mut self, operation: LinkOperation) -> Result<Step, StoreError> {
+        self.run(async move |client| client.operate(operation).await)
+    }
+    /// Each key that differs, how, and whether it was repaired.
+    pub fn verify(&mut self, repairs: bool, reads_data: bool) -> Vec<(String, DifferenceKind, bool)> {
+        let differences = self.operate(LinkOperation::Verify { repairs, reads_data }).differences.into_iter();
+        differences.map(|found| (found.key, found.kind, found.is_repaired)).collect()
+    }
+    /// Writes `key-N` with the value N for each N, and flushes.
+    pub fn fill(&mut self, values: Range<u64>, size: u64) {
+        let put = async move |client: &LinkClient, value| client.put(&format!("key-{value}"), value, size).await.map(drop);
+        let written = self.run(async move |client| {
+            let writes = stream::iter(values).map(|value| put(&client, value));
+            writes.buffer_unordered(16).try_collect::<()>().await
+        });
+        written.expect("the writes");
+        self.operate(LinkOperation::Flush);
+    }
+    /// Whether a read gets this value without the remote.
+    pub fn has_local(&mut self, key: &str, value: u64) -> bool {
+        let downloads = self
+            .remote
+            .requests(|request| request.is(Operation::Get, &format!("{BUCKET}/{key}")))
+            .len();
+        self.get(key) == Ok(Some(value))
+            && self
+                .remote
+                .requests(|request| request.is(Operation::Get, &format!("{BUCKET}/{key}")))
+                .len()
+                == downloads
     }
     pub fn put(&mut self, key: &str, value: u64, size: u64) {
         let key = key.to_owned();

@@ -44,13 +44,13 @@ fn an_object_that_is_overwritten_during_its_eviction_stays() {
     scene.put("key", 1, BULK_BYTES);
     scene.flush_and_compare();
     scene.remote.set_rule(|request| match request.operation {
-        Operation::Head => Fate::SlowAnswer(seconds(1)),
+        Operation::Get => Fate::SlowAnswer(seconds(1)),
         _ => Fate::Refused(Fault::Unavailable),
     });
     scene.spawn(1, async |client| {
         assert_eq!(client.operate(LinkOperation::Evict).await.map(|step| step.objects), Ok(0))
     });
-    scene.await_request(Operation::Head);
+    scene.await_request(Operation::Get);
     scene.put("key", 2, BULK_BYTES);
     scene.cluster.run_for(seconds(3));
     assert_eq!(scene.get("key"), Ok(Some(2)));

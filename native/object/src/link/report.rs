@@ -2,10 +2,12 @@
 
 use crate::error::StoreError;
 use crate::link::context::Link;
-use crate::link::failure::{Cause, Failure};
+use crate::link::failure::Cause;
+use crate::link::health::Health;
+use crate::link::link_status::LinkStatus;
 use crate::link::node::LinkCounters;
 use crate::link::settings::LinkSettings;
-use crate::link::state::{Backlog, LinkStatus};
+use crate::link::state::Backlog;
 use std::time::Duration;
 
 /// A backlog of up to this many keys is counted for each report. The leader's count of a larger one is some seconds old.
@@ -25,6 +27,7 @@ pub struct LinkReport {
 impl Link {
     pub async fn report(&self, with_counters: bool) -> Result<LinkReport, StoreError> {
         let mut state = self.state().await?;
+        let stored_failure = state.upload_failure.clone();
         if self.view.mode.uploads()
             && let Ok(Some(backlog)) = self.count_pending(COUNTED_KEYS).await
         {
@@ -33,20 +36,22 @@ impl Link {
                 (state.upload_failure, state.stuck_count, state.stuck) = (None, 0, Vec::new());
             }
         }
-        let opened = self.coordinator().runtime.timeout(OPEN_TIMEOUT, self.remote()).await;
-        if let Ok(Err(
-            failure @ Failure {
-                cause: Cause::Suspended, ..
-            },
-        )) = opened
-        {
-            state.upload_failure = Some(failure);
+        match self.coordinator().runtime.timeout(OPEN_TIMEOUT, self.any_remote()).await {
+            Ok(Err(failure)) if failure.cause == Cause::Suspended => state.upload_failure = Some(failure),
+            // The leader's record says why it has not adopted a new endpoint.
+            Ok(Ok(remote)) if let Err(failure) = self.check_endpoint(&*remote) => state.upload_failure = stored_failure.or(Some(failure)),
+            _ => {}
         }
-        let counters = if with_counters { Some(self.reports(false).await.0) } else { None };
+        let counters = if with_counters {
+            Some(self.reports(false).await.counters)
+        } else {
+            None
+        };
+        let health = Health::read(self).await?;
         Ok(LinkReport {
             name: self.name.clone(),
             settings: self.settings.clone(),
-            status: state.status(self.view, self.coordinator().wall_ms()),
+            status: LinkStatus::of((&self.name, self.view), &state, &health, self.coordinator().wall_ms()),
             counters,
         })
     }

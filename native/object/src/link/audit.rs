@@ -1,0 +1,168 @@
+//! The leader's watch over the remote: paced verifications, the end of keys' faults, and a changed endpoint.
+
+use crate::link::change::rebind;
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use crate::link::health::{Doubted, FaultKind, Health, KeyFault, Verification};
+use crate::link::lease::Lease;
+use crate::link::read_back::prove_readable;
+use crate::link::step::{LinkOperation, Progress};
+use crate::link::tally::Tally;
+use crate::link::verify::{Verifier, note_result};
+use crate::link::wire::hash;
+use crate::metadata::link_mark::{is_stub, seen_ms};
+use bytes::Bytes;
+use openlake_drive::Kind;
+use openlake_remote::RemoteBucket;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The time between verifications grows with the bucket, which bounds their requests. With their duration it stays below a day.
+const INTERVAL_PER_PAGE_MS: u64 = 5 * 60_000;
+const MAX_INTERVAL_MS: u64 = 12 * 3_600_000;
+const MAX_PAUSES: Duration = Duration::from_secs(6 * 3600);
+const SAVE_EVERY: Duration = Duration::from_secs(60);
+const HOUR_MS: u64 = 3_600_000;
+/// How long, and for how many keys, an import takes an older version at the remote for a late request.
+const DOUBTED_FOR_MS: u64 = 24 * HOUR_MS;
+const MAX_DOUBTED: usize = 1024;
+
+fn verifier<'link>(link: &'link Link, remote: &'link dyn RemoteBucket) -> Verifier<'link> {
+    Verifier {
+        link,
+        remote,
+        prefix: "",
+        repairs: false,
+        reads_data: false,
+    }
+}
+
+/// Continues a verification for a while, if one is due. Returns whether it has more to do.
+pub(super) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
+    let (health, coordinator) = (Health::read(link).await?, link.coordinator());
+    let pages = health.verified_objects / 1000 + 1;
+    let due_ms = health.verified_ms.max(link.view.made_ms()) + (pages * INTERVAL_PER_PAGE_MS).min(MAX_INTERVAL_MS);
+    if health.running.is_none() && coordinator.wall_ms() < due_ms {
+        return Ok(false);
+    }
+    let (mut progress, until) = (Progress::new(link.view.id, LinkOperation::Sync), coordinator.after(SAVE_EVERY));
+    Verification {
+        after: progress.after,
+        objects: progress.objects,
+        tally: progress.tally,
+    } = health.running.unwrap_or_default();
+    let mut compared = Ok(false);
+    while compared == Ok(false) && coordinator.runtime.now() < until {
+        let advance = async { verifier(link, &*link.remote().await?).advance(&mut progress).await };
+        compared = Box::pin(advance).await.map(|(_, is_done)| is_done);
+        let pause = Duration::from_secs(1).min(MAX_PAUSES / pages.min(u32::MAX.into()) as u32);
+        coordinator.runtime.sleep(pause).await;
+    }
+    // An administrator's verification or repair has overtaken this one.
+    if Health::read(link).await?.verified_ms != health.verified_ms {
+        return Ok(false);
+    }
+    let found = match health.hold.is_empty() {
+        true => without_ordinary_changes(link, &progress.tally),
+        false => progress.tally.clone(),
+    };
+    if compared == Ok(true) {
+        return Ok(note_result(link, true, &found).await.map(|()| false)?);
+    }
+    let save = |health: &mut Health| {
+        if found.differences() > health.found.differences() {
+            health.found = found.clone();
+        }
+        if let Some(failure) = compared.as_ref().err().filter(|failure| failure.cause == Cause::Denied) {
+            health.failure.clone_from(&failure.text);
+        }
+        let Progress { after, objects, tally, .. } = progress.clone();
+        health.running = Some(Verification { after, objects, tally });
+    };
+    Health::update(link, &save).await?;
+    compared.map(|_| true)
+}
+
+/// A few changes at the remote are no fault where the next import follows them within a day.
+fn without_ordinary_changes(link: &Link, tally: &Tally) -> Tally {
+    let is_followed = link.view.mode.imports() && (1..=86_400).contains(&link.settings.sync_interval_seconds);
+    match is_followed && !tally.is_bulk(true) {
+        true => tally.without_losses(),
+        false => tally.clone(),
+    }
+}
+
+/// Adopts the remote's endpoint, unless it is a new one that lacks objects of the bucket. Until then, the link sends nothing there.
+pub(super) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
+    let Ok(remote) = link.any_remote().await else { return Ok(()) };
+    let Err(suspension) = link.check_endpoint(&*remote) else {
+        // A link of 0.3.0 has not recorded it.
+        if link.binding.endpoint.is_empty() {
+            let _ = rebind(link, remote.endpoint(), link.binding.compare_before_ms).await;
+        }
+        return Ok(());
+    };
+    let mut progress = Progress::new(link.view.id, LinkOperation::Sync);
+    loop {
+        let (_, is_done) = Box::pin(verifier(link, &*remote).advance(&mut progress)).await?;
+        if progress.tally.losses() > 0 {
+            let (name, example) = (&link.name, progress.tally.examples.first().map_or("", |note| &note.key));
+            let text = format!(
+                "{}. The new one lacks objects of the bucket, such as {example}. Restore the endpoint, or accept it with 'openlake remote \
+                 link {name} --force', and then run 'openlake remote verify {name}'.",
+                suspension.text
+            );
+            return Err(Failure { text, ..suspension });
+        }
+        if is_done {
+            return Ok(rebind(link, remote.endpoint(), link.coordinator().wall_ms()).await?);
+        }
+    }
+}
+
+/// Records the keys whose requests were in doubt, and forgets the faults that have ended. `asked_ms`: when each key was last tried.
+pub(super) async fn review(link: &Link, lease: &Lease, asked_ms: &mut BTreeMap<u64, u64>) -> Result<(), Failure> {
+    let (known, now_ms) = (Health::read(link).await?, link.coordinator().wall_ms());
+    lease.health.replace(known.clone());
+    let mut ended = Vec::new();
+    for fault in &known.faults {
+        let asked_ms = asked_ms.entry(hash(fault.since_ms, fault.key.as_bytes())).or_insert(fault.since_ms);
+        // The longer a fault lasts, the less often the remote is asked.
+        let asks = now_ms.saturating_sub(*asked_ms) >= (now_ms.saturating_sub(fault.since_ms) / 4).min(HOUR_MS);
+        *asked_ms = if asks { now_ms } else { *asked_ms };
+        if Box::pin(has_ended(link, fault, asks)).await == Ok(true) {
+            ended.push(fault);
+        }
+    }
+    asked_ms.retain(|id, _| known.faults.iter().any(|fault| hash(fault.since_ms, fault.key.as_bytes()) == *id));
+    let doubted = lease.doubted.borrow().clone();
+    let is_current = |known: &Doubted| now_ms < known.since_ms + DOUBTED_FOR_MS && !doubted.contains(&known.key_hash);
+    if ended.is_empty() && doubted.is_empty() && known.doubted.iter().all(is_current) {
+        return Ok(());
+    }
+    let change = |health: &mut Health| {
+        health.faults.retain(|fault| !ended.contains(&fault));
+        health.doubted.retain(is_current);
+        let since_ms = now_ms;
+        health
+            .doubted
+            .extend(doubted.iter().map(|&key_hash| Doubted { key_hash, since_ms }));
+        health.doubted.drain(..health.doubted.len().saturating_sub(MAX_DOUBTED));
+    };
+    Health::update(link, &change).await?;
+    lease.doubted.borrow_mut().retain(|key_hash| !doubted.contains(key_hash));
+    Ok(())
+}
+
+async fn has_ended(link: &Link, fault: &KeyFault, asks: bool) -> Result<bool, Failure> {
+    let key = Bytes::from(fault.key.clone());
+    let is_same = |head: &_| link.mark_of(head).is_some_and(|mark| mark.etag == fault.etag);
+    match link.current(&key).await?.filter(|head| head.kind == Kind::Data) {
+        Some(head) if !is_same(&head) => Ok(true),
+        // Only another fetch would tell, and the next read makes one.
+        Some(head) if fault.kind == FaultKind::DamagedStub && is_stub(&head) => Ok(link.coordinator().wall_ms() > fault.since_ms + HOUR_MS),
+        Some(head) if fault.kind == FaultKind::DamagedCopy => Ok(seen_ms(&head) > fault.since_ms),
+        Some(head) => Ok(asks && prove_readable(link, &key, &head).await.is_ok()),
+        None => Ok(true),
+    }
+}

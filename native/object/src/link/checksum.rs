@@ -1,0 +1,202 @@
+//! Checks fetched bytes against whatever checksum is known (linked-buckets.md, "Fetches and eviction").
+
+use crate::body::checksum_kind::ChecksumKind;
+use crate::link::context::{Context, Link};
+use crate::link::failure::{Cause, Failure};
+use crate::link::job::Parts;
+use crate::link::wire::hash;
+use crate::metadata::link_mark::{PART_DIGESTS, parse_etag};
+use crate::metadata::{unhex, value_of};
+use bytes::Bytes;
+use openlake_checksum::{Algorithm, Hasher, base64, hex};
+use openlake_drive::Head;
+use openlake_remote::{Call, Content, Fault, RemoteError, RemoteObject};
+use std::cell::Cell;
+use std::rc::Rc;
+
+/// Wrong bytes in so many downloads in a row are the remote's, and not the network's.
+const ATTEMPTS: u32 = 3;
+/// The hex digits that a record keeps of each part's MD5, and of all together.
+const PART_DIGITS: usize = 8;
+const MAX_DIGITS: usize = 2048;
+
+/// A checksum of bytes that arrive in order.
+pub(super) struct Check {
+    context: Rc<Context>,
+    /// Of the object and the part.
+    id: u64,
+    source: &'static str,
+    /// The first hex digits of the result.
+    expected: String,
+    hasher: Hasher,
+    composite: Option<Composite>,
+}
+
+/// The MD5 of the MD5s of equal parts.
+struct Composite {
+    part_bytes: u64,
+    left_bytes: u64,
+    digests: Hasher,
+}
+
+/// What a record keeps of the ETags of its uploaded parts. `None`: they are no MD5s, or too many.
+pub(super) fn part_digests(etags: &[String]) -> Option<String> {
+    let digits = PART_DIGITS.min(MAX_DIGITS / etags.len().max(1));
+    let first = |etag: &String| unhex(etag).map(|_| etag[..digits].to_ascii_lowercase());
+    etags.iter().map(first).collect::<Option<String>>().filter(|text| !text.is_empty())
+}
+
+fn digest_of_part(stub: &Head, number: u16) -> Option<&str> {
+    let digests = value_of(&stub.metadata, PART_DIGESTS)?;
+    let digits = digests.len() / usize::from(Parts::of(stub.size)?.count());
+    digests.get(usize::from(number.checked_sub(1)?) * digits..usize::from(number) * digits)
+}
+
+/// Whether each part was checked well enough when it was fetched.
+pub(super) fn has_checked_parts(stub: &Head, theirs: &RemoteObject) -> bool {
+    theirs.has_md5_etag && digest_of_part(stub, 1).is_some_and(|digest| digest.len() == PART_DIGITS)
+}
+
+impl Check {
+    fn new(link: &Link, (key, number): (&[u8], u16), source: &'static str, algorithm: Algorithm, expected: String) -> Check {
+        Check {
+            context: link.context.clone(),
+            id: hash(hash(link.view.id ^ u64::from(number), key), expected.as_bytes()),
+            source,
+            expected,
+            hasher: Hasher::new(algorithm),
+            composite: None,
+        }
+    }
+
+    pub fn of_part(link: &Link, key: &[u8], stub: &Head, number: u16, theirs: &RemoteObject) -> Option<Check> {
+        let digest = digest_of_part(stub, number).filter(|_| theirs.has_md5_etag)?;
+        Some(Check::new(
+            link,
+            (key, number),
+            "the MD5 of the uploaded part",
+            Algorithm::Md5,
+            digest.to_owned(),
+        ))
+    }
+
+    pub async fn of_object(link: &Link, key: &[u8], stub: &Head, theirs: &RemoteObject) -> Result<Option<Check>, Failure> {
+        let check = |source, algorithm, value: &[u8]| Check::new(link, (key, 0), source, algorithm, hex(value));
+        let kind = ChecksumKind::of(&stub.metadata).filter(|kind| !kind.composite);
+        let own = kind.and_then(|kind| Some((kind.algorithm, value_of(&stub.metadata, kind.algorithm.header_name())?)));
+        let stated = theirs.checksum.as_ref();
+        let stated = stated.and_then(|(name, value)| Some((Algorithm::from_header(name)?, value.as_str())));
+        for (source, checksum) in [("the checksum that it was written with", own), ("the remote's checksum", stated)] {
+            if let Some((algorithm, value)) = checksum.and_then(|(algorithm, value)| Some((algorithm, base64::decode(value)?)))
+                && value.len() == algorithm.length_bytes()
+            {
+                return Ok(Some(check(source, algorithm, &value)));
+            }
+        }
+        if let Some(digest) = value_of(&stub.metadata, PART_DIGESTS)
+            .filter(|_| Parts::of(stub.size).is_none())
+            .and_then(unhex)
+        {
+            return Ok(Some(check("the MD5 of its upload", Algorithm::Md5, &digest)));
+        }
+        let mark = link.mark_of(stub).ok_or_else(Failure::superseded)?;
+        let (digest, count) = parse_etag(mark.etag);
+        if !theirs.has_md5_etag || !mark.etag.to_ascii_lowercase().starts_with(&hex(&digest)) {
+            return Ok(None);
+        }
+        let source = "its ETag. If the ETags of this remote are no MD5s, declare it with etags: Opaque";
+        if count == 0 {
+            return Ok(Some(check(source, Algorithm::Md5, &digest)));
+        }
+        let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
+        let part_bytes = match count {
+            1 => Some(stub.size),
+            _ => match link.counted(remote.first_part_bytes(name)).await {
+                Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => None,
+                answered => answered?,
+            },
+        };
+        let part_bytes = part_bytes.filter(|bytes| *bytes > 0 && stub.size.div_ceil(*bytes) == u64::from(count));
+        Ok(part_bytes.map(|part_bytes| Check {
+            composite: Some(Composite {
+                part_bytes,
+                left_bytes: part_bytes,
+                digests: Hasher::new(Algorithm::Md5),
+            }),
+            ..check(source, Algorithm::Md5, &digest)
+        }))
+    }
+
+    pub fn update(&mut self, mut bytes: &[u8]) {
+        while let Some(composite) = &mut self.composite
+            && bytes.len() as u64 > composite.left_bytes
+        {
+            let (last, rest) = bytes.split_at(composite.left_bytes as usize);
+            let mut part = std::mem::replace(&mut self.hasher, Hasher::new(Algorithm::Md5));
+            part.update(last);
+            composite.digests.update(&part.finish());
+            (composite.left_bytes, bytes) = (composite.part_bytes, rest);
+        }
+        if let Some(composite) = &mut self.composite {
+            composite.left_bytes -= bytes.len() as u64;
+        }
+        self.hasher.update(bytes);
+    }
+
+    /// `Unavailable`: another download may have the right bytes.
+    pub fn finish(self) -> Result<(), Failure> {
+        let (mut found, is_composite) = (self.hasher.finish(), self.composite.is_some());
+        if let Some(mut composite) = self.composite {
+            composite.digests.update(&found);
+            found = composite.digests.finish();
+        }
+        let (strikes, now) = (&self.context.strikes, self.context.store.coordinator.runtime.now());
+        if !hex(&found).starts_with(&self.expected) {
+            let strike = strikes.add(self.id, hash(0, &found), now);
+            // Parts may be of unequal sizes, which gives another ETag. Then two downloads that agree are all that can be known.
+            if !(is_composite && strike.is_repeated) {
+                let cause = if strike.count < ATTEMPTS {
+                    Cause::Unavailable
+                } else {
+                    Cause::Rejected
+                };
+                return Err(Failure {
+                    cause,
+                    ..Failure::damage(self.source)
+                });
+            }
+        }
+        strikes.clear(self.id);
+        Ok(())
+    }
+}
+
+/// A download whose last piece is withheld if the bytes are wrong.
+pub(super) struct Checked {
+    pub content: Box<dyn Content>,
+    pub check: Option<Check>,
+    pub left_bytes: u64,
+    pub is_damaged: Rc<Cell<bool>>,
+}
+
+impl Content for Checked {
+    fn next(&mut self) -> Call<'_, Option<Bytes>> {
+        Box::pin(async {
+            let piece = self.content.next().await?;
+            if let Some((check, piece)) = self.check.as_mut().zip(piece.as_ref()) {
+                check.update(piece);
+                self.left_bytes = self.left_bytes.saturating_sub(piece.len() as u64);
+            }
+            let Some(Err(failure)) = self.check.take_if(|_| self.left_bytes == 0).map(Check::finish) else {
+                return Ok(piece);
+            };
+            self.is_damaged.set(true);
+            let fault = if failure.cause == Cause::Rejected {
+                Fault::Rejected
+            } else {
+                Fault::Unavailable
+            };
+            Err(RemoteError::new(fault, failure.text))
+        })
+    }
+}

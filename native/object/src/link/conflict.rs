@@ -1,0 +1,71 @@
+//! Protects the remote's objects from versions that were written before the link, or before its endpoint changed.
+
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use crate::link::look::{has_bytes_of, has_headers_of, look};
+use crate::link::stamp::Stamp;
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::link_mark::LinkMark;
+use crate::metadata::value_of;
+use openlake_drive::{Head, Kind, LINK_MARK};
+use openlake_remote::{RemoteBucket, RemoteObject};
+
+/// What the remote has in the place of a pending version.
+pub(super) enum Rival {
+    /// Nothing, or something older.
+    None,
+    Equal(RemoteObject),
+    Newer(RemoteObject),
+}
+
+pub(super) async fn rival_of(link: &Link, remote: &dyn RemoteBucket, key: &[u8], head: &Head) -> Result<Rival, Failure> {
+    let (before_ms, ours_ms) = (link.binding.compare_before_ms, last_modified_ms(head));
+    // A fetched object has the remote's time, which may be ahead.
+    let is_older = match value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse) {
+        Some(mark) => mark.link != link.repair_id() && before_ms > 0,
+        None => ours_ms <= before_ms,
+    };
+    let is_sent = head.kind == Kind::Data || link.view.mirrors_deletes;
+    let Some(name) = link.settings.remote_key(key).ok().filter(|_| is_older && is_sent) else {
+        return Ok(Rival::None);
+    };
+    let theirs = match link.context.retrying(async || link.counted(remote.head(name)).await).await {
+        // If the bucket is missing, the upload fails.
+        Err(failure) if failure.cause == Cause::Superseded => None,
+        Err(failure) if failure.cause == Cause::Rejected => look(link, remote, name).await.map_err(|failure| unknown(link, failure))?,
+        found => Some(found?),
+    };
+    let Some(theirs) = theirs else { return Ok(Rival::None) };
+    if head.kind == Kind::Data && has_bytes_of(head, &theirs) && has_headers_of(head, &theirs) {
+        return Ok(Rival::Equal(theirs));
+    }
+    let is_newer = match Stamp::of(&theirs) {
+        Some(stamp) if stamp.link == link.view.id => false,
+        Some(stamp) if stamp.fits(&theirs) => stamp.time_ms > ours_ms,
+        // The remote's time has whole seconds.
+        _ => theirs.last_modified_ms >= ours_ms / 1000 * 1000,
+    };
+    Ok(if is_newer { Rival::Newer(theirs) } else { Rival::None })
+}
+
+fn unknown(link: &Link, failure: Failure) -> Failure {
+    if !matches!(failure.cause, Cause::Rejected | Cause::Denied) {
+        return failure;
+    }
+    let text = format!(
+        "the remote may have a newer object ({}). Allow s3:GetObject and s3:ListBucket, or run 'openlake remote link {} --force'",
+        failure.text, link.name
+    );
+    Failure::new(Cause::Rejected, text)
+}
+
+/// Why a version with a newer rival is not sent.
+pub(super) fn refusal(link: &Link) -> Failure {
+    let name = &link.name;
+    let keep = match link.view.mode.imports() {
+        true => format!("'openlake remote sync {name} --force' to take the remote's"),
+        false => "copy the remote's object into the bucket".to_owned(),
+    };
+    let text = format!("the remote has a different, newer object. Run 'openlake remote link {name} --force' to overwrite it, or {keep}");
+    Failure::new(Cause::Rejected, text)
+}

@@ -1,0 +1,157 @@
+//! Tells a fault of one key from an outage, so that work passes that key, and the status names it (linked-buckets.md, "Faults of keys").
+
+use crate::error::StoreError;
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use crate::link::health::{FaultKind, Health, KeyFault};
+use crate::link::wire::hash;
+use crate::metadata::link_mark::is_stub;
+use bytes::Bytes;
+use openlake_drive::Head;
+use std::cell::RefCell;
+use std::time::Duration;
+
+const MAX_FAULTS: usize = 100;
+/// A key that keeps failing while the rest works is at fault after so many attempts and this time. Clients repeat a step for a minute.
+const MIN_STRIKES: u32 = 3;
+const MIN_DURATION: Duration = Duration::from_secs(20);
+
+/// A key can fail in one kind of work while it succeeds in another.
+#[derive(Clone, Copy)]
+pub(super) enum Work {
+    Compare,
+    Fetch,
+    Evict,
+}
+
+fn fault_of(link: &Link, key: &[u8], head: Option<&Head>, failure: &Failure) -> KeyFault {
+    KeyFault {
+        key: String::from_utf8_lossy(key).into_owned(),
+        text: failure.text.clone(),
+        etag: head.and_then(|head| link.mark_of(head)).map_or("", |mark| mark.etag).to_owned(),
+        kind: match failure.is_damage() && head.is_some_and(is_stub) {
+            true => FaultKind::DamagedStub,
+            false => FaultKind::Unreadable,
+        },
+        since_ms: link.coordinator().wall_ms(),
+    }
+}
+
+/// Only the status depends on it, and a lasting fault is met again.
+async fn record(link: &Link, faults: &[KeyFault]) {
+    let add = |health: &mut Health| {
+        for fault in faults {
+            // Damage says more than a refusal, and protects more.
+            let is_weaker = |known: &KeyFault| known.kind == FaultKind::Unreadable && fault.kind != known.kind;
+            health
+                .faults
+                .retain(|known| known.key != fault.key || known.etag == fault.etag && !is_weaker(known));
+            if health.faults.len() < MAX_FAULTS && health.faults.iter().all(|known| known.key != fault.key) {
+                health.faults.push(fault.clone());
+            }
+        }
+    };
+    let _ = Health::update(link, &add).await;
+}
+
+/// Keeps an object from being evicted, because the remote's copy has wrong bytes.
+pub(super) async fn note_damaged_copy(link: &Link, key: &[u8], head: &Head, failure: &Failure) {
+    let kind = FaultKind::DamagedCopy;
+    record(
+        link,
+        &[KeyFault {
+            kind,
+            ..fault_of(link, key, Some(head), failure)
+        }],
+    )
+    .await;
+}
+
+/// Before work that would meet them again.
+pub(super) async fn forget(link: &Link, prefix: &str, kind: FaultKind) -> Result<(), StoreError> {
+    let forget = |health: &mut Health| health.faults.retain(|fault| fault.kind != kind || !fault.key.starts_with(prefix));
+    Health::update(link, &forget).await
+}
+
+/// The refusal of an object with a known fault of this kind.
+pub(super) fn refuse_known(link: &Link, health: &Health, kind: FaultKind, (key, head): (&[u8], &Head)) -> Result<(), Failure> {
+    let is_of_object = |fault: &&KeyFault| fault.key.as_bytes() == key && link.mark_of(head).is_some_and(|mark| mark.etag == fault.etag);
+    let known = health.faults.iter().filter(|fault| fault.kind == kind).find(is_of_object);
+    known.map_or(Ok(()), |fault| Err(Failure::new(Cause::Rejected, fault.text.clone())))
+}
+
+/// The result of a client's read. It stays a refusal only if the remote answers other requests.
+pub(super) async fn blamed<T>(link: &Link, key: &Bytes, result: Result<T, Failure>) -> Result<T, Failure> {
+    if let Some(failure) = result.as_ref().err().filter(|failure| failure.cause == Cause::Rejected) {
+        link.probe().await?;
+        let head = Box::pin(link.current(key)).await.ok().flatten();
+        Box::pin(record(link, &[fault_of(link, key, head.as_ref(), failure)])).await;
+    }
+    result
+}
+
+/// The keys that a piece of bulk work passes.
+pub(super) struct Skipped<'link> {
+    link: &'link Link,
+    work: Work,
+    faults: RefCell<Vec<KeyFault>>,
+    /// A key has failed, but not yet for long.
+    suspicion: RefCell<Option<Failure>>,
+}
+
+impl Skipped<'_> {
+    pub fn new(link: &Link, work: Work) -> Skipped<'_> {
+        Skipped {
+            link,
+            work,
+            faults: RefCell::default(),
+            suspicion: RefCell::default(),
+        }
+    }
+    /// `None`: the key has failed, and others may go on.
+    pub async fn sift<T>(&self, key: &[u8], head: Option<&Head>, result: Result<T, Failure>) -> Result<Option<T>, Failure> {
+        let link = self.link;
+        let failure = match result {
+            Err(failure) if matches!(failure.cause, Cause::Rejected | Cause::Unavailable) => failure,
+            result => return result.map(Some).inspect(|_| link.context.strikes.clear(self.id_of(key))),
+        };
+        link.probe().await?;
+        self.note(key, head, failure);
+        Ok(None)
+    }
+    /// For a key whose state the drives cannot tell.
+    pub fn note_unknown(&self, unknown: Option<(Bytes, StoreError)>) {
+        if let Some((key, error)) = unknown {
+            self.note(&key, None, Failure::unknown_state(&error));
+        }
+    }
+    fn id_of(&self, key: &[u8]) -> u64 {
+        hash(hash(self.link.view.id, &[self.work as u8]), key)
+    }
+    fn has_lasted(&self, key: &[u8]) -> bool {
+        let now = self.link.coordinator().runtime.now();
+        let strike = self.link.context.strikes.add(self.id_of(key), 0, now);
+        strike.count >= MIN_STRIKES && now.since(strike.first_at) >= MIN_DURATION
+    }
+    fn note(&self, key: &[u8], head: Option<&Head>, failure: Failure) {
+        match failure.cause == Cause::Rejected || self.has_lasted(key) {
+            true => self.faults.borrow_mut().push(fault_of(self.link, key, head, &failure)),
+            false => drop(self.suspicion.replace(Some(failure))),
+        }
+    }
+    /// The keys at fault. An error: the work has to be repeated.
+    pub async fn finish(self) -> Result<Vec<KeyFault>, Failure> {
+        let faults = self.faults.take();
+        if !faults.is_empty() {
+            record(self.link, &faults).await;
+        }
+        self.suspicion.take().map_or(Ok(faults), Err)
+    }
+}
+
+/// Names the last of these keys in `refusal`.
+pub(super) fn name_last(faults: &[KeyFault], refusal: &mut String) {
+    if let Some(fault) = faults.last() {
+        *refusal = format!("{}: {}", fault.key, fault.text);
+    }
+}

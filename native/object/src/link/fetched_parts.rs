@@ -1,0 +1,107 @@
+//! Reads the fetched parts of a large stub, and makes an object of them once they are complete and correct.
+
+use crate::admission::Intent;
+use crate::body::encryption::Opening;
+use crate::body::memory::Hold;
+use crate::commit::condition::Condition;
+use crate::link::checksum::{Check, has_checked_parts};
+use crate::link::context::Link;
+use crate::link::failure::Failure;
+use crate::link::job::Parts;
+use crate::multipart::manifest::{Excerpt, ManifestPart};
+use crate::multipart::part::CompletePart;
+use crate::multipart::part_reader::PartReader;
+use crate::multipart::upload::UploadId;
+use crate::read::stripe_reader::LEAST_BYTES;
+use crate::store::object_body::{ObjectBody, Source};
+use crate::store::object_key;
+use bytes::Bytes;
+use openlake_drive::{Ballot, Head, WriteId};
+use openlake_remote::RemoteObject;
+use std::ops::Range;
+
+/// Opens a range within fetched parts, which are consecutive. `metadata`: that of their upload.
+pub(super) async fn open_parts(
+    link: &Link,
+    (key, stub): (&Bytes, &Head),
+    (stored, metadata): (&[(u16, WriteId)], &Bytes),
+    range: Range<u64>,
+    place: Hold,
+) -> Result<ObjectBody, Failure> {
+    let cut = Parts::of(stub.size).ok_or_else(Failure::superseded)?;
+    let part = |&(number, write_id): &(u16, WriteId)| ManifestPart {
+        number,
+        size: cut.span(number).1,
+        write_id,
+        etag: [0; 16],
+        origin: Ballot::ZERO,
+    };
+    let excerpt = Excerpt {
+        upload: stub.origin.to_bytes(),
+        start: cut.span(cut.number_at(range.start)).0,
+        parts: stored.iter().map(part).collect(),
+    };
+    let opening = Opening::of(&link.coordinator().keys, &object_key(link.bucket, key), metadata).await?;
+    let operation = link.store().operation(link.bucket, key, Intent::Read).await?;
+    let reader = PartReader::open(
+        &operation,
+        (excerpt, opening.clone()),
+        (range.start, range.end - range.start),
+        false,
+    )
+    .await?;
+    Ok(ObjectBody::new(Source::Parts(Box::new(reader)), opening, place))
+}
+
+/// Reads all parts for the object's checksum, if one is known. They are dropped if it differs.
+async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, stored: &[(u16, WriteId)]) -> Result<(), Failure> {
+    let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
+    let theirs = match link.context.retrying(async || link.counted(remote.head(name)).await).await {
+        Ok(theirs) if link.mark_of(stub).is_some_and(|mark| mark.etag == theirs.etag) => theirs,
+        Err(failure) if failure.is_transient() => return Err(failure),
+        // The parts may be the last copy.
+        _ => RemoteObject::default(),
+    };
+    if has_checked_parts(stub, &theirs) {
+        return Ok(());
+    }
+    let Some(mut check) = Check::of_object(link, key, stub, &theirs).await? else {
+        return Ok(());
+    };
+    let (metadata, place) = (link.open_upload(key, stub, id).await?, link.coordinator().admit(LEAST_BYTES).await?);
+    let mut body = open_parts(link, (key, stub), (stored, &metadata), 0..stub.size, place).await?;
+    while let Some(bytes) = body.next().await.transpose()? {
+        link.coordinator().runtime.bulk_turn().await;
+        check.update(&bytes);
+    }
+    let checked = check.finish();
+    if checked.is_err() {
+        id.abort().await?;
+    }
+    checked
+}
+
+/// Replaces the stub with this origin by its upload, if that has all parts.
+pub(super) async fn complete_fetch(link: &Link, key: &Bytes, origin: Ballot) -> Result<(), Failure> {
+    let Some(stub) = link.current(key).await?.filter(|head| head.origin == origin) else {
+        return Ok(());
+    };
+    let id = link.upload_of(key, origin).await?;
+    let mut stored = id.parts().await?;
+    stored.sort_unstable_by_key(|(part, _)| (part.number, std::cmp::Reverse(part.origin)));
+    stored.dedup_by_key(|(part, _)| part.number);
+    if Parts::of(stub.size).is_none_or(|parts| stored.len() != usize::from(parts.count())) {
+        return Ok(());
+    }
+    let written: Vec<_> = stored.iter().map(|(part, head)| (part.number, head.write_id)).collect();
+    Box::pin(check_parts(link, key, &stub, &id, &written)).await?;
+    let named: Vec<_> = stored
+        .iter()
+        .map(|(part, _)| CompletePart {
+            number: part.number,
+            etag: part.etag,
+        })
+        .collect();
+    id.complete(&named, &Condition::Version(origin), None, &[]).await?;
+    Ok(())
+}

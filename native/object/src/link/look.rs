@@ -1,0 +1,62 @@
+//! Asks the remote about one key, and compares its answer with a record.
+
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use crate::link::stamp::travels;
+use crate::metadata::link_mark::{LinkMark, parse_etag, seen_ms};
+use crate::metadata::{pairs_of, value_of};
+use openlake_drive::{Head, LINK_MARK};
+use openlake_remote::{RemoteBucket, RemoteObject};
+use std::collections::BTreeMap;
+
+const ATTEMPTS: u32 = 3;
+
+/// `None`: the remote has no such key. The listing decides that: a HEAD gets the same 404 if the bucket is missing, and some stores refuse
+/// it for a key that is absent or that they cannot name.
+pub(super) async fn look(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<Option<RemoteObject>, Failure> {
+    for attempt in 0..ATTEMPTS {
+        match link.context.retrying(async || link.counted(remote.head(name)).await).await {
+            Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => match is_listed(link, remote, name).await? {
+                false => return Ok(None),
+                true if failure.cause == Cause::Rejected => return Err(failure),
+                // It may have been written meanwhile.
+                true => link.context.back_off(attempt).await,
+            },
+            found => return found.map(Some),
+        }
+    }
+    Err(Failure::new(
+        Cause::Rejected,
+        "the remote lists the key, but answers a HEAD with 404",
+    ))
+}
+
+pub(super) async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
+    let page = link.context.retrying(async || link.counted(remote.list(name, "", 1)).await).await;
+    Ok(page.map_err(Failure::of_remote)?.objects.iter().any(|listed| listed.key == name))
+}
+
+/// Whether the remote's object has a record's bytes: by the ETag that the remote gave them, for any link, or by the record's own.
+pub(super) fn has_bytes_of(head: &Head, theirs: &RemoteObject) -> bool {
+    let mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
+    head.size == theirs.size
+        && (mark.is_some_and(|mark| mark.etag == theirs.etag) || parse_etag(&theirs.etag) == (head.etag, head.etag_parts))
+}
+
+/// Whether a listing shows that nothing has happened to the remote's object. A copy onto itself changes only its time.
+pub(super) fn is_untouched(link: &Link, head: &Head, listed: &RemoteObject) -> bool {
+    link.mark_of(head).is_some_and(|mark| mark.etag == listed.etag) && head.size == listed.size && listed.last_modified_ms <= seen_ms(head)
+}
+
+pub(super) fn has_headers_of(head: &Head, theirs: &RemoteObject) -> bool {
+    fn significant<'text>(pairs: impl Iterator<Item = (&'text str, &'text str)>) -> BTreeMap<&'text str, &'text str> {
+        // Stores give an object without a type one of these.
+        let is_default =
+            |name: &str, value: &str| name == "content-type" && matches!(value, "binary/octet-stream" | "application/octet-stream");
+        let pairs = pairs.map(|(name, value)| (name, value.trim()));
+        pairs
+            .filter(|(name, value)| travels(name) && !value.is_empty() && !is_default(name, value))
+            .collect()
+    }
+    significant(pairs_of(&head.metadata)) == significant(theirs.headers.iter().map(|(name, value)| (name.as_str(), value.as_str())))
+}

@@ -1,0 +1,151 @@
+//! Runs one step of an administrator's operation on a link.
+
+use crate::error::StoreError;
+use crate::link::context::{Context, Link, not_linked};
+use crate::link::difference::Difference;
+use crate::link::evict::evict_page;
+use crate::link::faults::forget;
+use crate::link::health::FaultKind;
+use crate::link::import::{Imported, Importer, Pass};
+use crate::link::room::check_fits;
+use crate::link::state::Import;
+use crate::link::step::{LinkOperation, Progress, STEP, Step};
+use crate::link::verify::{Verifier, note_result};
+use openlake_remote::Mode;
+use std::rc::Rc;
+
+/// The first and the last phase of an operation.
+fn phases(operation: LinkOperation) -> [LinkOperation; 2] {
+    match operation {
+        LinkOperation::Warm => [LinkOperation::Sync, operation],
+        LinkOperation::Verify { repairs: true, .. } => [operation, LinkOperation::Flush],
+        _ => [operation; 2],
+    }
+}
+
+fn check_mode(link: &Link, operation: LinkOperation) -> Result<(), StoreError> {
+    use LinkOperation::{Evict, ForcedSync, Sync, Verify, Warm};
+    let expected = match (operation, link.view.mode) {
+        (Sync | ForcedSync | Warm | Evict, Mode::Backup) => "ReadOnly or WriteBack for this operation",
+        (Verify { repairs: true, .. }, Mode::ReadOnly) => "Backup or WriteBack for a repair",
+        _ => return Ok(()),
+    };
+    let (name, mode) = (&link.name, link.view.mode.name());
+    Err(StoreError::invalid_state(format!(
+        "The bucket {name} is linked in the mode {mode}, expected {expected}."
+    )))
+}
+
+pub(super) async fn step(
+    context: &Rc<Context>,
+    bucket: &str,
+    operation: LinkOperation,
+    prefix: &str,
+    token: Option<&str>,
+) -> Result<Step, StoreError> {
+    let (coordinator, mut link) = (&context.store.coordinator, context.link(bucket).await?);
+    check_mode(&link, operation)?;
+    let [first, last] = phases(operation);
+    let parsed = token.map(|token| Progress::parse(token, link.view.id)).transpose()?;
+    // A token must not lend the permission for one operation to another.
+    let parsed = parsed.filter(|progress| [first, last].contains(&progress.phase));
+    let (mut progress, until) = (
+        parsed.unwrap_or_else(|| Progress::new(link.view.id, first)),
+        coordinator.after(STEP),
+    );
+    loop {
+        let (differences, mut is_done) = Box::pin(advance(&link, prefix, &mut progress)).await?;
+        if is_done && progress.phase != last {
+            (progress, is_done) = (next_phase(&link, prefix, progress, last).await?, false);
+        }
+        if is_done && !progress.refusal.is_empty() {
+            return Err(StoreError::invalid_state(in_words(operation, &progress.refusal)));
+        }
+        // An error of the next page would lose the differences.
+        if is_done || !differences.is_empty() || coordinator.runtime.now() >= until {
+            return Ok(progress.into_step(is_done, differences));
+        }
+        let same = Some(context.link(bucket).await?).filter(|link| link.view.id == progress.link);
+        link = same.ok_or_else(|| not_linked(bucket))?;
+    }
+}
+
+/// Begins the text of a held import in `refusal`.
+const HELD: &str = "The import is held. ";
+
+fn in_words(operation: LinkOperation, refusal: &str) -> String {
+    match operation {
+        _ if refusal.starts_with(HELD) => refusal.to_owned(),
+        LinkOperation::Warm => format!("Some objects cannot be fetched, such as {refusal}"),
+        LinkOperation::Evict => format!("Some objects cannot be evicted, such as {refusal}"),
+        _ => format!("Some objects cannot be imported, such as {refusal}"),
+    }
+}
+
+async fn next_phase(link: &Link, prefix: &str, ended: Progress, phase: LinkOperation) -> Result<Progress, StoreError> {
+    let next = Progress::new(link.view.id, phase);
+    if phase == LinkOperation::Flush {
+        let Progress { objects, bytes, .. } = ended;
+        return Ok(Progress { objects, bytes, ..next });
+    }
+    check_fits(link, prefix, ended.bytes).await?;
+    // The remote may have been repaired since.
+    forget(link, prefix, FaultKind::DamagedStub).await?;
+    let refusal = ended.refusal;
+    Ok(Progress { refusal, ..next })
+}
+
+/// Does the next part of a phase. Returns the differences that it has found, and whether it was the last.
+async fn advance(link: &Link, prefix: &str, progress: &mut Progress) -> Result<(Vec<Difference>, bool), StoreError> {
+    let is_done = match progress.phase {
+        LinkOperation::Flush => link.flush(progress).await?,
+        LinkOperation::Warm => Box::pin(link.warm(prefix, progress)).await?,
+        LinkOperation::Evict => Box::pin(evict_page(link, prefix, progress)).await?,
+        LinkOperation::Unlink { is_forced } => Box::pin(link.unlink(is_forced, progress)).await?,
+        LinkOperation::Sync | LinkOperation::ForcedSync => Box::pin(import(link, prefix, progress)).await?,
+        LinkOperation::Verify { repairs, reads_data } => {
+            let remote = link.remote().await?;
+            if reads_data && progress.after.is_empty() && progress.partial_bytes == 0 && !progress.tally.is_second_pass {
+                forget(link, prefix, FaultKind::DamagedCopy).await?;
+            }
+            let verifier = Verifier {
+                link,
+                remote: &*remote,
+                prefix,
+                repairs,
+                reads_data,
+            };
+            let (differences, is_done) = Box::pin(verifier.advance(progress)).await?;
+            if is_done {
+                note_result(link, prefix.is_empty(), &progress.tally).await?;
+            }
+            return Ok((differences, is_done));
+        }
+    };
+    Ok((Vec::new(), is_done))
+}
+
+async fn import(link: &Link, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
+    let Progress {
+        after,
+        objects,
+        bytes,
+        tally,
+        refusal,
+        ..
+    } = progress.clone();
+    let import = Import {
+        began_ms: 0,
+        after,
+        objects,
+        bytes,
+    };
+    let (mut pass, is_forced) = (Pass { import, tally, refusal }, progress.phase == LinkOperation::ForcedSync);
+    let imported = Importer { link, prefix, is_forced }.advance(&mut pass).await?;
+    (progress.after, progress.objects, progress.bytes) = (pass.import.after, pass.import.objects, pass.import.bytes);
+    (progress.tally, progress.refusal) = (pass.tally, pass.refusal);
+    if let Imported::Held(text) = &imported {
+        progress.refusal = format!("{HELD}{text}");
+    }
+    Ok(imported != Imported::Partly)
+}

@@ -1,0 +1,236 @@
+//! Evicts the least recently read objects: above a bucket's size limit or the drives' high-water mark, and when a write lacks room.
+
+use crate::bucket::usage::sum;
+use crate::error::StoreError;
+use crate::link::context::Link;
+use crate::link::evict::{Victim, evict_all, partial_fetches};
+use crate::link::failure::{Cause, Failure};
+use crate::link::faults::{Skipped, Work};
+use crate::link::records::own_row;
+use crate::metadata::link_mark::is_stub;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The most objects that one pass evicts.
+const MAX_VICTIMS: usize = 100_000;
+/// Freed space shows in the drives' use only after readers had their time.
+pub(super) const RELIEF_TAKES: Duration = Duration::from_secs(30);
+/// An object that could not be evicted is passed over for this long, so that warmer ones give way.
+const KEPT_FOR: Duration = Duration::from_secs(600);
+/// The same while its failure may be a passing one.
+const RETRIED_AFTER: Duration = Duration::from_secs(3);
+/// An object that was used within this time is evicted only as far as necessary. A warm-up may fill the bucket up to its limit.
+const RECENT_MS: u64 = 600_000;
+/// How long further writes are refused without another look for room.
+const HOPELESS_FOR: Duration = Duration::from_secs(3);
+
+/// In bytes.
+struct Demand {
+    needed: u64,
+    /// With a reserve, so that passes are rare.
+    wanted: u64,
+    /// Nothing is evicted unless this much can be, now or after the pending uploads.
+    useful: u64,
+}
+
+#[derive(PartialEq, Eq)]
+enum Room {
+    Made,
+    AfterUploads,
+    None,
+}
+
+/// The size above which the bucket evicts. Clean objects must leave room in a quota for writes.
+pub(super) async fn size_limit(link: &Link) -> u64 {
+    let quota = link.store().quotas.quota_of(link.bucket, Some(&link.name)).await.bytes;
+    let limits = [link.settings.max_bytes, if quota == u64::MAX { 0 } else { quota / 10 * 9 }];
+    limits.into_iter().filter(|limit| *limit > 0).min().unwrap_or(u64::MAX)
+}
+
+/// Evicts until the bucket is below its limit and has given up `pressure` thousandths. False: that was needed, and nothing gave way.
+pub(super) async fn keep_below_limit(link: &Link, pressure: u64) -> Result<bool, Failure> {
+    let limit = size_limit(link).await;
+    if limit == u64::MAX && pressure == 0 {
+        return Ok(true);
+    }
+    let usage = sum(link.coordinator(), Some(link.bucket.id)).await.of(link.bucket.id);
+    if usage.bytes + usage.loose_parts().1 <= limit && pressure == 0 {
+        return Ok(true);
+    }
+    // With the parts of open uploads and partial fetches, but not those that are about to be removed.
+    let mut used = link.store().quotas.used_by(link.bucket, usage.bytes).await.bytes;
+    if used < usage.bytes + usage.loose_parts().1 {
+        used += partial_fetches(link, "").await?.iter().map(|partial| partial.bytes).sum::<u64>();
+    }
+    let needed = (used / 1000 * pressure).max(used.saturating_sub(limit));
+    let wanted = needed.max(if used > limit { used - limit / 10 * 9 } else { 0 });
+    Ok(needed == 0 || make_room(link, &Demand { needed, wanted, useful: 0 }).await? == Room::Made)
+}
+
+/// For a refused write of so many bytes. `Rejected`: eviction cannot help it.
+pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool) -> Result<(), Failure> {
+    // Concurrent writes mostly fit into the room that was made for the first.
+    let (_turn, runtime) = (link.room.turn.lock().await, &link.coordinator().runtime);
+    let hopeless = || Failure::new(Cause::Rejected, "nothing can be evicted");
+    if link.view.is_unlinking
+        || link
+            .room
+            .hopeless
+            .get()
+            .is_some_and(|(min_bytes, until)| bytes >= min_bytes && runtime.now() < until)
+    {
+        return Err(hopeless());
+    }
+    let (quotas, relieved_at) = (&link.store().quotas, link.room.relieved_at.get());
+    let demand = if are_drives_full {
+        if relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES) {
+            return Ok(());
+        }
+        let needed = bytes
+            .max(sum(link.coordinator(), Some(link.bucket.id)).await.of(link.bucket.id).bytes / 10)
+            .max(1);
+        Demand {
+            needed,
+            wanted: needed,
+            useful: 1,
+        }
+    } else {
+        let quota = quotas.quota_of(link.bucket, Some(&link.name)).await.bytes;
+        let used = quotas.used_by(link.bucket, quota.saturating_sub(bytes)).await.bytes;
+        let needed = (used + bytes).saturating_sub(quota);
+        if needed == 0 {
+            return Ok(());
+        }
+        // The parts of an upload arrive one by one, so the reserve is taken from recent objects too.
+        let wanted = needed + quota / 20;
+        Demand {
+            needed: wanted,
+            wanted,
+            useful: needed,
+        }
+    };
+    match make_room(link, &demand).await? {
+        Room::Made => link.room.relieved_at.set(are_drives_full.then(|| runtime.now()).or(relieved_at)),
+        // The drives may still be freeing what was evicted.
+        Room::None if are_drives_full && relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES * 4) => {}
+        Room::AfterUploads if link.state().await?.upload_failure.is_none_or(|failure| failure.is_transient()) => {
+            return Err(Failure::new(Cause::Throttled, "the remote has not confirmed the objects yet."));
+        }
+        Room::AfterUploads | Room::None => {
+            link.room.hopeless.set(Some((bytes, link.coordinator().after(HOPELESS_FOR))));
+            return Err(hopeless());
+        }
+    }
+    Ok(())
+}
+
+async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
+    let Candidates {
+        victims,
+        evictable_bytes,
+        pending_bytes,
+    } = candidates(link, demand).await?;
+    if evictable_bytes + pending_bytes < demand.useful {
+        return Ok(Room::None);
+    }
+    if victims.is_empty() {
+        return Ok(if pending_bytes > 0 { Room::AfterUploads } else { Room::None });
+    }
+    let skipped = Skipped::new(link, Work::Evict);
+    let evicted = evict_all(link, &victims, &skipped).await?;
+    let pause = if skipped.finish().await.is_ok() { KEPT_FOR } else { RETRIED_AFTER };
+    let until = link.coordinator().after(pause);
+    link.room
+        .kept
+        .borrow_mut()
+        .extend(evicted.failed.iter().map(|origin| (*origin, until)));
+    // The next pass takes other objects in place of those that have failed.
+    Ok(Room::Made)
+}
+
+struct Candidates {
+    /// Coldest first.
+    victims: Vec<Victim>,
+    evictable_bytes: u64,
+    /// Of those that can be evicted later.
+    pending_bytes: u64,
+}
+
+async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreError> {
+    let (reads, now) = (link.reports(true).await.reads, link.coordinator().runtime.now());
+    link.room.kept.borrow_mut().retain(|_, until| now < *until);
+    let (mut coldest, mut bytes, mut evictable_bytes, mut pending_bytes) = (BTreeMap::new(), 0, 0, 0);
+    let mut retried_bytes = 0;
+    let mut offer = |victim: Victim| {
+        if let Some(until) = link.room.kept.borrow().get(&victim.origin) {
+            retried_bytes += if until.since(now) <= RETRIED_AFTER { victim.bytes } else { 0 };
+            return;
+        }
+        (bytes, evictable_bytes) = (bytes + victim.bytes, evictable_bytes + victim.bytes);
+        let used_ms = victim.origin.time_ms().max(reads.last_ms(link.bucket.id, &victim.key));
+        coldest.insert((used_ms, victim.origin), victim);
+        while coldest
+            .last_key_value()
+            .is_some_and(|(_, last)| bytes - last.bytes >= demand.wanted)
+            || coldest.len() > MAX_VICTIMS
+        {
+            bytes -= coldest.pop_last().map_or(0, |(_, last)| last.bytes);
+        }
+    };
+    let partial = partial_fetches(link, "").await?.into_iter();
+    partial.filter(|victim| !link.settings.is_pinned(&victim.key)).for_each(&mut offer);
+    let mut next = Some(String::new());
+    while let Some(after) = next {
+        let page = link.page("", &after).await?;
+        for (key, head) in page.rows.iter().map(|(key, head)| own_row(key, head)) {
+            if link.is_pending(&head) && !link.settings.is_pinned(&key) {
+                pending_bytes += head.size;
+            }
+            Victim::of(link, key, head).into_iter().for_each(&mut offer);
+        }
+        next = page.end;
+    }
+    pending_bytes += retried_bytes;
+    let (recent_ms, mut taken) = (link.coordinator().wall_ms().saturating_sub(RECENT_MS), 0);
+    let is_taken = |((used_ms, _), victim): &((u64, _), Victim)| {
+        taken += victim.bytes;
+        taken - victim.bytes < demand.needed || *used_ms < recent_ms
+    };
+    let victims = coldest.into_iter().take_while(is_taken).map(|(_, victim)| victim).collect();
+    Ok(Candidates {
+        victims,
+        evictable_bytes,
+        pending_bytes,
+    })
+}
+
+/// Refuses a warm-up of so many bytes that would evict its own objects.
+pub(super) async fn check_fits(link: &Link, prefix: &str, bytes: u64) -> Result<(), StoreError> {
+    let (limit, mut pinned_bytes) = (size_limit(link).await, 0);
+    let pins = &link.settings.pins;
+    let is_outermost = |pin: &&String| !pins.iter().any(|other| other != *pin && pin.starts_with(other));
+    for pin in pins.iter().filter(is_outermost).filter(|_| limit != u64::MAX) {
+        let mut next = Some(String::new());
+        while let Some(after) = next {
+            let page = link.page(pin, &after).await?;
+            let others = page
+                .rows
+                .iter()
+                .filter(|(key, head)| !key.starts_with(prefix.as_bytes()) && !is_stub(head));
+            pinned_bytes += others.map(|(_, head)| head.size).sum::<u64>();
+            next = page.end;
+        }
+    }
+    if bytes + pinned_bytes <= limit {
+        return Ok(());
+    }
+    let pinned = if pinned_bytes > 0 {
+        format!(" less {pinned_bytes} pinned bytes")
+    } else {
+        String::new()
+    };
+    Err(StoreError::invalid_state(format!(
+        "The objects to warm have {bytes} bytes, expected at most {limit}{pinned}, above which the bucket {} evicts.",
+        link.name
+    )))
+}

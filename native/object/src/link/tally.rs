@@ -1,0 +1,101 @@
+//! What a pass over both listings has found, and whether that is a loss in bulk (linked-buckets.md, "Imports").
+
+use crate::link::difference::is_loss;
+use crate::link::state::KeyNote;
+
+const BULK_OBJECTS: u64 = 10;
+/// A bucket that only reads follows other writers, so its limit grows with its size.
+const READ_ONLY_BULK_PERCENT: u64 = 5;
+const MAX_EXAMPLES: usize = 10;
+/// A continuation token carries the examples.
+const MAX_EXAMPLE_BYTES: usize = 1024;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Tally {
+    /// The objects that could be lost.
+    pub local: u64,
+    /// Of those, the ones that the remote lacks, and the ones that it has replaced.
+    pub missing: u64,
+    pub replaced: u64,
+    /// Differences that no import would follow.
+    pub others: u64,
+    pub examples: Vec<KeyNote>,
+    /// Where the second pass begins; `None`: none is needed.
+    pub second_pass_after: Option<String>,
+    pub is_second_pass: bool,
+    /// The pass did not begin with the first key, so its counts are too low.
+    pub is_partial: bool,
+}
+
+wire_struct!(Tally {
+    local,
+    missing,
+    replaced,
+    others,
+    examples,
+    second_pass_after,
+    is_second_pass,
+    is_partial
+});
+
+impl Tally {
+    pub fn losses(&self) -> u64 {
+        self.missing + self.replaced
+    }
+    pub fn differences(&self) -> u64 {
+        self.losses() + self.others
+    }
+    /// What remains once an import has followed the remote.
+    pub fn without_losses(&self) -> Tally {
+        Tally {
+            local: self.local,
+            others: self.others,
+            examples: self.examples.iter().filter(|note| !is_loss(&note.text)).cloned().collect(),
+            ..Tally::default()
+        }
+    }
+    pub fn add_example(&mut self, key: &[u8], text: &str) {
+        let bytes: usize = self.examples.iter().map(|note| note.key.len() + note.text.len()).sum();
+        if self.examples.len() < MAX_EXAMPLES && bytes < MAX_EXAMPLE_BYTES {
+            self.examples.push(KeyNote::new(key, text));
+        }
+    }
+    pub fn is_bulk(&self, uploads: bool) -> bool {
+        let losses = self.losses();
+        let is_many = losses >= BULK_OBJECTS && (uploads || losses * 100 >= self.local * READ_ONLY_BULK_PERCENT);
+        is_many || losses * 2 > self.local && (losses >= 3 || self.missing >= 2)
+    }
+    /// Such as "3 of 9 objects, such as a/b: it lacks 2, and has other versions of 1".
+    pub fn in_words(&self) -> String {
+        let example = self.examples.first().map(|note| format!(", such as {}", note.key));
+        format!(
+            "{} of {} objects{}: it lacks {}, and has other versions of {}",
+            self.losses(),
+            self.local,
+            example.unwrap_or_default(),
+            self.missing,
+            self.replaced
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bulk_is_many_objects_or_most_of_a_few() {
+        let is_bulk = |local, missing, replaced| {
+            let tally = Tally {
+                local,
+                missing,
+                replaced,
+                ..Tally::default()
+            };
+            [true, false].map(|uploads| tally.is_bulk(uploads))
+        };
+        assert_eq!([is_bulk(1, 0, 1), is_bulk(2, 1, 1), is_bulk(18, 9, 0)], [[false; 2]; 3]);
+        assert_eq!([is_bulk(2, 2, 0), is_bulk(5, 0, 3), is_bulk(200, 5, 5)], [[true; 2]; 3]);
+        assert_eq!(is_bulk(201, 10, 0), [true, false]);
+    }
+}

@@ -1,0 +1,63 @@
+//! The remote of a flushed bucket loses and changes objects. No local object is lost, and a repair brings them back.
+
+use super::Linked;
+use super::client::{LinkClient, is_held};
+use crate::archive::patiently;
+use crate::remote::Objects;
+use openlake_object::{DifferenceKind, LinkOperation};
+use std::collections::BTreeMap;
+
+impl Linked {
+    fn objects_of(&self, client: &LinkClient) -> Objects {
+        let mut objects = self.remote.objects();
+        objects.retain(|key, _| key.split_once('/').is_some_and(|(bucket, _)| bucket == client.name));
+        objects
+    }
+
+    /// For a backup, which has all its data.
+    pub(super) async fn spoil_and_repair(&self, client: &LinkClient) -> Result<(), String> {
+        let mut expected = BTreeMap::new();
+        for (key, object) in self.objects_of(client) {
+            let kind = match self.ledger.borrow_mut().new_value() % 6 {
+                0 => DifferenceKind::Missing,
+                1 if !object.bytes.is_empty() => DifferenceKind::Different,
+                _ => continue,
+            };
+            match kind {
+                DifferenceKind::Missing => self.remote.delete(&key),
+                _ => self.remote.edit_object(&key, |object| object.damage(0)),
+            }
+            expected.insert(key[client.name.len() + 1..].to_owned(), kind);
+        }
+        let (repairs, reads_data) = (true, true);
+        let repaired = client.operate(LinkOperation::Verify { repairs, reads_data }).await;
+        let differences = repaired.map_err(|error| format!("repairing the backup: {error:?}"))?.differences;
+        // A step that is repeated does not name again what it has repaired.
+        if let Some(wrong) = differences
+            .iter()
+            .find(|found| expected.get(&found.key) != Some(&found.kind) || !found.is_repaired)
+        {
+            return Err(format!("the repair of the backup has found {wrong:?}, expected {expected:?}"));
+        }
+        self.history.count_many("backed up objects repaired", differences.len());
+        client.flush_and_compare(&self.remote).await
+    }
+
+    pub(super) async fn empty_and_restore(&self, client: &LinkClient) -> Result<(), String> {
+        let list = async || patiently(&client.serving, async || client.list().await).await;
+        let (before, objects) = (list().await, self.objects_of(client));
+        objects.keys().for_each(|key| self.remote.delete(key));
+        let imported = client.operate(LinkOperation::Sync).await;
+        let after = list().await;
+        if after != before || !objects.is_empty() && !imported.as_ref().is_err_and(is_held) {
+            return Err(format!(
+                "an import from an emptied remote gives {imported:?}, and turns {before:?} into {after:?}"
+            ));
+        }
+        self.remote.edit(|all| all.extend(objects));
+        let imported = client.operate(LinkOperation::Sync).await;
+        imported
+            .map(drop)
+            .map_err(|error| format!("importing from the restored remote: {error:?}"))
+    }
+}

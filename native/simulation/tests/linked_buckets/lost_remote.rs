@@ -1,0 +1,170 @@
+//! A remote that loses or changes objects costs the bucket none in bulk, and a repair brings them back.
+
+use super::scene::{BUCKET, PART_BYTES, Scene, refusal, seconds};
+use openlake_object::DifferenceKind::{Different, Missing, RemoteOnly, Unlisted};
+use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode};
+use openlake_simulation::linked::client::{is_held, settings};
+use openlake_simulation::remote::{Fate, Operation};
+
+fn importing_every(sync_interval_seconds: u64) -> LinkSettings {
+    LinkSettings {
+        sync_interval_seconds,
+        ..settings(BUCKET, Mode::WriteBack)
+    }
+}
+
+#[test]
+fn an_emptied_remote_holds_imports_until_it_is_repaired() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.link(importing_every(2));
+    scene.fill(0..30, 100);
+    scene.put("a/.metadata", 30, 100);
+    scene.put("a/shard", 31, 100);
+    scene.flush_and_compare();
+    scene.remote.edit(|objects| objects.clear());
+    scene.remote.write("b/new", 32, 100);
+    scene.await_status("the hold", |status| status.state == LinkState::Diverged);
+    assert_eq!((scene.status().difference_count, scene.keys().len()), (32, 33));
+    assert!(
+        refusal(scene.attempt(LinkOperation::Sync))
+            .1
+            .contains("openlake remote verify b --repair")
+    );
+    assert!(refusal(scene.attempt(LinkOperation::Evict)).1.contains("the remote lacks it"));
+
+    scene
+        .remote
+        .on_change(|key, objects| match key == "b/a/.metadata" && !objects.contains_key("b/a/shard") {
+            true => Err("the checkpoint looks complete".to_owned()),
+            false => Ok(()),
+        });
+    let repaired = scene.verify(true, false);
+    assert!(repaired.len() == 32 && repaired.iter().all(|(_, kind, is_repaired)| *kind == Missing && *is_repaired));
+    assert_eq!(scene.remote.objects().len(), 33);
+    scene.await_status("the end of the hold", |status| status.state == LinkState::Synced);
+    scene.flush_and_compare();
+}
+
+#[test]
+fn a_few_changes_are_imported_and_many_only_with_force() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    // Three pages, none of which has many changes.
+    scene.fill(0..2100, 10);
+    let keys = Vec::from_iter(scene.remote.objects().into_keys());
+    let lose = |scene: &Scene, offset: usize, step| keys[offset..].iter().step_by(step).for_each(|key| scene.remote.delete(key));
+    lose(&scene, 0, 250);
+    assert_eq!((scene.operate(LinkOperation::Sync).objects, scene.keys().len()), (2091, 2091));
+    lose(&scene, 1, 200);
+    assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
+    let one = keys[1]["b/".len()..].to_owned();
+    let narrow = scene.run(async move |client| client.links.step(BUCKET, LinkOperation::Sync, &one, None).await);
+    assert!(narrow.is_err_and(|error| is_held(&error)));
+    assert_eq!(scene.keys().len(), 2091);
+    scene.operate(LinkOperation::ForcedSync);
+    assert_eq!((scene.keys().len(), scene.status().state), (2080, LinkState::Synced));
+}
+
+#[test]
+fn the_only_object_outlasts_an_empty_remote() {
+    let mut scene = Scene::linked(Mode::ReadOnly, &[("model", 100)]);
+    scene.operate(LinkOperation::Warm);
+    scene.remote.delete("b/model");
+    assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
+    assert!(scene.has_local("model", 1));
+}
+
+#[test]
+fn a_backup_notices_a_loss_by_itself_and_a_repair_ignores_the_stamp() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.fill(0..4, 100);
+    scene.put("large", 4, PART_BYTES + 1);
+    scene.flush_and_compare();
+    scene.remote.delete("b/key-0");
+    scene.remote.rewrite("b/large", 5, PART_BYTES + 1);
+    scene.remote.edit_object("b/key-2", |object| object.damage(50));
+    scene.remote.write("b/theirs", 6, 100);
+    scene.remote.set_order(|key| (key != "b/key-3").then(|| key.to_owned()));
+    scene.cluster.run_for(seconds(340));
+    let status = scene.status();
+    assert_eq!((status.state, status.difference_count), (LinkState::Diverged, 3));
+    assert!(status.verified_ms > status.linked_ms);
+
+    let expected = [
+        ("key-0", Missing, true),
+        ("key-2", Different, true),
+        ("key-3", Unlisted, false),
+        ("large", Different, true),
+        ("theirs", RemoteOnly, false),
+    ];
+    assert_eq!(
+        scene.verify(true, true),
+        expected.map(|(key, kind, is_repaired)| (key.to_owned(), kind, is_repaired))
+    );
+    scene.remote.delete("b/theirs");
+    scene.flush_and_compare();
+    assert_eq!(scene.status().difference_count, 1);
+}
+
+#[test]
+fn a_rewrite_with_our_stamp_is_imported_and_a_restored_version_stays() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..8, 100);
+    let good = scene.remote.objects();
+    scene.put("key-0", 10, 100);
+    scene.put("key-1", 11, 100);
+    scene.operate(LinkOperation::Flush);
+    scene
+        .run(async |client| client.links.step(BUCKET, LinkOperation::Evict, "key-3", None).await)
+        .expect("an eviction");
+    scene.cluster.run_for(seconds(2));
+    // By deleting the newer version, and by a copy.
+    scene.remote.edit(|objects| objects.extend(good.into_iter().take(2)));
+    let now_ms = scene.remote.now_ms();
+    scene.remote.edit_object("b/key-1", |object| object.modified_ms = now_ms);
+    scene.remote.rewrite("b/key-2", 12, 100);
+    scene.remote.rewrite("b/key-3", 13, 100);
+    scene.remote.edit_object("b/key-4", |object| {
+        object.modified_ms = now_ms;
+        object.headers.push(("cache-control".to_owned(), "no-store".to_owned()));
+    });
+    let uploads = scene.remote.count(Operation::Put);
+    scene.operate(LinkOperation::Sync);
+    let values = ["key-0", "key-1", "key-2", "key-3"].map(|key| scene.get(key));
+    assert_eq!(values, [0, 1, 12, 13].map(|value| Ok(Some(value))));
+    let described = scene.run(async |client| client.head("key-4").await).expect("the object");
+    assert_eq!(described.metadata.get("cache-control"), Some("no-store"));
+    assert!(scene.has_local("key-4", 4));
+    scene.flush_and_compare();
+    assert_eq!(scene.remote.count(Operation::Put), uploads);
+}
+
+#[test]
+fn a_request_that_lands_after_its_doubt_loses_no_write() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.once(Operation::Put, Fate::LandsLate(seconds(60)));
+    scene.put("key", 1, 100);
+    scene.await_request(Operation::Put);
+    scene.put("key", 2, 100);
+    scene.flush_and_compare();
+    scene.await_that("the late request", |scene| scene.remote.value("b/key") == Some(1));
+    scene.operate(LinkOperation::Sync);
+    scene.flush_and_compare();
+    assert_eq!(scene.remote.value("b/key"), Some(2));
+}
+
+#[test]
+fn a_listing_in_another_order_is_imported_whole_and_drops_nothing() {
+    let mut scene = Scene::unlinked();
+    let names: Vec<_> = (0..1100).map(|number| format!("{}{number}", ["a", "b", "c"][number % 3])).collect();
+    (0..)
+        .zip(&names)
+        .for_each(|(value, name)| scene.remote.write(&format!("b/{name}"), value, 10));
+    scene.remote.set_order(|key| Some(key.replacen("b/a", "b/d", 1)));
+    scene.link(settings(BUCKET, Mode::ReadOnly));
+    scene.await_status("the first import", |status| status.is_imported);
+    assert_eq!(scene.get("a0"), Ok(Some(0)));
+    scene.remote.write("b/a999", 2000, 10);
+    scene.operate(LinkOperation::Sync);
+    assert_eq!((scene.keys().len(), scene.get("a999")), (1100, Ok(Some(2000))));
+    assert!(scene.has_local("a0", 0));
+}
