@@ -135,7 +135,11 @@ async function verify(invocation: Invocation, operation: LinkOperation): Promise
 
 async function operate(invocation: Invocation, operation: LinkOperation): Promise<string> {
   const { json } = invocation;
-  const result = await runSteps(invocation, operation);
+  const result = await runSteps(invocation, operation, ({ differences }) => {
+    if (differences.length === 0) return;
+    progress.end();
+    console.error(printable(differences.map(({ key, reason }) => `Kept ${key}: ${reason}`).join('\n')));
+  });
   const { objects, bytes, status: after } = result;
   const figures = after === undefined ? { objects, bytes } : { status: after };
   return json ? JSON.stringify({ name: operation.bucket, operation: operation.operation, ...figures }) : describeResult(operation, result);

@@ -37,6 +37,7 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Object metadata', '../../../object/src/metadata'],
   ['Link mark', '../../../object/src/metadata/link_mark'],
   ['Linked buckets', '../../../object/src/link/state'],
+  ['Link health', '../../../object/src/link/health'],
   ['Part manifest', '../../../object/src/multipart/manifest'],
   ['Wrapped data key', '../../../encryption/src/envelope'],
   ['Key of a record copy', '../../../object/src/bucket/copies/place'],

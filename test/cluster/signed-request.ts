@@ -69,7 +69,7 @@ export function sign(
     .map((pair) => (pair.includes('=') ? pair : `${pair}=`))
     .toSorted()
     .join('&');
-  const lines = names.map((name) => `${name}:${headers[name]?.trim()}`);
+  const lines = names.map((name) => `${name}:${headers[name]?.trim().replace(/ +/g, ' ')}`);
   const canonical = [method, path, canonicalQuery, ...lines, '', names.join(';'), payload].join('\n');
   const scope = `${stamp.slice(0, 8)}/${region}/${service}/aws4_request`;
   const secret = `AWS4${env['AWS_SECRET_ACCESS_KEY']}`;

@@ -124,7 +124,7 @@ export function keyCases(linked: LinkedCluster): void {
     await assertNotRetried(pair, 'gzip/theirs');
     assert.match(await pair.refused('warm'), /InvalidBucketState.*gzip\/theirs/);
     assert.deepEqual(await pair.fetchedFor(plain), []);
-    assert.match(await pair.refused('evict'), /InvalidBucketState.*gzip\/ours/);
+    assert.match((await pair.attempt('evict')).stderr, /^Kept gzip\/ours: /m);
     assert.deepEqual(await pair.fetchedFor({ ...plain, 'gzip/ours': zipped }), ['a', 'z']);
   });
 

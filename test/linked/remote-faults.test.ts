@@ -200,7 +200,7 @@ await sideBySide('a faulty remote', () => {
     await pair.run('flush');
     {
       using _ = pair.inject(isUpload, refuse(400, 'InvalidRequest'));
-      await pair.local.put({ rejected: 'holds up deletes' });
+      await pair.local.put({ _SUCCESS: 'holds up deletes' });
       await pair.waitForStatus({ State: 'Stuck' });
       await pair.local.must('DELETE', 'deleted');
       assert.match(await pair.refused('link', ...pair.target('Backup'), '--deletes', 'Mirror'), /delete of deleted is pending/);
@@ -208,7 +208,7 @@ await sideBySide('a faulty remote', () => {
     await pair.waitForStatus({ State: 'Synced' });
     await pair.link('Backup', '--deletes', 'Mirror');
     await pair.run('flush');
-    await pair.remote.assertHolds({ deleted: 'kept', rejected: 'holds up deletes' });
+    await pair.remote.assertHolds({ deleted: 'kept', _SUCCESS: 'holds up deletes' });
   });
 
   test('writes slow down at the pending limit, and none is dropped', async () => {

@@ -119,7 +119,7 @@ pub struct RawStep {
     /// All steps of the phase so far. Not for `flush`, whose progress is the link's status.
     pub objects: f64,
     pub bytes: f64,
-    /// What this step of a `verify` has found.
+    /// What this step of a `verify` has found, or what an `evict` had to keep.
     pub differences: Vec<RawDifference>,
 }
 

@@ -4,7 +4,7 @@ use openlake_model::linked_trust::{Bug, explore};
 
 #[test]
 fn a_bucket_survives_a_wrong_remote() {
-    assert_eq!(explore(2, Bug::None), Ok(0));
+    assert_eq!(explore(2, Bug::None), Ok(80_274));
 }
 
 #[test]

@@ -2,8 +2,9 @@
 
 use crate::error::StoreError;
 use crate::link::context::Link;
+use crate::link::difference::Difference;
 use crate::link::failure::{Cause, Failure};
-use crate::link::faults::{Skipped, Work, name_last, refuse_known};
+use crate::link::faults::{Skipped, Work, refuse_known};
 use crate::link::health::{FaultKind, Health};
 use crate::link::node::Count;
 use crate::link::read_back::prove_readable;
@@ -121,8 +122,8 @@ pub(super) async fn partial_fetches(link: &Link, prefix: &str) -> Result<Vec<Vic
     Ok(found)
 }
 
-/// Evicts a page of the keys with a prefix. Returns whether that was the last one.
-pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progress) -> Result<bool, Failure> {
+/// Evicts a page of the keys with a prefix. Returns the objects that it had to keep, and whether that was the last page.
+pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progress) -> Result<(Vec<Difference>, bool), Failure> {
     let (page, skipped) = (link.page(prefix, &progress.after).await?, Skipped::new(link, Work::Evict));
     skipped.note_unknown(page.unknown);
     let mut victims: Vec<_> = page
@@ -136,10 +137,10 @@ pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progres
     }
     let evicted = evict_all(link, &victims, &skipped).await?;
     (progress.objects, progress.bytes) = (progress.objects + evicted.objects, progress.bytes + evicted.bytes);
-    match skipped.finish().await {
+    let kept = match skipped.finish().await {
         // An error would lose the count.
-        Err(_) if evicted.objects > 0 => return Ok(false),
-        faults => name_last(&faults?, &mut progress.refusal),
-    }
-    Ok(page.end.map(|end| progress.after = end).is_none())
+        Err(_) if evicted.objects > 0 => return Ok((Vec::new(), false)),
+        faults => faults?.into_iter().map(Difference::from).collect(),
+    };
+    Ok((kept, page.end.map(|end| progress.after = end).is_none()))
 }

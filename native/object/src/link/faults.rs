@@ -2,6 +2,7 @@
 
 use crate::error::StoreError;
 use crate::link::context::Link;
+use crate::link::difference::{Difference, DifferenceKind};
 use crate::link::failure::{Cause, Failure};
 use crate::link::health::{FaultKind, Health, KeyFault};
 use crate::link::wire::hash;
@@ -153,5 +154,16 @@ impl Skipped<'_> {
 pub(super) fn name_last(faults: &[KeyFault], refusal: &mut String) {
     if let Some(fault) = faults.last() {
         *refusal = format!("{}: {}", fault.key, fault.text);
+    }
+}
+
+impl From<KeyFault> for Difference {
+    fn from(fault: KeyFault) -> Difference {
+        Difference {
+            key: fault.key,
+            kind: DifferenceKind::Unreadable,
+            reason: fault.text,
+            is_repaired: false,
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
+use crate::link::records::PAGE;
 use crate::link::stamp::travels;
 use crate::metadata::link_mark::{LinkMark, parse_etag, seen_ms};
 use crate::metadata::{pairs_of, value_of};
@@ -31,7 +32,19 @@ pub(super) async fn look(link: &Link, remote: &dyn RemoteBucket, name: &str) -> 
     ))
 }
 
-pub(super) async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
+/// Whether a listing of the whole link has a key. MinIO hides keys there that a listing of their own folder has.
+pub(super) async fn is_listed_in_link(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
+    let before = &name[..name.char_indices().last().map_or(0, |(at, _)| at)];
+    let page = link
+        .context
+        .retrying(async || link.counted(remote.list("", before, PAGE)).await)
+        .await;
+    let page = page.map_err(Failure::of_remote)?;
+    let ends_before = page.is_truncated && page.objects.last().is_some_and(|last| *last.key < *name);
+    Ok(ends_before || page.objects.iter().any(|listed| listed.key == name))
+}
+
+async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
     let page = link.context.retrying(async || link.counted(remote.list(name, "", 1)).await).await;
     Ok(page.map_err(Failure::of_remote)?.objects.iter().any(|listed| listed.key == name))
 }

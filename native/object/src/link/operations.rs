@@ -77,7 +77,6 @@ fn in_words(operation: LinkOperation, refusal: &str) -> String {
     match operation {
         _ if refusal.starts_with(HELD) => refusal.to_owned(),
         LinkOperation::Warm => format!("Some objects cannot be fetched, such as {refusal}"),
-        LinkOperation::Evict => format!("Some objects cannot be evicted, such as {refusal}"),
         _ => format!("Some objects cannot be imported, such as {refusal}"),
     }
 }
@@ -100,7 +99,7 @@ async fn advance(link: &Link, prefix: &str, progress: &mut Progress) -> Result<(
     let is_done = match progress.phase {
         LinkOperation::Flush => link.flush(progress).await?,
         LinkOperation::Warm => Box::pin(link.warm(prefix, progress)).await?,
-        LinkOperation::Evict => Box::pin(evict_page(link, prefix, progress)).await?,
+        LinkOperation::Evict => return Ok(Box::pin(evict_page(link, prefix, progress)).await?),
         LinkOperation::Unlink { is_forced } => Box::pin(link.unlink(is_forced, progress)).await?,
         LinkOperation::Sync | LinkOperation::ForcedSync => Box::pin(import(link, prefix, progress)).await?,
         LinkOperation::Verify { repairs, reads_data } => {

@@ -1,5 +1,5 @@
 //! The header that names the version of an upload: `LINK-TIME-HASH`. It is ordinary user metadata, which travels with copies and with
-//! rewrites of the object, so it never shows by itself that the remote has certain bytes.
+//! rewrites of the object, so it does not prove that the remote has certain bytes.
 
 use crate::link::wire::hash;
 use crate::metadata::link_mark::parse_etag;

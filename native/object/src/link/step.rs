@@ -42,7 +42,7 @@ pub struct Step {
     /// Of all steps of the phase so far.
     pub objects: u64,
     pub bytes: u64,
-    /// What this step of a verification has found.
+    /// What this step of a verification has found, or what an eviction had to keep.
     pub differences: Vec<Difference>,
 }
 

@@ -7,7 +7,7 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work, note_damaged_copy};
 use crate::link::findings::hold_text;
 use crate::link::health::Health;
-use crate::link::look::{has_bytes_of, has_headers_of, is_listed, is_untouched, look};
+use crate::link::look::{has_bytes_of, has_headers_of, is_listed_in_link, is_untouched, look};
 use crate::link::pairs::{Pair, pairs};
 use crate::link::read_back::compare_bytes;
 use crate::link::refresh::{can_be_lost, follow_attributes};
@@ -67,12 +67,7 @@ impl Verifier<'_> {
             Ok::<_, Failure>(skipped.sift(key, pair.ours.as_ref(), compared).await?.flatten())
         };
         let compared: Vec<Found> = stream::iter(&keys).map(compare).buffered(KEYS_AT_ONCE).try_collect().await?;
-        let unreadable = skipped.finish().await?.into_iter().map(|fault| Difference {
-            key: fault.key,
-            kind: DifferenceKind::Unreadable,
-            reason: fault.text,
-            is_repaired: false,
-        });
+        let unreadable = skipped.finish().await?.into_iter().map(Difference::from);
         let mut differences = self.repair(&keys, compared, end.is_some()).await?;
         differences.extend(unreadable);
         if next_offset > 0 && differences.is_empty() {
@@ -129,6 +124,11 @@ impl Verifier<'_> {
                     found(DifferenceKind::Different, "its bytes differ under the same ETag")
                 }
                 Err(failure) if failure.cause == Cause::Superseded => self.examine(key, head, pair.theirs.as_ref()).await?,
+                // The local object may be the one that cannot be read.
+                Err(failure) if failure.cause == Cause::Local => {
+                    link.check_uploadable(key, head)?;
+                    return Err(Failure::new(Cause::Unavailable, failure.text));
+                }
                 compared => compared.map(|()| None)?,
             };
         }
@@ -153,7 +153,7 @@ impl Verifier<'_> {
             return Ok(found(DifferenceKind::Different, "its headers differ"));
         }
         match listed {
-            None if !is_listed(link, self.remote, name).await? => {
+            None if !is_listed_in_link(link, self.remote, name).await? => {
                 let reason = "MinIO lists no key below the name of an object. Delete or rename that object";
                 return Ok(found(DifferenceKind::Unlisted, reason));
             }
@@ -184,6 +184,7 @@ impl Verifier<'_> {
             let mut is_repaired = false;
             if self.repairs && kind.is_loss() {
                 let uploaded = match pair.ours.as_ref().filter(has_data) {
+                    Some(head) if let Err(failure) = link.check_uploadable(key, head) => Err(failure),
                     Some(head) => Box::pin(link.upload_again(key, head)).await,
                     None => Err(Failure::new(Cause::Rejected, "its data is not in the cluster")),
                 };

@@ -16,8 +16,13 @@ impl Linked {
 
     /// For a backup, which has all its data.
     pub(super) async fn spoil_and_repair(&self, client: &LinkClient) -> Result<(), String> {
-        let mut expected = BTreeMap::new();
+        let (mut expected, mut unrecoverable) = (BTreeMap::new(), Vec::new());
         for (key, object) in self.objects_of(client) {
+            let name = key[client.name.len() + 1..].to_owned();
+            if client.get(&name, None).await.is_err() {
+                unrecoverable.push(name);
+                continue;
+            }
             let kind = match self.ledger.borrow_mut().new_value() % 6 {
                 0 => DifferenceKind::Missing,
                 1 if !object.bytes.is_empty() => DifferenceKind::Different,
@@ -27,11 +32,12 @@ impl Linked {
                 DifferenceKind::Missing => self.remote.delete(&key),
                 _ => self.remote.edit_object(&key, |object| object.damage(0)),
             }
-            expected.insert(key[client.name.len() + 1..].to_owned(), kind);
+            expected.insert(name, kind);
         }
         let (repairs, reads_data) = (true, true);
         let repaired = client.operate(LinkOperation::Verify { repairs, reads_data }).await;
-        let differences = repaired.map_err(|error| format!("repairing the backup: {error:?}"))?.differences;
+        let mut differences = repaired.map_err(|error| format!("repairing the backup: {error:?}"))?.differences;
+        differences.retain(|found| found.kind != DifferenceKind::Unreadable || !unrecoverable.contains(&found.key));
         // A step that is repeated does not name again what it has repaired.
         if let Some(wrong) = differences
             .iter()

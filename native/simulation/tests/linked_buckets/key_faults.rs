@@ -59,7 +59,7 @@ fn an_archived_object_is_not_evicted_and_its_stub_is_no_outage() {
     };
     archive(&scene, true);
     assert_eq!(refusal(scene.get("a-stub")).0, "InvalidObjectState");
-    assert!(refusal(scene.attempt(LinkOperation::Evict)).1.contains("key-3"));
+    assert!(scene.kept_by_eviction().contains("key-3"));
     assert_eq!([scene.has_local("key-3", 3), scene.has_local("key-4", 4)], [true, false]);
     assert!(refusal(scene.attempt(LinkOperation::Warm)).1.contains("a-stub"));
     assert!(scene.has_local("z-stub", 2));
@@ -108,7 +108,7 @@ fn wrong_bytes_are_neither_stored_nor_evicted_for() {
     scene.put("own", 4, LARGE);
     scene.flush_and_compare();
     scene.remote.edit_object("b/own", |object| object.damage(7));
-    assert!(refusal(scene.attempt(LinkOperation::Evict)).1.contains("bytes differ"));
+    assert!(scene.kept_by_eviction().contains("bytes differ"));
     scene.remote.edit_object("b/own", |object| object.damage(7));
     scene.operate(LinkOperation::Evict);
 
@@ -143,7 +143,7 @@ fn damage_that_a_verification_has_found_keeps_the_object_until_a_repair() {
     assert_eq!(scene.verify(false, true).len(), 1);
     scene.operate(LinkOperation::Sync);
     scene.cluster.run_for(seconds(20));
-    assert!(refusal(scene.attempt(LinkOperation::Evict)).1.contains("bytes differ"));
+    assert!(scene.kept_by_eviction().contains("bytes differ"));
     scene.verify(true, true);
     scene.await_status("the end of the fault", |status| status.state == LinkState::Synced);
     assert_eq!((scene.operate(LinkOperation::Evict).objects, scene.get("key-0")), (1, Ok(Some(0))));

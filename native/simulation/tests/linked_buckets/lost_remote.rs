@@ -30,7 +30,7 @@ fn an_emptied_remote_holds_imports_until_it_is_repaired() {
             .1
             .contains("openlake remote verify b --repair")
     );
-    assert!(refusal(scene.attempt(LinkOperation::Evict)).1.contains("the remote lacks it"));
+    assert!(scene.kept_by_eviction().contains("the remote lacks it"));
 
     scene
         .remote
@@ -48,20 +48,19 @@ fn an_emptied_remote_holds_imports_until_it_is_repaired() {
 #[test]
 fn a_few_changes_are_imported_and_many_only_with_force() {
     let mut scene = Scene::linked(Mode::WriteBack, &[]);
-    // Three pages, none of which has many changes.
-    scene.fill(0..2100, 10);
-    let keys = Vec::from_iter(scene.remote.objects().into_keys());
-    let lose = |scene: &Scene, offset: usize, step| keys[offset..].iter().step_by(step).for_each(|key| scene.remote.delete(key));
-    lose(&scene, 0, 250);
-    assert_eq!((scene.operate(LinkOperation::Sync).objects, scene.keys().len()), (2091, 2091));
-    lose(&scene, 1, 200);
+    // Two pages, neither of which has many changes.
+    (0..1000).for_each(|number| scene.remote.write(&format!("b/key-2/{number}"), 0, 0));
+    scene.fill(10..40, 10);
+    let lose = |scene: &Scene, values: &[u64]| values.iter().for_each(|value| scene.remote.delete(&format!("b/key-{value}")));
+    lose(&scene, &[10, 11, 12, 13, 30, 31, 32, 33, 34]);
+    assert_eq!((scene.operate(LinkOperation::Sync).objects, scene.keys().len()), (1021, 1021));
+    lose(&scene, &[14, 15, 16, 17, 18, 35, 36, 37, 38, 39]);
     assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
-    let one = keys[1]["b/".len()..].to_owned();
-    let narrow = scene.run(async move |client| client.links.step(BUCKET, LinkOperation::Sync, &one, None).await);
+    let narrow = scene.run(async |client| client.links.step(BUCKET, LinkOperation::Sync, "key-14", None).await);
     assert!(narrow.is_err_and(|error| is_held(&error)));
-    assert_eq!(scene.keys().len(), 2091);
+    assert_eq!(scene.keys().len(), 1021);
     scene.operate(LinkOperation::ForcedSync);
-    assert_eq!((scene.keys().len(), scene.status().state), (2080, LinkState::Synced));
+    assert_eq!((scene.keys().len(), scene.status().state), (1011, LinkState::Synced));
 }
 
 #[test]

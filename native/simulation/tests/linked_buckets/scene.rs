@@ -158,6 +158,10 @@ impl Scene {
     pub fn attempt(&mut self, operation: LinkOperation) -> Result<Step, StoreError> {
         self.run(async move |client| client.operate(operation).await)
     }
+    /// Evicts, and returns the keys that had to stay with their reasons.
+    pub fn kept_by_eviction(&mut self) -> String {
+        format!("{:?}", self.operate(LinkOperation::Evict).differences)
+    }
     /// Each key that differs, how, and whether it was repaired.
     pub fn verify(&mut self, repairs: bool, reads_data: bool) -> Vec<(String, DifferenceKind, bool)> {
         let differences = self.operate(LinkOperation::Verify { repairs, reads_data }).differences.into_iter();
