@@ -47,7 +47,7 @@ const EVERY_SYSTEM_RUN = [
 
 /** Rust tests that take a minute, root or libfabric. */
 const ROTATING_RUST = [
-  ...simulations('cache_buckets', 'features', 'full_drives', 'hot_key', 'rebalancing', 'seeds', 'unavailable_set'),
+  ...simulations('cache_buckets', 'features', 'full_drives', 'hot_key', 'linked_buckets', 'rebalancing', 'seeds', 'unavailable_set'),
   ...simulations('mutations', 'drive_mutations', 'rebalancing_mutations'),
   'native/drive/tests/raw_device.rs',
   'native/fabric/tests/peers.rs',
@@ -65,9 +65,9 @@ const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'olde
  * divided so that all shares take about as long. A job keeps its share when others are added.
  */
 const SHARE_BY_NAME: readonly (readonly [RegExp, number])[] = [
-  [/^native\/python\/|^mypy$|Python extension$/, 1],
-  [/^test\/(kube|linked)\/|macOS$|^ARM /, 2],
-  [/^test\/(clients|conformance|rdma)\//, 3],
+  [/^native\/python\/|^mypy$|Python extension$|^long histories /, 1],
+  [/^test\/(kube|linked)\/|macOS$|^ARM |\/linked_buckets\.rs$/, 2],
+  [/^test\/(clients|conformance|rdma)\/|\/unavailable_set\.rs$/, 3],
   [/^test\/(node|cluster)\/(?!identities\/|encryption\/)/, 4],
   [/^test\/(console|faults|drive|operator|cluster\/identities|cluster\/encryption)\//, 6],
 ];

@@ -2,7 +2,7 @@
  * Compiles all Rust tests, the programs that tests start and the addon in one cargo call, so that crates share their features and are
  * compiled once. Each gets a fixed name. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,7 +14,10 @@ const folder = join(root, '.test-results', 'rust');
 function cargo(...words) {
   const wrappers = { RUSTC_WRAPPER: join(root, 'test/provision/unoptimized-tests.sh'), OPENLAKE_RUSTC_WRAPPER: process.env.RUSTC_WRAPPER };
   const options = { cwd: join(root, 'native'), env: { ...process.env, ...wrappers }, maxBuffer: 1 << 28 };
-  return execFileSync('cargo', words, { ...options, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  const { status, stdout } = spawnSync('cargo', words, { ...options, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  // An error with all of cargo's JSON would bury the compiler's messages.
+  if (status !== 0) throw new Error(`cargo ${words[0]} failed`);
+  return stdout;
 }
 
 const metadata = () => JSON.parse(cargo('metadata', '--no-deps', '--offline', '--format-version=1'));

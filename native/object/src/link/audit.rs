@@ -2,15 +2,16 @@
 
 use crate::link::change::rebind;
 use crate::link::context::Link;
+use crate::link::difference::DifferenceKind;
 use crate::link::failure::{Cause, Failure};
-use crate::link::health::{Doubted, FaultKind, Health, KeyFault, Verification};
+use crate::link::health::{Doubted, Health, KeyFault, Verification};
 use crate::link::lease::Lease;
 use crate::link::read_back::prove_readable;
 use crate::link::step::{LinkOperation, Progress};
 use crate::link::tally::Tally;
 use crate::link::verify::{Verifier, note_result};
 use crate::link::wire::hash;
-use crate::metadata::link_mark::{is_stub, seen_ms};
+use crate::metadata::link_mark::is_stub;
 use bytes::Bytes;
 use openlake_drive::Kind;
 use openlake_remote::RemoteBucket;
@@ -102,11 +103,14 @@ pub(super) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
         }
         return Ok(());
     };
-    let mut progress = Progress::new(link.view.id, LinkOperation::Sync);
+    let (mut progress, mut missing, mut example) = (Progress::new(link.view.id, LinkOperation::Sync), 0, None);
     loop {
-        let (_, is_done) = Box::pin(verifier(link, &*remote).advance(&mut progress)).await?;
-        if progress.tally.losses() > 0 {
-            let (name, example) = (&link.name, progress.tally.examples.first().map_or("", |note| &note.key));
+        let (differences, is_done) = Box::pin(verifier(link, &*remote).advance(&mut progress)).await?;
+        missing += differences.iter().filter(|found| found.kind == DifferenceKind::Missing).count() as u64;
+        example = example.or(differences.into_iter().find(|found| found.kind.is_loss()).map(|found| found.key));
+        // A few stubs may have been deleted since the last import.
+        if progress.tally.losses() > 0 || is_done && missing * 2 > progress.objects {
+            let (name, example) = (&link.name, example.unwrap_or_default());
             let text = format!(
                 "{}. The new one lacks objects of the bucket, such as {example}. Restore the endpoint, or accept it with 'openlake remote \
                  link {name} --force', and then run 'openlake remote verify {name}'.",
@@ -160,8 +164,7 @@ async fn has_ended(link: &Link, fault: &KeyFault, asks: bool) -> Result<bool, Fa
     match link.current(&key).await?.filter(|head| head.kind == Kind::Data) {
         Some(head) if !is_same(&head) => Ok(true),
         // Only another fetch would tell, and the next read makes one.
-        Some(head) if fault.kind == FaultKind::DamagedStub && is_stub(&head) => Ok(link.coordinator().wall_ms() > fault.since_ms + HOUR_MS),
-        Some(head) if fault.kind == FaultKind::DamagedCopy => Ok(seen_ms(&head) > fault.since_ms),
+        Some(head) if fault.is_damage && is_stub(&head) => Ok(link.coordinator().wall_ms() > fault.since_ms + HOUR_MS),
         Some(head) => Ok(asks && prove_readable(link, &key, &head).await.is_ok()),
         None => Ok(true),
     }

@@ -10,6 +10,7 @@ use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::{BodyError, StoreError};
 use crate::link::context::{Context, Link};
+use crate::link::health::Health;
 use crate::link::settings::{Binding, LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
@@ -46,6 +47,10 @@ impl Context {
                     return bring_into_force(buckets, name, first).await;
                 }
                 check_target(name, &known.settings.target, &wanted.target)?;
+                // What the remote has lost so far must not look like its changes.
+                if mode.imports() && (!view.mode.imports() || binding.endpoint != known.binding.endpoint) {
+                    Health::update(&known, &|health| health.is_wary = true).await?;
+                }
                 if wanted.mirrors_deletes && !view.mirrors_deletes && view.mode.uploads() {
                     require_settled_deletes(&known).await?;
                 }

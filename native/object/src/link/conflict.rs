@@ -20,8 +20,9 @@ pub(super) enum Rival {
 
 pub(super) async fn rival_of(link: &Link, remote: &dyn RemoteBucket, key: &[u8], head: &Head) -> Result<Rival, Failure> {
     let (before_ms, ours_ms) = (link.binding.compare_before_ms, last_modified_ms(head));
+    let old_mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
     // A fetched object has the remote's time, which may be ahead.
-    let is_older = match value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse) {
+    let is_older = match old_mark {
         Some(mark) => mark.link != link.repair_id() && before_ms > 0,
         None => ours_ms <= before_ms,
     };
@@ -39,11 +40,14 @@ pub(super) async fn rival_of(link: &Link, remote: &dyn RemoteBucket, key: &[u8],
     if head.kind == Kind::Data && has_bytes_of(head, &theirs) && has_headers_of(head, &theirs) {
         return Ok(Rival::Equal(theirs));
     }
+    let (earlier_link, ours_second_ms) = (old_mark.map(|mark| mark.link), ours_ms / 1000 * 1000);
     let is_newer = match Stamp::of(&theirs) {
         Some(stamp) if stamp.link == link.view.id => false,
-        Some(stamp) if stamp.fits(&theirs) => stamp.time_ms > ours_ms,
-        // The remote's time has whole seconds.
-        _ => theirs.last_modified_ms >= ours_ms / 1000 * 1000,
+        // That link had uploaded this version, so someone has restored another.
+        Some(stamp) if Some(stamp.link) == earlier_link => true,
+        // The remote's time has whole seconds. A copy keeps the stamp, so that only decides within one.
+        Some(stamp) if stamp.fits(&theirs) && theirs.last_modified_ms == ours_second_ms => stamp.time_ms > ours_ms,
+        _ => theirs.last_modified_ms >= ours_second_ms,
     };
     Ok(if is_newer { Rival::Newer(theirs) } else { Rival::None })
 }

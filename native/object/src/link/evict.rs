@@ -4,8 +4,7 @@ use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::difference::Difference;
 use crate::link::failure::{Cause, Failure};
-use crate::link::faults::{Skipped, Work, refuse_known};
-use crate::link::health::{FaultKind, Health};
+use crate::link::faults::{Skipped, Work};
 use crate::link::node::Count;
 use crate::link::read_back::prove_readable;
 use crate::link::records::PAGE;
@@ -42,13 +41,10 @@ impl Victim {
     }
 
     /// Returns whether it gave way.
-    async fn evict(&self, link: &Link, health: &Health) -> Result<bool, Failure> {
+    async fn evict(&self, link: &Link) -> Result<bool, Failure> {
         let evicted = match &self.head {
             None => link.upload_of(&self.key, self.origin).await?.abort().await.map_err(Failure::from),
-            Some(head) => {
-                refuse_known(link, health, FaultKind::DamagedCopy, (&self.key, head))?;
-                self.evict_object(link, head).await
-            }
+            Some(head) => self.evict_object(link, head).await,
         };
         match evicted {
             Err(failure) if failure.cause == Cause::Superseded => Ok(false),
@@ -81,10 +77,9 @@ pub(super) struct Evicted {
 }
 
 pub(super) async fn evict_all(link: &Link, victims: &[Victim], skipped: &Skipped<'_>) -> Result<Evicted, Failure> {
-    let health = Health::read(link).await?;
     let evict = async |victim: &Victim| {
         skipped
-            .sift(&victim.key, victim.head.as_deref(), Box::pin(victim.evict(link, &health)).await)
+            .sift(&victim.key, victim.head.as_deref(), Box::pin(victim.evict(link)).await)
             .await
     };
     let outcomes: Vec<Option<bool>> = stream::iter(victims).map(evict).buffered(KEYS_AT_ONCE).try_collect().await?;

@@ -4,7 +4,7 @@ use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::difference::{Difference, DifferenceKind};
 use crate::link::failure::{Cause, Failure};
-use crate::link::health::{FaultKind, Health, KeyFault};
+use crate::link::health::{Health, KeyFault};
 use crate::link::wire::hash;
 use crate::metadata::link_mark::is_stub;
 use bytes::Bytes;
@@ -30,10 +30,7 @@ fn fault_of(link: &Link, key: &[u8], head: Option<&Head>, failure: &Failure) -> 
         key: String::from_utf8_lossy(key).into_owned(),
         text: failure.text.clone(),
         etag: head.and_then(|head| link.mark_of(head)).map_or("", |mark| mark.etag).to_owned(),
-        kind: match failure.is_damage() && head.is_some_and(is_stub) {
-            true => FaultKind::DamagedStub,
-            false => FaultKind::Unreadable,
-        },
+        is_damage: failure.is_damage() && head.is_some_and(is_stub),
         since_ms: link.coordinator().wall_ms(),
     }
 }
@@ -42,11 +39,9 @@ fn fault_of(link: &Link, key: &[u8], head: Option<&Head>, failure: &Failure) -> 
 async fn record(link: &Link, faults: &[KeyFault]) {
     let add = |health: &mut Health| {
         for fault in faults {
-            // Damage says more than a refusal, and protects more.
-            let is_weaker = |known: &KeyFault| known.kind == FaultKind::Unreadable && fault.kind != known.kind;
             health
                 .faults
-                .retain(|known| known.key != fault.key || known.etag == fault.etag && !is_weaker(known));
+                .retain(|known| known.key != fault.key || known.etag == fault.etag && (known.is_damage || !fault.is_damage));
             if health.faults.len() < MAX_FAULTS && health.faults.iter().all(|known| known.key != fault.key) {
                 health.faults.push(fault.clone());
             }
@@ -55,40 +50,37 @@ async fn record(link: &Link, faults: &[KeyFault]) {
     let _ = Health::update(link, &add).await;
 }
 
-/// Keeps an object from being evicted, because the remote's copy has wrong bytes.
-pub(super) async fn note_damaged_copy(link: &Link, key: &[u8], head: &Head, failure: &Failure) {
-    let kind = FaultKind::DamagedCopy;
-    record(
-        link,
-        &[KeyFault {
-            kind,
-            ..fault_of(link, key, Some(head), failure)
-        }],
-    )
-    .await;
-}
-
-/// Before work that would meet them again.
-pub(super) async fn forget(link: &Link, prefix: &str, kind: FaultKind) -> Result<(), StoreError> {
-    let forget = |health: &mut Health| health.faults.retain(|fault| fault.kind != kind || !fault.key.starts_with(prefix));
+/// Before a warm-up, which would meet the damage again.
+pub(super) async fn forget_damage(link: &Link, prefix: &str) -> Result<(), StoreError> {
+    let forget = |health: &mut Health| health.faults.retain(|fault| !fault.is_damage || !fault.key.starts_with(prefix));
     Health::update(link, &forget).await
 }
 
-/// The refusal of an object with a known fault of this kind.
-pub(super) fn refuse_known(link: &Link, health: &Health, kind: FaultKind, (key, head): (&[u8], &Head)) -> Result<(), Failure> {
-    let is_of_object = |fault: &&KeyFault| fault.key.as_bytes() == key && link.mark_of(head).is_some_and(|mark| mark.etag == fault.etag);
-    let known = health.faults.iter().filter(|fault| fault.kind == kind).find(is_of_object);
-    known.map_or(Ok(()), |fault| Err(Failure::new(Cause::Rejected, fault.text.clone())))
+/// The fault of this object that the status names.
+pub(super) async fn known_fault(link: &Link, key: &[u8], head: &Head) -> Option<KeyFault> {
+    let is_of_object = |fault: &KeyFault| fault.key.as_bytes() == key && link.mark_of(head).is_some_and(|mark| mark.etag == fault.etag);
+    Health::read(link).await.ok()?.faults.into_iter().find(is_of_object)
 }
 
-/// The result of a client's read. It stays a refusal only if the remote answers other requests.
+/// The result of a client's read. It is a refusal only if the remote answers other requests.
 pub(super) async fn blamed<T>(link: &Link, key: &Bytes, result: Result<T, Failure>) -> Result<T, Failure> {
-    if let Some(failure) = result.as_ref().err().filter(|failure| failure.cause == Cause::Rejected) {
-        link.probe().await?;
-        let head = Box::pin(link.current(key)).await.ok().flatten();
-        Box::pin(record(link, &[fault_of(link, key, head.as_ref(), failure)])).await;
+    let failure = match result {
+        Err(failure) if matches!(failure.cause, Cause::Rejected | Cause::Unavailable) => failure,
+        result => return result,
+    };
+    let head = Box::pin(link.current(key)).await.ok().flatten();
+    if failure.cause == Cause::Unavailable {
+        let Some(head) = head else { return Err(failure) };
+        let is_known = Box::pin(known_fault(link, key, &head)).await.is_some() && link.probe().await.is_ok();
+        return Err(if is_known {
+            Failure::new(Cause::Rejected, failure.text)
+        } else {
+            failure
+        });
     }
-    result
+    link.probe().await?;
+    Box::pin(record(link, &[fault_of(link, key, head.as_ref(), &failure)])).await;
+    Err(failure)
 }
 
 /// The keys that a piece of bulk work passes.

@@ -10,8 +10,7 @@ use crate::error::{BodyError, StoreError};
 use crate::link::checksum::{Check, Checked};
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
-use crate::link::faults::refuse_known;
-use crate::link::health::{FaultKind, Health};
+use crate::link::faults::known_fault;
 use crate::link::job::{Outcome, Parts};
 use crate::link::node::Count;
 use crate::link::records::with_headers;
@@ -193,12 +192,9 @@ impl Link {
         }
         let (first, length) = parts.span(number);
         // A part may have no checksum of its own, so none is served of an object that was found damaged.
-        refuse_known(
-            self,
-            &Health::read(self).await.unwrap_or_default(),
-            FaultKind::DamagedStub,
-            (key, stub),
-        )?;
+        if let Some(fault) = Box::pin(known_fault(self, key, stub)).await.filter(|fault| fault.is_damage) {
+            return Err(Failure::new(Cause::Rejected, fault.text));
+        }
         let _admission = self.admit_fetch(key, Amount::of_part(length)).await?;
         let download = self.download(key, stub, Some(first..first + length)).await?;
         let check = Check::of_part(self, key, stub, number, &download.object);

@@ -57,8 +57,12 @@ impl Health {
 }
 
 /// Why an import stops, and the remedies.
-pub(super) fn hold_text(link: &Link, tally: &Tally) -> String {
-    let name = &link.name;
+pub(super) fn hold_text(link: &Link, prefix: &str, tally: &Tally) -> String {
+    let name = if prefix.is_empty() {
+        link.name.clone()
+    } else {
+        format!("{}/{prefix}", link.name)
+    };
     let keep = match link.view.mode.uploads() {
         true => format!("run 'openlake remote verify {name} --repair' to upload them again"),
         false => "restore them at the remote, or unlink the bucket with --force to keep what is local".to_owned(),

@@ -3,28 +3,20 @@
 //! Its key is `link/ID/health` in the reserved bucket. It is apart from the state record, which nodes of 0.3.0 must be able to read.
 //!
 //! ```text
-//! health   link u64, hold text, verified u64, verified objects u64, found tally, failure text,
+//! health   link u64, hold text, is wary u8, dropped u64, dropped since u64,
+//!          verified u64, verified objects u64, found tally, failure text,
 //!          running option verification, faults list fault, doubted list doubted
 //! verification   last key text, objects u64, tally
-//! tally    local, missing, replaced and others 4 u64, examples list note, second pass option text, is second pass u8, is partial u8
-//! fault    key text, reason text, the remote's ETag text, kind u8, since u64
+//! tally    local, local bytes, missing, missing bytes, replaced and others 6 u64,
+//!          examples list note, second pass option text, is second pass u8, is partial u8
+//! fault    key text, reason text, the remote's ETag text, is damage u8, since u64
 //! doubted  hash of the key u64, since u64
 //! ```
 
 use crate::link::tally::Tally;
 
-/// What shows that a fault has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum FaultKind {
-    /// Reading back its first bytes does.
-    Unreadable,
-    /// Only another fetch does: the remote has returned wrong bytes for a stub.
-    DamagedStub,
-    /// Only a new upload or another full comparison does: the local object is the only good copy.
-    DamagedCopy,
-}
-
-wire_enum!(FaultKind { 1 => Unreadable {}, 2 => DamagedStub {}, 3 => DamagedCopy {} });
+/// Losses within this time add up, so that a remote cannot lose everything a few objects at a time.
+const DROPPED_FOR_MS: u64 = 24 * 3_600_000;
 
 /// A key that cannot be read, imported or evicted until someone acts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +25,8 @@ pub(super) struct KeyFault {
     pub text: String,
     /// The fault ends when the key stands for another object.
     pub etag: String,
-    pub kind: FaultKind,
+    /// The remote has returned wrong bytes for a stub, so only another fetch shows that the fault has ended.
+    pub is_damage: bool,
     pub since_ms: u64,
 }
 
@@ -57,6 +50,11 @@ pub(super) struct Health {
     pub link: u64,
     /// Why imports drop and replace no local data; empty: they may.
     pub hold: String,
+    /// The next import follows no loss at all: the link has a new endpoint, or has just begun to import.
+    pub is_wary: bool,
+    /// The missing objects that were dropped since this time.
+    pub dropped: u64,
+    pub dropped_since_ms: u64,
     /// The end of the last complete verification, and its objects.
     pub verified_ms: u64,
     pub verified_objects: u64,
@@ -73,7 +71,7 @@ wire_struct!(KeyFault {
     key,
     text,
     etag,
-    kind,
+    is_damage,
     since_ms
 });
 wire_struct!(Doubted { key_hash, since_ms });
@@ -81,6 +79,9 @@ wire_struct!(Verification { after, objects, tally });
 wire_struct!(Health {
     link,
     hold,
+    is_wary,
+    dropped,
+    dropped_since_ms,
     verified_ms,
     verified_objects,
     found,
@@ -89,3 +90,19 @@ wire_struct!(Health {
     faults,
     doubted
 });
+
+impl Health {
+    pub fn recently_dropped(&self, now_ms: u64) -> u64 {
+        if now_ms < self.dropped_since_ms + DROPPED_FOR_MS {
+            self.dropped
+        } else {
+            0
+        }
+    }
+    pub fn add_dropped(&mut self, count: u64, now_ms: u64) {
+        if count > 0 && self.recently_dropped(now_ms) == 0 {
+            (self.dropped, self.dropped_since_ms) = (0, now_ms);
+        }
+        self.dropped += count;
+    }
+}

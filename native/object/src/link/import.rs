@@ -14,12 +14,12 @@ use crate::link::pairs::{Pair, pairs};
 use crate::link::records::PAGE;
 use crate::link::refresh::{Loss, Occasion, Refreshed, can_be_lost, refresh};
 use crate::link::state::Import;
-use crate::link::tally::Tally;
+use crate::link::tally::{BULK_OBJECTS, Tally};
 use crate::list::page::{Listing, list_heads};
 use crate::metadata::link_mark::Residency;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use openlake_drive::Kind;
+use openlake_drive::{Head, Kind};
 use std::time::Duration;
 
 const KEYS_AT_ONCE: usize = 64;
@@ -30,12 +30,20 @@ const LIST_WAIT: Duration = Duration::from_secs(10);
 /// Beyond so many losses, the listing alone counts further ones: asking for each key of an emptied remote would cost two requests.
 const MAX_CONFIRMED: u64 = 1000;
 
+/// The losses that an administrator has agreed to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Consent {
+    /// A few are followed, unless a verification has reported them.
+    Unasked,
+    Few,
+    All,
+}
+
 /// An import of the keys with a prefix.
 pub(super) struct Importer<'link> {
     pub link: &'link Link,
     pub prefix: &'link str,
-    /// The remote is right, however many objects that costs.
-    pub is_forced: bool,
+    pub consent: Consent,
 }
 
 /// How far it has come.
@@ -61,19 +69,24 @@ struct Page {
     objects: u64,
     bytes: u64,
     local: u64,
+    local_bytes: u64,
     losses: Vec<Loss>,
     /// The missing keys that only the listing shows.
     unconfirmed: u64,
 }
 
 impl Importer<'_> {
+    fn is_forced(&self) -> bool {
+        self.consent == Consent::All
+    }
+
     /// Imports a page. After an error, the same `pass` repeats it.
     pub async fn advance(&self, pass: &mut Pass) -> Result<Imported, Failure> {
         let Pass { import, tally, refusal } = pass;
-        let confirms = self.is_forced || tally.is_second_pass || tally.losses() < MAX_CONFIRMED;
+        let confirms = self.is_forced() || tally.is_second_pass || tally.losses() < MAX_CONFIRMED;
         let page = self.compare_page(&import.after, confirms, refusal).await?;
         let (mut next, count) = (tally.clone(), page.losses.len() as u64);
-        let imported = if self.is_forced {
+        let imported = if self.is_forced() {
             self.accept(&page.losses).await?;
             page.end.as_ref().map_or(Imported::Wholly, |_| Imported::Partly)
         } else if !tally.is_second_pass {
@@ -124,19 +137,25 @@ impl Importer<'_> {
             *tally = Tally::default();
             return Ok(Imported::Partly);
         }
-        // While an import is held, a repair or a restore may be on its way, and leave only a few differences.
-        let is_held = tally.is_bulk(link.view.mode.uploads()) || !Health::read(link).await?.hold.is_empty();
-        if is_held || tally.missing > 0 && link.is_remote_empty().await? {
-            let text = hold_text(link, tally);
+        if self.is_too_much(tally).await? {
+            let text = hold_text(link, self.prefix, tally);
+            // A prefix does not show what the rest of the bucket may lose.
             let hold = |health: &mut Health| {
-                health.hold.clone_from(&text);
-                if health.found.losses() < tally.losses() {
-                    health.found = tally.clone();
+                if self.prefix.is_empty() {
+                    (health.hold, health.found) = (
+                        text.clone(),
+                        Tally {
+                            others: health.found.others,
+                            ..tally.clone()
+                        },
+                    );
                 }
             };
             Health::update(link, &hold).await?;
             return Ok(Imported::Held(text));
         }
+        let now_ms = link.coordinator().wall_ms();
+        Health::update(link, &|health| health.add_dropped(tally.missing, now_ms)).await?;
         if tally.losses() == last.losses.len() as u64 {
             return self.accept(&last.losses).await.map(|()| Imported::Wholly);
         }
@@ -144,10 +163,27 @@ impl Importer<'_> {
         Ok(Imported::Partly)
     }
 
+    async fn is_too_much(&self, tally: &Tally) -> Result<bool, Failure> {
+        let (link, health, uploads) = (self.link, Health::read(self.link).await?, self.link.view.mode.uploads());
+        // The few objects of a prefix are often replaced together.
+        let replaced = if self.prefix.is_empty() || tally.losses() >= BULK_OBJECTS {
+            tally.replaced
+        } else {
+            0
+        };
+        let is_bulk = Tally { replaced, ..tally.clone() }.is_bulk(uploads);
+        let is_reported = self.consent == Consent::Unasked && health.found.losses() > 0;
+        let adds_up = tally.missing > 0 && health.recently_dropped(link.coordinator().wall_ms()) + tally.missing >= BULK_OBJECTS;
+        // While an import is held, a repair or a restore may be on its way, and leave only a few differences.
+        let is_held = is_bulk || !health.hold.is_empty() || health.is_wary || uploads && (is_reported || adds_up);
+        Ok(is_held || tally.missing > 0 && link.is_remote_empty().await?)
+    }
+
     /// The bucket has followed the remote, so only the differences that no import follows remain.
     async fn note_agreement(&self) -> Result<(), StoreError> {
         let forget = |health: &mut Health| {
-            health.hold.clear();
+            (health.hold, health.is_wary) = (String::new(), false);
+            health.dropped = if self.is_forced() { 0 } else { health.dropped };
             health.found = health.found.without_losses();
         };
         Health::update(self.link, &forget).await
@@ -177,6 +213,7 @@ impl Importer<'_> {
             for (key, pair) in &pairs.keys {
                 let ours = pair.ours.as_ref().filter(|head| can_be_lost(link, head));
                 page.local += u64::from(ours.is_some());
+                page.local_bytes += ours.map_or(0, |head| head.size);
                 page.objects += u64::from(pair.theirs.is_some());
                 page.bytes += pair.theirs.as_ref().map_or(0, |theirs| theirs.size);
                 match ours.is_some() && pair.theirs.is_none() && !confirms {
@@ -197,21 +234,27 @@ impl Importer<'_> {
         compared.await.map_err(|_| late())?
     }
 
+    /// Gives up a pending version that is stuck because the remote has a newer object.
+    async fn take_newer(&self, key: &Bytes, head: &Head) -> Result<(), Failure> {
+        match Box::pin(rival_of(self.link, &*self.link.remote().await?, key, head)).await? {
+            Rival::Newer(theirs) => self.link.put_stub_of(key, Some(head), &theirs, Residency::Stub).await,
+            Rival::None | Rival::Equal(_) => Ok(()),
+        }
+    }
+
     /// A difference only leads to a look at the key itself. A new key needs none.
     async fn compare(&self, key: &Bytes, pair: &Pair) -> Result<Option<Box<Loss>>, Failure> {
         let link = self.link;
         match (&pair.ours, &pair.theirs) {
-            (Some(head), Some(_)) if link.is_pending(head) && self.is_forced => {
-                if let Rival::Newer(theirs) = Box::pin(rival_of(link, &*link.remote().await?, key, head)).await? {
-                    link.put_stub_of(key, Some(head), &theirs, Residency::Stub).await?;
-                }
-                return Ok(None);
-            }
+            (Some(head), Some(_)) if link.is_pending(head) && self.is_forced() => return self.take_newer(key, head).await.map(|()| None),
             (Some(head), _) if link.is_pending(head) => return Ok(None),
             (Some(head), Some(listed)) if is_untouched(link, head, listed) => return Ok(None),
             (None, Some(listed)) => match link.put_stub_of(key, None, listed, Residency::Listed).await {
                 Err(failure) if failure.cause == Cause::Superseded => {
                     let current = link.current(key).await?;
+                    if let Some(head) = current.as_ref().filter(|head| link.is_pending(head) && self.is_forced()) {
+                        return self.take_newer(key, head).await.map(|()| None);
+                    }
                     if current.is_some_and(|head| head.kind == Kind::Data && is_untouched(link, &head, listed)) {
                         return Ok(None);
                     }
@@ -230,6 +273,7 @@ impl Importer<'_> {
 
 fn count_losses(tally: &mut Tally, page: &Page, after: &str) {
     tally.local += page.local;
+    tally.local_bytes += page.local_bytes;
     tally.missing += page.unconfirmed;
     for loss in &page.losses {
         let (count, kind) = match loss.theirs {
@@ -237,6 +281,7 @@ fn count_losses(tally: &mut Tally, page: &Page, after: &str) {
             None => (&mut tally.missing, DifferenceKind::Missing),
         };
         *count += 1;
+        tally.missing_bytes += if loss.theirs.is_none() { loss.head.size } else { 0 };
         tally.add_example(&loss.key, &format!("{kind:?}"));
         tally.second_pass_after.get_or_insert_with(|| after.to_owned());
     }
@@ -259,7 +304,7 @@ pub(super) async fn await_import(link: &Link, listing: &Listing) -> Result<(), S
     let importer = Importer {
         link,
         prefix: &prefix,
-        is_forced: false,
+        consent: Consent::Unasked,
     };
     // Longer than the client's page, which reaches further if keys are deleted meanwhile.
     let longer = Listing {

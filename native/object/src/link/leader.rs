@@ -5,7 +5,7 @@ use crate::link::audit::{follow_endpoint, review, verify_if_due};
 use crate::link::context::{Context, Link, Reports, not_linked};
 use crate::link::failure::{Cause, Failure};
 use crate::link::health::Health;
-use crate::link::import::{Imported, Importer, Pass};
+use crate::link::import::{Consent, Imported, Importer, Pass};
 use crate::link::lease::Lease;
 use crate::link::node::Count;
 use crate::link::room::{RELIEF_TAKES, keep_below_limit};
@@ -258,7 +258,7 @@ impl Leader {
             let importer = Importer {
                 link: &link,
                 prefix: "",
-                is_forced: false,
+                consent: Consent::Unasked,
             };
             pass.import = import;
             let imported = Box::pin(importer.advance(&mut pass)).await;

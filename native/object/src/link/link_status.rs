@@ -59,7 +59,8 @@ fn finding(name: &str, health: &Health) -> Option<(LinkState, String)> {
     }
     if let Some(KeyNote { key, text }) = health.found.examples.first() {
         let count = health.found.differences();
-        let reason = format!("{count} objects differ at the remote, such as {key} ({text}). 'openlake remote verify {name}' names all.");
+        let reason =
+            format!("The remote differs in {count} of the objects, such as {key} ({text}). 'openlake remote verify {name}' names all.");
         return Some((LinkState::Diverged, reason));
     }
     let fault = health.faults.first().map(|fault| format!("{}: {}", fault.key, fault.text));

@@ -44,7 +44,7 @@ pub(super) async fn is_listed_in_link(link: &Link, remote: &dyn RemoteBucket, na
     Ok(ends_before || page.objects.iter().any(|listed| listed.key == name))
 }
 
-async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
+pub(super) async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
     let page = link.context.retrying(async || link.counted(remote.list(name, "", 1)).await).await;
     Ok(page.map_err(Failure::of_remote)?.objects.iter().any(|listed| listed.key == name))
 }

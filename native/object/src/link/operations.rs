@@ -4,9 +4,8 @@ use crate::error::StoreError;
 use crate::link::context::{Context, Link, not_linked};
 use crate::link::difference::Difference;
 use crate::link::evict::evict_page;
-use crate::link::faults::forget;
-use crate::link::health::FaultKind;
-use crate::link::import::{Imported, Importer, Pass};
+use crate::link::faults::forget_damage;
+use crate::link::import::{Consent, Imported, Importer, Pass};
 use crate::link::room::check_fits;
 use crate::link::state::Import;
 use crate::link::step::{LinkOperation, Progress, STEP, Step};
@@ -54,7 +53,7 @@ pub(super) async fn step(
         coordinator.after(STEP),
     );
     loop {
-        let (differences, mut is_done) = Box::pin(advance(&link, prefix, &mut progress)).await?;
+        let (differences, mut is_done) = Box::pin(advance(&link, operation, prefix, &mut progress)).await?;
         if is_done && progress.phase != last {
             (progress, is_done) = (next_phase(&link, prefix, progress, last).await?, false);
         }
@@ -89,24 +88,26 @@ async fn next_phase(link: &Link, prefix: &str, ended: Progress, phase: LinkOpera
     }
     check_fits(link, prefix, ended.bytes).await?;
     // The remote may have been repaired since.
-    forget(link, prefix, FaultKind::DamagedStub).await?;
+    forget_damage(link, prefix).await?;
     let refusal = ended.refusal;
     Ok(Progress { refusal, ..next })
 }
 
 /// Does the next part of a phase. Returns the differences that it has found, and whether it was the last.
-async fn advance(link: &Link, prefix: &str, progress: &mut Progress) -> Result<(Vec<Difference>, bool), StoreError> {
+async fn advance(
+    link: &Link,
+    operation: LinkOperation,
+    prefix: &str,
+    progress: &mut Progress,
+) -> Result<(Vec<Difference>, bool), StoreError> {
     let is_done = match progress.phase {
         LinkOperation::Flush => link.flush(progress).await?,
         LinkOperation::Warm => Box::pin(link.warm(prefix, progress)).await?,
         LinkOperation::Evict => return Ok(Box::pin(evict_page(link, prefix, progress)).await?),
         LinkOperation::Unlink { is_forced } => Box::pin(link.unlink(is_forced, progress)).await?,
-        LinkOperation::Sync | LinkOperation::ForcedSync => Box::pin(import(link, prefix, progress)).await?,
+        LinkOperation::Sync | LinkOperation::ForcedSync => Box::pin(import(link, operation, prefix, progress)).await?,
         LinkOperation::Verify { repairs, reads_data } => {
             let remote = link.remote().await?;
-            if reads_data && progress.after.is_empty() && progress.partial_bytes == 0 && !progress.tally.is_second_pass {
-                forget(link, prefix, FaultKind::DamagedCopy).await?;
-            }
             let verifier = Verifier {
                 link,
                 remote: &*remote,
@@ -124,7 +125,7 @@ async fn advance(link: &Link, prefix: &str, progress: &mut Progress) -> Result<(
     Ok((Vec::new(), is_done))
 }
 
-async fn import(link: &Link, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
+async fn import(link: &Link, operation: LinkOperation, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
     let Progress {
         after,
         objects,
@@ -139,8 +140,13 @@ async fn import(link: &Link, prefix: &str, progress: &mut Progress) -> Result<bo
         objects,
         bytes,
     };
-    let (mut pass, is_forced) = (Pass { import, tally, refusal }, progress.phase == LinkOperation::ForcedSync);
-    let imported = Importer { link, prefix, is_forced }.advance(&mut pass).await?;
+    let consent = match operation {
+        LinkOperation::ForcedSync => Consent::All,
+        LinkOperation::Sync => Consent::Few,
+        _ => Consent::Unasked,
+    };
+    let mut pass = Pass { import, tally, refusal };
+    let imported = Importer { link, prefix, consent }.advance(&mut pass).await?;
     (progress.after, progress.objects, progress.bytes) = (pass.import.after, pass.import.objects, pass.import.bytes);
     (progress.tally, progress.refusal) = (pass.tally, pass.refusal);
     if let Imported::Held(text) = &imported {

@@ -2,8 +2,10 @@
 
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
+use crate::link::job::Parts;
 use crate::link::node::Count;
-use crate::metadata::link_mark::is_stub;
+use crate::link::records::has_pair;
+use crate::metadata::link_mark::{DAMAGED, UPLOADED, is_stub};
 use crate::store::get::{self, Purpose};
 use crate::store::object_body::ObjectBody;
 use bytes::Bytes;
@@ -11,13 +13,21 @@ use openlake_drive::Head;
 use openlake_remote::{Content, RemoteBucket};
 use std::ops::Range;
 
-/// What an eviction reads back. All of a large object would double its traffic, and the remote has checked the MD5 of each upload.
+/// What an eviction reads back of a larger object. All of it would double the traffic, and the remote has checked the MD5 of each part.
 const PROOF_BYTES: u64 = 1 << 20;
 
-/// Whether the remote has the object's first bytes. Those of a stub, or of an object that cannot be read here, only have to arrive.
+/// Whether the remote has the object's bytes, or its first ones. Those of a stub, or of an object that cannot be read here, only have to arrive.
 /// `Superseded`: the remote has another object, or none.
 pub(super) async fn prove_readable(link: &Link, key: &Bytes, head: &Head) -> Result<(), Failure> {
-    let (remote, range) = (link.remote().await?, 0..head.size.min(PROOF_BYTES));
+    if has_pair(head, DAMAGED) {
+        return Err(Failure::damage("the local object"));
+    }
+    // A fetched object has been read from there once.
+    let is_whole = has_pair(head, UPLOADED) && !is_stub(head) && Parts::of(head.size).is_none();
+    let (remote, range) = (
+        link.remote().await?,
+        0..if is_whole { head.size } else { head.size.min(PROOF_BYTES) },
+    );
     match compare_bytes(link, &*remote, (key, head), range.clone(), !is_stub(head)).await {
         Err(failure) if failure.cause == Cause::Local => compare_bytes(link, &*remote, (key, head), range, false).await,
         compared => compared,

@@ -12,9 +12,9 @@ use crate::link::stamp::{STAMP, Stamp, USER_PREFIX, travels};
 use crate::list::page::{HeadPage, Listing, Walk, walk_past_unknown};
 use crate::metadata::encryption::ENVELOPE;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{LinkMark, PART_DIGESTS, Residency, is_stub, parse_etag, seen_at};
+use crate::metadata::link_mark::{DAMAGED, LinkMark, PART_DIGESTS, Residency, UPLOADED, is_stub, parse_etag, seen_at};
 use crate::metadata::version_id::as_same_version;
-use crate::metadata::{METADATA_BYTES, Metadata, STORED_MS, pairs_of, with_pairs, without_pairs};
+use crate::metadata::{METADATA_BYTES, Metadata, STORED_MS, pairs_of, value_of, with_pairs, without_pairs};
 use crate::protocol::proposal::Proposal;
 use crate::read::locate::{Need, locate};
 use crate::read::version::Located;
@@ -39,6 +39,10 @@ pub(super) struct LocalPage {
     pub end: Option<String>,
     /// It has only this key, whose state is unknown.
     pub unknown: Option<(Bytes, StoreError)>,
+}
+
+pub(super) fn has_pair(head: &Head, name: &str) -> bool {
+    value_of(&head.metadata, name).is_some()
 }
 
 /// Whether two records have the same bytes, as far as a client can tell.
@@ -144,10 +148,8 @@ impl Link {
         let now_ms = self.coordinator().wall_ms();
         let clean = |metadata: &Bytes| {
             let digests = digests.filter(|digests| metadata.len() + digests.len() < METADATA_BYTES - 1024);
-            let metadata = with_pairs(
-                &without_pairs(metadata, &[PART_DIGESTS]),
-                digests.map(|digests| (PART_DIGESTS, digests)),
-            );
+            let pairs = digests.map(|digests| (PART_DIGESTS, digests)).into_iter().chain([(UPLOADED, "")]);
+            let metadata = with_pairs(&without_pairs(metadata, &[PART_DIGESTS, UPLOADED, DAMAGED]), pairs);
             self.marked(&seen_at(&metadata, now_ms), Residency::Clean, etag)
         };
         let marked = match sent.kind {
@@ -158,6 +160,14 @@ impl Link {
             Kind::Data => self.rewrite(key, sent, clean).await,
         };
         marked.or_else(|failure| if failure.cause == Cause::Superseded { Ok(()) } else { Err(failure) })
+    }
+    /// Notes whether the remote's copy of a clean object has wrong bytes, which keeps it from being evicted.
+    pub async fn set_damaged(&self, key: &Bytes, head: &Head, is_damaged: bool) -> Result<(), Failure> {
+        let change = |metadata: &Bytes| with_pairs(&without_pairs(metadata, &[DAMAGED]), is_damaged.then_some((DAMAGED, "")));
+        match has_pair(head, DAMAGED) == is_damaged {
+            true => Ok(()),
+            false => Box::pin(self.rewrite(key, head, change)).await,
+        }
     }
     /// Makes a clean object pending.
     pub async fn upload_again(&self, key: &Bytes, head: &Head) -> Result<(), Failure> {
@@ -232,7 +242,7 @@ impl Link {
         if self.view.is_unlinking {
             return Err(Failure::new(Cause::Local, format!("bucket {} is being unlinked", self.name)));
         }
-        let mark = crate::metadata::value_of(&label.metadata, openlake_drive::LINK_MARK).and_then(LinkMark::parse);
+        let mark = value_of(&label.metadata, openlake_drive::LINK_MARK).and_then(LinkMark::parse);
         if let Some(mark) = mark.filter(|mark| mark.residency == Residency::Stub && label.size == Some(0)) {
             // There is nothing to fetch.
             label.metadata = self.marked(&label.metadata, Residency::Clean, mark.etag);

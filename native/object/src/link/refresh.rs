@@ -4,11 +4,12 @@ use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::health::Health;
 use crate::link::look::{has_bytes_of, has_headers_of, look};
-use crate::link::records::with_headers;
+use crate::link::records::{has_pair, with_headers};
 use crate::link::stamp::Stamp;
+use crate::link::tally::BULK_OBJECTS;
 use crate::link::wire::hash;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{Residency, seen_at, seen_ms};
+use crate::metadata::link_mark::{Residency, UPLOADED, seen_at, seen_ms};
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
 use openlake_remote::RemoteObject;
@@ -36,7 +37,7 @@ pub(super) enum Refreshed {
 /// A change at the remote that would cost an object. Only an import follows it, once it knows how many there are.
 pub(super) struct Loss {
     pub key: Bytes,
-    head: Head,
+    pub head: Head,
     /// `None`: the remote lacks the key.
     pub theirs: Option<RemoteObject>,
 }
@@ -50,10 +51,24 @@ impl Loss {
     }
 }
 
-/// Whether an import counts a record. An evicted object has no data to lose, but its absence shows that a backup is lost.
+/// Whether an import counts a record. An evicted upload has no data to lose, but its absence shows that a backup is lost.
 pub(super) fn can_be_lost(link: &Link, head: &Head) -> bool {
-    let residency = link.mark_of(head).map(|mark| mark.residency);
-    residency == Some(Residency::Clean) || residency == Some(Residency::Stub) && link.view.mode.uploads()
+    link.mark_of(head)
+        .is_some_and(|mark| mark.residency == Residency::Clean || has_pair(head, UPLOADED))
+}
+
+/// A read follows the remote at once, unless that would erase the evidence of a loss in bulk.
+async fn admit_loss_of_stub(link: &Link, is_missing: bool) -> Result<(), Failure> {
+    let (health, now_ms) = (Health::read(link).await?, link.coordinator().wall_ms());
+    let is_bulk = is_missing && (health.recently_dropped(now_ms) + 1 >= BULK_OBJECTS || link.is_remote_empty().await?);
+    if is_bulk || health.is_wary || !health.hold.is_empty() {
+        let text = format!(
+            "the object was evicted, and the remote has lost it. Restore it there, delete the key, or run 'openlake remote sync {} --force'",
+            link.name
+        );
+        return Err(Failure::new(Cause::Rejected, text));
+    }
+    Ok(Health::update(link, &|health| health.add_dropped(is_missing.into(), now_ms)).await?)
 }
 
 /// It begins again after a lost race, which must not leave the key without a record.
@@ -98,7 +113,10 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
             return link.upload_again(key, head).await.map(|()| Refreshed::Followed);
         }
     }
-    let is_loss = has_data || occasion != Occasion::Read && theirs.is_none() && can_be_lost(link, head);
+    let is_loss = has_data || occasion != Occasion::Read && can_be_lost(link, head);
+    if !is_loss && can_be_lost(link, head) {
+        admit_loss_of_stub(link, theirs.is_none()).await?;
+    }
     let (key, head) = (key.clone(), head.clone());
     let loss = Loss { key, head, theirs };
     if !is_loss {

@@ -63,7 +63,8 @@ pub(super) struct Progress {
     pub partial_bytes: u64,
     /// The last object that had to be skipped and why, or why an import is held.
     pub refusal: String,
-    /// It follows the other fields after a hyphen, once it has more than `local`, which is in `count` until then. So nodes of 0.3.0
+    /// It follows the other fields after a hyphen, once it has more than `local` and `local_bytes`, which are in `count` and
+    /// `version` until then. So nodes of 0.3.0
     /// continue an operation until it finds a difference, and refuse its token from then on.
     pub tally: Tally,
 }
@@ -102,7 +103,9 @@ impl Progress {
             .and_then(|bytes| decode::<Progress>(&bytes))
             .and_then(|mut progress| {
                 match tally {
-                    "" if progress.is_comparing() => progress.tally.local = progress.count,
+                    "" if progress.is_comparing() => {
+                        (progress.tally.local, progress.tally.local_bytes) = (progress.count, progress.version)
+                    }
                     "" => {}
                     tally => progress.tally = decode(&vec_from_hex(tally)?)?,
                 }
@@ -115,10 +118,23 @@ impl Progress {
         matches!(self.phase, LinkOperation::Sync | LinkOperation::Verify { .. })
     }
     fn token(&self) -> String {
-        let count = if self.is_comparing() { self.tally.local } else { self.count };
-        let fields = hex(&encode(&Progress { count, ..self.clone() }));
-        let local = self.tally.local;
-        match self.tally == (Tally { local, ..Tally::default() }) {
+        let Tally { local, local_bytes, .. } = self.tally;
+        let (count, version) = if self.is_comparing() {
+            (local, local_bytes)
+        } else {
+            (self.count, self.version)
+        };
+        let fields = hex(&encode(&Progress {
+            count,
+            version,
+            ..self.clone()
+        }));
+        match self.tally
+            == (Tally {
+                local,
+                local_bytes,
+                ..Tally::default()
+            }) {
             true => fields,
             false => format!("{fields}-{}", hex(&encode(&self.tally))),
         }

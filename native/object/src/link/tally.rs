@@ -3,7 +3,9 @@
 use crate::link::difference::is_loss;
 use crate::link::state::KeyNote;
 
-const BULK_OBJECTS: u64 = 10;
+pub(super) const BULK_OBJECTS: u64 = 10;
+/// Fewer bytes say nothing about the worth of an object.
+const BULK_BYTES: u64 = 1 << 20;
 /// A bucket that only reads follows other writers, so its limit grows with its size.
 const READ_ONLY_BULK_PERCENT: u64 = 5;
 const MAX_EXAMPLES: usize = 10;
@@ -14,8 +16,10 @@ const MAX_EXAMPLE_BYTES: usize = 1024;
 pub(super) struct Tally {
     /// The objects that could be lost.
     pub local: u64,
+    pub local_bytes: u64,
     /// Of those, the ones that the remote lacks, and the ones that it has replaced.
     pub missing: u64,
+    pub missing_bytes: u64,
     pub replaced: u64,
     /// Differences that no import would follow.
     pub others: u64,
@@ -29,7 +33,9 @@ pub(super) struct Tally {
 
 wire_struct!(Tally {
     local,
+    local_bytes,
     missing,
+    missing_bytes,
     replaced,
     others,
     examples,
@@ -63,7 +69,8 @@ impl Tally {
     pub fn is_bulk(&self, uploads: bool) -> bool {
         let losses = self.losses();
         let is_many = losses >= BULK_OBJECTS && (uploads || losses * 100 >= self.local * READ_ONLY_BULK_PERCENT);
-        is_many || losses * 2 > self.local && (losses >= 3 || self.missing >= 2)
+        let is_most = losses >= 3 && losses * 2 > self.local || self.missing >= 2 && self.missing * 2 >= self.local;
+        is_many || is_most || uploads && self.missing_bytes >= BULK_BYTES && self.missing_bytes * 2 > self.local_bytes
     }
     /// Such as "3 of 9 objects, such as a/b: it lacks 2, and has other versions of 1".
     pub fn in_words(&self) -> String {
@@ -94,8 +101,8 @@ mod tests {
             };
             [true, false].map(|uploads| tally.is_bulk(uploads))
         };
-        assert_eq!([is_bulk(1, 0, 1), is_bulk(2, 1, 1), is_bulk(18, 9, 0)], [[false; 2]; 3]);
-        assert_eq!([is_bulk(2, 2, 0), is_bulk(5, 0, 3), is_bulk(200, 5, 5)], [[true; 2]; 3]);
+        assert_eq!([is_bulk(1, 0, 1), is_bulk(2, 1, 1), is_bulk(19, 9, 0)], [[false; 2]; 3]);
+        assert_eq!([is_bulk(4, 2, 0), is_bulk(5, 0, 3), is_bulk(200, 5, 5)], [[true; 2]; 3]);
         assert_eq!(is_bulk(201, 10, 0), [true, false]);
     }
 }

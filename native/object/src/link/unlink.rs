@@ -8,6 +8,7 @@ use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::evict::partial_fetches;
 use crate::link::failure::Failure;
+use crate::link::health::Health;
 use crate::link::records::LocalPage;
 use crate::link::settings::setting_name;
 use crate::link::step::{LinkOperation, Progress};
@@ -49,6 +50,9 @@ impl Link {
         if self.view.mode.imports() {
             if !is_forced && self.state().await?.imported.is_none() {
                 return refuse("has not imported all keys of its remote yet. Wait for that and warm it".to_owned()).await;
+            }
+            if !is_forced && !Health::read(self).await?.hold.is_empty() {
+                return refuse("differs from its remote, and its import is held. Follow the reason in its status".to_owned()).await;
             }
             if !self.view.is_unlinking {
                 context

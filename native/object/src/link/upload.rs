@@ -4,7 +4,7 @@ use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Choice, Outcome, Parts};
-use crate::link::look::look;
+use crate::link::look::{is_listed, look};
 use crate::link::node::Count;
 use crate::metadata::Metadata;
 use crate::metadata::lost::loss_mark;
@@ -154,7 +154,9 @@ impl Link {
             match self.counted(remote.delete(name)).await {
                 // A key that the remote refuses to name, or that someone has deleted there instead, is not there.
                 Err(failure) if failure.cause == Cause::Rejected && look(self, &*remote, name).await != Ok(None) => return Err(failure),
-                Err(failure) if failure.cause != Cause::Rejected => return Err(failure),
+                Err(failure) if failure.cause == Cause::Rejected => {}
+                Err(failure) if failure.cause != Cause::Unavailable || failure.is_in_doubt => return Err(failure),
+                Err(failure) if is_listed(self, &*remote, name).await != Ok(false) => return Err(failure),
                 _ => {}
             }
         }

@@ -4,16 +4,17 @@ use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::difference::{Difference, DifferenceKind};
 use crate::link::failure::{Cause, Failure};
-use crate::link::faults::{Skipped, Work, note_damaged_copy};
+use crate::link::faults::{Skipped, Work};
 use crate::link::findings::hold_text;
 use crate::link::health::Health;
 use crate::link::look::{has_bytes_of, has_headers_of, is_listed_in_link, is_untouched, look};
 use crate::link::pairs::{Pair, pairs};
-use crate::link::read_back::compare_bytes;
+use crate::link::read_back::{compare_bytes, prove_readable};
+use crate::link::records::has_pair;
 use crate::link::refresh::{can_be_lost, follow_attributes};
 use crate::link::step::Progress;
 use crate::link::tally::Tally;
-use crate::metadata::link_mark::{Residency, is_stub, lacks_headers};
+use crate::metadata::link_mark::{DAMAGED, Residency, is_stub, lacks_headers};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
@@ -22,6 +23,8 @@ use openlake_remote::{RemoteBucket, RemoteObject};
 const KEYS_AT_ONCE: usize = 32;
 /// What one step downloads.
 const STEP_BYTES: u64 = 128 << 20;
+
+const DAMAGE: &str = "its bytes differ under the same ETag";
 
 pub(super) struct Verifier<'link> {
     pub link: &'link Link,
@@ -116,12 +119,19 @@ impl Verifier<'_> {
         if difference.is_none() && pair.theirs.as_ref().is_some_and(|listed| listed.is_archived) {
             return Ok(found(DifferenceKind::Archived, ""));
         }
-        if difference.is_none() && self.reads_data && !is_stub(head) {
+        if difference.is_none() && !self.reads_data && has_pair(head, DAMAGED) {
+            difference = found(DifferenceKind::Different, DAMAGE);
+        } else if difference.is_none() && self.reads_data && is_stub(head) {
+            difference = match prove_readable(link, key, head).await {
+                Err(failure) if failure.cause == Cause::Superseded => self.examine(key, head, pair.theirs.as_ref()).await?,
+                proven => proven.map(|()| None)?,
+            };
+        } else if difference.is_none() && self.reads_data && head.size > 0 {
             let range = offset.min(head.size)..head.size.min(offset + STEP_BYTES);
             difference = match compare_bytes(link, self.remote, (key, head), range, true).await {
                 Err(failure) if failure.is_damage() => {
-                    note_damaged_copy(link, key, head, &failure).await;
-                    found(DifferenceKind::Different, "its bytes differ under the same ETag")
+                    link.set_damaged(key, head, true).await?;
+                    found(DifferenceKind::Different, DAMAGE)
                 }
                 Err(failure) if failure.cause == Cause::Superseded => self.examine(key, head, pair.theirs.as_ref()).await?,
                 // The local object may be the one that cannot be read.
@@ -129,6 +139,7 @@ impl Verifier<'_> {
                     link.check_uploadable(key, head)?;
                     return Err(Failure::new(Cause::Unavailable, failure.text));
                 }
+                Ok(()) if offset + STEP_BYTES >= head.size => link.set_damaged(key, head, false).await.map(|()| None)?,
                 compared => compared.map(|()| None)?,
             };
         }
@@ -231,8 +242,9 @@ pub(super) async fn note_result(link: &Link, is_whole: bool, tally: &Tally) -> R
         (health.failure, health.running) = (String::new(), None);
         if tally.losses() == 0 {
             health.hold.clear();
+            health.is_wary = false;
         } else if link.view.mode.imports() && (!health.hold.is_empty() || uploads && tally.is_bulk(uploads)) {
-            health.hold = hold_text(link, tally);
+            health.hold = hold_text(link, "", tally);
         }
     };
     Health::update(link, &note).await

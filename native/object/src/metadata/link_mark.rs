@@ -5,7 +5,8 @@
 //!
 //! Beside it, `openlake-remote-seen-ms` is the time up to which the remote's object is known to be unchanged, and `openlake-remote-parts`
 //! has the first hex digits of the MD5 of each uploaded part, or the whole MD5 of one upload if that is not the ETag.
-//! Older records have neither, and older nodes keep both.
+//! `openlake-remote-uploaded` marks an object that the remote has from this cluster, and `openlake-remote-damaged` one whose bytes differ
+//! there. Older records have none of these, and older nodes keep them.
 
 use crate::metadata::{unhex, value_of, with_pairs, without_pairs};
 use bytes::Bytes;
@@ -13,6 +14,8 @@ use openlake_checksum::{hex, md5};
 use openlake_drive::{FETCHED, Head, LINK_MARK, is_stub_mark, split_link_mark};
 
 const SEEN_MS: &str = "openlake-remote-seen-ms";
+pub(crate) const UPLOADED: &str = "openlake-remote-uploaded";
+pub(crate) const DAMAGED: &str = "openlake-remote-damaged";
 pub(crate) const PART_DIGESTS: &str = "openlake-remote-parts";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -83,6 +83,7 @@ fn a_key_that_always_fails_with_a_server_error_is_passed() {
         matches!(warmed, Err(openlake_object::StoreError::Body(_)))
     });
     assert!(refusal(warmed).1.contains("such as a:") && scene.has_local("z", 3));
+    assert_eq!(refusal(scene.get("a")).0, "InvalidObjectState");
 
     scene.put("a", 4, 100);
     scene.delete("old");
@@ -138,13 +139,13 @@ fn wrong_bytes_are_neither_stored_nor_evicted_for() {
 #[test]
 fn damage_that_a_verification_has_found_keeps_the_object_until_a_repair() {
     let mut scene = Scene::linked(Mode::WriteBack, &[]);
-    scene.fill(0..1, 2 << 20);
+    scene.fill(0..1, PART_BYTES + 1);
     scene.remote.edit_object("b/key-0", |object| object.damage(3 << 19));
     assert_eq!(scene.verify(false, true).len(), 1);
     scene.operate(LinkOperation::Sync);
     scene.cluster.run_for(seconds(20));
     assert!(scene.kept_by_eviction().contains("bytes differ"));
-    scene.verify(true, true);
+    scene.verify(true, false);
     scene.await_status("the end of the fault", |status| status.state == LinkState::Synced);
     assert_eq!((scene.operate(LinkOperation::Evict).objects, scene.get("key-0")), (1, Ok(Some(0))));
 }

@@ -64,6 +64,52 @@ fn a_few_changes_are_imported_and_many_only_with_force() {
 }
 
 #[test]
+fn small_losses_are_held_once_they_add_up_or_were_reported() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..30, 100);
+    let lose = |scene: &Scene, values: std::ops::Range<u64>| values.for_each(|value| scene.remote.delete(&format!("b/key-{value}")));
+    lose(&scene, 0..6);
+    scene.operate(LinkOperation::Sync);
+    lose(&scene, 6..10);
+    assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
+    assert!(
+        refusal(scene.attempt(LinkOperation::Unlink { is_forced: false }))
+            .1
+            .contains("held")
+    );
+    scene.operate(LinkOperation::ForcedSync);
+
+    lose(&scene, 10..11);
+    assert_eq!(scene.verify(false, false).len(), 1);
+    scene.link(importing_every(1));
+    scene.cluster.run_for(seconds(5));
+    assert!(scene.has_local("key-10", 10));
+}
+
+#[test]
+fn a_backup_that_begins_to_import_loses_nothing() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.fill(0..5, 100);
+    scene.remote.delete("b/key-0");
+    scene.link(settings(BUCKET, Mode::WriteBack));
+    scene.await_status("the hold", |status| status.state == LinkState::Diverged);
+    assert!(scene.has_local("key-0", 0));
+}
+
+#[test]
+fn reads_do_not_hide_the_loss_of_evicted_objects() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..2, 100);
+    scene.operate(LinkOperation::Evict);
+    scene.remote.edit(|objects| objects.clear());
+    assert_eq!(refusal(scene.get("key-0")).0, "InvalidObjectState");
+    assert_eq!(
+        scene.verify(true, false),
+        ["key-0", "key-1"].map(|key| (key.to_owned(), Missing, false))
+    );
+}
+
+#[test]
 fn the_only_object_outlasts_an_empty_remote() {
     let mut scene = Scene::linked(Mode::ReadOnly, &[("model", 100)]);
     scene.operate(LinkOperation::Warm);

@@ -54,6 +54,20 @@ fn a_forced_link_overwrites_the_newer_object() {
 }
 
 #[test]
+fn a_version_that_was_restored_while_unlinked_stays() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..1, 100);
+    let good = scene.remote.objects();
+    scene.cluster.run_for(seconds(2));
+    scene.put("key-0", 1, 100);
+    scene.operate(UNLINK);
+    scene.remote.edit(|objects| *objects = good);
+    scene.link(settings(BUCKET, Mode::WriteBack));
+    scene.await_status("the conflict", |status| status.state == LinkState::Stuck);
+    assert_eq!(scene.remote.value("b/key-0"), Some(0));
+}
+
+#[test]
 fn a_new_endpoint_of_the_same_store_is_adopted() {
     let mut scene = Scene::linked(Mode::WriteBack, &[("stub", 100)]);
     scene.fill(2..4, 100);
