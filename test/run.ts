@@ -15,7 +15,7 @@ import { type Job, type Result, SHARES, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
 import { followReleaseGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
-import { nextTurn, recordTurn, turnOfCommit } from './runner/rotation.ts';
+import { ancestorsOf, nextTurn, recordTurn, turnOfCommit } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
 import { allJobs } from './stages.ts';
 import { DEFAULT_SEED } from './support/random.ts';
@@ -73,18 +73,18 @@ if (values.share !== undefined && !positionals.includes('system'))
   refuse("--share applies only to the suite 'system', which is not named.");
 const givenSeed = integer('seed', values.seed, [0, 2 ** 31]);
 const cores = integer('cores', values.cores, [1, availableParallelism()]) ?? availableParallelism();
+const known = allJobs();
+// A failed installation is repeated for the jobs that need it. A test that was deleted since is left out.
+const exists = (name: string): boolean => !('problem' in selectJobs(known, [name]));
 const history = join(root, '.test-results');
 const previous = values.failed
-  ? (unfinishedJobs(history) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
+  ? (unfinishedJobs(history, exists) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
   : undefined;
 const rotation = values.share === 'next' ? join(cache, 'rotation.json') : undefined;
 const checkout = process.env['OPENLAKE_TEST_ROTATION'] || root;
-const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, checkout, turnOfCommit(root));
+const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, checkout, turnOfCommit(root), ancestorsOf(root));
 const share = (rotation === undefined ? integer('share', values.share, [1, SHARES]) : undefined) ?? turn.share;
-const known = allJobs();
-// A failed installation is repeated for the jobs that need it. A test that was deleted since is left out.
-const repeated = previous?.names.filter((name) => !('problem' in selectJobs(known, [name])));
-const words = repeated ?? (positionals.length > 0 ? positionals : ['standard']);
+const words = previous?.names ?? (positionals.length > 0 ? positionals : ['standard']);
 const selected = selectJobs(known, words, share);
 const jobs = 'problem' in selected ? refuse(selected.problem) : selected;
 if (values.list || jobs.length === 0) {
@@ -160,6 +160,6 @@ lines.push(...gate.summary());
 if (previous?.otherSeedsCount) lines.push(`${previous.otherSeedsCount} more jobs have failed with other seeds: run --failed again.`);
 if (rotation !== undefined) recordTurn(rotation, { ...turn, checkout, hasPassed: isSuccess(all, { failOnSkip: true }) });
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
-const exitCode = signal === undefined ? Number(!hasPassed) : 128 + constants.signals[signal];
+const exitCode = signal === undefined ? Number(!hasPassed || Boolean(previous?.otherSeedsCount)) : 128 + constants.signals[signal];
 // A pipe accepts long output in pieces, and the summary comes last.
 process.stdout.write(`${lines.join('\n')}\n`, () => process.exit(exitCode));

@@ -55,7 +55,7 @@ export type Unfinished = Pick<Run, 'seed' | 'failOnSkip'> & {
  * The jobs that failed or did not run, since the last run of a suite and including it, and have not passed with the same seed since: those
  * of the oldest such seed. If that run allowed no skips, also the skipped jobs. Undefined if there was no run.
  */
-export function unfinishedJobs(folder: string): Unfinished | undefined {
+export function unfinishedJobs(folder: string, exists: (name: string) => boolean = () => true): Unfinished | undefined {
   const saved = runNames(folder).flatMap((name) => readRun(join(folder, name)) ?? []);
   const runs = saved.slice(0, saved.findIndex(({ isSuite }) => isSuite) + 1 || saved.length).toReversed();
   const [first] = runs;
@@ -65,7 +65,7 @@ export function unfinishedJobs(folder: string): Unfinished | undefined {
   for (const { seed, results } of runs) {
     for (const { name, status } of results) {
       if (status === 'passed' || (status === 'skipped' && !failOnSkip)) open.delete(`${seed} ${name}`);
-      else open.set(`${seed} ${name}`, { name, seed });
+      else if (exists(name)) open.set(`${seed} ${name}`, { name, seed });
     }
   }
   const seed = [...open.values()][0]?.seed ?? first.seed;

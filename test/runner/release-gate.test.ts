@@ -75,6 +75,16 @@ test('a change that is undone during the run counts as one, and an amended commi
   assert.match(describeGate(folder, first), /^the release gate passed/);
 });
 
+test('a failed seed that is taken out of its file counts as a change', () => {
+  const seeds = join(folder, 'test/simulation/failed-seeds.txt');
+  writeFileSync(seeds, '--seed 1\n');
+  git('add', seeds);
+  commit();
+  writeFileSync(seeds, '# --seed 1\n');
+  assert.match(run({ images: 'passed' }), /^Not recorded/);
+  git('checkout', '--', seeds);
+});
+
 test('a run that is killed has recorded its jobs so far, and one on changed files is warned at its start', () => {
   const first = commit();
   run({ images: 'passed', 'real nodes': 'passed' });

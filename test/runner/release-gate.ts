@@ -6,14 +6,16 @@ import { appendToGate, describeGate, readGate } from '../../helm/release/gate.ts
 import type { Job, Result } from './job.ts';
 
 /** The seeds that a failing search adds do not count as a change. */
-const SOURCES = ['--', '.', ':(exclude)test/simulation/failed-seeds.txt'];
+const SEEDS = 'test/simulation/failed-seeds.txt';
+const SOURCES = ['--', '.', `:(exclude)${SEEDS}`];
 
 const git = (checkout: string, ...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
 
 /** Undefined if files differ from the commit. */
 function cleanCommit(checkout: string): string | undefined {
   const changes = git(checkout, 'status', '--porcelain', '--untracked-files=normal', ...SOURCES);
-  return changes.status === 0 && changes.stdout === '' ? git(checkout, 'rev-parse', 'HEAD').stdout.trim() : undefined;
+  const hasLostSeeds = /^\d+\t[1-9]/.test(git(checkout, 'diff', '--numstat', 'HEAD', '--', SEEDS).stdout ?? '');
+  return changes.status === 0 && changes.stdout === '' && !hasLostSeeds ? git(checkout, 'rev-parse', 'HEAD').stdout.trim() : undefined;
 }
 
 /** Differs after any write of a tracked file, also one that was undone: a build may have read it meanwhile. */

@@ -1,5 +1,5 @@
 /** Which share of the system tests has its turn. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SHARES } from './job.ts';
@@ -21,11 +21,17 @@ export function turnOfCommit(folder: string): Turn {
   }
 }
 
+/** The recent commits of the checked-out branch. */
+export function ancestorsOf(folder: string): ReadonlySet<string> {
+  const { stdout } = spawnSync('git', ['rev-list', '--max-count=5000', 'HEAD'], { cwd: folder, encoding: 'utf8' });
+  return new Set(stdout?.match(/\w+/g));
+}
+
 type LastRun = Turn & { readonly checkout: string; readonly hasPassed: boolean };
 
-const KEPT_CHECKOUTS = 20;
+const KEPT_RUNS = 200;
 
-/** The last run of each checkout, newest last. None if the file is missing or damaged. */
+/** The last run of each commit in each checkout, newest last. None if the file is missing or damaged. */
 function lastRuns(file: string): readonly LastRun[] {
   try {
     const runs = [JSON.parse(readFileSync(file, 'utf8')) as LastRun | readonly LastRun[]].flat();
@@ -39,17 +45,20 @@ function lastRuns(file: string): readonly LastRun[] {
  * CI skips commits that are pushed together, so it takes the share after the last one that passed in this checkout's path. A share that
  * fails keeps the turn, and so does a commit that is run again. A new path continues after the latest run of any, because some CI systems
  * clone into a new one each time. Where several do that with one cache, each passes a name of its own as `checkout`.
+ * Each branch continues after the last run among its `ancestors`.
  */
-export function nextTurn(file: string, checkout: string, own: Turn): Turn {
+export function nextTurn(file: string, checkout: string, own: Turn, ancestors: ReadonlySet<string> = new Set()): Turn {
   const runs = lastRuns(file);
-  const last = runs.find((run) => run.checkout === checkout) ?? runs.at(-1);
+  const here = runs.filter((run) => run.checkout === checkout);
+  const same = here.find(({ commit }) => commit === own.commit);
+  const last = same ?? here.findLast(({ commit }) => ancestors.has(commit)) ?? here.at(-1) ?? runs.at(-1);
   if (last === undefined) return own;
   return { commit: own.commit, share: last.hasPassed && last.commit !== own.commit ? 1 + (last.share % SHARES) : last.share };
 }
 
 export function recordTurn(file: string, run: LastRun): void {
-  const others = lastRuns(file).filter(({ checkout }) => checkout !== run.checkout);
+  const others = lastRuns(file).filter(({ checkout, commit }) => checkout !== run.checkout || commit !== run.commit);
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(`${file}.${process.pid}`, JSON.stringify([...others, run].slice(-KEPT_CHECKOUTS)));
+  writeFileSync(`${file}.${process.pid}`, JSON.stringify([...others, run].slice(-KEPT_RUNS)));
   renameSync(`${file}.${process.pid}`, file);
 }
