@@ -1,15 +1,14 @@
 //! Linked buckets (linked-buckets.md). Each file depends only on those in the rows below it:
 //!
 //! ```text
-//! links                                       starts a core's part; the administrator's API
-//! linked_store   operations   leader   worker   report
-//!                                             clients' requests; a link's background work; jobs of any node; its status
+//! links                                                  starts a core's part; the administrator's API
+//! linked_store   operations   leader   worker   report   clients' requests; steps; background work; jobs of any node; the status
 //! admission   read   round   audit   warm   unlink
 //! failed   fetched_parts
 //! send   room   verify   import   fetch   flush
 //! plan   upload   evict   refresh   conflict   pairs   change
 //! look   read_back   checksum   faults
-//! records   findings   context                changes of a key's record; the health record; what a core knows, and its way to other nodes
+//! records   findings   context                           changes of a key's record and of the health record; what a core knows
 //! lease  node  job  state  health  link_status  settings  step  tally  difference
 //! holds  stamp  strikes  stuck  window  failure  stored  signal  wire
 //! ```

@@ -44,7 +44,7 @@ fn keys() -> impl Iterator<Item = String> {
 fn is_excused(error: &StoreError) -> bool {
     match error {
         StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::Busy | StoreError::Moved => true,
-        StoreError::Body(error) => error.code == "SlowDown" || error.message.starts_with("Some objects cannot be"),
+        StoreError::Body(error) => error.code == "SlowDown",
         _ => false,
     }
 }
@@ -173,7 +173,7 @@ impl Linked {
                     } else {
                         LinkOperation::Sync
                     };
-                    client.links.step(NAME, operation, "", None).await.map(drop)
+                    client.import_or_flush(operation, "").await
                 }
             };
             self.history.event(runtime.now(), &format!("linked {key}: {done:?}"));

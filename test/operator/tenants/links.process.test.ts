@@ -103,14 +103,13 @@ test('a link is made once, changed, and ended only when nothing would be left be
 
 test('a link keeps the default suffixes of release 0.3.0 until its resource names others', async () => {
   const { pass, link } = resource('former');
-  const suffixes = async () => (await readLink(send, 'former'))?.link.uploadLast;
   await pass(link('Backup', { uploadLast: ['.metadata', '_SUCCESS'] }));
   assert.deepEqual((await pass(link('Backup'))).events, []);
   assert.deepEqual((await pass(link('Backup', { deletes: 'Mirror' }))).events, ['BucketLinked']);
-  assert.deepEqual(await suffixes(), ['.metadata', '_SUCCESS']);
+  assert.deepEqual((await readLink(send, 'former'))?.link.uploadLast, ['.metadata', '_SUCCESS']);
   await pass(link('Backup', { uploadLast: ['.done'] }));
   await pass(link('Backup'));
-  assert.deepEqual(await suffixes(), ['.metadata', '_SUCCESS', '.index.json', '/config.json']);
+  assert.deepEqual((await readLink(send, 'former'))?.link.uploadLast, ['.metadata', '_SUCCESS', '.index.json', '/config.json']);
   assert.deepEqual((await pass(link('Backup'))).events, []);
 });
 

@@ -25,7 +25,6 @@ const ASK_AGAIN: Duration = Duration::from_secs(5);
 const MAX_BUCKETS: usize = 65_536;
 /// Counting open uploads reads the record of every multipart object, so it is left out while this many more objects fit.
 const AMPLE_ROOM_OBJECTS: u64 = 100_000;
-const WOULD_ADD: &str = "this request would add";
 
 #[derive(Clone, Copy)]
 struct Known {
@@ -134,6 +133,15 @@ impl Quotas {
             looks += 1;
         }
     }
+    /// Whether the quota's number of objects refuses a write, whatever its size.
+    pub async fn lacks_objects(&self, bucket: BucketView, more: Amount) -> bool {
+        let max_objects = self.quota_of(bucket, None).await.objects;
+        if more.objects == 0 || max_objects == u64::MAX {
+            return false;
+        }
+        let Sample { used, uploads } = self.sample(bucket, u64::MAX, max_objects).await;
+        used.objects + uploads + more.objects > max_objects
+    }
     /// Has the sums of a bucket renewed; all who ask meanwhile wait for the same.
     fn look(self: &Rc<Quotas>, view: BucketView, request: &QuotaRequest) -> oneshot::Receiver<()> {
         let (bucket, max_objects) = (view.id, request.quota.objects);
@@ -195,11 +203,6 @@ impl Quotas {
     }
 }
 
-/// Whether the text of a `QuotaExceeded` is about bytes, and not about the number of objects.
-pub(crate) fn lacks_bytes(refusal: &str) -> bool {
-    refusal.contains(WOULD_ADD)
-}
-
 fn in_words(quota: Amount, Sample { used, uploads }: Sample, more: Amount) -> String {
     if used.objects.saturating_add(uploads).saturating_add(more.objects) > quota.objects {
         let counted = match uploads {
@@ -212,7 +215,7 @@ fn in_words(quota: Amount, Sample { used, uploads }: Sample, more: Amount) -> St
         );
     }
     format!(
-        "The bucket's quota is {} bytes, and it contains {}; {WOULD_ADD} {}.",
+        "The bucket's quota is {} bytes, and it contains {}; this request would add {}.",
         quota.bytes, used.bytes, more.bytes
     )
 }

@@ -1,6 +1,6 @@
 //! Admits a client's write to a linked bucket, and has room made for it.
 
-use crate::bucket::quota_check::lacks_bytes;
+use crate::bucket::quota_ledger::Amount;
 use crate::commit::condition::Condition;
 use crate::error::{BodyError, StoreError};
 use crate::link::context::{Context, Link};
@@ -62,22 +62,32 @@ impl Context {
         Ok(())
     }
 
-    /// Runs a write of so many bytes. If it lacks room that eviction can make, it is repeated, or its client is told to repeat it.
+    /// Runs a write that adds `more`. If it lacks room that eviction can make, it is repeated, or its client is told to repeat it.
     pub async fn with_room<T>(
         self: &Rc<Self>,
         bucket: BucketView,
-        bytes: u64,
+        more: Amount,
         mut write: impl AsyncFnMut() -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let (runtime, until) = (&self.store.coordinator.runtime, self.store.coordinator.after(ROOM_WAIT));
         let mut attempt = 0;
         loop {
             let (refusal, are_drives_full) = match write().await {
-                Err(StoreError::QuotaExceeded(text)) if bucket.imports() && lacks_bytes(&text) => (StoreError::QuotaExceeded(text), false),
+                Err(refusal @ StoreError::QuotaExceeded(_)) if bucket.imports() => (refusal, false),
                 Err(StoreError::Full) if bucket.imports() => (StoreError::Full, true),
                 written => return written,
             };
-            let (link, task) = (self.link_of(bucket).await?, Task::MakeRoom { bytes, are_drives_full });
+            // Stubs count as objects, so eviction frees only bytes.
+            if !are_drives_full && Box::pin(self.store.quotas.lacks_objects(bucket, more)).await {
+                return Err(refusal);
+            }
+            let (link, task) = (
+                self.link_of(bucket).await?,
+                Task::MakeRoom {
+                    bytes: more.bytes,
+                    are_drives_full,
+                },
+            );
             let made = runtime
                 .timeout(until.since(runtime.now()), Box::pin(link.run_joined(&Bytes::new(), task)))
                 .await;

@@ -43,7 +43,7 @@ pub(super) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
     let (health, coordinator) = (Health::read(link).await?, link.coordinator());
     let pages = health.verified_objects / 1000 + 1;
     let due_ms = health.verified_ms.max(link.view.made_ms()) + (pages * INTERVAL_PER_PAGE_MS).min(MAX_INTERVAL_MS);
-    if health.running.is_none() && coordinator.wall_ms() < due_ms {
+    if health.running.is_none() && (coordinator.wall_ms() < due_ms || !link.view.mode.uploads()) {
         return Ok(false);
     }
     let (mut progress, until) = (Progress::new(link.view.id, LinkOperation::Sync), coordinator.after(SAVE_EVERY));

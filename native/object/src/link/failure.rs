@@ -4,8 +4,6 @@ use crate::error::{BodyError, StoreError};
 use crate::read::version::ReadError;
 use openlake_remote::{Fault, RemoteError};
 
-const DAMAGE: &str = "the remote's bytes differ from";
-
 /// A status shows the last of these that occurred in a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
@@ -35,9 +33,11 @@ pub(super) struct Failure {
     /// A request may still take effect at the remote.
     pub is_in_doubt: bool,
     pub text: String,
+    /// The remote has returned wrong bytes. Only the node that has received them knows.
+    pub is_damage: bool,
 }
 
-wire_struct!(Failure { cause, is_in_doubt, text });
+wire_struct!(Failure { cause, is_in_doubt, text; is_damage });
 
 impl Failure {
     pub fn new(cause: Cause, text: impl Into<String>) -> Failure {
@@ -45,6 +45,7 @@ impl Failure {
             cause,
             is_in_doubt: false,
             text: text.into(),
+            is_damage: false,
         }
     }
     pub fn superseded() -> Failure {
@@ -52,11 +53,10 @@ impl Failure {
     }
     /// `source`: what the bytes were compared with.
     pub fn damage(source: &str) -> Failure {
-        Failure::new(Cause::Rejected, format!("{DAMAGE} {source}"))
-    }
-    /// By its text, which passes through older nodes and through errors of a body.
-    pub fn is_damage(&self) -> bool {
-        self.text.contains(DAMAGE)
+        Failure {
+            is_damage: true,
+            ..Failure::new(Cause::Rejected, format!("the remote's bytes differ from {source}"))
+        }
     }
     pub fn unknown_state(error: &StoreError) -> Failure {
         let text = format!("the drives cannot tell which version is current. Overwrite or delete the key if that lasts: {error}");

@@ -30,7 +30,7 @@ fn fault_of(link: &Link, key: &[u8], head: Option<&Head>, failure: &Failure) -> 
         key: String::from_utf8_lossy(key).into_owned(),
         text: failure.text.clone(),
         etag: head.and_then(|head| link.mark_of(head)).map_or("", |mark| mark.etag).to_owned(),
-        is_damage: failure.is_damage() && head.is_some_and(is_stub),
+        is_damage: failure.is_damage && head.is_some_and(is_stub),
         since_ms: link.coordinator().wall_ms(),
     }
 }

@@ -33,7 +33,7 @@ use std::rc::Rc;
 
 /// A response of the remote as the body of a write.
 struct Fetched {
-    content: Box<dyn Content>,
+    content: Checked,
     length: u64,
     metadata: Bytes,
     data_key: Option<DataKey>,
@@ -50,7 +50,13 @@ impl Body for Fetched {
     fn next(&mut self) -> LocalBoxFuture<'_, Result<Option<Bytes>, BodyError>> {
         Box::pin(async {
             let next = self.content.next().await;
-            next.map_err(|error| BodyError::new("IncompleteBody", self.failure.insert(error.into()).text.clone()))
+            next.map_err(|error| {
+                let is_damage = self.content.is_damaged.get();
+                BodyError::new(
+                    "IncompleteBody",
+                    self.failure.insert(Failure { is_damage, ..error.into() }).text.clone(),
+                )
+            })
         })
     }
     fn finish(&mut self) -> Finish {
@@ -68,7 +74,7 @@ impl Fetched {
             is_damaged: Rc::default(),
         };
         Fetched {
-            content: Box::new(content),
+            content,
             length,
             metadata: Bytes::new(),
             data_key: None,

@@ -8,7 +8,7 @@ use crate::link::difference::DifferenceKind;
 use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work, name_last};
 use crate::link::findings::hold_text;
-use crate::link::health::Health;
+use crate::link::health::{Health, Verification};
 use crate::link::look::is_untouched;
 use crate::link::pairs::{Pair, pairs};
 use crate::link::records::PAGE;
@@ -109,7 +109,7 @@ impl Importer<'_> {
             next = Tally::default();
             Imported::Partly
         };
-        if imported == Imported::Wholly && self.prefix.is_empty() && !next.is_partial {
+        if imported == Imported::Wholly && !next.is_partial {
             self.note_agreement().await?;
         }
         if !tally.is_second_pass {
@@ -139,16 +139,11 @@ impl Importer<'_> {
         }
         if self.is_too_much(tally).await? {
             let text = hold_text(link, self.prefix, tally);
-            // A prefix does not show what the rest of the bucket may lose.
             let hold = |health: &mut Health| {
-                if self.prefix.is_empty() {
-                    (health.hold, health.found) = (
-                        text.clone(),
-                        Tally {
-                            others: health.found.others,
-                            ..tally.clone()
-                        },
-                    );
+                // The hold of the whole bucket says more than that of a prefix.
+                if self.prefix.is_empty() || health.hold.is_empty() {
+                    let others = health.found.others;
+                    (health.hold, health.found) = (text.clone(), Tally { others, ..tally.clone() });
                 }
             };
             Health::update(link, &hold).await?;
@@ -182,6 +177,13 @@ impl Importer<'_> {
     /// The bucket has followed the remote, so only the differences that no import follows remain.
     async fn note_agreement(&self) -> Result<(), StoreError> {
         let forget = |health: &mut Health| {
+            if !self.prefix.is_empty() {
+                // The leader's verification tells whether that was the last prefix.
+                if !health.hold.is_empty() && self.is_forced() {
+                    health.running = Some(Verification::default());
+                }
+                return;
+            }
             (health.hold, health.is_wary) = (String::new(), false);
             health.dropped = if self.is_forced() { 0 } else { health.dropped };
             health.found = health.found.without_losses();

@@ -29,7 +29,7 @@ const STANDBY_TICKS: u32 = 20;
 const PAUSE_PER_SET: Duration = Duration::from_millis(20);
 const REPORT_EVERY: Duration = Duration::from_secs(3);
 const REVIEW_EVERY: Duration = Duration::from_secs(5);
-const VERIFY_CHECK_EVERY: Duration = Duration::from_secs(30);
+const VERIFY_CHECK_EVERY: Duration = Duration::from_secs(10);
 /// The use of a drive, in thousandths, above which eviction begins, and that it aims for.
 const HIGH_FILL: u32 = 850;
 const LOW_FILL: u32 = 750;
@@ -313,7 +313,7 @@ impl Leader {
     async fn verifications(&self) {
         loop {
             self.sleep(VERIFY_CHECK_EVERY).await;
-            while self.link().view.mode.uploads() && Box::pin(verify_if_due(&self.link())).await == Ok(true) {}
+            while Box::pin(verify_if_due(&self.link())).await == Ok(true) {}
         }
     }
 

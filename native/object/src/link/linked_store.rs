@@ -1,6 +1,7 @@
 //! The store as clients use it: each request on a linked bucket passes through its link first.
 
 use crate::body::stream::Body;
+use crate::bucket::quota_ledger::Amount;
 use crate::commit::call_mark::CallMark;
 use crate::commit::condition::Condition;
 use crate::error::{Pending, StoreError};
@@ -198,7 +199,7 @@ impl LinkedStore {
             let (context, bytes) = (self.context()?, body.length());
             context.admit(target.bucket, &target.key, Write::data(&target.condition)).await?;
             let write = async || self.store.put_in_call(target.clone(), call, body).await;
-            context.with_room(target.bucket, bytes, write).await
+            context.with_room(target.bucket, Amount::of_object(bytes), write).await
         })
     }
     pub fn put_part<'a>(
@@ -216,7 +217,7 @@ impl LinkedStore {
             let (context, bytes) = (self.context()?, body.length());
             context.admit(bucket, key, Write::data(&Condition::None)).await?;
             let write = async || self.store.put_part(bucket, key, upload, number, body).await;
-            context.with_room(bucket, bytes, write).await
+            context.with_room(bucket, Amount::of_part(bytes), write).await
         })
     }
     pub fn create_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, metadata: Metadata) -> Pending<'a, [u8; 16]> {

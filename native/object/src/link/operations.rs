@@ -9,6 +9,7 @@ use crate::link::import::{Consent, Imported, Importer, Pass};
 use crate::link::room::check_fits;
 use crate::link::state::Import;
 use crate::link::step::{LinkOperation, Progress, STEP, Step};
+use crate::link::tally::Tally;
 use crate::link::verify::{Verifier, note_result};
 use openlake_remote::Mode;
 use std::rc::Rc;
@@ -58,7 +59,7 @@ pub(super) async fn step(
             (progress, is_done) = (next_phase(&link, prefix, progress, last).await?, false);
         }
         if is_done && !progress.refusal.is_empty() {
-            return Err(StoreError::invalid_state(in_words(operation, &progress.refusal)));
+            return Err(StoreError::invalid_state(in_words(operation, &progress)));
         }
         // An error of the next page would lose the differences.
         if is_done || !differences.is_empty() || coordinator.runtime.now() >= until {
@@ -69,12 +70,9 @@ pub(super) async fn step(
     }
 }
 
-/// Begins the text of a held import in `refusal`.
-const HELD: &str = "The import is held. ";
-
-fn in_words(operation: LinkOperation, refusal: &str) -> String {
+fn in_words(operation: LinkOperation, Progress { refusal, tally, .. }: &Progress) -> String {
     match operation {
-        _ if refusal.starts_with(HELD) => refusal.to_owned(),
+        _ if tally.losses() > 0 => format!("The import is held. {refusal}"),
         LinkOperation::Warm => format!("Some objects cannot be fetched, such as {refusal}"),
         _ => format!("Some objects cannot be imported, such as {refusal}"),
     }
@@ -89,8 +87,9 @@ async fn next_phase(link: &Link, prefix: &str, ended: Progress, phase: LinkOpera
     check_fits(link, prefix, ended.bytes).await?;
     // The remote may have been repaired since.
     forget_damage(link, prefix).await?;
-    let refusal = ended.refusal;
-    Ok(Progress { refusal, ..next })
+    let Progress { refusal, tally, .. } = ended;
+    let tally = if tally.losses() > 0 { tally } else { Tally::default() };
+    Ok(Progress { refusal, tally, ..next })
 }
 
 /// Does the next part of a phase. Returns the differences that it has found, and whether it was the last.
@@ -149,8 +148,11 @@ async fn import(link: &Link, operation: LinkOperation, prefix: &str, progress: &
     let imported = Importer { link, prefix, consent }.advance(&mut pass).await?;
     (progress.after, progress.objects, progress.bytes) = (pass.import.after, pass.import.objects, pass.import.bytes);
     (progress.tally, progress.refusal) = (pass.tally, pass.refusal);
-    if let Imported::Held(text) = &imported {
-        progress.refusal = format!("{HELD}{text}");
+    match &imported {
+        Imported::Held(text) => progress.refusal.clone_from(text),
+        // Losses remain in the tally only if they are held.
+        Imported::Wholly => progress.tally = Tally::default(),
+        Imported::Partly => {}
     }
     Ok(imported != Imported::Partly)
 }

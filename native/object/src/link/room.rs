@@ -33,9 +33,9 @@ struct Demand {
     useful: u64,
 }
 
-#[derive(PartialEq, Eq)]
 enum Room {
-    Made,
+    /// So many bytes were freed.
+    Made(u64),
     AfterUploads,
     None,
 }
@@ -64,7 +64,7 @@ pub(super) async fn keep_below_limit(link: &Link, pressure: u64) -> Result<bool,
     }
     let needed = (used / 1000 * pressure).max(used.saturating_sub(limit));
     let wanted = needed.max(if used > limit { used - limit / 10 * 9 } else { 0 });
-    Ok(needed == 0 || make_room(link, &Demand { needed, wanted, useful: 0 }).await? == Room::Made)
+    Ok(needed == 0 || matches!(make_room(link, &Demand { needed, wanted, useful: 0 }).await?, Room::Made(_)))
 }
 
 /// For a refused write of so many bytes. `Rejected`: eviction cannot help it.
@@ -110,7 +110,9 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
         }
     };
     match make_room(link, &demand).await? {
-        Room::Made => link.room.relieved_at.set(are_drives_full.then(|| runtime.now()).or(relieved_at)),
+        // Less than one write needs must not delay the next eviction.
+        Room::Made(freed) if are_drives_full && freed >= bytes => link.room.relieved_at.set(Some(runtime.now())),
+        Room::Made(_) => {}
         // The drives may still be freeing what was evicted.
         Room::None if are_drives_full && relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES * 4) => {}
         Room::AfterUploads if link.state().await?.upload_failure.is_none_or(|failure| failure.is_transient()) => {
@@ -145,7 +147,7 @@ async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
         .borrow_mut()
         .extend(evicted.failed.iter().map(|origin| (*origin, until)));
     // The next pass takes other objects in place of those that have failed.
-    Ok(Room::Made)
+    Ok(Room::Made(evicted.bytes))
 }
 
 struct Candidates {

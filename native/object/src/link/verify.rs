@@ -129,7 +129,7 @@ impl Verifier<'_> {
         } else if difference.is_none() && self.reads_data && head.size > 0 {
             let range = offset.min(head.size)..head.size.min(offset + STEP_BYTES);
             difference = match compare_bytes(link, self.remote, (key, head), range, true).await {
-                Err(failure) if failure.is_damage() => {
+                Err(failure) if failure.is_damage => {
                     link.set_damaged(key, head, true).await?;
                     found(DifferenceKind::Different, DAMAGE)
                 }

@@ -28,11 +28,16 @@ impl Link {
     pub async fn warm(&self, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
         let (most, before) = (self.remote().await?.max_requests(), (progress.objects, progress.count));
         self.window.set_most(most);
+        // The reason of a held import outranks that of a skipped key.
+        let hold = Some(progress.refusal.clone()).filter(|_| progress.tally.losses() > 0);
         let warmed = self
             .coordinator()
             .runtime
             .timeout(STEP, Box::pin(self.warm_all(prefix, most, progress)))
             .await;
+        if let Some(hold) = hold {
+            progress.refusal = hold;
+        }
         match warmed {
             Ok(Ok(())) => Ok(true),
             Ok(Err(failure)) if failure.cause == Cause::Superseded => {

@@ -6,8 +6,8 @@ use crate::remote::Remote;
 use crate::value::{ValueBody, first_wrong_byte, metadata, value_of};
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, BucketView, CompletePart, Condition, LinkOperation, LinkSettings, LinkStatus, LinkedStore, Links, Listing, Mode,
-    ObjectBody, ObjectInfo, PutTarget, Range, Step, StoreError, Target,
+    AskedEncryption, BucketView, CompletePart, Condition, LinkOperation, LinkSettings, LinkState, LinkStatus, LinkedStore, Links, Listing,
+    Mode, ObjectBody, ObjectInfo, PutTarget, Range, Step, StoreError, Target,
 };
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,9 +34,9 @@ pub fn settings(bucket: &str, mode: Mode) -> LinkSettings {
     }
 }
 
-/// Whether an import has stopped, because it would lose objects in bulk.
-pub fn is_held(error: &StoreError) -> bool {
-    matches!(error, StoreError::Body(error) if error.message.starts_with("The import is held."))
+/// Whether an import has left something undone: it is held, or has skipped a key.
+pub fn is_refused(error: &StoreError) -> bool {
+    matches!(error, StoreError::Body(error) if error.code == "InvalidBucketState")
 }
 
 /// Reads the rest of a body, which must have the bytes of `value` in the range `first..end`.
@@ -151,6 +151,13 @@ impl LinkClient {
     pub async fn status(&self) -> Result<LinkStatus, StoreError> {
         let report = self.links.reports(Some(self.name)).await?.pop();
         Ok(report.ok_or(StoreError::NoSuchBucket)?.status)
+    }
+    /// One step during faults. It may skip a key, but no import is held while the remote has lost nothing.
+    pub async fn import_or_flush(&self, operation: LinkOperation, prefix: &str) -> Result<(), StoreError> {
+        match self.links.step(self.name, operation, prefix, None).await {
+            Err(error) if is_refused(&error) && self.status().await?.state != LinkState::Diverged => Ok(()),
+            step => step.map(drop),
+        }
     }
     /// Repeats the steps of an operation, and returns the last one with the differences of all.
     pub async fn operate(&self, operation: LinkOperation) -> Result<Step, StoreError> {

@@ -1,6 +1,6 @@
 //! A bucket in the mode `ReadOnly`. Its remote changes only between events, so every answer that is not a 503 must be the remote's.
 
-use super::client::{LinkClient, is_held};
+use super::client::{LinkClient, is_refused};
 use super::{Linked, SIZES, is_excused, keys};
 use crate::archive::patiently;
 use crate::random::Random;
@@ -69,7 +69,7 @@ impl Linked {
                 8 => expect_refusal(client.put_in_parts(key, 0, 100).await),
                 9 => expect_refusal(client.delete(key).await),
                 10 => client.links.step(NAME, LinkOperation::Evict, "", None).await.map(drop),
-                _ => client.links.step(NAME, LinkOperation::Sync, key, None).await.map(drop),
+                _ => client.import_or_flush(LinkOperation::Sync, key).await,
             };
             let text = format!("request {request} for the read-only key {key}: {done:?}");
             self.history.event(runtime.now(), &text);
@@ -95,7 +95,7 @@ impl Linked {
         patiently(&client.serving, compare).await.map_err(failed)?;
         change(self);
         match client.operate(LinkOperation::Sync).await {
-            Err(error) if is_held(&error) => client.operate(LinkOperation::ForcedSync).await,
+            Err(error) if is_refused(&error) => client.operate(LinkOperation::ForcedSync).await,
             imported => imported,
         }
         .map_err(failed)?;

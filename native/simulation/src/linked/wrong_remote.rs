@@ -1,7 +1,7 @@
 //! The remote of a flushed bucket loses and changes objects. No local object is lost, and a repair brings them back.
 
 use super::Linked;
-use super::client::{LinkClient, is_held};
+use super::client::{LinkClient, is_refused};
 use crate::archive::patiently;
 use crate::remote::Objects;
 use openlake_object::{DifferenceKind, LinkOperation};
@@ -55,7 +55,7 @@ impl Linked {
         objects.keys().for_each(|key| self.remote.delete(key));
         let imported = client.operate(LinkOperation::Sync).await;
         let after = list().await;
-        if after != before || !objects.is_empty() && !imported.as_ref().is_err_and(is_held) {
+        if after != before || !objects.is_empty() && !imported.as_ref().is_err_and(is_refused) {
             return Err(format!(
                 "an import from an emptied remote gives {imported:?}, and turns {before:?} into {after:?}"
             ));

@@ -2,9 +2,13 @@
 
 use super::scene::{BUCKET, PART_BYTES, Scene, refusal, seconds};
 use openlake_object::DifferenceKind::{Different, Missing, RemoteOnly, Unlisted};
-use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode};
-use openlake_simulation::linked::client::{is_held, settings};
+use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode, StoreError};
+use openlake_simulation::linked::client::settings;
 use openlake_simulation::remote::{Fate, Operation};
+
+fn is_held(error: &StoreError) -> bool {
+    error.to_string().starts_with("The import is held.")
+}
 
 fn importing_every(sync_interval_seconds: u64) -> LinkSettings {
     LinkSettings {
@@ -84,6 +88,22 @@ fn small_losses_are_held_once_they_add_up_or_were_reported() {
     scene.link(importing_every(1));
     scene.cluster.run_for(seconds(5));
     assert!(scene.has_local("key-10", 10));
+}
+
+#[test]
+fn the_hold_of_a_prefix_lasts_until_that_prefix_is_forced() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(20..40, 100);
+    scene.fill(100..103, 100);
+    (100..103).for_each(|value| scene.remote.delete(&format!("b/key-{value}")));
+    let import = |scene: &mut Scene, operation| scene.run(async move |client| client.links.step(BUCKET, operation, "key-1", None).await);
+    assert!(import(&mut scene, LinkOperation::Warm).is_err_and(|error| is_held(&error)));
+    scene.link(importing_every(1));
+    scene.cluster.run_for(seconds(5));
+    assert!(scene.has_local("key-100", 100) && scene.status().state == LinkState::Diverged);
+    scene.link(importing_every(0));
+    import(&mut scene, LinkOperation::ForcedSync).expect("an import");
+    scene.await_status("the end of the hold", |status| status.state == LinkState::Synced);
 }
 
 #[test]

@@ -35,6 +35,14 @@ fn a_quota_makes_room_past_objects_that_must_stay() {
 }
 
 #[test]
+fn no_eviction_helps_against_a_quota_of_objects() {
+    let mut scene = with_quota();
+    let quota = scene.run(async |client| client.set("quota", "objects 8\n".to_owned()).await);
+    quota.expect("a quota");
+    assert!(matches!(put(&mut scene, 1), Err(StoreError::QuotaExceeded(_))));
+}
+
+#[test]
 fn a_write_slows_down_while_the_remote_cannot_confirm_an_eviction() {
     let mut scene = with_quota();
     scene.remote.set_rule(|_| Fate::Refused(Fault::Unavailable));
