@@ -546,18 +546,18 @@ export type LinkStatus = {
   readonly stuckCount: number;
   /** The first ten. */
   readonly stuckKeys: readonly StuckUpload[];
-  /** When the last complete comparison of both sides ended. 0: none has. */
-  readonly verifiedMs: number;
-  readonly differenceCount: number;
-  /** The first ten. */
-  readonly differentKeys: readonly StuckUpload[];
-  readonly unreadableCount: number;
-  /** The first ten. */
-  readonly unreadableKeys: readonly StuckUpload[];
   /** When the link was made. */
   readonly linkedMs: number;
   /** Whether the mode uploads, and so verifies automatically. */
   readonly uploads: boolean;
+  /** The end of the last complete verification. 0: there was none. */
+  readonly verifiedMs: number;
+  /** The objects that the remote lacks or has in another version, and the first ten. */
+  readonly differenceCount: number;
+  readonly differentKeys: readonly StuckUpload[];
+  /** The keys that cannot be read from the remote, up to 100, and the first ten. */
+  readonly unreadableCount: number;
+  readonly unreadableKeys: readonly StuckUpload[];
 };
 
 /** The second argument of `reload`. */
@@ -835,6 +835,15 @@ export type RawDeletion = {
   readonly version?: string | undefined;
 };
 
+/** A key in which a bucket and its remote differ. */
+export type RawDifference = {
+  readonly key: string;
+  readonly kind: 'Missing' | 'Different' | 'Unlisted' | 'Unreadable' | 'Archived' | 'RemoteOnly';
+  /** May be empty. */
+  readonly reason: string;
+  readonly isRepaired: boolean;
+};
+
 /** An object's metadata. */
 export type RawHead = {
   readonly size: number;
@@ -946,31 +955,27 @@ export type RawSettings = {
 export type RawStep = {
   /** For the next step; URL-safe. Absent: the operation is complete. */
   readonly token?: string | undefined;
-  /** The operation of which this step was a part: `warm` begins with a `sync`. */
+  /** The operation of which this step was a part: `warm` begins with a `sync`, and a repair ends with a `flush`. */
   readonly phase: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink' | 'verify';
   /** All steps of the phase so far. Not for `flush`, whose progress is the link's status. */
   readonly objects: number;
   readonly bytes: number;
-  /** Those that this step found. */
-  readonly differences: readonly {
-    readonly key: string;
-    readonly kind: 'Missing' | 'Different' | 'Unlisted' | 'Unreadable' | 'Archived' | 'RemoteOnly';
-    readonly reason: string;
-    readonly isRepaired: boolean;
-  }[];
+  /** What this step of a `verify` has found, or what an `evict` had to keep. */
+  readonly differences: readonly RawDifference[];
 };
 
 /** One step of an operation on a linked bucket. */
 export type RawStepRequest = {
   readonly operation: 'flush' | 'sync' | 'warm' | 'evict' | 'unlink' | 'verify';
-  /** Only for `sync`, `warm` and `evict`. */
+  /** Only for `sync`, `warm`, `evict` and `verify`. */
   readonly prefix: string;
   /** That of the previous step. */
   readonly token?: string | undefined;
-  /** Only for `unlink` and `sync`. */
+  /** Only for `sync` and `unlink`. */
   readonly isForced: boolean;
-  /** Only for `verify`. */
+  /** Only for `verify`: it uploads again what differs. */
   readonly repairs: boolean;
+  /** Only for `verify`: it compares the bytes too. */
   readonly readsData: boolean;
 };
 
@@ -1101,7 +1106,7 @@ export type StuckKey = {
   readonly reason: string;
 };
 
-/** A key that cannot be uploaded. */
+/** A key that cannot be uploaded or read, or that differs at the remote. */
 export type StuckUpload = {
   readonly key: string;
   readonly reason: string;
@@ -1151,7 +1156,10 @@ export type WriteOffConfig = {
 
 /** A running engine. After `release` every call is refused. */
 export type NativeEngine = {
-  /** Links a bucket, or changes the options of its link. */
+  /**
+   * Links a bucket, or changes the options of its link. `isForced`: older objects may replace newer ones at the remote, and a changed
+   * endpoint is accepted.
+   */
   linkBucket(call: number, bucket: string, link: RawLink, isForced: boolean): void;
   /** The link of one bucket, or those of all, with their status. A bucket without a link has no entry. */
   readLinks(call: number, bucket?: string | undefined | null): void;

@@ -43,7 +43,8 @@ const sha256 = (bytes: string | Buffer): string => createHash('sha256').update(b
 /** `env` holds AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Paths are sent as they are: encode them. */
 export function rawClient(env: Readonly<Record<string, string>>): RawClient {
   const endpoint = new URL(env['AWS_ENDPOINT_URL'] ?? '');
-  const agent = new Agent({ keepAlive: true });
+  // An idle connection is dropped before its server would close it, which a request could cross.
+  const agent = new Agent({ keepAlive: true, timeout: 10_000 });
   const send = async (method: string, path: string, parts: Parts = {}): Promise<Reply> => {
     const { headers, seed } = sign(method, path, { parts, env, host: endpoint.host });
     const body = parts.chunked?.(seed) ?? Buffer.from(parts.body ?? '');

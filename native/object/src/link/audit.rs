@@ -165,7 +165,13 @@ async fn has_ended(link: &Link, fault: &KeyFault, asks: bool) -> Result<bool, Fa
         Some(head) if !is_same(&head) => Ok(true),
         // Only another fetch would tell, and the next read makes one.
         Some(head) if fault.is_damage && is_stub(&head) => Ok(link.coordinator().wall_ms() > fault.since_ms + HOUR_MS),
-        Some(head) => Ok(asks && prove_readable(link, &key, &head).await.is_ok()),
+        Some(head) => Ok(asks && is_offered(link, fault).await? && prove_readable(link, &key, &head).await.is_ok()),
         None => Ok(true),
     }
+}
+
+/// Spares a download of an object that the remote still lacks.
+async fn is_offered(link: &Link, fault: &KeyFault) -> Result<bool, Failure> {
+    let page = link.counted(link.remote().await?.list(&fault.key, "", 1)).await?;
+    Ok(page.objects.iter().any(|listed| listed.key == fault.key))
 }
