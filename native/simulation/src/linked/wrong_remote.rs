@@ -50,12 +50,21 @@ impl Linked {
     }
 
     pub(super) async fn empty_and_restore(&self, client: &LinkClient) -> Result<(), String> {
-        let list = async || patiently(&client.serving, async || client.list().await).await;
-        let (before, objects) = (list().await, self.objects_of(client));
+        // A stub of another writer's object has nothing to lose.
+        let uploads = async || {
+            let mut keys = Vec::new();
+            for key in client.list().await?.into_keys() {
+                let target = client.target(&key).await?;
+                let info = client.store.peek(target.bucket, &target.key, None).await?;
+                keys.extend(info.metadata.get("openlake-remote-uploaded").map(|_| key));
+            }
+            Ok(keys)
+        };
+        let (before, objects) = (patiently(&client.serving, uploads).await, self.objects_of(client));
         objects.keys().for_each(|key| self.remote.delete(key));
         let imported = client.operate(LinkOperation::Sync).await;
-        let after = list().await;
-        if after != before || !objects.is_empty() && !imported.as_ref().is_err_and(is_refused) {
+        let after = patiently(&client.serving, uploads).await;
+        if after != before || before != Ok(Vec::new()) && !imported.as_ref().is_err_and(is_refused) {
             return Err(format!(
                 "an import from an emptied remote gives {imported:?}, and turns {before:?} into {after:?}"
             ));
