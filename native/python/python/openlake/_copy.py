@@ -2,17 +2,22 @@
 
 import argparse
 import os
+import posixpath
+import re
 import signal
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import TypeVar
 
 from ._client import Client
-from ._errors import failed, not_found
+from ._errors import OpenLakeError, failed, not_found
+from ._invalidation import invalidate
 from ._local_files import PARTIAL_NAME, copy_object, has_same_content, replacing, stat_with_checksum
 from ._progress import progress_bar
-from ._requests import is_replicated
 from ._threads import in_parallel
+
+T = TypeVar("T")
 
 # Up to this size, one GET reads and verifies an object.
 _SMALL_BYTES = 4 << 20
@@ -24,7 +29,12 @@ _FILES_PER_ROUND = 4096
 _CODES_OF_ONE_FILE = (None, "AccessDenied", "ChecksumMismatch", "KeyTooLongError", "NoSuchKey", "PreconditionFailed", "UnsafeKey")
 # The default `uploadLast` of a link. Such a file tells readers that its folder is complete, and a link can only keep the order of writes.
 _LAST_SUFFIXES = (".metadata", "_SUCCESS", ".index.json", "/config.json")
-_WEIGHT_SUFFIXES = (".bin", ".ckpt", ".distcp", ".pt", ".pth", ".safetensors")
+# Files that load together. Logs, datasets and Lightning's self-contained *.ckpt are not among them, and stay valid during a copy.
+_MODEL_FILE = re.compile(
+    r".*(\.(distcp|jinja|metadata|model|pt|pth|safetensors)|config\.json|index(\.\w+)?\.json)|.*(model|optimizer|scheduler).*\.bin"
+    r"|(added_tokens|special_tokens_map|tokenizer|trainer_state|vocab)\.json|(merges|vocab)\.txt"
+)
+_NUMBERED = re.compile(r"(^|[-_=])\d")
 
 
 @dataclass(frozen=True)
@@ -111,19 +121,33 @@ def _has_copy(client: Client, source: str, url: str) -> bool | None:
     except (FileNotFoundError, PermissionError):
         # The copy reports what is wrong, and may need fewer permissions.
         return None
+    except OpenLakeError as error:
+        # A linked bucket cannot look for a key while its remote is down, but accepts writes.
+        if error.code in ("ServiceUnavailable", "SlowDown"):
+            return None
+        raise
     return original.size == copy.size and (original.etag == copy.etag or expected is not None and expected == found)
 
 
-def _upload(client: Client, file: _File, url: str, advance: Callable[[int], object], replaced: list[str]) -> bool:
-    if has_copy := _has_copy(client, file.source, url):
+def _upload(client: Client, file: _File, url: str, advance: Callable[[int], object], compared: dict[str, bool | None]) -> bool:
+    if compared[url] if url in compared else _has_copy(client, file.source, url):
         return False
     if is_url(file.source):
         copy_object(client._engine, file.source, url, advance)
     else:
         client.upload_file(file.source, url, progress=advance)
-    if has_copy is not None:
-        replaced.append(url)
     return True
+
+
+def _url_of(file: _File, target: str) -> str:
+    return target if file.name is None else f"{target.removesuffix('/')}/{file.name}"
+
+
+def _for_each(function: Callable[[_File], T], files: list[_File]) -> Iterator[T]:
+    for threads, is_small in ((_SMALL_AT_ONCE, True), (_LARGE_AT_ONCE, False)):
+        group = [file for file in files if (file.size <= _SMALL_BYTES) == is_small]
+        for first in range(0, len(group), _FILES_PER_ROUND):
+            yield from in_parallel(function, group[first : first + _FILES_PER_ROUND], threads)
 
 
 def _stages(files: list[_File]) -> list[list[_File]]:
@@ -135,25 +159,45 @@ def _stages(files: list[_File]) -> list[list[_File]]:
     return [stages[key] for key in sorted(stages)]
 
 
-def _warn_of_mixture(client: Client, target: str, replaced: list[str]) -> None:
-    if len(replaced) > 1 and any(url.endswith(_WEIGHT_SUFFIXES) for url in replaced) and is_replicated(client._engine(), replaced[0]):
-        problem = "until all have been uploaded, the remote of this linked bucket can have old and new ones, which load together"
-        print(f"warning: the copy replaces {len(replaced)} files in {target}, and {problem}: copy to a new prefix", file=sys.stderr)
+def _compare_model_files(client: Client, files: list[_File], target: str) -> dict[str, bool | None]:
+    """The result of `_has_copy` by URL. It omits a target that is also a source, which must stay readable."""
+    compared: dict[str, bool | None] = {}
+    sources = {file.source for file in files}
+
+    def compare(file: _File) -> None:
+        try:
+            compared[_url_of(file, target)] = _has_copy(client, file.source, _url_of(file, target))
+        except (OSError, ValueError) as error:
+            # The copy of this file meets such an error again, and reports it.
+            if getattr(error, "code", None) not in _CODES_OF_ONE_FILE:
+                raise
+
+    models = [file for file in files if _MODEL_FILE.fullmatch(posixpath.basename(file.name or "")) and _url_of(file, target) not in sources]
+    list(_for_each(compare, models))
+    return compared
+
+
+def _invalidate_changes(client: Client, compared: dict[str, bool | None]) -> str | None:
+    replaced = [url for url, has_copy in compared.items() if has_copy is False]
+    folders = set(map(posixpath.dirname, replaced))
+    # A reader opens a new shard only through its index, and a new step is another checkpoint.
+    added = [url for url, has_copy in compared.items() if has_copy is None and not _NUMBERED.search(posixpath.basename(url))]
+    return invalidate(client, replaced, [url for url in added if posixpath.dirname(url) in folders])
 
 
 def copy(client: Client, source: str, target: str, has_progress: bool) -> list[bool | Exception]:
     """For each file: whether it was copied or was there already, or why it failed."""
     files = _find(client, source, target)
     outcomes: list[bool | Exception] = []
-    replaced: list[str] = []
+    compared = _compare_model_files(client, files, target) if is_url(target) else {}
+    warning = _invalidate_changes(client, compared)
     with progress_bar("Copying", source, sum(file.size for file in files), has_progress) as bar:
         advance = bar or (lambda _: None)
 
         def copy_one(file: _File) -> bool | Exception:
             try:
                 if is_url(target):
-                    url = target if file.name is None else f"{target.removesuffix('/')}/{file.name}"
-                    is_copied = _upload(client, file, url, advance, replaced)
+                    is_copied = _upload(client, file, _url_of(file, target), advance, compared)
                 else:
                     is_copied = _download(client, file, target if file.name is None else local_path(target, file.name), advance)
             except (OSError, ValueError) as error:
@@ -165,11 +209,9 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
             return is_copied
 
         for stage in _stages(files):
-            for threads, is_small in ((_SMALL_AT_ONCE, True), (_LARGE_AT_ONCE, False)):
-                group = [file for file in stage if (file.size <= _SMALL_BYTES) == is_small]
-                for first in range(0, len(group), _FILES_PER_ROUND):
-                    outcomes += in_parallel(copy_one, group[first : first + _FILES_PER_ROUND], threads)
-    _warn_of_mixture(client, target, replaced)
+            outcomes += _for_each(copy_one, stage)
+    if warning:
+        print(f"warning: {warning}", file=sys.stderr)
     return outcomes
 
 

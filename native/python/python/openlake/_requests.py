@@ -63,13 +63,25 @@ def post(engine: Engine, url: str, query: Mapping[str, str], extra_seconds: floa
     raise kinds.get(status, failed)(f"{url}: {message}", code)
 
 
-def is_replicated(engine: Engine, url: str) -> bool:
-    """Whether a link uploads this object to a remote. It needs only s3:GetObject, and is false without that."""
+def replication_status(engine: Engine, url: str) -> str | None:
+    """PENDING or COMPLETED if a link uploads this object to a remote. It needs only s3:GetObject, and is None without that."""
     if engine.native.stats()["server"] == "s3":
-        return False
+        return None
     for _ in range(min(engine.settings.max_attempts, 3)):
-        with contextlib.suppress(OSError):
-            if (response := send(engine, "HEAD", url, {})).status < 500:
-                return "x-amz-replication-status" in response.headers
-    # What a save does for a linked bucket is harmless in any other.
-    return True
+        try:
+            response = send(engine, "HEAD", url, {})
+        except OSError as error:
+            failure = error
+            continue
+        if response.status < 500:
+            return response.headers.get("x-amz-replication-status")
+        failure = failed(f"{url}: HTTP status {response.status}", "ServiceUnavailable")
+    raise failure
+
+
+def is_replicated(engine: Engine, url: str) -> bool:
+    """True if in doubt, for precautions that are harmless in any other bucket."""
+    try:
+        return replication_status(engine, url) is not None
+    except OSError:
+        return True

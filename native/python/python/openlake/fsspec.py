@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import glob
 import io
 import os
+import warnings
 from collections.abc import Callable
 from typing import Any
 
@@ -16,6 +18,7 @@ from fsspec.utils import isfilelike
 from ._client import Client, ObjectInfo
 from ._local_files import copy_object, steps_of
 from ._reader import READ_AHEAD_BYTES, ObjectReader
+from ._requests import replication_status
 from ._threads import in_parallel
 from ._writer import ObjectWriter
 
@@ -160,7 +163,16 @@ class OpenLakeFileSystem(AbstractFileSystem):
             raise ValueError(f"mode is {mode!r}, expected 'rb', 'wb' or 'xb': an object cannot be changed in place")
         if mode == "xb" and self.isfile(name):
             raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), name)
+        if name.endswith(".distcp"):
+            self._warn_if_replicated(f"s3://{name}")
         return _Writer(self, name, mode == "xb", autocommit)
+
+    def _warn_if_replicated(self, url: str) -> None:
+        """Invalidating .metadata would destroy a checkpoint whose writer, unlike dcp.save, has stored that file first."""
+        with contextlib.suppress(OSError):
+            if replication_status(self.client._engine(), url) is not None:
+                problem = "the remote of this linked bucket can have old and new files that load together"
+                warnings.warn(f"{url} is being replaced, so {problem}: use openlake.torch.StorageWriter", RuntimeWarning, stacklevel=2)
 
     def cat_file(self, path: Any, start: int | None = None, end: int | None = None, **_: Any) -> bytes:
         url = f"s3://{self._name(path)}"

@@ -24,7 +24,7 @@ Model = transformers.LlamaForCausalLM
 # The largest shard for a number of files.
 SHARD_BYTES = {1: 10**9, 2: 6000, 3: 4200}
 
-pytestmark = pytest.mark.filterwarnings("error:the save replaces")
+pytestmark = pytest.mark.filterwarnings("error:the files are stored")
 
 
 def llama(number, **fields):
@@ -181,26 +181,11 @@ def test_the_shards_of_other_libraries_are_never_overwritten(link, local):
     assert numbers_in(load_file(url + "unet/", client=local).values()) == {2}
 
 
-def test_files_that_keep_their_names_are_a_warning_in_a_linked_bucket(link, local, origin, prefix, tmp_path, capsys):
-    def save_twice(client, url):
-        for number in (1, 2):
-            (model := llama(number)).generation_config.max_length = 30 + number
-            save_pretrained(model, url, client=client)
-            model.save_pretrained(tmp_path, max_shard_size=SHARD_BYTES[2])
-            _copy.copy(client, str(tmp_path), url + "copy/", False)
-
-    save_twice(origin, prefix)
-    assert "warning" not in capsys.readouterr().err
-    with pytest.warns(RuntimeWarning, match="the save replaces the weights, generation_config.json in .*save to a new prefix"):
-        save_twice(local, link("Backup") + "/model/")
-    assert capsys.readouterr().err.count("warning: the copy replaces 3 files") == 1
-
-
 def test_a_save_succeeds_while_the_remote_is_down(link, local, remote):
     url = link("WriteBack") + "/model/"
     remote.before = lambda exchange: setattr(exchange, "status", 503)
     for number, count in enumerate([2, 1], 1):
-        save_pretrained(llama(number, step=number), url, client=local, max_shard_size=SHARD_BYTES[count])
+        save_pretrained(llama(number), url, client=local, max_shard_size=SHARD_BYTES[count])
     save_file({"a": torch.ones(1)}, url + "other/model.safetensors", client=local)
     assert local.stats()["retries"] == 0
 

@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from .. import Client
 from .._errors import not_found
+from .._invalidation import is_invalidated
 from .._threads import in_parallel
 from ._header import MAX_JSON_BYTES, Header, SafetensorsError, invalid, parse_json, read_header
 from ._process import error_code, warn
@@ -85,8 +86,9 @@ def _resolve_prefix(client: Client, prefix: str) -> _Index | list[str]:
     single = prefix + SINGLE_NAME
     index = if_visible(lambda: _read_index(client, prefix + INDEX_NAME))
     if index is not None:
-        is_alone = single in index.files.values() or if_visible(lambda: client.stat(single)) is None
-        return index if is_alone else _choose(client, single, index)
+        other = None if single in index.files.values() else if_visible(lambda: client.stat(single))
+        # The remote of a link that ignores deletes keeps the file that shards have superseded.
+        return index if other is None or is_invalidated(client, other) else _choose(client, single, index)
     has_single = if_visible(lambda: client.stat(single)) is not None
     names = (if_visible(lambda: _names_in(client, prefix)) or []) if has_single else _names_in(client, prefix)
     names = [name for name in names if name.endswith((".safetensors", ".safetensors" + INDEX_SUFFIX))]

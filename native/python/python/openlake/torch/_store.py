@@ -2,6 +2,7 @@
 
 A link uploads keys in any order, and skips versions that are overwritten. So the order of writes protects only the readers of the bucket
 itself. At the remote, names do: an index names the shards of its own save, and config.json names an index that only its own saves write.
+Files that must keep their names are invalidated first.
 """
 
 import contextlib
@@ -10,6 +11,7 @@ import posixpath
 from collections.abc import Collection, Mapping
 
 from .. import Client, ObjectInfo, _native
+from .._invalidation import invalidate
 from .._local_files import stat_with_checksum
 from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
 from .._requests import is_replicated
@@ -41,15 +43,20 @@ def _list(client: Client, stem: str) -> list[ObjectInfo]:
 
 def _exists(client: Client, url: str) -> bool:
     """A HEAD for a missing key would ask the remote of a linked bucket, and a save must succeed while that is down."""
-    return any(info.url == url for info in _list(client, url))
+    if (listed := if_visible(lambda: client.list_folder(url)[0])) is not None:
+        return any(info.url == url for info in listed)
+    try:
+        return if_visible(lambda: client.stat(url)) is not None
+    except OSError:
+        return True
 
 
-def _changed(client: Client, prefix: str, files: Mapping[str, Parts]) -> list[str]:
-    """The files that replace an object with other content. Tensors are not compared."""
+def _compare(client: Client, prefix: str, files: Mapping[str, Parts]) -> tuple[list[str], list[str]]:
+    """The files that replace an object with other content, and those that are new. Tensors are not compared."""
 
-    def is_changed(name: str) -> bool:
+    def is_changed(name: str) -> bool | None:
         if not _exists(client, prefix + name):
-            return False
+            return None
         try:
             (info, crc64), data = stat_with_checksum(client._engine(), prefix + name), content(files[name])
         except OSError:
@@ -58,14 +65,12 @@ def _changed(client: Client, prefix: str, files: Mapping[str, Parts]) -> list[st
             return True
         return hashlib.md5(data, usedforsecurity=False).hexdigest() != info.etag if crc64 is None else _native.crc64(data, 0) != crc64
 
-    names = sorted(files)
-    return [name for name, differs in zip(names, in_parallel(is_changed, names), strict=True) if differs]
+    found = dict(zip(files, in_parallel(is_changed, list(files)), strict=True))
+    return [name for name in files if found[name]], [name for name in files if found[name] is None]
 
 
-def _warn_of_mixture(prefix: str, changed: Collection[str]) -> None:
-    if len(changed) > 1:
-        problem = "until all have been uploaded, the remote of this linked bucket can have old and new ones, which load together"
-        warn(f"the save replaces {', '.join(changed)} in {prefix}, and {problem}: save to a new prefix")
+def _invalidate(client: Client, prefix: str, replaced: Collection[str], added: Collection[str]) -> str | None:
+    return invalidate(client, [prefix + name for name in replaced], [prefix + name for name in added])
 
 
 def _in_order(files: Mapping[str, Parts]) -> list[str]:
@@ -94,17 +99,21 @@ def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progre
     return written
 
 
-def _bound_name(folder: Folder, config: Mapping[str, object]) -> tuple[str, int]:
+def _has_config(folder: Folder, config: Mapping[str, object]) -> bool:
+    """Apart from the name of its index."""
+    stored = {}
+    # It may have been evicted to a remote that is down. It then counts as another.
+    with contextlib.suppress(OSError):
+        stored = parse_config(folder.client.get(folder.prefix + CONFIG_NAME))
+    if bound_index(stored):
+        del stored[WEIGHTS_FIELD]
+    return encode_json(stored) == encode_json(config)
+
+
+def _bound_name(folder: Folder, config: Mapping[str, object], is_changed: bool) -> tuple[str, int]:
     """The name of the index for a configuration, and how many configurations the weights in this folder have had."""
-    url = folder.prefix + CONFIG_NAME
     revision = max((int(index[1]) for name in folder.names if (index := BOUND_INDEX.fullmatch(name))), default=1)
-    if folder.weights() and (not folder.is_listed or _exists(folder.client, url)):
-        stored = {}
-        # It may have been evicted to a remote that is down. It then counts as another.
-        with contextlib.suppress(OSError):
-            stored = parse_config(folder.client.get(url))
-        stored.pop(WEIGHTS_FIELD, None)
-        revision += encode_json(stored) != encode_json(config)
+    revision += is_changed and bool(folder.weights())
     return f"model-r{revision}-{hashlib.sha256(encode_json(config)).hexdigest()[:16]}.safetensors.index.json", revision
 
 
@@ -118,15 +127,23 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
         # Releases of transformers that do not know the field save it again.
         del config[WEIGHTS_FIELD]
         others[CONFIG_NAME] = [encode_json(config)]
-    changed, previous = _changed(client, prefix, others), folder.weights()
+    (changed, added), previous = _compare(client, prefix, others), folder.weights()
     # transformers would ignore the argument `variant`, and other libraries may refuse the field.
     can_bind = "transformers_version" in config and WEIGHTS_FIELD not in config and not folder.has_variants()
 
     is_linked = bool(previous) and is_replicated(client._engine(), prefix + previous[0])
-    bound, revision = _bound_name(folder, config) if can_bind and (is_linked or not previous) else (None, 1)
+    if is_linked and config and CONFIG_NAME in changed and _has_config(folder, config):
+        changed.remove(CONFIG_NAME)
+    bound, revision = _bound_name(folder, config, CONFIG_NAME in changed) if can_bind and (is_linked or not previous) else (None, 1)
     if is_linked and revision > 1 and index is None:
         # The remote may still have an earlier configuration, which leads to model.safetensors.
         weights = {shard_name(save_id, 1, 1): weights[SINGLE_NAME]}
+    warning = None
+    if is_linked and (changed or added):
+        # Before the shards, behind whose upload these would have to wait.
+        entries = [name for name in previous if not SHARD.fullmatch(name)] or previous[:1]
+        fixed = [name for name in (*weights, *others) if name in (SINGLE_NAME, CONFIG_NAME)]
+        warning = _invalidate(client, prefix, entries, [*changed, *added, *fixed, INDEX_NAME])
     written = _write_weights(folder, weights, advance)
     if not previous and written and (can_bind or index is None):
         is_linked = is_replicated(client._engine(), written[0].url)
@@ -142,7 +159,6 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
         index = index_of_file(*next(iter(weights.items())), save_id)
     if bound:
         others[CONFIG_NAME] = [encode_json({**config, WEIGHTS_FIELD: bound})]
-        changed = [name for name in changed if name != CONFIG_NAME]
     elif changed and INDEX_NAME in indexes:
         # An interrupted save must not leave the previous weights with a new configuration.
         client.put_from(prefix + INDEX_NAME, _PLACEHOLDER)
@@ -152,8 +168,8 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
     rest[position:position] = [(name, [index or b""]) for name in indexes]
     written += [write_object(client, prefix + name, parts, advance if name in files else None) for name, parts in rest]
     folder.remove_superseded({*weights, *indexes})
-    if is_linked and previous:
-        _warn_of_mixture(prefix, ["the weights", *changed])
+    if warning:
+        warn(warning)
     return written[0]
 
 
@@ -174,10 +190,14 @@ def store_files(client: Client, prefix: str, files: Mapping[str, Parts], advance
     wholes = {whole for name in files if (whole := whole_name(name))}
     stems = {posixpath.join(posixpath.dirname(whole), posixpath.basename(whole).partition(".")[0]) for whole in wholes}
     listed = [info.url[len(prefix) :] for stem in sorted(stems) for info in _list(client, prefix + stem)]
-    changed = _changed(client, prefix, {name: parts for name, parts in files.items() if not SHARD.fullmatch(name)})
+    before = [name for name in listed if whole_name(name) in wholes]
+    changed, added = _compare(client, prefix, files)
+    # Readers prefer a single file to the shards that supersede it, and a link may ignore its delete.
+    changed += [name for name in before if name in wholes and name not in files]
+    warning = _invalidate(client, prefix, changed, [name for name in added if not SHARD.fullmatch(name)])
     for name in _in_order(files):
         written = write_object(client, prefix + name, files[name], advance)
-    _remove_superseded(client, prefix, files, [name for name in listed if whole_name(name) in wholes])
-    if len(changed) > 1 and is_replicated(client._engine(), written.url):
-        _warn_of_mixture(prefix, changed)
+    _remove_superseded(client, prefix, files, before)
+    if warning:
+        warn(warning)
     return written
