@@ -15,7 +15,7 @@ import { type Job, type Result, SHARES, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
 import { followReleaseGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
-import { ancestorsOf, nextTurn, recordTurn, turnOfCommit } from './runner/rotation.ts';
+import { lineageOf, nextTurn, recordTurn, turnOfCommit } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
 import { allJobs } from './stages.ts';
 import { DEFAULT_SEED } from './support/random.ts';
@@ -82,7 +82,7 @@ const previous = values.failed
   : undefined;
 const rotation = values.share === 'next' ? join(cache, 'rotation.json') : undefined;
 const checkout = process.env['OPENLAKE_TEST_ROTATION'] || root;
-const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, checkout, turnOfCommit(root), ancestorsOf(root));
+const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, checkout, turnOfCommit(root), lineageOf(root));
 const share = (rotation === undefined ? integer('share', values.share, [1, SHARES]) : undefined) ?? turn.share;
 const words = previous?.names ?? (positionals.length > 0 ? positionals : ['standard']);
 const selected = selectJobs(known, words, share);

@@ -21,17 +21,35 @@ export function turnOfCommit(folder: string): Turn {
   }
 }
 
-/** The recent commits of the checked-out branch. */
-export function ancestorsOf(folder: string): ReadonlySet<string> {
-  const { stdout } = spawnSync('git', ['rev-list', '--max-count=5000', 'HEAD'], { cwd: folder, encoding: 'utf8' });
-  return new Set(stdout?.match(/\w+/g));
+export type Lineage = {
+  /** The first parents of the commit, nearest first, so that a merged branch does not count. */
+  readonly ancestors: readonly string[];
+  /** Absent if HEAD is detached. */
+  readonly branch?: string | undefined;
+  /** Of the commit. An amend or a rebase renews it. */
+  readonly timeSeconds?: number;
+};
+
+export function lineageOf(folder: string): Lineage {
+  const git = (...words: readonly string[]): string => spawnSync('git', words, { cwd: folder, encoding: 'utf8' }).stdout ?? '';
+  // In a shallow clone, only the commit itself names its parent.
+  const parent = /^parent (\w+)$/m.exec(git('cat-file', 'commit', 'HEAD'))?.slice(1) ?? [];
+  const known = git('rev-list', '--first-parent', '--skip=1', '--max-count=5000', 'HEAD').match(/\w+/g);
+  const branch = git('symbolic-ref', '--quiet', '--short', 'HEAD').trim() || undefined;
+  return { ancestors: known ?? parent, branch, timeSeconds: Number(git('show', '--no-patch', '--format=%ct', 'HEAD')) };
 }
 
-type LastRun = Turn & { readonly checkout: string; readonly hasPassed: boolean };
+export type NextTurn = Turn &
+  Omit<Lineage, 'ancestors'> & {
+    /** The commits on which this share has failed, and whose failure a pass clears. */
+    readonly retries?: readonly string[];
+  };
+
+type LastRun = NextTurn & { readonly checkout: string; readonly hasPassed: boolean };
 
 const KEPT_RUNS = 200;
 
-/** The last run of each commit in each checkout, newest last. None if the file is missing or damaged. */
+/** The last run of each commit and share for each branch and checkout, in the order of their first runs. None if the file is missing or damaged. */
 function lastRuns(file: string): readonly LastRun[] {
   try {
     const runs = [JSON.parse(readFileSync(file, 'utf8')) as LastRun | readonly LastRun[]].flat();
@@ -42,23 +60,48 @@ function lastRuns(file: string): readonly LastRun[] {
 }
 
 /**
- * CI skips commits that are pushed together, so it takes the share after the last one that passed in this checkout's path. A share that
- * fails keeps the turn, and so does a commit that is run again. A new path continues after the latest run of any, because some CI systems
- * clone into a new one each time. Where several do that with one cache, each passes a name of its own as `checkout`.
- * Each branch continues after the last run among its `ancestors`.
+ * CI skips commits that are pushed together, so it takes the share after the last one of the branch, or else of the nearest ancestor, or
+ * else of the checkout. A commit that is run again keeps its share. A share that has failed on an earlier commit of the branch has the turn
+ * until it passes on a later one.
  */
-export function nextTurn(file: string, checkout: string, own: Turn, ancestors: ReadonlySet<string> = new Set()): Turn {
-  const runs = lastRuns(file);
-  const here = runs.filter((run) => run.checkout === checkout);
-  const same = here.find(({ commit }) => commit === own.commit);
-  const last = same ?? here.findLast(({ commit }) => ancestors.has(commit)) ?? here.at(-1) ?? runs.at(-1);
-  if (last === undefined) return own;
-  return { commit: own.commit, share: last.hasPassed && last.commit !== own.commit ? 1 + (last.share % SHARES) : last.share };
+export function nextTurn(file: string, checkout: string, own: Turn, lineage: Lineage = { ancestors: [] }): NextTurn {
+  const { ancestors, ...position } = lineage;
+  const [all, history] = [lastRuns(file), [own.commit, ...ancestors]];
+  // Some CI systems clone into a new path each time.
+  const here = all.some((run) => run.checkout === checkout) ? all.filter((run) => run.checkout === checkout) : all;
+  const isEarlier = (run: LastRun): boolean => (run.timeSeconds ?? 0) <= (position.timeSeconds ?? 0);
+  const ofBranch = here.filter(({ branch }) => branch !== undefined && branch === position.branch);
+  const newestOfBranch = ofBranch.toSorted((a, b) => (a.timeSeconds ?? 0) - (b.timeSeconds ?? 0)).at(-1);
+  const nearest = history.map((commit) => here.findLast((run) => run.commit === commit)).find((run) => run !== undefined);
+  const last = ofBranch.find(({ commit }) => commit === own.commit) ?? newestOfBranch ?? nearest ?? here.at(-1);
+
+  const isUnrelated = newestOfBranch === undefined && nearest === undefined;
+  const earlier = all.filter(
+    (run) => history.includes(run.commit) || (ofBranch.includes(run) && isEarlier(run)) || (isUnrelated && run === last),
+  );
+  const failed = earlier.filter((run) => !run.hasPassed && !earlier.some((later) => clears(later, run, history)));
+  const usual = last === undefined ? own.share : last.commit === own.commit ? last.share : 1 + (last.share % SHARES);
+  const share = failed.at(-1)?.share ?? usual;
+  const retries = [
+    ...failed.filter((run) => run.share === share).map(({ commit }) => commit),
+    // This run's record replaces that one.
+    ...(last?.commit === own.commit && last.share === share ? (last.retries ?? []) : []),
+  ];
+  return { ...position, commit: own.commit, share, ...(retries.length > 0 && { retries }) };
+}
+
+function clears(pass: LastRun, failure: LastRun, history: readonly string[]): boolean {
+  if (!pass.hasPassed || pass.share !== failure.share) return false;
+  const isDescendant = history.includes(pass.commit) && history.indexOf(pass.commit) < history.indexOf(failure.commit);
+  return isDescendant || pass.retries?.includes(failure.commit) === true;
 }
 
 export function recordTurn(file: string, run: LastRun): void {
-  const others = lastRuns(file).filter(({ checkout, commit }) => checkout !== run.checkout || commit !== run.commit);
+  const runs = lastRuns(file);
+  const isSame = ({ checkout, commit, branch, share }: LastRun): boolean =>
+    checkout === run.checkout && commit === run.commit && branch === run.branch && share === run.share;
+  const updated = runs.some(isSame) ? runs.map((known) => (isSame(known) ? run : known)) : [...runs, run];
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(`${file}.${process.pid}`, JSON.stringify([...others, run].slice(-KEPT_RUNS)));
+  writeFileSync(`${file}.${process.pid}`, JSON.stringify(updated.slice(-KEPT_RUNS)));
   renameSync(`${file}.${process.pid}`, file);
 }

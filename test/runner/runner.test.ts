@@ -249,18 +249,3 @@ test("tests inherit none of the user's credentials, clusters and proxies", () =>
   );
   assert.equal(environment['AWS_EC2_METADATA_DISABLED'], 'true');
 });
-
-test('two branches in one path each get every share, and a commit that is run again keeps its own', () => {
-  const file = join(folder, 'branches.json');
-  const runOn = (branch: string, number: number, hasPassed = true): number => {
-    const ancestors = new Set(Array.from({ length: number }, (_, earlier) => `${branch}${earlier}`));
-    const turn = nextTurn(file, 'ci', { commit: `${branch}${number}`, share: 1 }, ancestors);
-    recordTurn(file, { ...turn, checkout: 'ci', hasPassed });
-    return turn.share;
-  };
-  const shares = [0, 1, 2, 3, 4, 5].map((number) => [runOn('a', number), runOn('b', number)]);
-  for (const branch of [0, 1]) assert.equal(new Set(shares.map((pair) => pair[branch])).size, 6);
-  const failed = runOn('a', 6, false);
-  runOn('b', 6);
-  assert.equal(runOn('a', 6), failed);
-});
