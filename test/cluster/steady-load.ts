@@ -40,14 +40,18 @@ export type SteadyLoad = {
   readonly end: () => Promise<readonly BenchReport[]>;
 };
 
-/** Starts a load of runs with `words`, which should say how much one of them does (`--count`). */
-export function startLoad(cluster: TestCluster, endpoints: readonly string[], words: readonly string[]): SteadyLoad {
+/**
+ * Starts a load of runs with `words`, which should say how much one of them does (`--count`). `pauseMs` between runs leaves the CPUs to
+ * other tests, and suits steps that last for many runs.
+ */
+export function startLoad(cluster: TestCluster, endpoints: readonly string[], words: readonly string[], pauseMs = 0): SteadyLoad {
   const reports: BenchReport[] = [];
   const state = { begun: 0, ending: false, failed: false };
   const work = async (): Promise<void> => {
     while (!state.ending) {
       state.begun += 1;
       reports.push(await bench(cluster, endpoints, words));
+      if (!state.ending) await sleep(pauseMs);
     }
   };
   const over = work();

@@ -13,6 +13,7 @@ import { checkRecords, clientOf, commits, finishUploads, isAsItWas, isCounted, s
 const OBJECTS = 40;
 const BUCKET = 'during-the-move';
 const LOAD = `mixed --verify --bucket ${BUCKET} --objects ${OBJECTS} --count 300 --size 96KiB --concurrency 2`.split(' ');
+const PAUSE_MS = 5_000;
 
 const nodesOf = ({ nodes }: StatusReport, pool: string): StatusReport['nodes'] => nodes.filter((node) => node.pool === pool);
 const endpointsOf = (status: StatusReport, pool: string): string[] => nodesOf(status, pool).map(({ endpoints }) => endpoints.s3);
@@ -28,7 +29,7 @@ for (const commit of commits) {
     const second = filling ?? { ...first, name: 'p1', erasure: { setSize: 4, parity: 1 } };
     const started = await cluster.waitHealthy();
 
-    let load = startLoad(cluster, endpointsOf(started, 'p0'), LOAD);
+    let load = startLoad(cluster, endpointsOf(started, 'p0'), LOAD, PAUSE_MS);
     try {
       const plan = await apply({ pools: [first, second] });
       assert.match(plan, filling === undefined ? /Fill pool p1: moves about .*, 60% of all objects/ : /No new move would begin/);
@@ -36,7 +37,7 @@ for (const commit of commits) {
       assert.deepEqual(pidsOf(grown, 'p0'), pidsOf(started, 'p0'));
       assertRight(await load.end(), OBJECTS);
 
-      load = startLoad(cluster, endpointsOf(grown, 'p1'), LOAD);
+      load = startLoad(cluster, endpointsOf(grown, 'p1'), LOAD, PAUSE_MS);
       await cluster.waitRedundant();
       const replaced = await openlake(['replace', 'p0-3', 'fresh', '--data', cluster.dataFolder]);
       assert.equal(replaced.code, 0, replaced.stderr);
