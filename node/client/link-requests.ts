@@ -214,11 +214,13 @@ export async function runOperation(
  * same page each time alternates between states, and counts its objects from 0 again.
  */
 function importWatch({ nowMs }: LinkSession): (status: RemoteStatus) => void {
-  let [most, latest, changedMs] = [0, 0, nowMs()];
+  let [most, latest, changedMs] = [0, '', nowMs()];
   let failedMs: number | undefined;
-  return ({ state, reason, remoteObjects }) => {
+  return ({ state, reason, remoteObjects, pendingObjects }) => {
     if (remoteObjects > most) [most, failedMs] = [remoteObjects, undefined];
-    if (remoteObjects !== latest) [latest, changedMs] = [remoteObjects, nowMs()];
+    // An import also passes the bucket's own objects, which it does not count. Their uploads show that the link works.
+    const counts = `${remoteObjects} ${pendingObjects}`;
+    if (counts !== latest) [latest, changedMs] = [counts, nowMs()];
     // These two states concern single keys, and do not hold up an import.
     const isFailing = reason !== '' && state !== 'Stuck' && state !== 'Degraded';
     if (isFailing) failedMs ??= nowMs();

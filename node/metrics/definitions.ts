@@ -141,7 +141,11 @@ export const metricDefinitions = {
   remotePendingBytes: gauge('openlake_remote_pending_bytes', ['bucket'], 'Bytes that await their upload. Leader only.'),
   remoteLag: gauge('openlake_remote_lag_seconds', ['bucket'], 'Age of the recovery point; 0 if nothing is pending. Leader only.'),
   remoteStuckKeys: gauge('openlake_remote_stuck_keys', ['bucket'], 'Keys that cannot be uploaded. Leader only.'),
-  remoteDifferentKeys: gauge('openlake_remote_different_keys', ['bucket'], 'Differences that the last verification found. Leader only.'),
+  remoteDifferentKeys: gauge(
+    'openlake_remote_different_keys',
+    ['bucket'],
+    'Differences that the last verification or held import found. Leader only.',
+  ),
   remoteUnreadableKeys: gauge('openlake_remote_unreadable_keys', ['bucket'], 'Keys that cannot be read from the remote. Leader only.'),
   remoteVerified: gauge(
     'openlake_remote_verified_timestamp_seconds',

@@ -76,7 +76,8 @@ export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHo
     const [credentials, addresses] = await Promise.all([keys, addressesOf(host)]);
     const headers = {
       service,
-      endpoint,
+      // With the bucket's host name, so that a link compares before it follows a change of the addressing.
+      endpoint: url.origin,
       addresses: addresses.map((address) => joinEndpoint(address, port)).join(),
       host: url.host,
       'bucket-path': isInHost ? '' : `/${bucket}`,

@@ -28,7 +28,7 @@ export function summarizeLink(link: Facts, nowMs: number): string {
   const findings = [
     CAUSES[state],
     (stuckCount > 0 || state === 'Stuck') && `${stuckCount > 0 ? count(stuckCount, 'key') : 'some keys'} cannot be uploaded`,
-    differenceCount > 0 && `the last verification found ${count(differenceCount, 'difference')}`,
+    differenceCount > 0 && `${count(differenceCount, 'difference')} from the remote`,
     differenceCount === 0 && state === 'Diverged' && 'an import that would drop local data is held',
     unreadableCount > 0 && `${count(unreadableCount, 'key')} cannot be read from the remote`,
     unreadableCount === 0 && state === 'Degraded' && 'the remote refuses verifications',

@@ -243,7 +243,7 @@ const LinkStatus = Type.Object(
     pendingBytes: count('Size of the pending objects.'),
     syncedThrough: Type.Optional(time('The recovery point: all earlier writes have reached the remote.')),
     lastVerification: Type.Optional(time('End of the last complete comparison with the remote.')),
-    differentKeys: Type.Optional(count('Differences that the last verification found.')),
+    differentKeys: Type.Optional(count('Differences that the last verification or held import found.')),
     unreadableKeys: Type.Optional(count('Keys that cannot be read from the remote.')),
     lastUpdateTime: time('When these values last changed.'),
   },

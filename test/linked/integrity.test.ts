@@ -42,7 +42,7 @@ await sideBySide('a link to a MinIO that cannot be trusted', () => {
       assert.match((await pair.waitForStatus({ State: 'Suspended' }))['Reason'] ?? '', /endpoint/);
       await pair.local.assertHolds(objects);
     }
-    // Nodes apply the new endpoint one after the other.
+    // Cores apply the new endpoint one after the other.
     await eventually(async () => {
       await renamed.local.put({ later: 'x' });
       await renamed.waitForStatus({ State: 'Synced', PendingObjects: '0' });

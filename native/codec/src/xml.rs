@@ -74,7 +74,8 @@ pub(crate) fn read_document<T>(body: &[u8], name: &str, read: impl FnOnce(Node<'
     let document = Document::parse(text.trim_start()).map_err(|error| unreadable(error.to_string()))?;
     let root = document.root_element();
     match root.tag_name().name() {
-        found if found == name => read(root),
+        // Some servers name the document after the response of the SOAP API.
+        found if found == name || found.replace("Response", "Result") == name => read(root),
         found => Err(Malformed {
             text: format!("the response is no {name} document, but {found:.80}"),
             is_permanent: found.ends_with("Result"),

@@ -122,8 +122,8 @@ pub trait RemoteBucket {
     /// Whether it is a cache bucket of OpenLake, which may drop any object.
     fn is_cache(&self) -> Call<'_, bool>;
     fn head<'a>(&'a self, key: &'a str) -> Call<'a, RemoteObject>;
-    /// The size of the first part of a multipart object. `None`: the remote does not tell.
-    fn first_part_bytes<'a>(&'a self, key: &'a str) -> Call<'a, Option<u64>>;
+    /// The size of a part of a multipart object. `None`: the remote does not tell.
+    fn part_bytes<'a>(&'a self, key: &'a str, number: u16) -> Call<'a, Option<u64>>;
     /// Reads a range, or the whole object. `Changed` unless the object has the ETag.
     fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download>;
     /// At most `limit` of the keys that begin with `prefix` and follow `after` in the remote's order. `after` may be the last key of

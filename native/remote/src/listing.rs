@@ -149,10 +149,7 @@ async fn first_page(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<ListedPage,
     for _ in 0..MAX_EMPTY_PAGES {
         let listing = request_page(bucket, wanted, token.as_deref()).await?;
         let (mut objects, is_truncated) = (listing.objects, listing.is_truncated);
-        if let Some(stray) = objects
-            .iter()
-            .find(|listed| !listed.key.starts_with(&bucket.target.prefix) || !may_match(&listed.key, wanted.prefix))
-        {
+        if let Some(stray) = objects.iter().find(|listed| !may_match(&listed.key, wanted.prefix)) {
             return Err(denied(
                 bucket,
                 &format!("the remote ignores the prefix {:?}: it lists {:?}", wanted.prefix, stray.key),

@@ -4,7 +4,7 @@ use crate::error::{Fault, RemoteError};
 use crate::failure::{Failure, about};
 use crate::listing::{is_listed, list};
 use crate::request::Request;
-use crate::s3_bucket::S3Bucket;
+use crate::s3_bucket::{S3Bucket, not_normalized};
 use openlake_codec::uri::encode_key;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
@@ -32,8 +32,11 @@ pub(crate) async fn is_alias(bucket: &S3Bucket, key: &str) -> Result<bool, Remot
     let Some(etag) = etag_at(bucket, key).await? else {
         return Ok(false);
     };
-    if is_listed(bucket, key).await? {
-        return Ok(false);
+    match is_listed(bucket, key).await {
+        Ok(true) => return Ok(false),
+        // Release 0.3.0 needed no permission to list once a backup was linked.
+        Err(error) if error.fault != Fault::Denied => return Err(error),
+        _ => {}
     }
     // A listing can lack a key for other reasons: MinIO lists nothing below the name of an object.
     Ok(bucket.access.normalizes_keys || etag_at(bucket, &other).await? == Some(etag))
@@ -49,12 +52,33 @@ async fn etag_at(bucket: &S3Bucket, key: &str) -> Result<Option<String>, RemoteE
     }
 }
 
+/// A remote that is known to normalize lists the spelling that was uploaded last. A read of another one would get that object.
+pub(crate) async fn refuse_unlisted(bucket: &S3Bucket, key: &str, request: &Request) -> Result<(), RemoteError> {
+    match request.key.as_ref().is_some_and(|whole| bucket.would_normalize(whole)) && !is_listed(bucket, key).await? {
+        true => Err(about(&bucket.subject(request), not_normalized())),
+        false => Ok(()),
+    }
+}
+
 pub(crate) async fn refuse_alias(bucket: &S3Bucket, key: &str, request: &Request) -> Result<(), RemoteError> {
     let text = "the remote takes the key for another one, such as its other Unicode normalization: rename or delete it";
-    match is_alias(bucket, key).await? {
+    // Any upload of such a key is refused without a request.
+    match !request.key.as_ref().is_some_and(|whole| bucket.would_normalize(whole)) && is_alias(bucket, key).await? {
         true => Err(about(&bucket.subject(request), RemoteError::new(Fault::Rejected, text))),
         false => Ok(()),
     }
+}
+
+/// Some stores and proxies drop a header, such as one with an underscore, which breaks the signature of only that object.
+pub(crate) async fn narrow_upload(bucket: &S3Bucket, key: &str, mut failure: Failure) -> Failure {
+    if failure.code != "SignatureDoesNotMatch" {
+        return narrow(bucket, key, failure).await;
+    }
+    if list(bucket, "", "", 1).await.is_ok() {
+        failure.error.fault = Fault::Rejected;
+        failure.error.text += " (other requests succeed, so the remote or a proxy alters this key or its metadata: rewrite or delete it)";
+    }
+    failure
 }
 
 /// A server or proxy that rewrites a path, such as `a//b`, redirects the request or breaks its signature. That looks like a fault of the

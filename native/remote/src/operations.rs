@@ -26,8 +26,8 @@ impl RemoteBucket for S3Bucket {
     fn head<'a>(&'a self, key: &'a str) -> Call<'a, RemoteObject> {
         Box::pin(reads::head(self, key))
     }
-    fn first_part_bytes<'a>(&'a self, key: &'a str) -> Call<'a, Option<u64>> {
-        Box::pin(reads::first_part_bytes(self, key))
+    fn part_bytes<'a>(&'a self, key: &'a str, number: u16) -> Call<'a, Option<u64>> {
+        Box::pin(reads::part_bytes(self, key, number))
     }
     fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download> {
         Box::pin(reads::get(self, key, etag, range))

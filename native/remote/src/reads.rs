@@ -6,7 +6,7 @@ use crate::error::{Fault, RemoteError};
 use crate::exchange::Response;
 use crate::failure::{Failure, about, malformed, unusable};
 use crate::listing::is_listed;
-use crate::names::narrow;
+use crate::names::{narrow, refuse_unlisted};
 use crate::request::Request;
 use crate::s3_bucket::S3Bucket;
 use bytes::Bytes;
@@ -48,6 +48,7 @@ impl ObjectBody {
 
 pub(crate) async fn head(bucket: &S3Bucket, key: &str) -> Result<RemoteObject, RemoteError> {
     let request = bucket.request("HeadObject", "HEAD", Some(key));
+    refuse_unlisted(bucket, key, &request).await?;
     let head = match read_as_stored(bucket, &request, true).await {
         Ok(response) => response.head,
         Err(failure) => return Err(explain_head(bucket, key, failure).await),
@@ -77,9 +78,9 @@ async fn explain_head(bucket: &S3Bucket, key: &str, failure: Failure) -> RemoteE
     }
 }
 
-pub(crate) async fn first_part_bytes(bucket: &S3Bucket, key: &str) -> Result<Option<u64>, RemoteError> {
+pub(crate) async fn part_bytes(bucket: &S3Bucket, key: &str, number: u16) -> Result<Option<u64>, RemoteError> {
     match bucket
-        .read(&bucket.request("HeadObject", "HEAD", Some(key)).query("partNumber", 1))
+        .read(&bucket.request("HeadObject", "HEAD", Some(key)).query("partNumber", number))
         .await
     {
         // A remote that ignores the parameter describes the whole object, without a count.
@@ -102,6 +103,7 @@ pub(crate) async fn get(bucket: &S3Bucket, key: &str, etag: &str, range: Option<
     if let Some(Range { start, end }) = range {
         request = request.header("range", format!("bytes={start}-{}", end - 1));
     }
+    refuse_unlisted(bucket, key, &request).await?;
     let response = match read_as_stored(bucket, &request, range.is_none()).await {
         Ok(response) => response,
         Err(failure) if failure.is_invalid_name() => return Err(RemoteError::new(Fault::NotFound, failure.error.text)),

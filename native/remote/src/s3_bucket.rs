@@ -22,6 +22,11 @@ pub(crate) struct S3Bucket {
 /// Reads the head and body of a write's response.
 pub(crate) type ReadResult<T> = fn(&Head, &[u8]) -> Result<T, RemoteError>;
 
+pub(crate) fn not_normalized() -> RemoteError {
+    let text = "the key is not in Unicode normalization form C (NFC), so the remote would take it for another key: rename it";
+    RemoteError::new(Fault::Rejected, text)
+}
+
 impl S3Bucket {
     pub(crate) fn request(&self, operation: &'static str, method: &'static str, key: Option<&str>) -> Request {
         Request::new(operation, method, key.map(|key| [&self.target.prefix, key].concat()))
@@ -42,9 +47,8 @@ impl S3Bucket {
     }
 
     fn check(&self, request: &Request) -> Result<(), RemoteError> {
-        if request.key.as_ref().is_some_and(|key| self.would_normalize(key)) {
-            let text = "the key is not in Unicode normalization form C (NFC), so the remote would take it for another key: rename it";
-            return Err(RemoteError::new(Fault::Rejected, text));
+        if matches!(request.method, "PUT" | "POST") && request.key.as_ref().is_some_and(|key| self.would_normalize(key)) {
+            return Err(not_normalized());
         }
         request.check()
     }

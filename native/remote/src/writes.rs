@@ -5,7 +5,7 @@ use crate::bucket::Payload;
 use crate::error::{Fault, RemoteError};
 use crate::failure::malformed;
 use crate::listing::is_listed;
-use crate::names::{is_alias, may_be_renamed, narrow, refuse_alias};
+use crate::names::{is_alias, may_be_renamed, narrow, narrow_upload, refuse_alias};
 use crate::request::Request;
 use crate::s3_bucket::{ReadResult, S3Bucket};
 use bytes::Bytes;
@@ -50,7 +50,7 @@ pub(crate) async fn abort_upload(bucket: &S3Bucket, key: &str, upload: &str) -> 
     let request = bucket
         .request("AbortMultipartUpload", "DELETE", Some(key))
         .query("uploadId", upload);
-    match bucket.write(request, None, |_, _| Ok(())).await {
+    match bucket.write(request, None, confirms_delete).await {
         Err(failure) if failure.error.fault != Fault::NotFound && !failure.is_invalid_name() => Err(failure.error),
         _ => Ok(()),
     }
@@ -59,10 +59,10 @@ pub(crate) async fn abort_upload(bucket: &S3Bucket, key: &str, upload: &str) -> 
 /// A key that the remote cannot have is deleted already. Otherwise, one refused name would leave a delete pending for ever.
 pub(crate) async fn delete(bucket: &S3Bucket, key: &str) -> Result<(), RemoteError> {
     let request = bucket.request("DeleteObject", "DELETE", Some(key));
-    if request.key.as_ref().is_some_and(|whole| bucket.would_normalize(whole)) || is_alias(bucket, key).await? {
+    if is_alias(bucket, key).await? {
         return Ok(());
     }
-    let failure = match bucket.write(request, None, |_, _| Ok(())).await {
+    let failure = match bucket.write(request, None, confirms_delete).await {
         Err(failure) if failure.error.fault != Fault::NotFound && !failure.is_invalid_name() => narrow(bucket, key, failure).await,
         _ => return Ok(()),
     };
@@ -70,6 +70,14 @@ pub(crate) async fn delete(bucket: &S3Bucket, key: &str) -> Result<(), RemoteErr
     match failure.error.fault == Fault::Rejected && !is_listed(bucket, key).await? {
         true => Ok(()),
         false => Err(failure.error),
+    }
+}
+
+/// A proxy can answer with a page of its own.
+fn confirms_delete(head: &Head, body: &[u8]) -> Result<(), RemoteError> {
+    match head.get("content-type").is_some_and(|kind| kind.starts_with("text/html")) && !body.is_empty() {
+        true => Err(malformed("the response is a web page")),
+        false => Ok(()),
     }
 }
 
@@ -100,7 +108,7 @@ async fn send(
 ) -> Result<String, RemoteError> {
     match bucket.write(request, payload, read).await {
         Ok(text) => Ok(text),
-        Err(failure) => Err(narrow(bucket, key, failure).await.error),
+        Err(failure) => Err(narrow_upload(bucket, key, failure).await.error),
     }
 }
 

@@ -188,9 +188,9 @@ impl Remote {
     pub fn set_order(&self, order: impl Fn(&str) -> Option<String> + 'static) {
         self.state.borrow_mut().order = Box::new(order);
     }
-    /// Declares another endpoint. The objects stay.
-    pub fn set_endpoint(&self, endpoint: &'static str) {
-        self.state.borrow_mut().endpoint = endpoint;
+    /// Declares another endpoint. The objects stay. Returns the previous one.
+    pub fn set_endpoint(&self, endpoint: &'static str) -> &'static str {
+        std::mem::replace(&mut self.state.borrow_mut().endpoint, endpoint)
     }
     /// A delete by someone else than the cluster.
     pub fn delete(&self, key: &str) {

@@ -93,9 +93,13 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
     writeVersioning: (name, status) => change(VERSIONING, status, () => primitives.writeVersioning(name, status)),
     writeObjectLock: (name, text) => change(LOCK_SETTING, text, () => primitives.writeObjectLock(name, text)),
     resizeCache: (name, limits) => change('cache', undefined, () => primitives.resizeCache(name, limits)),
-    // Force makes a change even of the same options.
-    linkBucket: (name, link, options) =>
-      change(LINK, `${linkText(link)}${options.isForced ? ' forced' : ''}`, () => primitives.linkBucket(name, link, options)),
+    linkBucket: async (name, link, options) => {
+      const write = (): Promise<void> => primitives.linkBucket(name, link, options);
+      if (!options.isForced) return await change(LINK, linkText(link), write);
+      // Force with the same options is a remedy, which leaves the link to its author. For a namespace it counts as a change.
+      if (isAdministrator && (await readSetting(caller, LINK)) === linkText(link)) return await write();
+      return await change(LINK, `${linkText(link)} forced`, write);
+    },
     // Only an unlink is a DELETE. Each of its steps is checked, as a token does not prove who began the operation.
     linkStep: async (name, step) => {
       if (!isAdministrator && (await hasNamespace())) await admitChange(caller, LINK, undefined);

@@ -80,10 +80,10 @@ test('changed files and a changed namespace take effect', async () => {
   assert.equal((await ask()).status, 403);
 });
 
-test('the endpoint depends neither on the addressing nor on a proxy, and only the proxy is resolved', async () => {
+test('the endpoint depends on the addressing but not on a proxy, and only the proxy is resolved', async () => {
   const remote = { endpoint: 'https://S3.test:443/', anonymous: true, addressing: 'VirtualHosted' } as const;
   const direct = (await node(remote).ask()).headers;
-  assert.deepEqual([direct['endpoint'], direct['host'], direct['bucket-path']], ['https://s3.test', 'corp.s3.test', '']);
+  assert.deepEqual([direct['endpoint'], direct['host'], direct['bucket-path']], ['https://corp.s3.test', 'corp.s3.test', '']);
   const { state, ask } = node({
     ...remote,
     proxy: 'http://proxy.test:3128',

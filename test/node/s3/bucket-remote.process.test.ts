@@ -119,6 +119,14 @@ test('a namespace links only what its own rule allows, and learns no other name'
   assert.equal(await ask(controlRequest('DELETE', `/one?${AS_RED}`)), 'OK', "the administrator's failure took nothing over");
 });
 
+test("an administrator's remedy leaves a link to its namespace", async () => {
+  const { ask } = cluster({ one: 'red' });
+  const link = { Prefix: 'red', Mode: 'Backup' };
+  assert.equal(await ask(linking(`/one?${AS_RED}`, link)), 'OK');
+  assert.equal(await ask(linking('/one?remote&force=true', link)), 'OK');
+  assert.equal(await ask(controlRequest('DELETE', `/one?${AS_RED}`)), 'OK');
+});
+
 test("a namespace cannot undo an administrator's link", async () => {
   const { buckets, ask } = cluster({ one: 'red' });
   const link = { Prefix: 'red', Mode: 'Backup' };

@@ -505,7 +505,7 @@ spec:
                       type: integer
                       minimum: 0
                       format: int64
-                      description: Differences that the last verification found.
+                      description: Differences that the last verification or held import found.
                     unreadableKeys:
                       type: integer
                       minimum: 0

@@ -133,14 +133,10 @@ impl Quotas {
             looks += 1;
         }
     }
-    /// Whether the quota's number of objects refuses a write, whatever its size.
-    pub async fn lacks_objects(&self, bucket: BucketView, more: Amount) -> bool {
-        let max_objects = self.quota_of(bucket, None).await.objects;
-        if more.objects == 0 || max_objects == u64::MAX {
-            return false;
-        }
+    /// The objects that count against a bucket's quota of so many.
+    pub async fn counted_objects(&self, bucket: BucketView, max_objects: u64) -> u64 {
         let Sample { used, uploads } = self.sample(bucket, u64::MAX, max_objects).await;
-        used.objects + uploads + more.objects > max_objects
+        used.objects + uploads
     }
     /// Has the sums of a bucket renewed; all who ask meanwhile wait for the same.
     fn look(self: &Rc<Quotas>, view: BucketView, request: &QuotaRequest) -> oneshot::Receiver<()> {

@@ -27,7 +27,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// The name of the setting that has the rules.
-const SETTING: &str = "lifecycle";
+pub(crate) const SETTING: &str = "lifecycle";
 
 /// Between two looks whether anything was changed, or the day is over.
 const PAUSE: Duration = Duration::from_secs(5);

@@ -8,6 +8,7 @@ use crate::bucket::buckets::Buckets;
 use crate::commit::condition::Condition;
 use crate::commit::rules::Permit;
 use crate::error::StoreError;
+use crate::metadata::info::last_modified_ms;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::{VersionId, is_delete_marker};
 use crate::multipart::record::Upload;
@@ -57,6 +58,11 @@ impl RuledBucket {
             _ => Err(StoreError::Unavailable(format!("bucket {} was changed concurrently", self.name))),
         }
     }
+    /// An object from before the link has to be compared with the remote's, which its expiration would delete unseen.
+    fn may_hide_newer_object(&self, head: &Head) -> bool {
+        let link = self.view.link.filter(|link| link.mirrors_deletes);
+        link.is_some_and(|link| head.kind == Kind::Data && link.pending().admits_head(head) && last_modified_ms(head) <= link.made_ms())
+    }
     fn must_not_be_locked(&self, head: &Head) -> Result<(), StoreError> {
         match is_locked(&head.metadata, self.buckets.coordinator.wall_ms(), false) {
             true => Err(StoreError::Locked),
@@ -85,6 +91,7 @@ impl RuledBucket {
         let (bucket, is_for_good) = (self.clone(), self.view.versioning != Versioning::Enabled && is_null);
         let rules = rules.with_permit(Box::new(move |found| {
             let allowed = bucket.must_be_as_read().and_then(|()| match found {
+                Some(head) if bucket.may_hide_newer_object(&head) => Err(StoreError::PreconditionFailed),
                 Some(head) if is_for_good => bucket.must_not_be_locked(&head),
                 _ => Ok(()),
             });
@@ -108,7 +115,7 @@ impl RuledBucket {
             bucket.must_be_as_read()?;
             bucket.must_not_be_locked(head)
         });
-        remove(object, id, &may_go).await.map(|removed| removed.is_some())
+        remove(object, id, &may_go, self.view.link).await.map(|removed| removed.is_some())
     }
 
     /// Aborts an upload whose record has not been rewritten.

@@ -6,12 +6,14 @@ use crate::error::{BodyError, StoreError};
 use crate::link::context::{Context, Link};
 use crate::link::failure::Cause;
 use crate::link::job::Task;
+use crate::link::state::State;
 use crate::set::bucket_view::BucketView;
 use bytes::Bytes;
 use std::rc::Rc;
 use std::time::Duration;
 
 const BACKLOG_KNOWN_FOR: Duration = Duration::from_secs(1);
+const FEW_STUCK_KEYS: u64 = 100;
 /// How long a write waits for evictions before its client is told to slow down.
 const ROOM_WAIT: Duration = Duration::from_secs(8);
 
@@ -77,10 +79,6 @@ impl Context {
                 Err(StoreError::Full) if bucket.imports() => (StoreError::Full, true),
                 written => return written,
             };
-            // Stubs count as objects, so eviction frees only bytes.
-            if !are_drives_full && Box::pin(self.store.quotas.lacks_objects(bucket, more)).await {
-                return Err(refusal);
-            }
             let (link, task) = (
                 self.link_of(bucket).await?,
                 Task::MakeRoom {
@@ -124,7 +122,12 @@ impl Link {
         if self.coordinator().runtime.now() >= known_until {
             let until = self.coordinator().after(BACKLOG_KNOWN_FOR);
             self.backlog.set((bytes, until));
-            bytes = Box::pin(self.state()).await.map_or(bytes, |state| state.backlog.bytes);
+            // A few stuck keys never leave the backlog, and must not stop the others.
+            let moving = |State { backlog, stuck_count, .. }| match backlog.objects <= stuck_count && stuck_count <= FEW_STUCK_KEYS {
+                true => 0,
+                false => backlog.bytes,
+            };
+            bytes = Box::pin(self.state()).await.map_or(bytes, moving);
             self.backlog.set((bytes, until));
         }
         if bytes < most {

@@ -6,6 +6,7 @@ use crate::link::difference::DifferenceKind;
 use crate::link::failure::{Cause, Failure};
 use crate::link::health::{Doubted, Health, KeyFault, Verification};
 use crate::link::lease::Lease;
+use crate::link::look::is_listed;
 use crate::link::read_back::prove_readable;
 use crate::link::step::{LinkOperation, Progress};
 use crate::link::tally::Tally;
@@ -14,7 +15,6 @@ use crate::link::wire::hash;
 use crate::metadata::link_mark::is_stub;
 use bytes::Bytes;
 use openlake_drive::Kind;
-use openlake_remote::RemoteBucket;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -27,16 +27,6 @@ const HOUR_MS: u64 = 3_600_000;
 /// How long, and for how many keys, an import takes an older version at the remote for a late request.
 const DOUBTED_FOR_MS: u64 = 24 * HOUR_MS;
 const MAX_DOUBTED: usize = 1024;
-
-fn verifier<'link>(link: &'link Link, remote: &'link dyn RemoteBucket) -> Verifier<'link> {
-    Verifier {
-        link,
-        remote,
-        prefix: "",
-        repairs: false,
-        reads_data: false,
-    }
-}
 
 /// Continues a verification for a while, if one is due. Returns whether it has more to do.
 pub(super) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
@@ -54,8 +44,14 @@ pub(super) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
     } = health.running.unwrap_or_default();
     let mut compared = Ok(false);
     while compared == Ok(false) && coordinator.runtime.now() < until {
-        let advance = async { verifier(link, &*link.remote().await?).advance(&mut progress).await };
+        let advance = async { Verifier::of_all(link, &*link.remote().await?).advance(&mut progress).await };
         compared = Box::pin(advance).await.map(|(_, is_done)| is_done);
+        // The bucket may be far larger than at the last verification. These pauses add up to a logarithm of its size.
+        let pages = if progress.objects > health.verified_objects {
+            progress.objects / 1000 * 8 + 1
+        } else {
+            pages
+        };
         let pause = Duration::from_secs(1).min(MAX_PAUSES / pages.min(u32::MAX.into()) as u32);
         coordinator.runtime.sleep(pause).await;
     }
@@ -105,7 +101,7 @@ pub(super) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
     };
     let (mut progress, mut missing, mut example) = (Progress::new(link.view.id, LinkOperation::Sync), 0, None);
     loop {
-        let (differences, is_done) = Box::pin(verifier(link, &*remote).advance(&mut progress)).await?;
+        let (differences, is_done) = Box::pin(Verifier::of_all(link, &*remote).advance(&mut progress)).await?;
         missing += differences.iter().filter(|found| found.kind == DifferenceKind::Missing).count() as u64;
         example = example.or(differences.into_iter().find(|found| found.kind.is_loss()).map(|found| found.key));
         // A few stubs may have been deleted since the last import.
@@ -165,13 +161,10 @@ async fn has_ended(link: &Link, fault: &KeyFault, asks: bool) -> Result<bool, Fa
         Some(head) if !is_same(&head) => Ok(true),
         // Only another fetch would tell, and the next read makes one.
         Some(head) if fault.is_damage && is_stub(&head) => Ok(link.coordinator().wall_ms() > fault.since_ms + HOUR_MS),
-        Some(head) => Ok(asks && is_offered(link, fault).await? && prove_readable(link, &key, &head).await.is_ok()),
+        // The listing spares a download of an object that the remote still lacks.
+        Some(head) => {
+            Ok(asks && is_listed(link, &*link.remote().await?, &fault.key).await? && prove_readable(link, &key, &head).await.is_ok())
+        }
         None => Ok(true),
     }
-}
-
-/// Spares a download of an object that the remote still lacks.
-async fn is_offered(link: &Link, fault: &KeyFault) -> Result<bool, Failure> {
-    let page = link.counted(link.remote().await?.list(&fault.key, "", 1)).await?;
-    Ok(page.objects.iter().any(|listed| listed.key == fault.key))
 }

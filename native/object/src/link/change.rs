@@ -9,7 +9,10 @@ use crate::bucket::revision::bring_into_force;
 use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::{BodyError, StoreError};
+use crate::lifecycle::daily;
+use crate::lifecycle::rules::Rules;
 use crate::link::context::{Context, Link};
+use crate::link::failure::Cause;
 use crate::link::health::Health;
 use crate::link::settings::{Binding, LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
@@ -38,6 +41,10 @@ impl Context {
                 let mut binding = known.binding.clone();
                 if is_forced {
                     let remote = known.any_remote().await?;
+                    require_same_remote(&known, remote.endpoint()).await?;
+                    if known.check_endpoint(&*remote).is_err() {
+                        self.probe(name, &known.settings.target).await?;
+                    }
                     binding = Binding {
                         endpoint: remote.endpoint().to_owned(),
                         compare_before_ms: 0,
@@ -74,6 +81,9 @@ impl Context {
                 )
             }
         };
+        if mode == Mode::WriteBack && !is_forced && first.link.is_none_or(|view| view.mode != mode) {
+            self.require_no_expiration(name, &wanted.target).await?;
+        }
         if mode.uploads() && !first.link.is_some_and(|view| view.mode.uploads()) {
             self.require_durable_remote(name, &wanted.target).await?;
         }
@@ -145,6 +155,27 @@ impl Context {
         }
     }
 
+    /// A rule that was written for the local objects would delete the remote's old ones too, such as a backup that is being restored.
+    async fn require_no_expiration(&self, name: &str, target: &Target) -> Result<(), StoreError> {
+        let setting = settings::read(&self.store.buckets, name, daily::SETTING).await?;
+        for prefix in setting
+            .iter()
+            .flat_map(|setting| Rules::parse(&setting.text).prefixes_of_objects(false))
+        {
+            let prefix = String::from_utf8_lossy(&prefix);
+            let list = async || Ok(self.remotes.open(name, target).await?.list(&prefix, "", 1).await?);
+            if let Some(listed) = self.retrying(list).await?.objects.first() {
+                return Err(StoreError::invalid_state(format!(
+                    "The bucket {name} has a lifecycle rule that can expire objects of the remote, such as {}, and the mode WriteBack \
+                     would delete them there. Remove the rule first, in an OpenLakeBucket with 'lifecycle: []'. You can add it again \
+                     once the bucket is linked.",
+                    listed.key
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// A failed request is ignored, as credentials that are limited to a prefix may not send it. Uploads detect a cache bucket too.
     async fn require_durable_remote(&self, name: &str, target: &Target) -> Result<(), StoreError> {
         let is_cache = async { self.remotes.open(name, target).await?.is_cache().await };
@@ -177,6 +208,19 @@ pub(super) async fn rebind(link: &Link, endpoint: &str, compare_before_ms: u64) 
         &unchanged,
     ))
     .await
+}
+
+/// Cores learn of a new endpoint one after the other. One that still has the old one would accept that instead.
+async fn require_same_remote(link: &Link, endpoint: &str) -> Result<(), StoreError> {
+    let state = link.state().await?;
+    let mut failures = state.upload_failure.iter().chain(&state.import_failure);
+    match failures.find(|failure| failure.cause == Cause::Suspended) {
+        Some(failure) if endpoint == link.binding.endpoint => Err(StoreError::Unavailable(format!(
+            "not all nodes have applied the last change of the remote yet: {}",
+            failure.text
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// A delete that was made to stay local must not reach the remote after a change of the link.

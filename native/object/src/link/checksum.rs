@@ -52,11 +52,6 @@ fn digest_of_part(stub: &Head, number: u16) -> Option<&str> {
     digests.get(usize::from(number.checked_sub(1)?) * digits..usize::from(number) * digits)
 }
 
-/// Whether each part was checked well enough when it was fetched.
-pub(super) fn has_checked_parts(stub: &Head, theirs: &RemoteObject) -> bool {
-    theirs.has_md5_etag && digest_of_part(stub, 1).is_some_and(|digest| digest.len() == PART_DIGITS)
-}
-
 impl Check {
     fn new(link: &Link, (key, number): (&[u8], u16), source: &'static str, algorithm: Algorithm, expected: String) -> Check {
         Check {
@@ -78,6 +73,39 @@ impl Check {
             Algorithm::Md5,
             digest.to_owned(),
         ))
+    }
+
+    /// For all parts of a stub together. `None` also if each of them is checked well enough when it is fetched.
+    pub async fn of_large(link: &Link, key: &[u8], stub: &Head) -> Result<Option<Check>, Failure> {
+        let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
+        let theirs = match link.context.retrying(async || link.counted(remote.head(name)).await).await {
+            Ok(theirs) if link.mark_of(stub).is_some_and(|mark| mark.etag == theirs.etag) => theirs,
+            Err(failure) if failure.is_transient() => return Err(failure),
+            // The parts may be the last copy.
+            _ => RemoteObject::default(),
+        };
+        if theirs.has_md5_etag && digest_of_part(stub, 1).is_some_and(|digest| digest.len() == PART_DIGITS) {
+            return Ok(None);
+        }
+        Check::of_object(link, key, stub, &theirs).await
+    }
+
+    /// For the response to a read of all parts of a stub. It has no second download to compare with, so it must not fail for an ETag
+    /// of parts that are known to be unequal.
+    pub async fn of_response(link: &Link, key: &[u8], stub: &Head) -> Result<Option<Check>, Failure> {
+        let Some(check) = Check::of_large(link, key, stub).await? else {
+            return Ok(None);
+        };
+        if let Some(Composite { part_bytes, .. }) = check.composite.as_ref().filter(|composite| composite.part_bytes < stub.size) {
+            let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
+            let count = stub.size.div_ceil(*part_bytes);
+            if link.counted(remote.part_bytes(name, count as u16)).await? != Some(stub.size - (count - 1) * part_bytes) {
+                return Ok(None);
+            }
+        }
+        // Other responses and the check of the stored parts see the same download, and must not count as a second one.
+        let id = link.coordinator().runtime.random_u64();
+        Ok(Some(Check { id, ..check }))
     }
 
     pub async fn of_object(link: &Link, key: &[u8], stub: &Head, theirs: &RemoteObject) -> Result<Option<Check>, Failure> {
@@ -111,7 +139,7 @@ impl Check {
         let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
         let part_bytes = match count {
             1 => Some(stub.size),
-            _ => match link.counted(remote.first_part_bytes(name)).await {
+            _ => match link.counted(remote.part_bytes(name, 1)).await {
                 Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => None,
                 answered => answered?,
             },

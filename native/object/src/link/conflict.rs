@@ -3,16 +3,17 @@
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::look::{has_bytes_of, has_headers_of, look};
+use crate::link::records::has_pair;
 use crate::link::stamp::Stamp;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::LinkMark;
+use crate::metadata::link_mark::{DAMAGED, LinkMark};
 use crate::metadata::value_of;
 use openlake_drive::{Head, Kind, LINK_MARK};
 use openlake_remote::{RemoteBucket, RemoteObject};
 
 /// What the remote has in the place of a pending version.
 pub(super) enum Rival {
-    /// Nothing, or something older.
+    /// Nothing, something older, or a damaged copy.
     None,
     Equal(RemoteObject),
     Newer(RemoteObject),
@@ -38,13 +39,18 @@ pub(super) async fn rival_of(link: &Link, remote: &dyn RemoteBucket, key: &[u8],
     };
     let Some(theirs) = theirs else { return Ok(Rival::None) };
     if head.kind == Kind::Data && has_bytes_of(head, &theirs) && has_headers_of(head, &theirs) {
-        return Ok(Rival::Equal(theirs));
+        return Ok(if has_pair(head, DAMAGED) {
+            Rival::None
+        } else {
+            Rival::Equal(theirs)
+        });
     }
-    let (earlier_link, ours_second_ms) = (old_mark.map(|mark| mark.link), ours_ms / 1000 * 1000);
+    let ours_second_ms = ours_ms / 1000 * 1000;
     let is_newer = match Stamp::of(&theirs) {
-        Some(stamp) if stamp.link == link.view.id => false,
-        // That link had uploaded this version, so someone has restored another.
-        Some(stamp) if Some(stamp.link) == earlier_link => true,
+        // A new endpoint may be a copy of the old one, where others have rewritten objects with their stamps.
+        Some(stamp) if stamp.link == link.view.id && (before_ms <= link.view.made_ms() || stamp.fits(&theirs)) => false,
+        // A remote has had this version, so someone may have restored another, whatever its time.
+        _ if old_mark.is_some_and(|mark| !mark.etag.is_empty()) => true,
         // The remote's time has whole seconds. A copy keeps the stamp, so that only decides within one.
         Some(stamp) if stamp.fits(&theirs) && theirs.last_modified_ms == ours_second_ms => stamp.time_ms > ours_ms,
         _ => theirs.last_modified_ms >= ours_second_ms,
@@ -70,6 +76,8 @@ pub(super) fn refusal(link: &Link) -> Failure {
         true => format!("'openlake remote sync {name} --force' to take the remote's"),
         false => "copy the remote's object into the bucket".to_owned(),
     };
-    let text = format!("the remote has a different, newer object. Run 'openlake remote link {name} --force' to overwrite it, or {keep}");
+    let text = format!(
+        "the remote has a different object, which is newer or was restored. Run 'openlake remote link {name} --force' to overwrite it, or {keep}"
+    );
     Failure::new(Cause::Rejected, text)
 }

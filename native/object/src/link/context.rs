@@ -67,7 +67,7 @@ pub(super) struct Link {
     pub is_imported: Cell<bool>,
     /// The pending bytes, and when to read them again.
     pub backlog: Cell<(u64, Instant)>,
-    /// Of warm-ups.
+    /// Of warm-ups, and of the parts that evictions read back.
     pub window: Window,
     pub room: Evictions,
 }
@@ -226,7 +226,7 @@ impl Context {
     pub fn submit(&self, job: Job) -> impl Future<Output = Outcome> + use<> {
         let affinity = match job.task {
             Task::Flush { .. } => 0,
-            Task::Fetch { number, .. } | Task::UploadPart { number, .. } => hash(number.into(), &job.key),
+            Task::Fetch { number, .. } | Task::UploadPart { number, .. } | Task::ReadBack { number, .. } => hash(number.into(), &job.key),
             _ => hash(0, &job.key),
         };
         let outcome = self.node.submit(affinity, job);
@@ -307,7 +307,10 @@ impl Link {
     }
     /// Runs a read from the remote on the node that joins all requests for it, or here if that one does not answer.
     pub async fn run_joined(&self, key: &Bytes, task: Task) -> Result<Outcome, Failure> {
-        let number = if let Task::Fetch { number, .. } = task { number } else { 0 };
+        let number = match task {
+            Task::Fetch { number, .. } | Task::ReadBack { number, .. } => number,
+            _ => 0,
+        };
         let (node, own) = (
             self.context.node_for(hash(self.bucket.id ^ u64::from(number), key)),
             self.coordinator().node,

@@ -5,20 +5,23 @@ use crate::link::context::Link;
 use crate::link::difference::Difference;
 use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work};
+use crate::link::job::PART_BYTES;
 use crate::link::node::Count;
-use crate::link::read_back::prove_readable;
-use crate::link::records::PAGE;
+use crate::link::read_back::{STEP_BYTES, parts_to_prove, prove_parts, prove_readable};
+use crate::link::records::{PAGE, has_pair};
 use crate::link::step::Progress;
 use crate::list::page::{Listing, Walk, walk};
 use crate::list::set_cursor::after;
-use crate::metadata::link_mark::{Residency, is_fetched};
+use crate::metadata::link_mark::{DAMAGED, Residency, is_fetched};
 use crate::multipart::list_uploads::is_in_progress;
 use crate::multipart::part::upload_of;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Ballot, Head, Shows, Space};
+use std::ops::RangeInclusive;
 
 const KEYS_AT_ONCE: usize = 32;
+const STEP_PARTS: u16 = (STEP_BYTES / PART_BYTES) as u16;
 
 /// What can give way.
 pub(super) struct Victim {
@@ -27,6 +30,8 @@ pub(super) struct Victim {
     pub bytes: u64,
     /// `None`: the fetched parts of the stub with this origin.
     pub head: Option<Box<Head>>,
+    /// How many of its first parts have been read back.
+    proven_parts: u16,
 }
 
 impl Victim {
@@ -37,7 +42,13 @@ impl Victim {
             origin: head.origin,
             bytes: head.size,
             head: Some(Box::new(head)),
+            proven_parts: 0,
         })
+    }
+
+    /// The parts that have yet to be read back, unless it is not read back in parts.
+    fn unproven_parts(&self) -> Option<RangeInclusive<u16>> {
+        Some(self.proven_parts.saturating_add(1)..=parts_to_prove(self.head.as_ref()?)?.count())
     }
 
     /// Returns whether it gave way.
@@ -53,12 +64,22 @@ impl Victim {
     }
 
     async fn evict_object(&self, link: &Link, head: &Head) -> Result<(), Failure> {
-        match prove_readable(link, &self.key, head).await {
-            Err(failure)
-                if failure.cause == Cause::Superseded && link.current(&self.key).await?.is_some_and(|now| now.origin == head.origin) =>
-            {
+        let prove = async {
+            prove_readable(link, &self.key, head).await?;
+            match self.unproven_parts() {
+                Some(numbers) => prove_parts(link, &self.key, head, numbers).await,
+                None => Ok(()),
+            }
+        };
+        match prove.await {
+            Err(failure) if failure.cause == Cause::Superseded => {
                 let text = "the remote lacks it, or has another version. 'openlake remote verify' compares both sides";
-                return Err(Failure::new(Cause::Rejected, text));
+                return Err(match link.current(&self.key).await? {
+                    // Another part has noted that meanwhile.
+                    Some(now) if has_pair(&now, DAMAGED) => Failure::damage("the local object"),
+                    Some(now) if now.origin == head.origin => Failure::new(Cause::Rejected, text),
+                    _ => failure,
+                });
             }
             proven => proven?,
         }
@@ -110,7 +131,13 @@ pub(super) async fn partial_fetches(link: &Link, prefix: &str) -> Result<Vec<Vic
             let origin = Ballot::from_bytes(id);
             let parts = link.upload_of(&key, origin).await?.parts().await?;
             let (bytes, head) = (parts.iter().map(|(part, _)| part.size).sum(), None);
-            found.push(Victim { key, origin, bytes, head });
+            found.push(Victim {
+                key,
+                origin,
+                bytes,
+                head,
+                proven_parts: 0,
+            });
         }
         start = page.next.map(|name| after(&name));
     }
@@ -120,13 +147,35 @@ pub(super) async fn partial_fetches(link: &Link, prefix: &str) -> Result<Vec<Vic
 /// Evicts a page of the keys with a prefix. Returns the objects that it had to keep, and whether that was the last page.
 pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progress) -> Result<(Vec<Difference>, bool), Failure> {
     let (page, skipped) = (link.page(prefix, &progress.after).await?, Skipped::new(link, Work::Evict));
-    skipped.note_unknown(page.unknown);
     let mut victims: Vec<_> = page
         .rows
         .into_iter()
         .filter_map(|(key, head)| Victim::of(link, key, head))
         .collect();
-    if page.end.is_none() {
+    if let Some(first) = victims.first_mut() {
+        first.proven_parts = if first.origin.clock == progress.version {
+            progress.count as u16
+        } else {
+            0
+        };
+        if prove_further(link, first, progress).await {
+            return Ok((Vec::new(), false));
+        }
+    }
+    let mut parts = 0;
+    let fits = |victim: &&Victim| {
+        parts += victim.unproven_parts().map_or(0, |numbers| numbers.len());
+        parts <= STEP_PARTS.into()
+    };
+    let count = victims.iter().take_while(fits).count().max(1);
+    let end = if count < victims.len() {
+        victims.truncate(count);
+        victims.last().map(|last| String::from_utf8_lossy(&last.key).into_owned())
+    } else {
+        skipped.note_unknown(page.unknown);
+        page.end
+    };
+    if end.is_none() {
         let partial = partial_fetches(link, prefix).await?.into_iter();
         victims.extend(partial.filter(|victim| !link.settings.is_pinned(&victim.key)));
     }
@@ -137,5 +186,19 @@ pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progres
         Err(_) if evicted.objects > 0 => return Ok((Vec::new(), false)),
         faults => faults?.into_iter().map(Difference::from).collect(),
     };
-    Ok((kept, page.end.map(|end| progress.after = end).is_none()))
+    Ok((kept, end.map(|end| progress.after = end).is_none()))
+}
+
+/// Reads back the next parts of an object that has too many for one step. False: its eviction does the rest, and reports a failure.
+async fn prove_further(link: &Link, victim: &Victim, progress: &mut Progress) -> bool {
+    let unproven = victim.unproven_parts().filter(|numbers| numbers.len() > STEP_PARTS.into());
+    let Some((numbers, head)) = unproven.zip(victim.head.as_deref()) else {
+        return false;
+    };
+    let last = victim.proven_parts + STEP_PARTS;
+    let is_proven = prove_parts(link, &victim.key, head, *numbers.start()..=last).await.is_ok();
+    if is_proven {
+        (progress.version, progress.count) = (victim.origin.clock, last.into());
+    }
+    is_proven
 }

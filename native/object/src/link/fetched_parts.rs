@@ -4,7 +4,7 @@ use crate::admission::Intent;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::commit::condition::Condition;
-use crate::link::checksum::{Check, has_checked_parts};
+use crate::link::checksum::Check;
 use crate::link::context::Link;
 use crate::link::failure::Failure;
 use crate::link::job::Parts;
@@ -17,7 +17,6 @@ use crate::store::object_body::{ObjectBody, Source};
 use crate::store::object_key;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
-use openlake_remote::RemoteObject;
 use std::ops::Range;
 
 /// Opens a range within fetched parts, which are consecutive. `metadata`: that of their upload.
@@ -55,17 +54,7 @@ pub(super) async fn open_parts(
 
 /// Reads all parts for the object's checksum, if one is known. They are dropped if it differs.
 async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, stored: &[(u16, WriteId)]) -> Result<(), Failure> {
-    let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
-    let theirs = match link.context.retrying(async || link.counted(remote.head(name)).await).await {
-        Ok(theirs) if link.mark_of(stub).is_some_and(|mark| mark.etag == theirs.etag) => theirs,
-        Err(failure) if failure.is_transient() => return Err(failure),
-        // The parts may be the last copy.
-        _ => RemoteObject::default(),
-    };
-    if has_checked_parts(stub, &theirs) {
-        return Ok(());
-    }
-    let Some(mut check) = Check::of_object(link, key, stub, &theirs).await? else {
+    let Some(mut check) = Check::of_large(link, key, stub).await? else {
         return Ok(());
     };
     let (metadata, place) = (link.open_upload(key, stub, id).await?, link.coordinator().admit(LEAST_BYTES).await?);

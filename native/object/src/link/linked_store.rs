@@ -221,8 +221,15 @@ impl LinkedStore {
         })
     }
     pub fn create_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, metadata: Metadata) -> Pending<'a, [u8; 16]> {
-        let request = self.store.create_upload(bucket, key, metadata);
-        self.admitted(bucket, key, Write::data(&Condition::None), request)
+        if bucket.link.is_none() {
+            return self.store.create_upload(bucket, key, metadata);
+        }
+        Box::pin(async move {
+            let context = self.context()?;
+            context.admit(bucket, key, Write::data(&Condition::None)).await?;
+            let write = async || self.store.create_upload(bucket, key, metadata.clone()).await;
+            context.with_room(bucket, Amount::of_object(0), write).await
+        })
     }
     pub fn complete_upload<'a>(
         &'a self,

@@ -1,5 +1,6 @@
 //! Runs one step of an administrator's operation on a link.
 
+use crate::bucket::quota_ledger::Amount;
 use crate::error::StoreError;
 use crate::link::context::{Context, Link, not_linked};
 use crate::link::difference::Difference;
@@ -84,7 +85,15 @@ async fn next_phase(link: &Link, prefix: &str, ended: Progress, phase: LinkOpera
         let Progress { objects, bytes, .. } = ended;
         return Ok(Progress { objects, bytes, ..next });
     }
-    check_fits(link, prefix, ended.bytes).await?;
+    check_fits(
+        link,
+        prefix,
+        Amount {
+            objects: ended.objects,
+            bytes: ended.bytes,
+        },
+    )
+    .await?;
     // The remote may have been repaired since.
     forget_damage(link, prefix).await?;
     let Progress { refusal, tally, .. } = ended;

@@ -1,13 +1,16 @@
 //! Joins a page of the bucket's listing with the remote's.
 
 use crate::link::context::Link;
-use crate::link::failure::Failure;
+use crate::link::failure::{Cause, Failure};
 use crate::link::faults::Skipped;
 use crate::link::records::PAGE;
 use bytes::Bytes;
 use openlake_drive::Head;
 use openlake_remote::{RemoteBucket, RemoteObject};
 use std::collections::BTreeMap;
+
+/// Bounds the memory for the local keys that one page of a remote with its own order spans.
+const MAX_ROWS: usize = 100 * PAGE;
 
 /// Listings are no snapshots, so a difference between them proves nothing.
 #[derive(Default)]
@@ -29,14 +32,26 @@ pub(super) async fn pairs(
     after: &str,
     skipped: &Skipped<'_>,
 ) -> Result<Pairs, Failure> {
-    let ours = link.page(prefix, after).await?;
+    let mut ours = link.page(prefix, after).await?;
     let list = async || link.counted(remote.list(prefix, after, PAGE)).await;
     let theirs = link.context.retrying(list).await.map_err(Failure::of_remote)?;
     let their_end = theirs.objects.last().filter(|_| theirs.is_truncated).map(|last| last.key.clone());
     let is_sorted = std::iter::once(after)
         .chain(theirs.objects.iter().map(|listed| &*listed.key))
         .is_sorted();
-    // A remote that has an order of its own can only continue after its own last key, so its whole page counts.
+    // A remote that has an order of its own can only continue after its own last key, so its whole page counts, and all local
+    // keys up to that one.
+    let mut unknown = Vec::from_iter(ours.unknown.take());
+    while let Some(reached) = ours.end.as_ref().filter(|end| !is_sorted && Some(*end) < their_end.as_ref()) {
+        if ours.rows.len() > MAX_ROWS {
+            let text = "the order of the remote's listing is too far from that of S3 for a comparison";
+            return Err(Failure::new(Cause::Denied, text));
+        }
+        let more = link.page(prefix, reached).await?;
+        ours.rows.extend(more.rows);
+        unknown.extend(more.unknown);
+        ours.end = more.end;
+    }
     let end = match is_sorted {
         true => ours.end.into_iter().chain(their_end).min(),
         false => their_end.or(ours.end),
@@ -55,9 +70,9 @@ pub(super) async fn pairs(
             keys.entry(key).or_default().ours = Some(head);
         }
     }
-    if let Some((key, _)) = &ours.unknown {
-        keys.remove(key);
+    for (key, error) in unknown {
+        keys.remove(&key);
+        skipped.note_unknown(Some((key, error)));
     }
-    skipped.note_unknown(ours.unknown);
     Ok(Pairs { keys, end })
 }

@@ -26,11 +26,14 @@ use openlake_encryption::encrypted_length;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Duration;
 
 /// How often a read begins again at one place, because the key's record has changed.
 const RESTARTS: u32 = 8;
 /// The parts that are fetched ahead of a client, within its range.
 const PARTS_AHEAD: u16 = 16;
+/// How long a read of a whole object waits for the remote to name its checksum.
+const CHECKSUM_WAIT: Duration = Duration::from_secs(10);
 
 /// The rest of one response.
 struct Reader {
@@ -49,6 +52,8 @@ struct Reader {
     memory: Option<Hold>,
     /// The client has received wrong bytes, so its response must not end well.
     is_damaged: Rc<Cell<bool>>,
+    /// Of a whole object whose parts have no checksums, and the bytes that it has yet to see.
+    check: Option<(Box<Check>, u64)>,
 }
 
 impl Context {
@@ -107,6 +112,7 @@ impl Context {
                 stalled: (0, 0),
                 memory: None,
                 is_damaged: Rc::default(),
+                check: None,
             });
             let body = match is_miss {
                 false => body,
@@ -124,6 +130,19 @@ impl Context {
 impl Reader {
     /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
     async fn begin(&mut self, first: u64, purpose: Purpose) -> Result<ObjectBody, Failure> {
+        let link = self.context.link_of(self.bucket).await?;
+        if (first, self.end) == (0, self.head.size) && Parts::of(self.end).is_some() {
+            // Parts that are here already are served during an outage too.
+            let check = Box::pin(Check::of_response(&link, &self.key, &self.head));
+            let check = link
+                .coordinator()
+                .runtime
+                .timeout(CHECKSUM_WAIT, check)
+                .await
+                .ok()
+                .and_then(Result::ok);
+            self.check = check.flatten().map(|check| (Box::new(check), self.end));
+        }
         let body = self.open_stub(first).await?;
         if purpose != Purpose::Copy {
             return Ok(body);
@@ -192,8 +211,10 @@ impl Reader {
         if lacks_headers(&self.head) {
             self.head.metadata = with_headers(&self.head.metadata, &download.object);
         }
+        let is_whole = first == 0 && self.end == self.head.size;
+        self.check.take_if(|_| is_whole);
         let content = Checked {
-            check: match first == 0 && self.end == self.head.size {
+            check: match is_whole {
                 true => Check::of_object(link, &self.key, &self.head, &download.object).await?,
                 false => None,
             },
@@ -229,13 +250,36 @@ impl Reader {
 }
 
 impl Continuation for Reader {
+    fn is_checking(&self) -> bool {
+        self.check.is_some()
+    }
+
+    fn accepts(&mut self, left: u64, bytes: &[u8]) -> bool {
+        // Bytes that a slow client did not take come twice.
+        if let Some((check, unseen)) = &mut self.check
+            && let Some(fresh) = left.checked_sub(*unseen).and_then(|seen| bytes.get(seen as usize..))
+        {
+            check.update(fresh);
+            *unseen = unseen.saturating_sub(fresh.len() as u64);
+        }
+        if self
+            .check
+            .take_if(|(_, unseen)| *unseen == 0)
+            .is_some_and(|(check, _)| check.finish().is_err())
+        {
+            self.is_damaged.set(true);
+            return false;
+        }
+        true
+    }
+
     fn open(&mut self, left: u64) -> Pending<'_, ObjectBody> {
         Box::pin(async move {
             loop {
                 self.stalled = (left, if self.stalled.0 == left { self.stalled.1 + 1 } else { 0 });
                 if self.stalled.1 >= RESTARTS || self.is_damaged.get() {
                     return Err(StoreError::Unavailable(
-                        "read: the object was overwritten, or cannot be read".to_owned(),
+                        "read: the object was overwritten, damaged at the remote, or cannot be read".to_owned(),
                     ));
                 }
                 let opened = match is_stub(&self.head) && self.stalled.1 == 0 {

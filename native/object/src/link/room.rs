@@ -1,5 +1,6 @@
 //! Evicts the least recently read objects: above a bucket's size limit or the drives' high-water mark, and when a write lacks room.
 
+use crate::bucket::quota_ledger::Amount;
 use crate::bucket::usage::sum;
 use crate::error::StoreError;
 use crate::link::context::Link;
@@ -24,8 +25,30 @@ const RECENT_MS: u64 = 600_000;
 /// How long further writes are refused without another look for room.
 const HOPELESS_FOR: Duration = Duration::from_secs(3);
 
-/// In bytes.
+#[derive(Clone, Copy)]
+enum Unit {
+    Bytes,
+    Objects,
+}
+
+impl Unit {
+    fn of_object(self, size: u64) -> u64 {
+        match self {
+            Unit::Bytes => size,
+            Unit::Objects => 1,
+        }
+    }
+    fn of(self, victim: &Victim) -> u64 {
+        match (self, &victim.head) {
+            // Fetched parts are no object.
+            (Unit::Objects, None) => 0,
+            _ => self.of_object(victim.bytes),
+        }
+    }
+}
+
 struct Demand {
+    unit: Unit,
     needed: u64,
     /// With a reserve, so that passes are rare.
     wanted: u64,
@@ -47,15 +70,24 @@ pub(super) async fn size_limit(link: &Link) -> u64 {
     limits.into_iter().filter(|limit| *limit > 0).min().unwrap_or(u64::MAX)
 }
 
-/// Evicts until the bucket is below its limit and has given up `pressure` thousandths. False: that was needed, and nothing gave way.
+/// The same for the number of objects.
+async fn object_limit(link: &Link) -> u64 {
+    match link.store().quotas.quota_of(link.bucket, Some(&link.name)).await.objects {
+        u64::MAX => u64::MAX,
+        quota => quota - quota / 10,
+    }
+}
+
+/// Evicts until the bucket is below its limits and has given up `pressure` thousandths. False: that was needed, and nothing gave way.
 pub(super) async fn keep_below_limit(link: &Link, pressure: u64) -> Result<bool, Failure> {
-    let limit = size_limit(link).await;
-    if limit == u64::MAX && pressure == 0 {
+    let (limit, max_objects) = (size_limit(link).await, object_limit(link).await);
+    if limit.min(max_objects) == u64::MAX && pressure == 0 {
         return Ok(true);
     }
     let usage = sum(link.coordinator(), Some(link.bucket.id)).await.of(link.bucket.id);
     if usage.bytes + usage.loose_parts().1 <= limit && pressure == 0 {
-        return Ok(true);
+        let (unit, needed) = (Unit::Objects, Amount::of_usage(&usage).objects.saturating_sub(max_objects));
+        return relieve(link, unit, needed, needed + max_objects / 10).await;
     }
     // With the parts of open uploads and partial fetches, but not those that are about to be removed.
     let mut used = link.store().quotas.used_by(link.bucket, usage.bytes).await.bytes;
@@ -64,7 +96,17 @@ pub(super) async fn keep_below_limit(link: &Link, pressure: u64) -> Result<bool,
     }
     let needed = (used / 1000 * pressure).max(used.saturating_sub(limit));
     let wanted = needed.max(if used > limit { used - limit / 10 * 9 } else { 0 });
-    Ok(needed == 0 || matches!(make_room(link, &Demand { needed, wanted, useful: 0 }).await?, Room::Made(_)))
+    relieve(link, Unit::Bytes, needed, wanted).await
+}
+
+async fn relieve(link: &Link, unit: Unit, needed: u64, wanted: u64) -> Result<bool, Failure> {
+    let demand = Demand {
+        unit,
+        needed,
+        wanted,
+        useful: 0,
+    };
+    Ok(needed == 0 || matches!(make_room(link, &demand).await?, Room::Made(_)))
 }
 
 /// For a refused write of so many bytes. `Rejected`: eviction cannot help it.
@@ -90,20 +132,28 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
             .max(sum(link.coordinator(), Some(link.bucket.id)).await.of(link.bucket.id).bytes / 10)
             .max(1);
         Demand {
+            unit: Unit::Bytes,
             needed,
             wanted: needed,
             useful: 1,
         }
     } else {
-        let quota = quotas.quota_of(link.bucket, Some(&link.name)).await.bytes;
-        let used = quotas.used_by(link.bucket, quota.saturating_sub(bytes)).await.bytes;
-        let needed = (used + bytes).saturating_sub(quota);
+        let quota = quotas.quota_of(link.bucket, Some(&link.name)).await;
+        let used = quotas.used_by(link.bucket, quota.bytes.saturating_sub(bytes)).await.bytes;
+        let (unit, quota, needed) = match (used + bytes).saturating_sub(quota.bytes) {
+            0 if quota.objects < u64::MAX => {
+                let counted = quotas.counted_objects(link.bucket, quota.objects).await;
+                (Unit::Objects, quota.objects, (counted + 1).saturating_sub(quota.objects))
+            }
+            needed => (Unit::Bytes, quota.bytes, needed),
+        };
         if needed == 0 {
             return Ok(());
         }
         // The parts of an upload arrive one by one, so the reserve is taken from recent objects too.
         let wanted = needed + quota / 20;
         Demand {
+            unit,
             needed: wanted,
             wanted,
             useful: needed,
@@ -129,14 +179,14 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
 async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
     let Candidates {
         victims,
-        evictable_bytes,
-        pending_bytes,
+        evictable,
+        pending,
     } = candidates(link, demand).await?;
-    if evictable_bytes + pending_bytes < demand.useful {
+    if evictable + pending < demand.useful {
         return Ok(Room::None);
     }
     if victims.is_empty() {
-        return Ok(if pending_bytes > 0 { Room::AfterUploads } else { Room::None });
+        return Ok(if pending > 0 { Room::AfterUploads } else { Room::None });
     }
     let skipped = Skipped::new(link, Work::Evict);
     let evicted = evict_all(link, &victims, &skipped).await?;
@@ -150,64 +200,78 @@ async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
     Ok(Room::Made(evicted.bytes))
 }
 
+/// Amounts are in the unit of the demand.
 struct Candidates {
     /// Coldest first.
     victims: Vec<Victim>,
-    evictable_bytes: u64,
+    evictable: u64,
     /// Of those that can be evicted later.
-    pending_bytes: u64,
+    pending: u64,
 }
 
 async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreError> {
     let (reads, now) = (link.reports(true).await.reads, link.coordinator().runtime.now());
     link.room.kept.borrow_mut().retain(|_, until| now < *until);
-    let (mut coldest, mut bytes, mut evictable_bytes, mut pending_bytes) = (BTreeMap::new(), 0, 0, 0);
-    let mut retried_bytes = 0;
+    let (mut coldest, mut chosen, mut evictable, mut pending) = (BTreeMap::new(), 0, 0, 0);
+    let mut retried = 0;
     let mut offer = |victim: Victim| {
         if let Some(until) = link.room.kept.borrow().get(&victim.origin) {
-            retried_bytes += if until.since(now) <= RETRIED_AFTER { victim.bytes } else { 0 };
+            retried += if until.since(now) <= RETRIED_AFTER {
+                demand.unit.of(&victim)
+            } else {
+                0
+            };
             return;
         }
-        (bytes, evictable_bytes) = (bytes + victim.bytes, evictable_bytes + victim.bytes);
+        (chosen, evictable) = (chosen + demand.unit.of(&victim), evictable + demand.unit.of(&victim));
         let used_ms = victim.origin.time_ms().max(reads.last_ms(link.bucket.id, &victim.key));
         coldest.insert((used_ms, victim.origin), victim);
         while coldest
             .last_key_value()
-            .is_some_and(|(_, last)| bytes - last.bytes >= demand.wanted)
+            .is_some_and(|(_, last)| chosen - demand.unit.of(last) >= demand.wanted)
             || coldest.len() > MAX_VICTIMS
         {
-            bytes -= coldest.pop_last().map_or(0, |(_, last)| last.bytes);
+            chosen -= coldest.pop_last().map_or(0, |(_, last)| demand.unit.of(&last));
         }
     };
     let partial = partial_fetches(link, "").await?.into_iter();
-    partial.filter(|victim| !link.settings.is_pinned(&victim.key)).for_each(&mut offer);
+    partial
+        .filter(|victim| !link.settings.is_pinned(&victim.key) && demand.unit.of(victim) > 0)
+        .for_each(&mut offer);
     let mut next = Some(String::new());
     while let Some(after) = next {
         let page = link.page("", &after).await?;
         for (key, head) in page.rows.iter().map(|(key, head)| own_row(key, head)) {
             if link.is_pending(&head) && !link.settings.is_pinned(&key) {
-                pending_bytes += head.size;
+                pending += demand.unit.of_object(head.size);
             }
             Victim::of(link, key, head).into_iter().for_each(&mut offer);
         }
         next = page.end;
     }
-    pending_bytes += retried_bytes;
+    pending += retried;
     let (recent_ms, mut taken) = (link.coordinator().wall_ms().saturating_sub(RECENT_MS), 0);
     let is_taken = |((used_ms, _), victim): &((u64, _), Victim)| {
-        taken += victim.bytes;
-        taken - victim.bytes < demand.needed || *used_ms < recent_ms
+        taken += demand.unit.of(victim);
+        taken - demand.unit.of(victim) < demand.needed || *used_ms < recent_ms
     };
     let victims = coldest.into_iter().take_while(is_taken).map(|(_, victim)| victim).collect();
     Ok(Candidates {
         victims,
-        evictable_bytes,
-        pending_bytes,
+        evictable,
+        pending,
     })
 }
 
 /// Refuses a warm-up of so many bytes that would evict its own objects.
-pub(super) async fn check_fits(link: &Link, prefix: &str, bytes: u64) -> Result<(), StoreError> {
+pub(super) async fn check_fits(link: &Link, prefix: &str, Amount { objects, bytes }: Amount) -> Result<(), StoreError> {
+    let max_objects = object_limit(link).await;
+    if objects > max_objects {
+        return Err(StoreError::invalid_state(format!(
+            "There are {objects} objects to warm, expected at most {max_objects}, above which the bucket {} evicts for its quota.",
+            link.name
+        )));
+    }
     let (limit, mut pinned_bytes) = (size_limit(link).await, 0);
     let pins = &link.settings.pins;
     let is_outermost = |pin: &&String| !pins.iter().any(|other| other != *pin && pin.starts_with(other));

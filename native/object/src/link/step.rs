@@ -53,8 +53,8 @@ pub(super) struct Progress {
     pub phase: LinkOperation,
     /// The last key that is done.
     pub after: String,
-    /// For a flush: the leader's term, and the round. For a warm-up: the stub that follows `after`, and its parts that are done. For
-    /// unlinking: the bucket's revision.
+    /// For a flush: the leader's term, and the round. For a warm-up or an eviction: the object that follows `after`, and its parts
+    /// that are done. For unlinking: the bucket's revision.
     pub version: u64,
     pub count: u64,
     pub objects: u64,

@@ -1,4 +1,4 @@
-//! Removes a link, so that an ordinary bucket remains. It first stops new stubs, then looks for the existing ones.
+//! Removes a link, so that an ordinary bucket remains. It compares both sides, stops new stubs, and then looks for the existing ones.
 
 use crate::bucket::lookup::live_record;
 use crate::bucket::revision::bring_into_force;
@@ -6,12 +6,15 @@ use crate::bucket::settings;
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::link::context::Link;
+use crate::link::difference::{Difference, DifferenceKind};
 use crate::link::evict::partial_fetches;
-use crate::link::failure::Failure;
+use crate::link::failure::{Cause, Failure};
 use crate::link::health::Health;
 use crate::link::records::LocalPage;
 use crate::link::settings::setting_name;
 use crate::link::step::{LinkOperation, Progress};
+use crate::link::tally::Tally;
+use crate::link::verify::Verifier;
 use crate::metadata::link_mark::is_stub;
 use crate::set::bucket_view::LinkView;
 use bytes::Bytes;
@@ -55,6 +58,15 @@ impl Link {
                 return refuse("differs from its remote, and its import is held. Follow the reason in its status".to_owned()).await;
             }
             if !self.view.is_unlinking {
+                if !is_forced {
+                    match Box::pin(self.compare_page(progress)).await? {
+                        (Some(key), _) => {
+                            return refuse(format!("lacks changes that were made at its remote, such as {key}. Warm it")).await;
+                        }
+                        (None, false) => return Ok(false),
+                        (None, true) => {}
+                    }
+                }
                 context
                     .set_link(
                         name,
@@ -110,6 +122,34 @@ impl Link {
         // Otherwise it goes with the bucket.
         let _ = settings::write(&self.store().buckets, name, &setting_name(self.view.id), None, &Condition::None).await;
         Ok(true)
+    }
+
+    /// Returns a key that was written at the remote since the last import, and whether the page was the last. A remote that cannot be
+    /// used must not keep a bucket linked, as it may have been shut down for good.
+    async fn compare_page(&self, progress: &mut Progress) -> Result<(Option<String>, bool), StoreError> {
+        let compare = async { Verifier::of_all(self, &*self.remote().await?).advance(progress).await };
+        let compared = compare.await;
+        // Nodes of 0.3.0 refuse a token that has differences.
+        progress.tally = Tally::default();
+        match compared {
+            Ok((differences, is_done)) => {
+                let is_change = |found: &Difference| {
+                    matches!(
+                        found.kind,
+                        DifferenceKind::RemoteOnly | DifferenceKind::Different | DifferenceKind::Unreadable
+                    )
+                };
+                Ok((differences.into_iter().find(is_change).map(|found| found.key), is_done))
+            }
+            Err(failure) if matches!(failure.cause, Cause::Unavailable | Cause::Denied | Cause::Suspended) && self.is_unusable().await => {
+                Ok((None, true))
+            }
+            Err(failure) => Err(failure.into()),
+        }
+    }
+
+    async fn is_unusable(&self) -> bool {
+        self.remote().await.is_err() || self.probe().await.is_err()
     }
 
     /// Flushes for a while. `None`: the remote has all earlier writes.

@@ -9,7 +9,7 @@ use crate::link::findings::hold_text;
 use crate::link::health::Health;
 use crate::link::look::{has_bytes_of, has_headers_of, is_listed_in_link, is_untouched, look};
 use crate::link::pairs::{Pair, pairs};
-use crate::link::read_back::{compare_bytes, prove_readable};
+use crate::link::read_back::{STEP_BYTES, compare_bytes, prove_readable};
 use crate::link::records::has_pair;
 use crate::link::refresh::{can_be_lost, follow_attributes};
 use crate::link::step::Progress;
@@ -21,8 +21,6 @@ use openlake_drive::{Head, Kind};
 use openlake_remote::{RemoteBucket, RemoteObject};
 
 const KEYS_AT_ONCE: usize = 32;
-/// What one step downloads.
-const STEP_BYTES: u64 = 128 << 20;
 
 const DAMAGE: &str = "its bytes differ under the same ETag";
 
@@ -40,7 +38,18 @@ fn found(kind: DifferenceKind, reason: &str) -> Found {
     Some((kind, reason.to_owned()))
 }
 
-impl Verifier<'_> {
+impl<'link> Verifier<'link> {
+    /// Compares the whole bucket, without downloads or repairs.
+    pub fn of_all(link: &'link Link, remote: &'link dyn RemoteBucket) -> Self {
+        Verifier {
+            link,
+            remote,
+            prefix: "",
+            repairs: false,
+            reads_data: false,
+        }
+    }
+
     /// Compares a page. Returns its differences, and whether it was the last.
     pub async fn advance(&self, progress: &mut Progress) -> Result<(Vec<Difference>, bool), Failure> {
         let (link, skipped, mut tally) = (self.link, Skipped::new(self.link, Work::Compare), progress.tally.clone());

@@ -7,6 +7,7 @@ use crate::link::faults::blamed;
 use crate::link::fetched_parts::complete_fetch;
 use crate::link::job::{Job, Outcome, Parts, Task};
 use crate::link::node::Queued;
+use crate::link::read_back::prove_part;
 use crate::link::refresh::{Occasion, Refreshed, refresh};
 use crate::link::room::make_room_for;
 use crate::link::step::STEP;
@@ -104,6 +105,7 @@ impl Worker {
             Task::MakeRoom { bytes, are_drives_full } => {
                 Box::pin(make_room_for(&link, bytes, are_drives_full)).await.map(|()| Outcome::Done)
             }
+            Task::ReadBack { origin, number } => Box::pin(prove_part(&link, key, origin, number)).await.map(|()| Outcome::Done),
             Task::Fetch { stub, number } => {
                 let outcome = blamed(&link, key, Box::pin(link.fetch(key, stub, number)).await).await?;
                 if number > 0 {

@@ -38,6 +38,10 @@ pub struct ObjectBody {
 pub(crate) trait Continuation {
     /// Opens some or all of the last `left` bytes.
     fn open(&mut self, left: u64) -> Pending<'_, ObjectBody>;
+    /// Whether it has to see all bytes, so that no other node may send them to the client.
+    fn is_checking(&self) -> bool;
+    /// Sees the first of the last `left` bytes before they are sent. False: they are the last, and are withheld.
+    fn accepts(&mut self, left: u64, bytes: &[u8]) -> bool;
 }
 
 struct Sequel {
@@ -124,6 +128,7 @@ impl ObjectBody {
                     Source::Parts(reader) => reader.next().await,
                 },
             };
+            let next = next.filter(|next| !matches!(next, Ok(bytes) if !self.accepts(bytes)));
             match self.go_on(&next, |bytes| bytes.len() as u64).await {
                 Ok(true) => {}
                 Ok(false) => return next,
@@ -133,6 +138,9 @@ impl ObjectBody {
     }
     /// The next bytes, if possible in the client's window already, where they belong at `at`.
     pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
+        if self.sequel.as_ref().is_some_and(|sequel| sequel.continuation.is_checking()) {
+            return Box::pin(self.next()).await.map(|next| next.map(Piece::Bytes));
+        }
         loop {
             let next = match &mut self.source {
                 Source::Empty => None,
@@ -163,6 +171,11 @@ impl ObjectBody {
         self.sequel = Some(sequel);
         Ok(true)
     }
+    fn accepts(&mut self, bytes: &[u8]) -> bool {
+        self.sequel
+            .as_mut()
+            .is_none_or(|sequel| sequel.continuation.accepts(sequel.left, bytes))
+    }
     fn note_taken(&mut self, bytes: u64) {
         if let Some(sequel) = &mut self.sequel {
             (sequel.left, sequel.taken) = (sequel.left.saturating_sub(bytes), sequel.taken + bytes);
@@ -174,7 +187,8 @@ impl ObjectBody {
             Source::Payload(reader) => reader.next_ready(),
             Source::Parts(reader) => reader.next_ready(),
             Source::Empty | Source::Remote(_) => None,
-        }?;
+        };
+        let bytes = bytes.filter(|bytes| self.accepts(bytes))?;
         self.note_taken(bytes.len() as u64);
         Some(bytes)
     }

@@ -41,7 +41,8 @@ impl Store {
                     false => Ok(()),
                 },
             );
-            following(async || removal::remove(&self.operation(bucket, key, Intent::Write).await?, version, &may_go).await).await
+            following(async || removal::remove(&self.operation(bucket, key, Intent::Write).await?, version, &may_go, bucket.link).await)
+                .await
         })
     }
     /// A page of all versions and delete markers. `after`: where the page before ended; its `version` continues among those of one key.

@@ -10,6 +10,7 @@ use crate::commit::condition::Condition;
 use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
+use crate::metadata::link_mark::{LinkMark, Residency};
 use crate::metadata::version_id::{VersionId, VersionPlace, as_restored, as_same_version, with_removal};
 use crate::metadata::without_pairs;
 use crate::protocol::proposal::Proposal;
@@ -17,6 +18,7 @@ use crate::read::locate::{Need, locate};
 use crate::read::loss::find_loss;
 use crate::read::resolve::repropose_on_top;
 use crate::read::version::{Located, ReadError};
+use crate::set::bucket_view::LinkView;
 use crate::set::noncurrent_key::{noncurrent_key, twin};
 use crate::set::operation::Operation;
 use crate::versions::noncurrent::NoncurrentVersions;
@@ -45,15 +47,20 @@ pub struct Removed {
     pub was_marker: bool,
 }
 
-/// Removes a version of the object that `object` is about. `None`: there is none of this id.
-pub(crate) async fn remove(object: &Rc<Operation>, version: VersionId, may_go: &MayGo) -> Result<Option<Removed>, StoreError> {
+/// Removes a version of the object that `object` is about. `None`: there is none of this id. `link`: that of its bucket.
+pub(crate) async fn remove(
+    object: &Rc<Operation>,
+    version: VersionId,
+    may_go: &MayGo,
+    link: Option<LinkView>,
+) -> Result<Option<Removed>, StoreError> {
     let mut unknown = false;
     for round in 0..TRIES {
         if round > 0 {
             object.back_off(round.min(6)).await;
         }
         object.deadline.restart();
-        match remove_once(object, version, may_go).await {
+        match remove_once(object, version, may_go, link).await {
             // The next attempt shows whether it took effect.
             Err(StoreError::Unknown(_)) => unknown = true,
             Err(StoreError::ConditionalConflict) => {}
@@ -66,7 +73,12 @@ pub(crate) async fn remove(object: &Rc<Operation>, version: VersionId, may_go: &
     Err(if unknown { error.after_a_write() } else { error })
 }
 
-async fn remove_once(object: &Rc<Operation>, version: VersionId, may_go: &MayGo) -> Result<Option<Removed>, StoreError> {
+async fn remove_once(
+    object: &Rc<Operation>,
+    version: VersionId,
+    may_go: &MayGo,
+    link: Option<LinkView>,
+) -> Result<Option<Removed>, StoreError> {
     let Some(newest) = locate(object, Need::Head).await? else {
         return Ok(None);
     };
@@ -74,7 +86,7 @@ async fn remove_once(object: &Rc<Operation>, version: VersionId, may_go: &MayGo)
         return Ok(None);
     };
     if place.id == version {
-        remove_newest(object, &newest.head, place, may_go).await
+        remove_newest(object, (&newest.head, place), may_go, link).await
     } else if place.keeps(version) {
         remove_noncurrent(object, version, may_go).await
     } else {
@@ -100,7 +112,12 @@ async fn remove_noncurrent(object: &Rc<Operation>, version: VersionId, may_go: &
     Ok(Some(Removed { was_marker }))
 }
 
-async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlace, may_go: &MayGo) -> Result<Option<Removed>, StoreError> {
+async fn remove_newest(
+    object: &Rc<Operation>,
+    (newest, place): (&Head, VersionPlace),
+    may_go: &MayGo,
+    link: Option<LinkView>,
+) -> Result<Option<Removed>, StoreError> {
     may_go(newest)?;
     // This record's note of another unfinished removal is about to be lost.
     finish_removal(object, newest).await?;
@@ -131,9 +148,20 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
             .boxed_local()
         }),
     );
+    // A key that stays deleted is no new delete for a remote, which may have kept its object on purpose.
+    let settled = link.filter(|link| newest.kind == Kind::Tombstone && !link.pending().admits_head(newest));
+    let of_tombstone = |metadata: Bytes| match settled {
+        Some(link) => LinkMark {
+            link: link.id,
+            residency: Residency::Clean,
+            etag: "",
+        }
+        .put_on(&metadata),
+        None => metadata,
+    };
     match next {
         None => {
-            let nothing = Proposal::tombstone(&write, write_id, false).with_metadata(with_removal(&Bytes::new(), place.id));
+            let nothing = Proposal::tombstone(&write, write_id, false).with_metadata(of_tombstone(with_removal(&Bytes::new(), place.id)));
             propose_tombstone(&write, nothing, &rules).await?;
         }
         Some((noncurrent, located)) => {
@@ -141,6 +169,11 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
             // A remote that had this version has a later one by now.
             let pending = without_pairs(&head.metadata, &[LINK_MARK]);
             let metadata = with_removal(&as_same_version(&head, &pending, last_modified_ms(&head)), place.id);
+            let metadata = if head.kind == Kind::Tombstone {
+                of_tombstone(metadata)
+            } else {
+                metadata
+            };
             // Drives of older releases would count the record without regard to the mark, and keep that count.
             let is_marked = head.kind == Kind::Data && object.coordinator.cluster_version() >= RESTORED_SINCE;
             let metadata = if is_marked { as_restored(&metadata) } else { metadata };

@@ -131,9 +131,9 @@ fn the_first_part_is_known_only_if_the_remote_tells_it() {
             .chain(refusals)
         {
             bench.answer([step]);
-            assert_eq!(bench.open().await.first_part_bytes("k").await, Ok(expected));
+            assert_eq!(bench.open().await.part_bytes("k", 1).await, Ok(expected));
         }
         bench.answer([response(503, "", "")]);
-        assert!(bench.open().await.first_part_bytes("k").await.is_err());
+        assert!(bench.open().await.part_bytes("k", 1).await.is_err());
     });
 }

@@ -51,6 +51,14 @@ fn a_refused_delete_fails_while_the_key_may_exist() {
 }
 
 #[test]
+fn a_page_of_a_proxy_confirms_no_delete() {
+    simulate(async |bench| {
+        bench.answer([response(200, "content-type: text/html\r\n", "<html>Sign in</html>")]);
+        assert_eq!(failure(bench.open().await.delete("k").await), (Unavailable, true));
+    });
+}
+
+#[test]
 fn a_path_that_is_rewritten_on_its_way_concerns_only_its_key() {
     simulate(async |bench| {
         for refusal in [|| error(403, "SignatureDoesNotMatch", ""), || response(301, "", "")] {
@@ -70,14 +78,48 @@ fn a_remote_that_is_known_to_normalize_gets_only_normalized_keys() {
         let remote = bench.open().await;
         assert_eq!(failure(put(&bench, DECOMPOSED).await), (Rejected, false));
         assert_eq!(failure(remote.create_upload(DECOMPOSED, &[]).await), (Rejected, false));
-        assert_eq!(failure(remote.head(DECOMPOSED).await), (Rejected, false));
+        assert_eq!(bench.open_connections.get(), 0);
+        bench.answer([listing(COMPOSED), found(), listing(COMPOSED)]);
         assert_eq!(failure(remote.get(DECOMPOSED, "e", None).await), (Rejected, false));
-        assert_eq!((remote.delete(DECOMPOSED).await, bench.open_connections.get()), (Ok(()), 0));
+        assert_eq!((remote.delete(DECOMPOSED).await, &*bench.methods()), (Ok(()), "GET HEAD GET"));
         bench.answer([missing(), found()]);
         put(&bench, COMPOSED).await.unwrap();
         // Another client has stored the other spelling.
         bench.answer([found(), listing(DECOMPOSED)]);
         assert_eq!(failure(put(&bench, COMPOSED).await), (Rejected, false));
+    });
+}
+
+#[test]
+fn the_spelling_that_a_normalizing_remote_lists_can_be_read() {
+    simulate(async |bench| {
+        bench.set("key-form", "NFC");
+        bench.answer([listing(DECOMPOSED), found()]);
+        assert_eq!(bench.open().await.head(DECOMPOSED).await.unwrap().etag, "e");
+    });
+}
+
+#[test]
+fn metadata_that_breaks_the_signature_concerns_only_its_key() {
+    simulate(async |bench| {
+        bench.answer([error(403, "SignatureDoesNotMatch", ""), page(&[], LAST)]);
+        assert_eq!(failure(put(&bench, "plain").await), (Rejected, false));
+    });
+}
+
+#[test]
+fn a_key_with_accents_is_overwritten_without_the_permission_to_list() {
+    simulate(async |bench| {
+        bench.answer([found(), error(403, "AccessDenied", ""), missing(), found()]);
+        put(&bench, COMPOSED).await.unwrap();
+    });
+}
+
+#[test]
+fn another_spelling_of_the_prefix_is_left_out_of_a_listing() {
+    simulate(async |bench| {
+        bench.answer([page(&["P/a", "p/b"], LAST)]);
+        assert_eq!(bench.open().await.list("", "", 10).await.unwrap().objects.len(), 1);
     });
 }
 

@@ -148,8 +148,17 @@ impl RemoteBucket for Client {
     fn endpoint(&self) -> &str {
         self.remote.state.borrow().endpoint
     }
-    fn first_part_bytes<'a>(&'a self, key: &'a str) -> Call<'a, Option<u64>> {
-        Box::pin(async move { Ok(self.begin(Operation::Head, key).await?.object().await?.part_bytes) })
+    fn part_bytes<'a>(&'a self, key: &'a str, number: u16) -> Call<'a, Option<u64>> {
+        Box::pin(async move {
+            Ok(self
+                .begin(Operation::Head, key)
+                .await?
+                .object()
+                .await?
+                .part_bytes
+                .get(usize::from(number) - 1)
+                .copied())
+        })
     }
     fn timeout(&self) -> Duration {
         TIMEOUT

@@ -16,8 +16,8 @@ pub struct StoredObject {
     pub etag: String,
     pub headers: Headers,
     pub modified_ms: u64,
-    /// The size of its first part, if it was uploaded in parts.
-    pub part_bytes: Option<u64>,
+    /// The sizes of its parts, if it was uploaded in parts.
+    pub part_bytes: Vec<u64>,
     /// It can be described, but not read.
     pub is_archived: bool,
 }
@@ -30,7 +30,7 @@ impl StoredObject {
             etag,
             headers,
             modified_ms: 0,
-            part_bytes: None,
+            part_bytes: Vec::new(),
             is_archived: false,
         }
     }
@@ -43,13 +43,14 @@ impl StoredObject {
     /// Gives it the ETag of an upload in parts of these sizes. The last size repeats.
     pub fn cut(&mut self, sizes: &[usize]) {
         let (mut rest, mut digests) = (&self.bytes[..], Vec::new());
+        self.part_bytes.clear();
         while !rest.is_empty() {
             let (part, after) = rest.split_at(rest.len().min(sizes[digests.len().min(sizes.len() - 1)]));
             digests.push(md5::digest(part));
+            self.part_bytes.push(part.len() as u64);
             rest = after;
         }
         self.etag = format!("{}-{}", hex(&md5::digest(&digests.concat())), digests.len());
-        self.part_bytes = Some(sizes[0] as u64);
     }
     /// The value that its metadata names.
     pub fn value(&self) -> Option<u64> {
@@ -115,7 +116,7 @@ impl Contents {
         leading.iter().all(is_regular).then(|| StoredObject {
             bytes: parts.iter().map(|part| &part.bytes[..]).collect::<Vec<_>>().concat().into(),
             etag: format!("{}-{}", hex(&md5::digest(&digests)), etags.len()),
-            part_bytes: Some(size as u64),
+            part_bytes: parts.iter().map(|part| part.bytes.len() as u64).collect(),
             ..StoredObject::new(Bytes::new(), upload.headers.clone())
         })
     }

@@ -2,7 +2,7 @@
 
 use super::scene::{BUCKET, BULK_BYTES, PART_BYTES, Scene, refusal, seconds};
 use openlake_drive::{Request, Space};
-use openlake_object::{LinkOperation, LinkState, Mode, Range};
+use openlake_object::{DifferenceKind, LinkOperation, LinkState, Mode, Range, StoreError};
 use openlake_remote::Fault;
 use openlake_simulation::interceptor::Action;
 use openlake_simulation::linked::client::settings;
@@ -80,7 +80,7 @@ fn a_key_that_always_fails_with_a_server_error_is_passed() {
     let mut warmed = scene.attempt(LinkOperation::Warm);
     scene.await_that("the end of the warm-up", |scene| {
         warmed = scene.attempt(LinkOperation::Warm);
-        matches!(warmed, Err(openlake_object::StoreError::Body(_)))
+        matches!(warmed, Err(StoreError::Body(_)))
     });
     assert!(refusal(warmed).1.contains("such as a:") && scene.has_local("z", 3));
     assert_eq!(refusal(scene.get("a")).0, "InvalidObjectState");
@@ -151,12 +151,53 @@ fn damage_that_a_verification_has_found_keeps_the_object_until_a_repair() {
 }
 
 #[test]
+fn an_upload_that_takes_several_steps_is_evicted_only_if_its_last_byte_is_right() {
+    const SIZE: u64 = 8 * PART_BYTES + 1;
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..1, SIZE);
+    scene.fill(1..2, PART_BYTES + 1);
+    scene.remote.edit_object("b/key-0", |object| object.damage(SIZE as usize - 1));
+    let evicted = scene.operate(LinkOperation::Evict);
+    assert_eq!((evicted.objects, evicted.differences.len()), (1, 1));
+    assert!(evicted.differences[0].reason.contains("bytes differ"), "{evicted:?}");
+    assert!(
+        scene.remote.downloaded_bytes() < SIZE + 2 * PART_BYTES,
+        "no part is read back twice"
+    );
+    assert_eq!(scene.verify(false, false), [("key-0".to_owned(), DifferenceKind::Different, false)]);
+}
+
+#[test]
+fn a_read_of_a_whole_imported_object_never_ends_well_with_wrong_bytes() {
+    let mut scene = Scene::unlinked();
+    scene.remote.write("b/key", 1, PART_BYTES + 1000);
+    scene.remote.edit_object("b/key", |object| object.cut(&[5 << 20]));
+    scene.link(settings(BUCKET, Mode::ReadOnly));
+    scene.once(Operation::Get, Fate::Flipped);
+    let received = scene.run(async |client| {
+        let read = async || {
+            let (.., mut body) = client.store.get(client.bucket().await?, &"key".into(), None, None).await?;
+            while body.next().await.transpose()?.is_some() {}
+            Ok(())
+        };
+        futures_util::future::join_all([read(), read()]).await
+    });
+    for read in received {
+        assert!(matches!(read, Err(StoreError::Unavailable(text)) if text.contains("damaged")));
+    }
+    scene.cluster.run_for(seconds(5));
+    assert_eq!(scene.get("key"), Ok(Some(1)));
+}
+
+#[test]
 fn an_object_with_unequal_parts_is_readable() {
     let mut scene = Scene::unlinked();
-    scene.remote.write("b/key", 1, 1000);
-    scene.remote.edit_object("b/key", |object| object.cut(&[400, 300]));
+    for (key, unit) in [("b/small", 1), ("b/large", 17_000)] {
+        scene.remote.write(key, 1, 1000 * unit as u64);
+        scene.remote.edit_object(key, |object| object.cut(&[400 * unit, 300 * unit]));
+    }
     scene.link(settings(BUCKET, Mode::ReadOnly));
-    assert_eq!(scene.get("key"), Ok(Some(1)));
+    assert_eq!([scene.get("small"), scene.get("large")], [Ok(Some(1)), Ok(Some(1))]);
 }
 
 #[test]
@@ -179,7 +220,7 @@ fn a_key_in_an_unknown_state_is_stuck_alone() {
     assert_eq!((status.state, names(&status.stuck_keys)), (LinkState::Stuck, vec!["a-unknown"]));
     scene.remote.write("b/new", 4, 100);
     scene.await_that("the import", |scene| {
-        matches!(scene.attempt(LinkOperation::Sync), Err(openlake_object::StoreError::Body(_)))
+        matches!(scene.attempt(LinkOperation::Sync), Err(StoreError::Body(_)))
     });
     let after = scene.run(async |client| {
         client

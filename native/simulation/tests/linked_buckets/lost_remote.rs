@@ -218,6 +218,18 @@ fn a_request_that_lands_after_its_doubt_loses_no_write() {
 }
 
 #[test]
+fn a_verification_skips_no_local_key_where_the_remote_has_another_order() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.fill(1000..2010, 10);
+    // The remote's first page is not sorted, and ends beyond the first local one.
+    scene.remote.edit(|objects| objects.clear());
+    (0..1001).for_each(|value| scene.remote.write(&format!("b/later-{value:04}"), value, 10));
+    scene.remote.set_order(|key| Some(key.replace("later-0000", "later-0001-")));
+    let differences = scene.verify(false, false);
+    assert_eq!(differences.iter().filter(|(_, kind, _)| *kind == Missing).count(), 1010);
+}
+
+#[test]
 fn a_listing_in_another_order_is_imported_whole_and_drops_nothing() {
     let mut scene = Scene::unlinked();
     let names: Vec<_> = (0..1100).map(|number| format!("{}{number}", ["a", "b", "c"][number % 3])).collect();

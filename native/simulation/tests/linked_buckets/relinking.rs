@@ -1,9 +1,10 @@
 //! A new link or a new endpoint overwrites and deletes nothing newer, unless it is forced.
 
-use super::scene::{BUCKET, Scene, seconds};
-use openlake_object::{LinkOperation, LinkState, Mode};
+use super::scene::{BUCKET, Scene, refusal, seconds};
+use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode, StoreError, Versioning};
+use openlake_remote::Fault;
 use openlake_simulation::linked::client::settings;
-use openlake_simulation::remote::Operation;
+use openlake_simulation::remote::{Fate, Operation};
 
 const UNLINK: LinkOperation = LinkOperation::Unlink { is_forced: false };
 
@@ -55,16 +56,115 @@ fn a_forced_link_overwrites_the_newer_object() {
 
 #[test]
 fn a_version_that_was_restored_while_unlinked_stays() {
-    let mut scene = Scene::linked(Mode::WriteBack, &[]);
-    scene.fill(0..1, 100);
-    let good = scene.remote.objects();
-    scene.cluster.run_for(seconds(2));
-    scene.put("key-0", 1, 100);
-    scene.operate(UNLINK);
-    scene.remote.edit(|objects| *objects = good);
+    for is_fetched in [false, true] {
+        let mut scene = Scene::linked(Mode::WriteBack, &[("key", 100)]);
+        let good = scene.remote.objects();
+        scene.cluster.run_for(seconds(2));
+        match is_fetched {
+            true => scene.remote.write("b/key", 2, 100),
+            false => scene.put("key", 2, 100),
+        }
+        scene.operate(LinkOperation::Warm);
+        scene.operate(UNLINK);
+        scene.remote.edit(|objects| *objects = good);
+        scene.link(settings(BUCKET, Mode::WriteBack));
+        scene.await_status("the conflict", |status| status.state == LinkState::Stuck);
+        assert_eq!(scene.remote.value("b/key"), Some(1));
+    }
+}
+
+#[test]
+fn removing_an_earlier_delete_marker_sends_no_delete() {
+    for is_linked_again in [false, true] {
+        let mut scene = Scene::unlinked();
+        let enable = scene.run(async |client| client.store.catalog.set_versioning(BUCKET, Versioning::Enabled).await);
+        enable.expect("versioning");
+        let backup = |mirrors_deletes| LinkSettings {
+            mirrors_deletes,
+            ..settings(BUCKET, Mode::Backup)
+        };
+        scene.link(backup(false));
+        let written = scene.run(async |client| client.put("key", 1, 100).await).expect("a version");
+        scene.operate(LinkOperation::Flush);
+        let mut versions = vec![written.version_id];
+        if is_linked_again {
+            scene.operate(UNLINK);
+        }
+        for _ in 0..2 {
+            let marker = scene.run(async |client| client.store.delete(client.target("key").await?).await);
+            versions.insert(1, marker.expect("a delete").expect("a marker"));
+        }
+        if !is_linked_again {
+            scene.operate(LinkOperation::Flush);
+        }
+        scene.link(backup(true));
+        for version in versions {
+            let removed = scene.run(async move |client| {
+                let target = client.target("key").await?;
+                client.store.delete_version(target.bucket, &target.key, version, false).await
+            });
+            removed.expect("a removal");
+            scene.operate(LinkOperation::Flush);
+            assert_eq!(scene.remote.value("b/key"), Some(1));
+        }
+    }
+}
+
+#[test]
+fn an_earlier_lifecycle_rule_expires_the_objects_of_a_remote_only_with_force() {
+    let mut scene = Scene::linked(Mode::Backup, &[("kept", 100)]);
+    let rule = scene.run(async |client| client.set("lifecycle", "rule\nid old\nstatus Enabled\ndays 1\n".to_owned()).await);
+    rule.expect("a rule");
+    let linked = scene.run(async |client| client.links.link(BUCKET, settings(BUCKET, Mode::WriteBack)).await);
+    assert!(refusal(linked).1.contains("lifecycle rule"));
+    force_link(&mut scene);
     scene.link(settings(BUCKET, Mode::WriteBack));
-    scene.await_status("the conflict", |status| status.state == LinkState::Stuck);
-    assert_eq!(scene.remote.value("b/key-0"), Some(0));
+}
+
+#[test]
+fn an_object_that_is_stuck_on_a_newer_one_does_not_expire() {
+    let mut scene = relinked_after_a_correction();
+    let expired = scene.run(async |client| {
+        client.set("lifecycle", "rule\nid all\nstatus Enabled\ndate 0\n".to_owned()).await?;
+        client.store.lifecycle.expire(BUCKET).await
+    });
+    assert_eq!(expired.expect("a pass").objects, 2);
+    scene.await_that("the deletes", |scene| scene.remote.objects().keys().eq(["b/corrected"]));
+}
+
+#[test]
+fn a_new_link_replaces_a_copy_that_is_known_to_be_damaged() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.fill(0..1, 100);
+    scene.remote.edit_object("b/key-0", |object| object.damage(7));
+    assert_eq!(scene.verify(false, true).len(), 1);
+    scene.operate(UNLINK);
+    scene.link(settings(BUCKET, Mode::Backup));
+    scene.operate(LinkOperation::Flush);
+    assert!(scene.remote.objects()["b/key-0"].is_intact());
+}
+
+#[test]
+fn an_unlink_is_refused_while_the_remote_has_later_changes() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[("changed", 100)]);
+    for (value, key) in [(2, "added"), (3, "changed")] {
+        scene.operate(LinkOperation::Warm);
+        scene.remote.write(&format!("b/{key}"), value, 100);
+        assert!(refusal(scene.attempt(UNLINK)).1.contains(&format!("such as {key}. Warm it")));
+    }
+    scene.operate(LinkOperation::Warm);
+    scene.remote.delete("b/added");
+    scene.operate(UNLINK);
+    assert_eq!([scene.get("added"), scene.get("changed")], [Ok(Some(2)), Ok(Some(3))]);
+}
+
+#[test]
+fn a_remote_that_was_shut_down_does_not_keep_a_warm_bucket_linked() {
+    let mut scene = Scene::linked(Mode::ReadOnly, &[("key", 100)]);
+    scene.operate(LinkOperation::Warm);
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Unavailable));
+    scene.operate(UNLINK);
+    assert_eq!(scene.get("key"), Ok(Some(1)));
 }
 
 #[test]
@@ -83,13 +183,18 @@ fn another_store_is_left_alone_until_it_is_accepted() {
     scene.fill(0..3, 100);
     scene.remote.edit(|objects| objects.clear());
     scene.remote.write("b/key-0", 10, 100);
-    scene.remote.set_endpoint("https://another");
+    let declared = scene.remote.set_endpoint("https://another");
     scene.delete("key-0");
     scene.put("later", 3, 100);
     scene.await_status("the refusal", |status| {
         status.state == LinkState::Suspended && status.reason.contains("--force")
     });
     assert!(scene.attempt(LinkOperation::ForcedSync).is_err());
+    // As on a node that has not learned of the change.
+    scene.remote.set_endpoint(declared);
+    let forced = scene.run(async |client| client.links.force_link(BUCKET, settings(BUCKET, Mode::WriteBack)).await);
+    assert!(matches!(forced, Err(StoreError::Unavailable(_))), "{forced:?}");
+    scene.remote.set_endpoint("https://another");
     assert!(scene.remote.objects().keys().eq(["b/key-0"]) && scene.has_local("key-1", 1));
     force_link(&mut scene);
     assert_eq!(scene.verify(true, false).len(), 2);

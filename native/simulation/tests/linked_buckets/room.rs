@@ -35,11 +35,38 @@ fn a_quota_makes_room_past_objects_that_must_stay() {
 }
 
 #[test]
-fn no_eviction_helps_against_a_quota_of_objects() {
+fn a_quota_of_objects_makes_room_too() {
     let mut scene = with_quota();
-    let quota = scene.run(async |client| client.set("quota", "objects 8\n".to_owned()).await);
-    quota.expect("a quota");
+    let set = |scene: &mut Scene, objects: u64| {
+        let quota = scene.run(async move |client| client.set("quota", format!("objects {objects}\n")).await);
+        quota.expect("a quota");
+    };
+    set(&mut scene, 8);
+    assert_eq!(put(&mut scene, 1), Ok(()));
+    assert!(scene.has_local("key-1", 1) && scene.has_local("key-7", 7));
+    let in_parts = scene.run(async |client| client.put_in_parts("parts", 101, UNIT_BYTES).await);
+    in_parts.expect("a write");
+    scene.operate(LinkOperation::Flush);
+    assert!(refusal(scene.attempt(LinkOperation::Warm)).1.contains("10 objects to warm"));
+    set(&mut scene, 0);
     assert!(matches!(put(&mut scene, 1), Err(StoreError::QuotaExceeded(_))));
+}
+
+#[test]
+fn a_stuck_key_does_not_use_up_the_limit_of_pending_bytes() {
+    let mut scene = Scene::unlinked();
+    scene.link(LinkSettings {
+        max_pending_bytes: UNIT_BYTES,
+        ..settings(BUCKET, Mode::Backup)
+    });
+    scene.remote.set_rule(|request| match request.key == "b/refused" {
+        true => Fate::Refused(Fault::Rejected),
+        false => Fate::Answered,
+    });
+    scene.put("refused", 1, 2 * UNIT_BYTES);
+    scene.await_status("the fault", |status| !status.stuck_keys.is_empty());
+    scene.cluster.run_for(seconds(2));
+    assert_eq!(put(&mut scene, 1), Ok(()));
 }
 
 #[test]

@@ -22,13 +22,7 @@ test('the plugin shows each link once, and those with a reason first', () => {
     lines?.map((line) => line.trim().split(/ {2,}/)),
     [
       ['BUCKET', 'STATE', 'LAG', 'VERIFIED', 'REASON'],
-      [
-        'lost',
-        'Diverged',
-        '0s',
-        '2026-01-31T12:00:00Z',
-        'the last verification found 200 differences; 1 key cannot be read from the remote',
-      ],
+      ['lost', 'Diverged', '0s', '2026-01-31T12:00:00Z', '200 differences from the remote; 1 key cannot be read from the remote'],
       ['old', 'Synced', '0s', '-', 'not verified for over a day'],
       ['busy', 'Syncing', '1m30s', '-', '-'],
       ['For details and keys, run: openlake remote status BUCKET'],
