@@ -15,7 +15,7 @@ import { type Job, type Result, SHARES, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
 import { followReleaseGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
-import { lineageOf, nextTurn, recordTurn, turnOfCommit } from './runner/rotation.ts';
+import { takeTurn, turnOfCommit } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
 import { allJobs } from './stages.ts';
 import { DEFAULT_SEED } from './support/random.ts';
@@ -80,9 +80,8 @@ const history = join(root, '.test-results');
 const previous = values.failed
   ? (unfinishedJobs(history, exists) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
   : undefined;
-const rotation = values.share === 'next' ? join(cache, 'rotation.json') : undefined;
-const checkout = process.env['OPENLAKE_TEST_ROTATION'] || root;
-const turn = rotation === undefined ? turnOfCommit(root) : nextTurn(rotation, checkout, turnOfCommit(root), lineageOf(root));
+const rotation = values.share === 'next' ? takeTurn(root, cache, process.env['OPENLAKE_TEST_ROTATION']) : undefined;
+const turn = rotation?.turn ?? turnOfCommit(root);
 const share = (rotation === undefined ? integer('share', values.share, [1, SHARES]) : undefined) ?? turn.share;
 const words = previous?.names ?? (positionals.length > 0 ? positionals : ['standard']);
 const selected = selectJobs(known, words, share);
@@ -158,7 +157,7 @@ if (!hasPassed) lines.push(`Repeat the run: ${command}`);
 if (failed.length > 0 && failed.length < jobs.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
 lines.push(...gate.summary());
 if (previous?.otherSeedsCount) lines.push(`${previous.otherSeedsCount} more jobs have failed with other seeds: run --failed again.`);
-if (rotation !== undefined) recordTurn(rotation, { ...turn, checkout, hasPassed: isSuccess(all, { failOnSkip: true }) });
+rotation?.record(isSuccess(all, { failOnSkip: true }));
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
 const exitCode = signal === undefined ? Number(!hasPassed || Boolean(previous?.otherSeedsCount)) : 128 + constants.signals[signal];
 // A pipe accepts long output in pieces, and the summary comes last.

@@ -1,17 +1,17 @@
 /** Each branch gets every share, and a share that fails keeps the turn, in real repositories. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '../node/engine/node-process.ts';
-import { lineageOf, nextTurn, recordTurn, turnOfCommit } from './rotation.ts';
+import { takeTurn } from './rotation.ts';
 
 const ROUND = [0, 1, 2, 3, 4, 5];
 const STYLES = ['detached', 'shallow', 'new path'] as const;
 
 function repository(folder: string, style: (typeof STYLES)[number]) {
-  const [origin, file] = [join(folder, 'origin'), join(folder, 'rotation.json')];
+  const origin = join(folder, 'origin');
   const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
   let count = 0;
   const env = () => ({ ...process.env, GIT_COMMITTER_DATE: `${1_700_000_000 + (count += 1)} +0000` });
@@ -20,15 +20,18 @@ function repository(folder: string, style: (typeof STYLES)[number]) {
   const commit = (...words: string[]) => git('commit', '--allow-empty', '--message', String((count += 1)), ...words);
   mkdirSync(origin);
   git('init', '--initial-branch=main');
+  writeFileSync(join(origin, 'source'), '');
+  git('add', 'source');
   commit();
   /** A run of CI on the origin's HEAD. Returns its share. */
-  const run = (hasPassed = true): number => {
+  const run = (hasPassed = true, { system = '', isModified = false } = {}): number => {
     const checkout = join(folder, style === 'new path' ? `clone-${(count += 1)}` : 'clone');
     rmSync(checkout, { recursive: true, force: true });
     gitIn(folder, 'clone', '--template=', ...(style === 'shallow' ? ['--depth=1', `file://${origin}`] : ['--shared', origin]), checkout);
     if (style === 'detached') gitIn(checkout, 'checkout', '--detach');
-    const turn = nextTurn(file, checkout, turnOfCommit(checkout), lineageOf(checkout));
-    recordTurn(file, { ...turn, checkout, hasPassed });
+    if (isModified) writeFileSync(join(checkout, 'source'), 'a fix');
+    const { turn, record } = takeTurn(checkout, folder, system);
+    record(hasPassed);
     return turn.share;
   };
   return { git, commit, run };
@@ -89,4 +92,16 @@ test('a commit that also runs under another name does not stop the rotation, nor
   commit();
   commit();
   assert.deepEqual([new Set(shares).size, run()], [6, shares[5]]);
+});
+
+test('neither another CI system nor an uncommitted fix clears a failure, which holds up no other system', () => {
+  using folder = temporaryFolder();
+  const { commit, run } = repository(folder.path, 'detached');
+  const shares = [0, 1, 2].map(() => {
+    commit();
+    const [red, green] = [run(false), run(true, { system: 'other' })];
+    assert.equal(run(true, { isModified: true }), red);
+    return { red, green };
+  });
+  assert.deepEqual([new Set(shares.map(({ red }) => red)).size, new Set(shares.map(({ green }) => green)).size], [1, 3]);
 });

@@ -1,7 +1,7 @@
 /** Which share of the system tests has its turn. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { SHARES } from './job.ts';
 
 export type Turn = { readonly commit: string; readonly share: number };
@@ -21,7 +21,7 @@ export function turnOfCommit(folder: string): Turn {
   }
 }
 
-export type Lineage = {
+type Lineage = {
   /** The first parents of the commit, nearest first, so that a merged branch does not count. */
   readonly ancestors: readonly string[];
   /** Absent if HEAD is detached. */
@@ -30,16 +30,18 @@ export type Lineage = {
   readonly timeSeconds?: number;
 };
 
-export function lineageOf(folder: string): Lineage {
+function lineageOf(folder: string): Lineage {
   const git = (...words: readonly string[]): string => spawnSync('git', words, { cwd: folder, encoding: 'utf8' }).stdout ?? '';
   // In a shallow clone, only the commit itself names its parent.
   const parent = /^parent (\w+)$/m.exec(git('cat-file', 'commit', 'HEAD'))?.slice(1) ?? [];
   const known = git('rev-list', '--first-parent', '--skip=1', '--max-count=5000', 'HEAD').match(/\w+/g);
   const branch = git('symbolic-ref', '--quiet', '--short', 'HEAD').trim() || undefined;
-  return { ancestors: known ?? parent, branch, timeSeconds: Number(git('show', '--no-patch', '--format=%ct', 'HEAD')) };
+  // A clock that runs ahead would keep its commit the newest.
+  const timeSeconds = Math.min(Number(git('show', '--no-patch', '--format=%ct', 'HEAD')), Date.now() / 1000);
+  return { ancestors: known ?? parent, branch, timeSeconds };
 }
 
-export type NextTurn = Turn &
+type NextTurn = Turn &
   Omit<Lineage, 'ancestors'> & {
     /** The commits on which this share has failed, and whose failure a pass clears. */
     readonly retries?: readonly string[];
@@ -69,7 +71,7 @@ export function nextTurn(file: string, checkout: string, own: Turn, lineage: Lin
   const [all, history] = [lastRuns(file), [own.commit, ...ancestors]];
   // Some CI systems clone into a new path each time.
   const here = all.some((run) => run.checkout === checkout) ? all.filter((run) => run.checkout === checkout) : all;
-  const isEarlier = (run: LastRun): boolean => (run.timeSeconds ?? 0) <= (position.timeSeconds ?? 0);
+  const isEarlier = (run: LastRun): boolean => (run.timeSeconds ?? 0) < (position.timeSeconds ?? 0);
   const ofBranch = here.filter(({ branch }) => branch !== undefined && branch === position.branch);
   const newestOfBranch = ofBranch.toSorted((a, b) => (a.timeSeconds ?? 0) - (b.timeSeconds ?? 0)).at(-1);
   const nearest = history.map((commit) => here.findLast((run) => run.commit === commit)).find((run) => run !== undefined);
@@ -79,7 +81,9 @@ export function nextTurn(file: string, checkout: string, own: Turn, lineage: Lin
   const earlier = all.filter(
     (run) => history.includes(run.commit) || (ofBranch.includes(run) && isEarlier(run)) || (isUnrelated && run === last),
   );
-  const failed = earlier.filter((run) => !run.hasPassed && !earlier.some((later) => clears(later, run, history)));
+  // A test may fail only in this checkout's environment.
+  const judges = (failure: LastRun): readonly LastRun[] => earlier.filter((run) => here.includes(run) || !here.includes(failure));
+  const failed = earlier.filter((run) => !run.hasPassed && !judges(run).some((later) => clears(later, run, history)));
   const usual = last === undefined ? own.share : last.commit === own.commit ? last.share : 1 + (last.share % SHARES);
   const share = failed.at(-1)?.share ?? usual;
   const retries = [
@@ -92,8 +96,25 @@ export function nextTurn(file: string, checkout: string, own: Turn, lineage: Lin
 
 function clears(pass: LastRun, failure: LastRun, history: readonly string[]): boolean {
   if (!pass.hasPassed || pass.share !== failure.share) return false;
-  const isDescendant = history.includes(pass.commit) && history.indexOf(pass.commit) < history.indexOf(failure.commit);
+  const isDescendant = history.includes(pass.commit) && history.indexOf(pass.commit) <= history.indexOf(failure.commit);
   return isDescendant || pass.retries?.includes(failure.commit) === true;
+}
+
+/** The turn of `--share next`, and how to record its result. Each `system` has turns of its own. */
+export function takeTurn(
+  folder: string,
+  cache: string,
+  system = '',
+): { readonly turn: Turn; readonly record: (hasPassed: boolean) => void } {
+  const file = join(cache, system === '' ? 'rotation.json' : `rotation-${encodeURIComponent(system)}.json`);
+  const [own, lineage] = [turnOfCommit(folder), lineageOf(folder)];
+  // What runs with uncommitted changes is a successor of the commit, and says nothing about it.
+  const isModified = spawnSync('git', ['diff', '--quiet', 'HEAD'], { cwd: folder }).status === 1;
+  const checkout = `${system || folder}${isModified ? ', modified' : ''}`;
+  const turn = isModified
+    ? nextTurn(file, checkout, { ...own, commit: `${own.commit}+` }, { ancestors: [own.commit, ...lineage.ancestors] })
+    : nextTurn(file, checkout, own, lineage);
+  return { turn, record: (hasPassed) => recordTurn(file, { ...turn, checkout, hasPassed }) };
 }
 
 export function recordTurn(file: string, run: LastRun): void {
