@@ -23,6 +23,8 @@ const INTERVAL_PER_PAGE_MS: u64 = 5 * 60_000;
 const MAX_INTERVAL_MS: u64 = 12 * 3_600_000;
 const MAX_PAUSES: Duration = Duration::from_secs(6 * 3600);
 const SAVE_EVERY: Duration = Duration::from_secs(60);
+/// Until all kubelets have updated a Secret.
+const CONFIG_SPREADS_MS: u64 = 120_000;
 const HOUR_MS: u64 = 3_600_000;
 /// How long, and for how many keys, an import takes an older version at the remote for a late request.
 const DOUBTED_FOR_MS: u64 = 24 * HOUR_MS;
@@ -99,6 +101,10 @@ pub(super) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
         }
         return Ok(());
     };
+    // A forced change may have come before this node has learned of the endpoint, and must not be undone.
+    if link.binding.compare_before_ms == 0 && link.coordinator().wall_ms() < link.bucket.revision.time_ms() + CONFIG_SPREADS_MS {
+        return Err(suspension);
+    }
     let (mut progress, mut missing, mut example) = (Progress::new(link.view.id, LinkOperation::Sync), 0, None);
     loop {
         let (differences, is_done) = Box::pin(Verifier::of_all(link, &*remote).advance(&mut progress)).await?;

@@ -20,7 +20,7 @@ use crate::set::bucket_view::{BucketView, LinkView, Versioning};
 use bytes::Bytes;
 use openlake_drive::Kind;
 use openlake_peer::JOBS_SINCE;
-use openlake_remote::{Mode, Target};
+use openlake_remote::{ListedPage, Mode, Target};
 use std::rc::Rc;
 
 impl Context {
@@ -144,15 +144,19 @@ impl Context {
 
     /// Finds a wrong address, bucket or key while the caller can still correct it. Returns the endpoint.
     async fn probe(&self, name: &str, target: &Target) -> Result<String, StoreError> {
+        Ok(self.first_page(name, target, "").await?.0)
+    }
+
+    /// The endpoint, and its first key with a prefix.
+    async fn first_page(&self, name: &str, target: &Target, prefix: &str) -> Result<(String, ListedPage), StoreError> {
         let list = async || {
             let remote = self.remotes.open(name, target).await?;
-            Ok(remote.list("", "", 1).await.map(|_| remote.endpoint().to_owned())?)
+            Ok((remote.endpoint().to_owned(), remote.list(prefix, "", 1).await?))
         };
-        match self.retrying(list).await {
-            Ok(endpoint) => Ok(endpoint),
-            Err(failure) if failure.is_transient() => Err(failure.into()),
-            Err(failure) => Err(StoreError::Body(BodyError::new("InvalidRequest", failure.text))),
-        }
+        self.retrying(list).await.map_err(|failure| match failure.is_transient() {
+            true => failure.into(),
+            false => StoreError::Body(BodyError::new("InvalidRequest", failure.text)),
+        })
     }
 
     /// A rule that was written for the local objects would delete the remote's old ones too, such as a backup that is being restored.
@@ -162,9 +166,8 @@ impl Context {
             .iter()
             .flat_map(|setting| Rules::parse(&setting.text).prefixes_of_objects(false))
         {
-            let prefix = String::from_utf8_lossy(&prefix);
-            let list = async || Ok(self.remotes.open(name, target).await?.list(&prefix, "", 1).await?);
-            if let Some(listed) = self.retrying(list).await?.objects.first() {
+            let (_, page) = self.first_page(name, target, &String::from_utf8_lossy(&prefix)).await?;
+            if let Some(listed) = page.objects.first() {
                 return Err(StoreError::invalid_state(format!(
                     "The bucket {name} has a lifecycle rule that can expire objects of the remote, such as {}, and the mode WriteBack \
                      would delete them there. Remove the rule first, in an OpenLakeBucket with 'lifecycle: []'. You can add it again \

@@ -7,7 +7,7 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work};
 use crate::link::job::PART_BYTES;
 use crate::link::node::Count;
-use crate::link::read_back::{STEP_BYTES, parts_to_prove, prove_parts, prove_readable};
+use crate::link::read_back::{STEP_BYTES, known_damage, parts_to_prove, prove_parts, prove_readable};
 use crate::link::records::{PAGE, has_pair};
 use crate::link::step::Progress;
 use crate::list::page::{Listing, Walk, walk};
@@ -76,7 +76,7 @@ impl Victim {
                 let text = "the remote lacks it, or has another version. 'openlake remote verify' compares both sides";
                 return Err(match link.current(&self.key).await? {
                     // Another part has noted that meanwhile.
-                    Some(now) if has_pair(&now, DAMAGED) => Failure::damage("the local object"),
+                    Some(now) if has_pair(&now, DAMAGED) => known_damage(),
                     Some(now) if now.origin == head.origin => Failure::new(Cause::Rejected, text),
                     _ => failure,
                 });
@@ -192,7 +192,7 @@ pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progres
 /// Reads back the next parts of an object that has too many for one step. False: its eviction does the rest, and reports a failure.
 async fn prove_further(link: &Link, victim: &Victim, progress: &mut Progress) -> bool {
     let unproven = victim.unproven_parts().filter(|numbers| numbers.len() > STEP_PARTS.into());
-    let Some((numbers, head)) = unproven.zip(victim.head.as_deref()) else {
+    let Some((numbers, head)) = unproven.zip(victim.head.as_deref().filter(|head| !has_pair(head, DAMAGED))) else {
         return false;
     };
     let last = victim.proven_parts + STEP_PARTS;

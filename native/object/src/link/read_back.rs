@@ -21,12 +21,17 @@ const PROOF_BYTES: u64 = 1 << 20;
 pub(super) const STEP_BYTES: u64 = 128 << 20;
 const PARTS_AT_ONCE: usize = 16;
 
+/// For an object whose record notes that.
+pub(super) fn known_damage() -> Failure {
+    Failure::damage("the local object. 'openlake remote verify --download --repair' compares it again")
+}
+
 /// Whether the remote has the object's bytes, or its first ones. Those of a stub only have to arrive, and those of an object that
 /// cannot be read here have to match its checksum.
 /// `Superseded`: the remote has another object, or none.
 pub(super) async fn prove_readable(link: &Link, key: &Bytes, head: &Head) -> Result<(), Failure> {
     if has_pair(head, DAMAGED) {
-        return Err(Failure::damage("the local object"));
+        return Err(known_damage());
     }
     // A fetched object has been read from there once. Records of 0.3.0 do not tell, and have no time.
     let may_be_upload = has_pair(head, UPLOADED) || seen_ms(head) == 0;

@@ -199,5 +199,10 @@ fn another_store_is_left_alone_until_it_is_accepted() {
     force_link(&mut scene);
     assert_eq!(scene.verify(true, false).len(), 2);
     scene.flush_and_compare();
+    // As for a leader that is late, and finds every object at the old endpoint.
+    scene.remote.set_endpoint(declared);
+    scene.cluster.run_for(seconds(10));
+    assert!(scene.status().reason.contains("from https://another"));
+    scene.remote.set_endpoint("https://another");
     assert_eq!(scene.keys(), ["key-1", "key-2", "later"]);
 }
