@@ -12,7 +12,7 @@ const SOURCES = ['--', '.', `:(exclude)${SEEDS}`];
 const git = (checkout: string, ...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
 
 /** Undefined if files differ from the commit. */
-function cleanCommit(checkout: string): string | undefined {
+export function cleanCommit(checkout: string): string | undefined {
   const changes = git(checkout, 'status', '--porcelain', '--untracked-files=normal', ...SOURCES);
   const hasLostSeeds = /^\d+\t[1-9]/.test(git(checkout, 'diff', '--numstat', 'HEAD', '--', SEEDS).stdout ?? '');
   return changes.status === 0 && changes.stdout === '' && !hasLostSeeds ? git(checkout, 'rev-parse', 'HEAD').stdout.trim() : undefined;

@@ -105,3 +105,14 @@ test('neither another CI system nor an uncommitted fix clears a failure, which h
   });
   assert.deepEqual([new Set(shares.map(({ red }) => red)).size, new Set(shares.map(({ green }) => green)).size], [1, 3]);
 });
+
+test('a checkout that stays modified after a failure gets every share', () => {
+  using folder = temporaryFolder();
+  const { commit, run } = repository(folder.path, 'shallow');
+  run(false);
+  const shares = ROUND.map(() => {
+    commit();
+    return run(true, { isModified: true });
+  });
+  assert.equal(new Set(shares).size, 6);
+});

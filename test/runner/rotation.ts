@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SHARES } from './job.ts';
+import { cleanCommit } from './release-gate.ts';
 
 export type Turn = { readonly commit: string; readonly share: number };
 
@@ -66,9 +67,9 @@ function lastRuns(file: string): readonly LastRun[] {
  * else of the checkout. A commit that is run again keeps its share. A share that has failed on an earlier commit of the branch has the turn
  * until it passes on a later one.
  */
-export function nextTurn(file: string, checkout: string, own: Turn, lineage: Lineage = { ancestors: [] }): NextTurn {
+export function nextTurn(files: string | readonly string[], checkout: string, own: Turn, lineage: Lineage = { ancestors: [] }): NextTurn {
   const { ancestors, ...position } = lineage;
-  const [all, history] = [lastRuns(file), [own.commit, ...ancestors]];
+  const [all, history] = [[files].flat().flatMap(lastRuns), [own.commit, ...ancestors]];
   // Some CI systems clone into a new path each time.
   const here = all.some((run) => run.checkout === checkout) ? all.filter((run) => run.checkout === checkout) : all;
   const isEarlier = (run: LastRun): boolean => (run.timeSeconds ?? 0) < (position.timeSeconds ?? 0);
@@ -106,15 +107,12 @@ export function takeTurn(
   cache: string,
   system = '',
 ): { readonly turn: Turn; readonly record: (hasPassed: boolean) => void } {
-  const file = join(cache, system === '' ? 'rotation.json' : `rotation-${encodeURIComponent(system)}.json`);
-  const [own, lineage] = [turnOfCommit(folder), lineageOf(folder)];
-  // What runs with uncommitted changes is a successor of the commit, and says nothing about it.
-  const isModified = spawnSync('git', ['diff', '--quiet', 'HEAD'], { cwd: folder }).status === 1;
-  const checkout = `${system || folder}${isModified ? ', modified' : ''}`;
-  const turn = isModified
-    ? nextTurn(file, checkout, { ...own, commit: `${own.commit}+` }, { ancestors: [own.commit, ...lineage.ancestors] })
-    : nextTurn(file, checkout, own, lineage);
-  return { turn, record: (hasPassed) => recordTurn(file, { ...turn, checkout, hasPassed }) };
+  const name = join(cache, system === '' ? 'rotation' : `rotation-${encodeURIComponent(system)}`);
+  // Runs with uncommitted changes say nothing about their commit, so only other such runs read them.
+  const [ofCommits, ofChanges] = [`${name}.json`, `${name}.modified.json`];
+  const [isClean, checkout] = [cleanCommit(folder) !== undefined, system || folder];
+  const turn = nextTurn(isClean ? ofCommits : [ofCommits, ofChanges], checkout, turnOfCommit(folder), lineageOf(folder));
+  return { turn, record: (hasPassed) => recordTurn(isClean ? ofCommits : ofChanges, { ...turn, checkout, hasPassed }) };
 }
 
 export function recordTurn(file: string, run: LastRun): void {
