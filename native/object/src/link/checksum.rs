@@ -4,6 +4,7 @@ use crate::body::checksum_kind::ChecksumKind;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::Parts;
+use crate::link::node::Count;
 use crate::link::wire::hash;
 use crate::metadata::link_mark::{PART_DIGESTS, parse_etag};
 use crate::metadata::{unhex, value_of};
@@ -12,6 +13,7 @@ use openlake_checksum::{Algorithm, Hasher, base64, hex};
 use openlake_drive::Head;
 use openlake_remote::{Call, Content, Fault, RemoteError, RemoteObject};
 use std::cell::Cell;
+use std::ops::Range;
 use std::rc::Rc;
 
 /// Wrong bytes in so many downloads in a row are the remote's, and not the network's.
@@ -106,6 +108,25 @@ impl Check {
         // Other responses and the check of the stored parts see the same download, and must not count as a second one.
         let id = link.coordinator().runtime.random_u64();
         Ok(Some(Check { id, ..check }))
+    }
+
+    /// For a copy of a range of a large stub, which is stored for good. The object's checksum says nothing about a range, so it is
+    /// compared with another download, unless each part has its own.
+    pub async fn of_range(link: &Link, key: &Bytes, stub: &Head, range: Range<u64>) -> Result<Option<Check>, Failure> {
+        if digest_of_part(stub, 1).is_some() {
+            return Ok(None);
+        }
+        let download = async || {
+            let mut hasher = Hasher::new(Algorithm::Crc64Nvme);
+            let mut content = link.download(key, stub, Some(range.clone())).await?.content;
+            while let Some(bytes) = content.next().await? {
+                hasher.update(&bytes);
+            }
+            link.counters.add(Count::DownloadedBytes, range.end - range.start);
+            Ok(hex(&hasher.finish()))
+        };
+        let expected = link.context.retrying(download).await?;
+        Ok(Some(Check::new(link, (key, 0), "another download", Algorithm::Crc64Nvme, expected)))
     }
 
     pub async fn of_object(link: &Link, key: &[u8], stub: &Head, theirs: &RemoteObject) -> Result<Option<Check>, Failure> {

@@ -6,6 +6,7 @@ use crate::error::{Pending, StoreError};
 use crate::link::checksum::{Check, Checked};
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
+use crate::link::faults::blamed;
 use crate::link::fetched_parts::open_parts;
 use crate::link::job::{Outcome, Parts, Task};
 use crate::link::node::Count;
@@ -52,7 +53,7 @@ struct Reader {
     memory: Option<Hold>,
     /// The client has received wrong bytes, so its response must not end well.
     is_damaged: Rc<Cell<bool>>,
-    /// Of a whole object whose parts have no checksums, and the bytes that it has yet to see.
+    /// Of a whole object or a copied range whose parts have no checksums, and the bytes that it has yet to see.
     check: Option<(Box<Check>, u64)>,
 }
 
@@ -130,18 +131,9 @@ impl Context {
 impl Reader {
     /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
     async fn begin(&mut self, first: u64, purpose: Purpose) -> Result<ObjectBody, Failure> {
-        let link = self.context.link_of(self.bucket).await?;
-        if (first, self.end) == (0, self.head.size) && Parts::of(self.end).is_some() {
-            // Parts that are here already are served during an outage too.
-            let check = Box::pin(Check::of_response(&link, &self.key, &self.head));
-            let check = link
-                .coordinator()
-                .runtime
-                .timeout(CHECKSUM_WAIT, check)
-                .await
-                .ok()
-                .and_then(Result::ok);
-            self.check = check.flatten().map(|check| (Box::new(check), self.end));
+        if Parts::of(self.head.size).is_some() {
+            let check = Box::pin(self.choose_check(first, purpose)).await?;
+            self.check = check.map(|check| (Box::new(check), self.end - first));
         }
         let body = self.open_stub(first).await?;
         if purpose != Purpose::Copy {
@@ -154,6 +146,23 @@ impl Reader {
         let needed = LEAST_BYTES + needed_to_store(&operation, encrypted_length(self.end - first));
         self.memory = Some(store.coordinator.admit(needed).await?);
         Ok(ObjectBody::empty())
+    }
+
+    async fn choose_check(&self, first: u64, purpose: Purpose) -> Result<Option<Check>, Failure> {
+        let (link, key, stub) = (self.context.link_of(self.bucket).await?, &self.key, &self.head);
+        if (first, self.end) == (0, stub.size) {
+            // Parts that are here already are served during an outage too.
+            let check = link
+                .coordinator()
+                .runtime
+                .timeout(CHECKSUM_WAIT, Check::of_response(&link, key, stub))
+                .await;
+            return Ok(check.ok().and_then(Result::ok).flatten());
+        }
+        match purpose {
+            Purpose::Copy => blamed(&link, key, Check::of_range(&link, key, stub, first..self.end).await).await,
+            _ => Ok(None),
+        }
     }
 
     async fn admit(&self, length: u64) -> Result<Hold, StoreError> {

@@ -60,9 +60,7 @@ impl Link {
             if !self.view.is_unlinking {
                 if !is_forced {
                     match Box::pin(self.compare_page(progress)).await? {
-                        (Some(key), _) => {
-                            return refuse(format!("lacks changes that were made at its remote, such as {key}. Warm it")).await;
-                        }
+                        (Some(reason), _) => return refuse(reason).await,
                         (None, false) => return Ok(false),
                         (None, true) => {}
                     }
@@ -124,7 +122,7 @@ impl Link {
         Ok(true)
     }
 
-    /// Returns a key that was written at the remote since the last import, and whether the page was the last. A remote that cannot be
+    /// Returns why the remote may have more than the bucket, and whether the page was the last. A remote that cannot be
     /// used must not keep a bucket linked, as it may have been shut down for good.
     async fn compare_page(&self, progress: &mut Progress) -> Result<(Option<String>, bool), StoreError> {
         let compare = async { Verifier::of_all(self, &*self.remote().await?).advance(progress).await };
@@ -133,13 +131,12 @@ impl Link {
         progress.tally = Tally::default();
         match compared {
             Ok((differences, is_done)) => {
-                let is_change = |found: &Difference| {
-                    matches!(
-                        found.kind,
-                        DifferenceKind::RemoteOnly | DifferenceKind::Different | DifferenceKind::Unreadable
-                    )
+                let reason = |Difference { key, kind, .. }| match kind {
+                    DifferenceKind::Missing | DifferenceKind::Archived => None,
+                    DifferenceKind::Unlisted => Some(format!("may lack keys that its remote does not list, as with {key}. Verify it")),
+                    _ => Some(format!("lacks changes that were made at its remote, such as {key}. Warm it")),
                 };
-                Ok((differences.into_iter().find(is_change).map(|found| found.key), is_done))
+                Ok((differences.into_iter().find_map(reason), is_done))
             }
             Err(failure) if matches!(failure.cause, Cause::Unavailable | Cause::Denied | Cause::Suspended) && self.is_unusable().await => {
                 Ok((None, true))

@@ -174,7 +174,8 @@ impl<'link> Verifier<'link> {
         }
         match listed {
             None if !is_listed_in_link(link, self.remote, name).await? => {
-                let reason = "MinIO lists no key below the name of an object. Delete or rename that object";
+                let reason =
+                    "the remote's listing is incomplete. MinIO lists no key below the name of an object: if there is one, rename it";
                 return Ok(found(DifferenceKind::Unlisted, reason));
             }
             // Only saves the next comparison a request.

@@ -2,7 +2,7 @@
 
 use super::scene::{BUCKET, BULK_BYTES, PART_BYTES, Scene, refusal, seconds};
 use openlake_drive::{Request, Space};
-use openlake_object::{DifferenceKind, LinkOperation, LinkState, Mode, Range, StoreError};
+use openlake_object::{DifferenceKind, LinkOperation, LinkState, Mode, Purpose, Range, StoreError};
 use openlake_remote::Fault;
 use openlake_simulation::interceptor::Action;
 use openlake_simulation::linked::client::settings;
@@ -187,6 +187,29 @@ fn a_read_of_a_whole_imported_object_never_ends_well_with_wrong_bytes() {
     }
     scene.cluster.run_for(seconds(5));
     assert_eq!(scene.get("key"), Ok(Some(1)));
+}
+
+#[test]
+fn a_copy_of_a_range_of_an_imported_object_fails_if_either_download_is_wrong() {
+    for wrong in [1, 2] {
+        let mut scene = Scene::linked(Mode::WriteBack, &[("key", PART_BYTES + 1000)]);
+        let mut downloads = 0;
+        scene.remote.set_rule(move |request| {
+            downloads += usize::from(request.operation == Operation::Get);
+            if request.operation == Operation::Get && downloads == wrong {
+                Fate::Flipped
+            } else {
+                Fate::Answered
+            }
+        });
+        let copied = scene.run(async |client| {
+            let (bucket, key, range) = (client.bucket().await?, "key".into(), Some(Range::Last(1000)));
+            let (.., mut body) = client.store.get_for(Purpose::Copy, bucket, &key, None, range).await?;
+            while body.next().await.transpose()?.is_some() {}
+            Ok(())
+        });
+        assert!(matches!(copied, Err(StoreError::Unavailable(text)) if text.contains("damaged")));
+    }
 }
 
 #[test]
