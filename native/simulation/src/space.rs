@@ -5,10 +5,10 @@ use crate::archive::{at_some_node, patiently};
 use crate::cluster::Cluster;
 use crate::node::Serving;
 use bytes::Bytes;
-use openlake_drive::{Answer, Request};
+use openlake_drive::{Answer, Request, Shows, Space};
 use openlake_object::{BucketQuery, BucketView, Listing, PartRange, StoreError, VersionMarker};
 use openlake_peer::SlotId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const TOLERANCE_PERCENT: u64 = 10;
@@ -162,14 +162,38 @@ async fn list_bucket(serving: &Serving, bucket: BucketView, stored: &mut Vec<Sto
         next = page.next;
     }
     for upload in store.list_uploads(bucket, Listing::new(b"", b"", b"", PAGE_ROWS)).await?.rows {
-        let parts = match store.list_parts(bucket, &upload.key, upload.etag, PartRange::ALL).await {
-            Err(StoreError::NoSuchUpload) => continue,
-            listed => listed?.parts,
+        let sizes = match store.list_parts(bucket, &upload.key, upload.etag, PartRange::ALL).await {
+            Err(StoreError::NoSuchUpload) => parts_on_drives(serving, bucket, &upload.key, upload.etag).await?,
+            listed => listed?.parts.iter().map(|part| part.size).collect(),
         };
-        stored.extend(parts.iter().map(|part| Stored {
-            size: part.size,
-            is_repetition: false,
-        }));
+        let is_repetition = false;
+        stored.extend(sizes.into_iter().map(|size| Stored { size, is_repetition }));
     }
     Ok(())
+}
+
+/// The sizes of the parts of a listed upload whose Complete has an unknown outcome. It keeps them for a retry, but no longer lists them.
+async fn parts_on_drives(serving: &Serving, bucket: BucketView, key: &[u8], upload: [u8; 16]) -> Result<Vec<u64>, StoreError> {
+    let mut sizes = BTreeMap::new();
+    for set in serving.mesh.layout().sets.iter().filter(|set| set.weight > 0) {
+        let prefix = Bytes::from([key, b"\0", &upload].concat());
+        let request = Request::List {
+            bucket: bucket.id,
+            space: Space::Part,
+            from: prefix.clone(),
+            prefix,
+            delimiter: Bytes::new(),
+            limit: PAGE_ROWS as u32,
+            shows: Shows::Objects,
+        };
+        let rows = match serving.mesh.call(SlotId { set: set.id, slot: 0 }, None, request, TIMEOUT).await {
+            Ok(Answer::Page { rows, .. }) => rows.to_rows(),
+            other => return Err(StoreError::Unavailable(format!("{other:?}"))),
+        };
+        sizes.extend(
+            rows.into_iter()
+                .filter_map(|row| Some((row.name, row.state.records.iter().map(|head| head.size).max()?))),
+        );
+    }
+    Ok(sizes.into_values().collect())
 }
