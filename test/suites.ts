@@ -66,7 +66,7 @@ const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'olde
  */
 const SHARE_BY_NAME: readonly (readonly [RegExp, number])[] = [
   [/^native\/python\/|^mypy$|Python extension$|^long histories /, 1],
-  [/^test\/(kube|linked)\/|macOS$|^ARM |\/linked_buckets\.rs$/, 2],
+  [/^test\/(kube|linked)\/|macOS$|^ARM |\/(linked_buckets|features)\.rs$/, 2],
   [/^test\/(clients|conformance|rdma)\/|\/unavailable_set\.rs$/, 3],
   [/^test\/(node|cluster)\/(?!identities\/|encryption\/)/, 4],
   [/^test\/(console|faults|drive|operator|cluster\/identities|cluster\/encryption)\//, 6],

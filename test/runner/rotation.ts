@@ -112,7 +112,11 @@ export function takeTurn(
   const [ofCommits, ofChanges] = [`${name}.json`, `${name}.modified.json`];
   const [isClean, checkout] = [cleanCommit(folder) !== undefined, system || folder];
   const turn = nextTurn(isClean ? ofCommits : [ofCommits, ofChanges], checkout, turnOfCommit(folder), lineageOf(folder));
-  return { turn, record: (hasPassed) => recordTurn(isClean ? ofCommits : ofChanges, { ...turn, checkout, hasPassed }) };
+  const record = (hasPassed: boolean): void => {
+    const hasStayedClean = isClean && (!hasPassed || cleanCommit(folder) === turn.commit);
+    recordTurn(hasStayedClean ? ofCommits : ofChanges, { ...turn, checkout, hasPassed });
+  };
+  return { turn, record };
 }
 
 export function recordTurn(file: string, run: LastRun): void {
