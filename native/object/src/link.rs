@@ -44,6 +44,7 @@ mod look;
 pub(crate) mod node;
 mod operations;
 mod pairs;
+mod part_sizes;
 mod plan;
 mod read;
 mod read_back;

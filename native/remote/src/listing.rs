@@ -164,6 +164,13 @@ async fn first_page(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<ListedPage,
         objects.retain(|Listed { key, .. }| {
             key.starts_with(wanted.prefix) && *key != bucket.target.prefix && Some(key.as_str()) > wanted.skipped
         });
+        if let Some(token) = listing
+            .token
+            .as_deref()
+            .filter(|_| is_truncated && !objects.is_sorted_by_key(|listed| &listed.key))
+        {
+            Box::pin(end_with_continuation(bucket, wanted, token, &mut objects)).await?;
+        }
         if !is_truncated || !objects.is_empty() {
             return Ok(ListedPage { objects, is_truncated });
         }
@@ -173,6 +180,31 @@ async fn first_page(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<ListedPage,
         token = listing.token;
     }
     Err(denied(bucket, "the listing is truncated, and does not advance").into())
+}
+
+/// Callers continue after the last key of a page. For a page that is not sorted, the token shows after which key that loses nothing.
+async fn end_with_continuation(bucket: &S3Bucket, wanted: Wanted<'_>, token: &str, page: &mut [Listed]) -> Result<(), Failure> {
+    let next = async |start_after: Option<&str>, token: Option<&str>| {
+        let listing = request_page(
+            bucket,
+            Wanted {
+                start_after,
+                limit: 1,
+                ..wanted
+            },
+            token,
+        )
+        .await?;
+        Ok::<_, Failure>(listing.objects.into_iter().next().map(|listed| listed.key))
+    };
+    let (expected, keys) = (next(None, Some(token)).await?, || page.iter().map(|listed| listed.key.as_str()));
+    if expected.is_some() && next(keys().max(), None).await? == expected {
+        page.sort_unstable_by(|one, other| one.key.cmp(&other.key));
+    } else if next(keys().next_back(), None).await? != expected {
+        let text = "the listing is not sorted, and start-after does not continue it, so keys would be missed";
+        return Err(denied(bucket, text).into());
+    }
+    Ok(())
 }
 
 /// A remote that normalizes keys or ignores their case also lists other spellings of a prefix.

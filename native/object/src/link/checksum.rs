@@ -3,14 +3,15 @@
 use crate::body::checksum_kind::ChecksumKind;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
-use crate::link::job::Parts;
+use crate::link::job::{Parts, Task};
 use crate::link::node::Count;
+use crate::link::part_sizes::part_sizes;
 use crate::link::wire::hash;
 use crate::metadata::link_mark::{PART_DIGESTS, parse_etag};
 use crate::metadata::{unhex, value_of};
 use bytes::Bytes;
 use openlake_checksum::{Algorithm, Hasher, base64, hex};
-use openlake_drive::Head;
+use openlake_drive::{Ballot, Head};
 use openlake_remote::{Call, Content, Fault, RemoteError, RemoteObject};
 use std::cell::Cell;
 use std::ops::Range;
@@ -34,9 +35,10 @@ pub(super) struct Check {
     composite: Option<Composite>,
 }
 
-/// The MD5 of the MD5s of equal parts.
+/// The MD5 of the MD5s of parts.
 struct Composite {
-    part_bytes: u64,
+    /// Of the parts that follow the present one.
+    sizes: std::vec::IntoIter<u64>,
     left_bytes: u64,
     digests: Hasher,
 }
@@ -92,30 +94,13 @@ impl Check {
         Check::of_object(link, key, stub, &theirs).await
     }
 
-    /// For the response to a read of all parts of a stub. It has no second download to compare with, so it must not fail for an ETag
-    /// of parts that are known to be unequal.
-    pub async fn of_response(link: &Link, key: &[u8], stub: &Head) -> Result<Option<Check>, Failure> {
-        let Some(check) = Check::of_large(link, key, stub).await? else {
-            return Ok(None);
-        };
-        if let Some(Composite { part_bytes, .. }) = check.composite.as_ref().filter(|composite| composite.part_bytes < stub.size) {
-            let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
-            let count = stub.size.div_ceil(*part_bytes);
-            if link.counted(remote.part_bytes(name, count as u16)).await? != Some(stub.size - (count - 1) * part_bytes) {
-                return Ok(None);
-            }
-        }
-        // Other responses and the check of the stored parts see the same download, and must not count as a second one.
-        let id = link.coordinator().runtime.random_u64();
-        Ok(Some(Check { id, ..check }))
-    }
-
-    /// For a copy of a range of a large stub, which is stored for good. The object's checksum says nothing about a range, so it is
-    /// compared with another download, unless each part has its own.
+    /// For a copy of a range of a large stub, which is stored for good. Unless each part has a checksum, the whole object is checked
+    /// once for lasting damage, and the range is compared with another download.
     pub async fn of_range(link: &Link, key: &Bytes, stub: &Head, range: Range<u64>) -> Result<Option<Check>, Failure> {
         if digest_of_part(stub, 1).is_some() {
             return Ok(None);
         }
+        link.run_joined(key, Task::CheckSource { stub: stub.origin }).await?;
         let download = async || {
             let mut hasher = Hasher::new(Algorithm::Crc64Nvme);
             let mut content = link.download(key, stub, Some(range.clone())).await?.content;
@@ -157,23 +142,24 @@ impl Check {
         if count == 0 {
             return Ok(Some(check(source, Algorithm::Md5, &digest)));
         }
-        let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
-        let part_bytes = match count {
-            1 => Some(stub.size),
-            _ => match link.counted(remote.part_bytes(name, 1)).await {
-                Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => None,
-                answered => answered?,
-            },
-        };
-        let part_bytes = part_bytes.filter(|bytes| *bytes > 0 && stub.size.div_ceil(*bytes) == u64::from(count));
-        Ok(part_bytes.map(|part_bytes| Check {
-            composite: Some(Composite {
-                part_bytes,
-                left_bytes: part_bytes,
-                digests: Hasher::new(Algorithm::Md5),
-            }),
-            ..check(source, Algorithm::Md5, &digest)
+        let check = check(source, Algorithm::Md5, &digest);
+        let is_suspect = link.context.strikes.has(check.id);
+        let mut sizes = Box::pin(part_sizes(link, key, (stub.size, count), is_suspect)).await?.into_iter();
+        Ok(sizes.next().map(|left_bytes| {
+            let digests = Hasher::new(Algorithm::Md5);
+            let composite = Some(Composite {
+                sizes,
+                left_bytes,
+                digests,
+            });
+            Check { composite, ..check }
         }))
+    }
+
+    /// For one of several responses that may see the same download, which must count as one failure only.
+    pub fn apart(self) -> Check {
+        let id = self.context.store.coordinator.runtime.random_u64();
+        Check { id, ..self }
     }
 
     pub fn update(&mut self, mut bytes: &[u8]) {
@@ -184,7 +170,7 @@ impl Check {
             let mut part = std::mem::replace(&mut self.hasher, Hasher::new(Algorithm::Md5));
             part.update(last);
             composite.digests.update(&part.finish());
-            (composite.left_bytes, bytes) = (composite.part_bytes, rest);
+            (composite.left_bytes, bytes) = (composite.sizes.next().unwrap_or(u64::MAX), rest);
         }
         if let Some(composite) = &mut self.composite {
             composite.left_bytes -= bytes.len() as u64;
@@ -194,30 +180,44 @@ impl Check {
 
     /// `Unavailable`: another download may have the right bytes.
     pub fn finish(self) -> Result<(), Failure> {
-        let (mut found, is_composite) = (self.hasher.finish(), self.composite.is_some());
+        let mut found = self.hasher.finish();
         if let Some(mut composite) = self.composite {
             composite.digests.update(&found);
             found = composite.digests.finish();
         }
         let (strikes, now) = (&self.context.strikes, self.context.store.coordinator.runtime.now());
         if !hex(&found).starts_with(&self.expected) {
-            let strike = strikes.add(self.id, hash(0, &found), now);
-            // Parts may be of unequal sizes, which gives another ETag. Then two downloads that agree are all that can be known.
-            if !(is_composite && strike.is_repeated) {
-                let cause = if strike.count < ATTEMPTS {
-                    Cause::Unavailable
-                } else {
-                    Cause::Rejected
-                };
-                return Err(Failure {
-                    cause,
-                    ..Failure::damage(self.source)
-                });
-            }
+            let cause = match strikes.add(self.id, now).count < ATTEMPTS {
+                true => Cause::Unavailable,
+                false => Cause::Rejected,
+            };
+            return Err(Failure {
+                cause,
+                ..Failure::damage(self.source)
+            });
         }
         strikes.clear(self.id);
         Ok(())
     }
+}
+
+/// Downloads the large stub with this origin for its checksum, if one is known, without storing it.
+pub(super) async fn check_source(link: &Link, key: &Bytes, origin: Ballot) -> Result<(), Failure> {
+    let stub = link.current(key).await?.filter(|head| head.origin == origin);
+    let stub = stub.ok_or_else(Failure::superseded)?;
+    let attempt = async || {
+        let Some(mut check) = Check::of_large(link, key, &stub).await? else {
+            return Ok(());
+        };
+        let mut content = link.download(key, &stub, None).await?.content;
+        while let Some(bytes) = content.next().await? {
+            link.coordinator().runtime.bulk_turn().await;
+            check.update(&bytes);
+        }
+        link.counters.add(Count::DownloadedBytes, stub.size);
+        check.finish()
+    };
+    link.context.retrying(attempt).await
 }
 
 /// A download whose last piece is withheld if the bytes are wrong.

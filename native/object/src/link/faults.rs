@@ -123,7 +123,7 @@ impl Skipped<'_> {
     }
     fn has_lasted(&self, key: &[u8]) -> bool {
         let now = self.link.coordinator().runtime.now();
-        let strike = self.link.context.strikes.add(self.id_of(key), 0, now);
+        let strike = self.link.context.strikes.add(self.id_of(key), now);
         strike.count >= MIN_STRIKES && now.since(strike.first_at) >= MIN_DURATION
     }
     fn note(&self, key: &[u8], head: Option<&Head>, failure: Failure) {

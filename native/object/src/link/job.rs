@@ -7,13 +7,14 @@
 //!          5 fetch    stub 16, number u16                6 flush        term u64, round u64
 //!          7 report   with reads u8                      8 complete     stub 16
 //!          9 room     bytes u64, drives are full u8  10 read back    origin 16, number u16
+//!         11 check    stub 16
 //! outcome  1 done                                        2 failed       cause u8, in doubt u8, text
 //!          3 deleted  head                               4 sent         etag text
 //!          5 fetched  write id 16, metadata bytes        6 flushing     round u64, done u8
 //!          7 report   counters list u64, fill u32, reads list u64
 //! ```
 //!
-//! Nodes of 0.3.0 give no outcome for tasks 8 to 10, so the node that asked does them itself.
+//! Nodes of 0.3.0 give no outcome for tasks 8 to 11, so the node that asked does them itself.
 
 use crate::link::failure::Failure;
 use bytes::Bytes;
@@ -79,6 +80,10 @@ pub(super) enum Task {
         bytes: u64,
         are_drives_full: bool,
     },
+    /// Checks all of a large stub, of which a range is about to be copied.
+    CheckSource {
+        stub: Ballot,
+    },
     /// Compares a part of a clean object with the remote's.
     ReadBack {
         origin: Ballot,
@@ -122,6 +127,7 @@ wire_enum!(Task {
     1 => Upload { listed, choice, not_after_ms }, 2 => UploadPart { listed, upload, number }, 3 => Delete { listed, marks, not_after_ms },
     4 => Refresh {}, 5 => Fetch { stub, number }, 6 => Flush { term, round }, 7 => Report { with_reads },
     8 => Complete { stub }, 9 => MakeRoom { bytes, are_drives_full }, 10 => ReadBack { origin, number },
+    11 => CheckSource { stub },
 });
 wire_enum!(Outcome {
     1 => Done {}, 2 => Failed { failure }, 3 => Deleted { tombstone }, 4 => Sent { etag }, 5 => Fetched { write_id, metadata },

@@ -41,7 +41,11 @@ pub(super) async fn is_listed_in_link(link: &Link, remote: &dyn RemoteBucket, na
         .await;
     let page = page.map_err(Failure::of_remote)?;
     let ends_before = page.is_truncated && page.objects.last().is_some_and(|last| *last.key < *name);
-    Ok(ends_before || page.objects.iter().any(|listed| listed.key == name))
+    // In an order of the remote's own, the key can be on any page.
+    let is_sorted = std::iter::once(before)
+        .chain(page.objects.iter().map(|listed| &*listed.key))
+        .is_sorted();
+    Ok(ends_before || !is_sorted || page.objects.iter().any(|listed| listed.key == name))
 }
 
 pub(super) async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {

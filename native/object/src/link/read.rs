@@ -155,9 +155,9 @@ impl Reader {
             let check = link
                 .coordinator()
                 .runtime
-                .timeout(CHECKSUM_WAIT, Check::of_response(&link, key, stub))
+                .timeout(CHECKSUM_WAIT, Check::of_large(&link, key, stub))
                 .await;
-            return Ok(check.ok().and_then(Result::ok).flatten());
+            return Ok(check.ok().and_then(Result::ok).flatten().map(Check::apart));
         }
         match purpose {
             Purpose::Copy => blamed(&link, key, Check::of_range(&link, key, stub, first..self.end).await).await,

@@ -14,10 +14,6 @@ pub(super) struct Strike {
     pub count: u32,
     pub first_at: Instant,
     last_at: Instant,
-    /// Of what went wrong.
-    detail: u64,
-    /// The previous failure had the same detail.
-    pub is_repeated: bool,
 }
 
 /// By a hash of the key.
@@ -25,7 +21,7 @@ pub(super) struct Strike {
 pub(super) struct Strikes(RefCell<HashMap<u64, Strike>>);
 
 impl Strikes {
-    pub fn add(&self, id: u64, detail: u64, now: Instant) -> Strike {
+    pub fn add(&self, id: u64, now: Instant) -> Strike {
         let mut all = self.0.borrow_mut();
         if all.len() >= MAX_KEYS {
             all.clear();
@@ -35,11 +31,12 @@ impl Strikes {
             count: known.map_or(1, |known| known.count + 1),
             first_at: known.map_or(now, |known| known.first_at),
             last_at: now,
-            detail,
-            is_repeated: known.is_some_and(|known| known.detail == detail),
         };
         all.insert(id, strike);
         strike
+    }
+    pub fn has(&self, id: u64) -> bool {
+        self.0.borrow().contains_key(&id)
     }
     pub fn clear(&self, id: u64) {
         self.0.borrow_mut().remove(&id);

@@ -133,7 +133,9 @@ impl Link {
             Ok((differences, is_done)) => {
                 let reason = |Difference { key, kind, .. }| match kind {
                     DifferenceKind::Missing | DifferenceKind::Archived => None,
-                    DifferenceKind::Unlisted => Some(format!("may lack keys that its remote does not list, as with {key}. Verify it")),
+                    DifferenceKind::Unlisted => Some(format!(
+                        "may lack keys that its remote does not list, as with {key}. Follow the reason that 'openlake remote verify' gives"
+                    )),
                     _ => Some(format!("lacks changes that were made at its remote, such as {key}. Warm it")),
                 };
                 Ok((differences.into_iter().find_map(reason), is_done))

@@ -1,6 +1,7 @@
 //! Carries out the jobs that arrive at a core. Concurrent reads of the same thing from the remote are joined.
 
 use crate::bucket::lookup::live_record;
+use crate::link::checksum::check_source;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
 use crate::link::faults::blamed;
@@ -24,6 +25,7 @@ use std::time::Duration;
 /// How long a 404 of the remote is believed. It counts only while the key has no object here.
 pub(super) const ABSENT_FOR: Duration = Duration::from_secs(10);
 const MAX_ABSENT: usize = 16 << 10;
+const MAX_CHECKED_SOURCES: usize = 16 << 10;
 
 /// Link, key, and for a fetch the stub and the part.
 type Flight = (u64, Bytes, Ballot, u16);
@@ -34,6 +36,8 @@ pub(super) struct Worker {
     absent: RefCell<HashMap<(u64, Bytes), Instant>>,
     /// The stubs whose parts are about to be counted.
     completions: RefCell<HashSet<Ballot>>,
+    /// The stubs that were checked for a copy, which asks again for each of its parts.
+    checked_sources: RefCell<HashSet<Ballot>>,
 }
 
 impl Worker {
@@ -44,12 +48,14 @@ impl Worker {
             flights: RefCell::default(),
             absent: RefCell::default(),
             completions: RefCell::default(),
+            checked_sources: RefCell::default(),
         });
         while let Some((job, done)) = queue.next().await {
             let flight = match job.task {
                 Task::Refresh => Some((job.link, job.key.clone(), Ballot::ZERO, 0)),
                 Task::Fetch { stub, number } => Some((job.link, job.key.clone(), stub, number)),
                 Task::Complete { stub } => Some((job.link, job.key.clone(), stub, u16::MAX)),
+                Task::CheckSource { stub } => Some((job.link, job.key.clone(), stub, u16::MAX - 1)),
                 _ => None,
             };
             if let Some(flight) = &flight {
@@ -105,6 +111,9 @@ impl Worker {
             Task::MakeRoom { bytes, are_drives_full } => {
                 Box::pin(make_room_for(&link, bytes, are_drives_full)).await.map(|()| Outcome::Done)
             }
+            Task::CheckSource { stub } => blamed(&link, key, Box::pin(self.check_source(&link, key, stub)).await)
+                .await
+                .map(|()| Outcome::Done),
             Task::ReadBack { origin, number } => Box::pin(prove_part(&link, key, origin, number)).await.map(|()| Outcome::Done),
             Task::Fetch { stub, number } => {
                 let outcome = blamed(&link, key, Box::pin(link.fetch(key, stub, number)).await).await?;
@@ -140,6 +149,18 @@ impl Worker {
                 absent.clear();
             }
             absent.insert((name.0, Bytes::copy_from_slice(key)), now.after(ABSENT_FOR));
+        }
+        Ok(())
+    }
+
+    async fn check_source(&self, link: &Link, key: &Bytes, stub: Ballot) -> Result<(), Failure> {
+        if !self.checked_sources.borrow().contains(&stub) {
+            check_source(link, key, stub).await?;
+            let mut checked = self.checked_sources.borrow_mut();
+            if checked.len() >= MAX_CHECKED_SOURCES {
+                checked.clear();
+            }
+            checked.insert(stub);
         }
         Ok(())
     }

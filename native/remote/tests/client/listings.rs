@@ -97,6 +97,20 @@ fn an_entry_with_unusable_attributes_is_kept() {
 }
 
 #[test]
+fn a_page_that_is_not_sorted_ends_with_the_key_that_continues_it() {
+    simulate(async |bench| {
+        let (remote, one) = (bench.open().await, |key: &str| page(&[key], LAST));
+        let unsorted = || page(&["p/c", "p/b"], &more("t"));
+        bench.answer([unsorted(), one("p/d"), one("p/d")]);
+        assert_eq!(keys(&remote.list("", "", 2).await.unwrap()), ["b", "c"]);
+        bench.answer([unsorted(), one("p/a"), one("p/b"), one("p/a")]);
+        assert_eq!(keys(&remote.list("", "", 2).await.unwrap()), ["c", "b"]);
+        bench.answer([unsorted(), one("p/a"), page(&[], LAST), one("p/c")]);
+        assert_eq!(failure(remote.list("", "", 2).await), (Fault::Denied, false));
+    });
+}
+
+#[test]
 fn the_remotes_order_is_kept_unless_it_ignores_the_start() {
     simulate(async |bench| {
         let remote = bench.open().await;

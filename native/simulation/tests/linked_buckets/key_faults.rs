@@ -190,16 +190,25 @@ fn a_read_of_a_whole_imported_object_never_ends_well_with_wrong_bytes() {
 }
 
 #[test]
-fn a_copy_of_a_range_of_an_imported_object_fails_if_either_download_is_wrong() {
-    for wrong in [1, 2] {
-        let mut scene = Scene::linked(Mode::WriteBack, &[("key", PART_BYTES + 1000)]);
+fn a_copy_of_a_range_of_an_imported_object_fails_if_its_bytes_are_wrong() {
+    // The first download is that of the whole object. Without a wrong one, the remote's object is damaged.
+    for wrong in [None, Some(2), Some(3)] {
+        let mut scene = Scene::unlinked();
+        scene.remote.write("b/key", 1, PART_BYTES + 1000);
+        scene.remote.edit_object("b/key", |object| {
+            object.cut(&[5 << 20]);
+            if wrong.is_none() {
+                object.damage(PART_BYTES as usize);
+            }
+        });
+        scene.link(settings(BUCKET, Mode::WriteBack));
+        scene.await_status("the first import", |status| status.is_imported);
         let mut downloads = 0;
         scene.remote.set_rule(move |request| {
             downloads += usize::from(request.operation == Operation::Get);
-            if request.operation == Operation::Get && downloads == wrong {
-                Fate::Flipped
-            } else {
-                Fate::Answered
+            match request.operation == Operation::Get && Some(downloads) == wrong {
+                true => Fate::Flipped,
+                false => Fate::Answered,
             }
         });
         let copied = scene.run(async |client| {
@@ -208,7 +217,13 @@ fn a_copy_of_a_range_of_an_imported_object_fails_if_either_download_is_wrong() {
             while body.next().await.transpose()?.is_some() {}
             Ok(())
         });
-        assert!(matches!(copied, Err(StoreError::Unavailable(text)) if text.contains("damaged")));
+        match wrong {
+            None => assert_eq!(refusal(copied).0, "InvalidObjectState"),
+            Some(_) => assert!(
+                matches!(&copied, Err(StoreError::Unavailable(text)) if text.contains("damaged")),
+                "{copied:?}"
+            ),
+        }
     }
 }
 
@@ -219,8 +234,13 @@ fn an_object_with_unequal_parts_is_readable() {
         scene.remote.write(key, 1, 1000 * unit as u64);
         scene.remote.edit_object(key, |object| object.cut(&[400 * unit, 300 * unit]));
     }
+    // Its first and last part are those of equal ones.
+    scene.remote.write("b/middle", 1, 1400);
+    scene.remote.edit_object("b/middle", |object| object.cut(&[400, 300, 500]));
     scene.link(settings(BUCKET, Mode::ReadOnly));
-    assert_eq!([scene.get("small"), scene.get("large")], [Ok(Some(1)), Ok(Some(1))]);
+    for key in ["small", "large", "middle"] {
+        assert_eq!(scene.get(key), Ok(Some(1)), "{key}");
+    }
 }
 
 #[test]

@@ -1,0 +1,30 @@
+//! Asks the remote for the sizes of an object's parts, without which its ETag cannot be computed.
+
+use crate::link::context::Link;
+use crate::link::failure::{Cause, Failure};
+use futures_util::{StreamExt, TryStreamExt, stream};
+
+const PARTS_AT_ONCE: usize = 16;
+
+/// Empty: the remote does not tell. If the first and the last part fit equal parts, the others are asked for only if `is_suspect`.
+pub(super) async fn part_sizes(link: &Link, key: &[u8], (size, count): (u64, u16), is_suspect: bool) -> Result<Vec<u64>, Failure> {
+    if count == 1 {
+        return Ok(vec![size]);
+    }
+    let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
+    let ask = async |number| match link.counted(remote.part_bytes(name, number)).await {
+        Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => Ok(None),
+        answered => answered.map(|bytes| bytes.filter(|bytes| *bytes <= size)),
+    };
+    let Some(first) = ask(1).await? else { return Ok(Vec::new()) };
+    let Some(last) = ask(count).await? else { return Ok(Vec::new()) };
+    let mut sizes = vec![first; usize::from(count) - 1];
+    if is_suspect || sizes.iter().sum::<u64>() + last != size {
+        let between: Vec<_> = stream::iter(2..count).map(&ask).buffered(PARTS_AT_ONCE).try_collect().await?;
+        sizes = [first].into_iter().chain(between.into_iter().flatten()).collect();
+    }
+    sizes.push(last);
+    // An empty part has a digest too, which a stream of bytes would pass.
+    let is_complete = sizes.len() == usize::from(count) && sizes.iter().sum::<u64>() == size && !sizes.contains(&0);
+    Ok(if is_complete { sizes } else { Vec::new() })
+}
