@@ -65,7 +65,7 @@ const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'olde
  * divided so that all shares take about as long. A job keeps its share when others are added.
  */
 const SHARE_BY_NAME: readonly (readonly [RegExp, number])[] = [
-  [/^native\/python\/|^mypy$|Python extension$|^long histories /, 1],
+  [/^native\/python\/|^mypy$|Python extension$/, 1],
   [/^test\/(kube|linked)\/|macOS$|^ARM |\/(linked_buckets|features)\.rs$/, 2],
   [/^test\/(clients|conformance|rdma)\/|\/unavailable_set\.rs$/, 3],
   [/^test\/(node|cluster)\/(?!identities\/|encryption\/)/, 4],
