@@ -24,7 +24,8 @@ function readDeclarations([cargo = '', verb = '', ...options]: readonly string[]
     maxBuffer: 64 << 20,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const messages = output.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line) as CargoMessage]));
+  // Procedural macros can print too.
+  const messages = output.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as CargoMessage] : []));
   const script = messages.find((message) => message.reason === 'build-script-executed' && message.package_id?.includes('openlake-addon'));
   if (script?.out_dir === undefined) throw new Error(`cargo ${verb} did not cover openlake-addon`);
   // The library and its unit tests can be compiled concurrently, and then both append to this file.

@@ -62,8 +62,9 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   }
   const targets = ['--lib', '--bins', '--tests', '--example', 'torture'];
   const messages = cargo('build', '--workspace', '--locked', ...targets, '--message-format=json-render-diagnostics')
-    .trim()
-    .split('\n');
+    .split('\n')
+    // Procedural macros can print too.
+    .filter((line) => line.startsWith('{'));
   for (const { executable, filenames, profile, target } of messages.map((line) => JSON.parse(line))) {
     if (executable) symlinkSync(executable, profile.test ? rustTestExecutable(relative(root, target.src_path)) : rustProgram(target.name));
     // Node decides how to load a file by the extension of its real path.
