@@ -113,7 +113,7 @@ pub struct Payload<'a> {
 
 /// A prefix of a remote bucket. Keys are relative to it.
 pub trait RemoteBucket {
-    /// The declared endpoint's scheme, host and port. It does not depend on the addressing style or on a proxy.
+    /// The scheme, host and port of its requests, whether or not a proxy is used. A virtual host has the bucket's name.
     fn endpoint(&self) -> &str;
     /// A request fails if it makes no progress for this long, and the remote refuses one that arrives later than this after it was signed.
     fn timeout(&self) -> Duration;

@@ -10,18 +10,22 @@ use crate::link::wire::hash;
 use crate::metadata::link_mark::{PART_DIGESTS, parse_etag};
 use crate::metadata::{unhex, value_of};
 use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_checksum::{Algorithm, Hasher, base64, hex};
 use openlake_drive::{Ballot, Head};
 use openlake_remote::{Call, Content, Fault, RemoteError, RemoteObject};
-use std::cell::Cell;
 use std::ops::Range;
 use std::rc::Rc;
+use std::time::Duration;
 
 /// Wrong bytes in so many downloads in a row are the remote's, and not the network's.
 const ATTEMPTS: u32 = 3;
 /// The hex digits that a record keeps of each part's MD5, and of all together.
 const PART_DIGITS: usize = 8;
 const MAX_DIGITS: usize = 2048;
+/// Below the read timeout of clients. The check goes on, and their next attempt joins it.
+const SOURCE_WAIT: Duration = Duration::from_secs(40);
+const SOURCE_PARTS_AT_ONCE: usize = 4;
 
 /// A checksum of bytes that arrive in order.
 pub(super) struct Check {
@@ -94,13 +98,13 @@ impl Check {
         Check::of_object(link, key, stub, &theirs).await
     }
 
-    /// For a copy of a range of a large stub, which is stored for good. Unless each part has a checksum, the whole object is checked
-    /// once for lasting damage, and the range is compared with another download.
-    pub async fn of_range(link: &Link, key: &Bytes, stub: &Head, range: Range<u64>) -> Result<Option<Check>, Failure> {
-        if digest_of_part(stub, 1).is_some() {
-            return Ok(None);
-        }
-        link.run_joined(key, Task::CheckSource { stub: stub.origin }).await?;
+    /// For a copy of a range of a stub, which is stored for good. The whole object is checked once for lasting damage, and the range is
+    /// compared with another download.
+    pub async fn of_range(link: &Link, key: &Bytes, stub: &Head, range: Range<u64>) -> Result<Check, Failure> {
+        let (runtime, task) = (&link.coordinator().runtime, Task::CheckSource { stub: stub.origin });
+        let text = "The source is being checked against its checksum at the remote. Repeat the copy later, or warm the source first.";
+        let checked = runtime.timeout(SOURCE_WAIT, link.run_joined(key, task)).await;
+        checked.map_err(|_| Failure::new(Cause::Throttled, text))??;
         let download = async || {
             let mut hasher = Hasher::new(Algorithm::Crc64Nvme);
             let mut content = link.download(key, stub, Some(range.clone())).await?.content;
@@ -111,7 +115,7 @@ impl Check {
             Ok(hex(&hasher.finish()))
         };
         let expected = link.context.retrying(download).await?;
-        Ok(Some(Check::new(link, (key, 0), "another download", Algorithm::Crc64Nvme, expected)))
+        Ok(Check::new(link, (key, 0), "another download", Algorithm::Crc64Nvme, expected))
     }
 
     pub async fn of_object(link: &Link, key: &[u8], stub: &Head, theirs: &RemoteObject) -> Result<Option<Check>, Failure> {
@@ -143,7 +147,7 @@ impl Check {
             return Ok(Some(check(source, Algorithm::Md5, &digest)));
         }
         let check = check(source, Algorithm::Md5, &digest);
-        let is_suspect = link.context.strikes.has(check.id);
+        let is_suspect = [check.id, !check.id].into_iter().any(|id| link.context.strikes.has(id));
         let mut sizes = Box::pin(part_sizes(link, key, (stub.size, count), is_suspect)).await?.into_iter();
         Ok(sizes.next().map(|left_bytes| {
             let digests = Hasher::new(Algorithm::Md5);
@@ -156,10 +160,9 @@ impl Check {
         }))
     }
 
-    /// For one of several responses that may see the same download, which must count as one failure only.
-    pub fn apart(self) -> Check {
-        let id = self.context.store.coordinator.runtime.random_u64();
-        Check { id, ..self }
+    /// Responses see the same download as the check of the stored parts, and must not use up its attempts.
+    pub fn for_response(self) -> Check {
+        Check { id: !self.id, ..self }
     }
 
     pub fn update(&mut self, mut bytes: &[u8]) {
@@ -201,18 +204,34 @@ impl Check {
     }
 }
 
-/// Downloads the large stub with this origin for its checksum, if one is known, without storing it.
+/// Downloads the stub with this origin for its checksum, if one is known, without storing it.
 pub(super) async fn check_source(link: &Link, key: &Bytes, origin: Ballot) -> Result<(), Failure> {
     let stub = link.current(key).await?.filter(|head| head.origin == origin);
     let stub = stub.ok_or_else(Failure::superseded)?;
+    let cut = Parts::of(stub.size);
+    let download = async |number| {
+        let range = cut.map(|cut| cut.span(number)).map(|(first, length)| first..first + length);
+        let attempt = async || {
+            let (mut content, mut pieces) = (link.download(key, &stub, range.clone()).await?.content, Vec::new());
+            while let Some(bytes) = content.next().await? {
+                pieces.push(bytes);
+            }
+            Ok(pieces)
+        };
+        link.context.retrying(attempt).await
+    };
     let attempt = async || {
         let Some(mut check) = Check::of_large(link, key, &stub).await? else {
             return Ok(());
         };
-        let mut content = link.download(key, &stub, None).await?.content;
-        while let Some(bytes) = content.next().await? {
-            link.coordinator().runtime.bulk_turn().await;
-            check.update(&bytes);
+        let mut parts = stream::iter(1..=cut.map_or(1, Parts::count))
+            .map(&download)
+            .buffered(SOURCE_PARTS_AT_ONCE);
+        while let Some(pieces) = parts.try_next().await? {
+            for bytes in pieces {
+                link.coordinator().runtime.bulk_turn().await;
+                check.update(&bytes);
+            }
         }
         link.counters.add(Count::DownloadedBytes, stub.size);
         check.finish()
@@ -225,7 +244,7 @@ pub(super) struct Checked {
     pub content: Box<dyn Content>,
     pub check: Option<Check>,
     pub left_bytes: u64,
-    pub is_damaged: Rc<Cell<bool>>,
+    pub is_damaged: bool,
 }
 
 impl Content for Checked {
@@ -239,7 +258,7 @@ impl Content for Checked {
             let Some(Err(failure)) = self.check.take_if(|_| self.left_bytes == 0).map(Check::finish) else {
                 return Ok(piece);
             };
-            self.is_damaged.set(true);
+            self.is_damaged = true;
             let fault = if failure.cause == Cause::Rejected {
                 Fault::Rejected
             } else {

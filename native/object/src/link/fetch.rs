@@ -29,7 +29,6 @@ use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::DataKey;
 use openlake_remote::{Content, Download};
 use std::ops::Range;
-use std::rc::Rc;
 
 /// A response of the remote as the body of a write.
 struct Fetched {
@@ -51,7 +50,7 @@ impl Body for Fetched {
         Box::pin(async {
             let next = self.content.next().await;
             next.map_err(|error| {
-                let is_damage = self.content.is_damaged.get();
+                let is_damage = self.content.is_damaged;
                 BodyError::new(
                     "IncompleteBody",
                     self.failure.insert(Failure { is_damage, ..error.into() }).text.clone(),
@@ -71,7 +70,7 @@ impl Fetched {
             content: download.content,
             check,
             left_bytes: length,
-            is_damaged: Rc::default(),
+            is_damaged: false,
         };
         Fetched {
             content,

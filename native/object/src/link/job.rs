@@ -80,7 +80,7 @@ pub(super) enum Task {
         bytes: u64,
         are_drives_full: bool,
     },
-    /// Checks all of a large stub, of which a range is about to be copied.
+    /// Checks all of a stub, of which a range is about to be copied.
     CheckSource {
         stub: Ballot,
     },

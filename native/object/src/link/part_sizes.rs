@@ -12,7 +12,11 @@ pub(super) async fn part_sizes(link: &Link, key: &[u8], (size, count): (u64, u16
         return Ok(vec![size]);
     }
     let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
-    let ask = async |number| match link.counted(remote.part_bytes(name, number)).await {
+    let ask = async |number| match link
+        .context
+        .retrying(async || link.counted(remote.part_bytes(name, number)).await)
+        .await
+    {
         Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => Ok(None),
         answered => answered.map(|bytes| bytes.filter(|bytes| *bytes <= size)),
     };

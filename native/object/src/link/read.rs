@@ -3,7 +3,7 @@
 use crate::admission::Intent;
 use crate::body::memory::Hold;
 use crate::error::{Pending, StoreError};
-use crate::link::checksum::{Check, Checked};
+use crate::link::checksum::Check;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
 use crate::link::faults::blamed;
@@ -24,7 +24,6 @@ use bytes::Bytes;
 use futures_channel::oneshot;
 use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::encrypted_length;
-use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -52,7 +51,9 @@ struct Reader {
     /// Of a copy: for its reads and its write.
     memory: Option<Hold>,
     /// The client has received wrong bytes, so its response must not end well.
-    is_damaged: Rc<Cell<bool>>,
+    is_damaged: bool,
+    purpose: Purpose,
+    has_chosen_check: bool,
     /// Of a whole object or a copied range whose parts have no checksums, and the bytes that it has yet to see.
     check: Option<(Box<Check>, u64)>,
 }
@@ -112,12 +113,14 @@ impl Context {
                 fetches: BTreeMap::new(),
                 stalled: (0, 0),
                 memory: None,
-                is_damaged: Rc::default(),
+                is_damaged: false,
+                purpose,
+                has_chosen_check: false,
                 check: None,
             });
             let body = match is_miss {
                 false => body,
-                true => match Box::pin(reader.begin(first, purpose)).await {
+                true => match Box::pin(reader.begin(first)).await {
                     Err(failure) if failure.cause == Cause::Superseded => continue,
                     body => body.inspect(|_| self.note_read(bucket, key, count))?,
                 },
@@ -130,13 +133,9 @@ impl Context {
 
 impl Reader {
     /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
-    async fn begin(&mut self, first: u64, purpose: Purpose) -> Result<ObjectBody, Failure> {
-        if Parts::of(self.head.size).is_some() {
-            let check = Box::pin(self.choose_check(first, purpose)).await?;
-            self.check = check.map(|check| (Box::new(check), self.end - first));
-        }
+    async fn begin(&mut self, first: u64) -> Result<ObjectBody, Failure> {
         let body = self.open_stub(first).await?;
-        if purpose != Purpose::Copy {
+        if self.purpose != Purpose::Copy {
             return Ok(body);
         }
         // A copy takes all its memory at once, and must hold none while it waits for that.
@@ -148,21 +147,31 @@ impl Reader {
         Ok(ObjectBody::empty())
     }
 
-    async fn choose_check(&self, first: u64, purpose: Purpose) -> Result<Option<Check>, Failure> {
-        let (link, key, stub) = (self.context.link_of(self.bucket).await?, &self.key, &self.head);
-        if (first, self.end) == (0, stub.size) {
+    /// Decides once how the rest is checked, before bytes are read that no fetch has checked.
+    async fn choose_check(&mut self, link: &Link, first: u64) -> Result<(), Failure> {
+        let (key, stub) = (&self.key, &self.head);
+        let check = match ((first, self.end) == (0, stub.size), self.purpose) {
+            _ if self.has_chosen_check => return Ok(()),
+            (true, Purpose::Copy) => Box::pin(Check::of_large(link, key, stub)).await?,
+            (false, Purpose::Copy) => Some(blamed(link, key, Box::pin(Check::of_range(link, key, stub, first..self.end)).await).await?),
             // Parts that are here already are served during an outage too.
-            let check = link
-                .coordinator()
-                .runtime
-                .timeout(CHECKSUM_WAIT, Check::of_large(&link, key, stub))
-                .await;
-            return Ok(check.ok().and_then(Result::ok).flatten().map(Check::apart));
-        }
-        match purpose {
-            Purpose::Copy => blamed(&link, key, Check::of_range(&link, key, stub, first..self.end).await).await,
-            _ => Ok(None),
-        }
+            (true, _) => {
+                let check = link
+                    .coordinator()
+                    .runtime
+                    .timeout(CHECKSUM_WAIT, Box::pin(Check::of_large(link, key, stub)))
+                    .await;
+                check.ok().and_then(Result::ok).flatten()
+            }
+            (false, _) => None,
+        };
+        self.start_check(check, first);
+        Ok(())
+    }
+
+    fn start_check(&mut self, check: Option<Check>, first: u64) {
+        self.check = check.map(|check| (Box::new(check.for_response()), self.end - first));
+        self.has_chosen_check = true;
     }
 
     async fn admit(&self, length: u64) -> Result<Hold, StoreError> {
@@ -191,6 +200,7 @@ impl Reader {
     }
 
     async fn open_part(&mut self, link: &Rc<Link>, parts: Parts, first: u64) -> Result<ObjectBody, Failure> {
+        self.choose_check(link, first).await?;
         let (stub, number) = (self.head.origin, parts.number_at(first));
         for number in number..=parts.number_at(self.end - 1).min(number + PARTS_AHEAD - 1) {
             self.fetches.entry((stub, number)).or_insert_with(|| {
@@ -212,6 +222,10 @@ impl Reader {
 
     /// Passes the rest through without storing it.
     async fn stream(&mut self, link: &Link, first: u64) -> Result<ObjectBody, Failure> {
+        let is_whole = (first, self.end) == (0, self.head.size);
+        if !is_whole {
+            self.choose_check(link, first).await?;
+        }
         let download = link
             .context
             .retrying(async || link.download(&self.key, &self.head, Some(first..self.end)).await)
@@ -220,19 +234,12 @@ impl Reader {
         if lacks_headers(&self.head) {
             self.head.metadata = with_headers(&self.head.metadata, &download.object);
         }
-        let is_whole = first == 0 && self.end == self.head.size;
-        self.check.take_if(|_| is_whole);
-        let content = Checked {
-            check: match is_whole {
-                true => Check::of_object(link, &self.key, &self.head, &download.object).await?,
-                false => None,
-            },
-            content: download.content,
-            left_bytes: self.end - first,
-            is_damaged: self.is_damaged.clone(),
-        };
+        if is_whole && self.check.is_none() {
+            let check = Check::of_object(link, &self.key, &self.head, &download.object).await?;
+            self.start_check(check, first);
+        }
         let place = self.admit(self.end - first).await?;
-        Ok(ObjectBody::new(Source::Remote(Box::new(content)), None, place))
+        Ok(ObjectBody::new(Source::Remote(download.content), None, place))
     }
 
     /// Opens the rest from whatever record has these bytes now, or else from the remote.
@@ -276,7 +283,7 @@ impl Continuation for Reader {
             .take_if(|(_, unseen)| *unseen == 0)
             .is_some_and(|(check, _)| check.finish().is_err())
         {
-            self.is_damaged.set(true);
+            self.is_damaged = true;
             return false;
         }
         true
@@ -286,7 +293,7 @@ impl Continuation for Reader {
         Box::pin(async move {
             loop {
                 self.stalled = (left, if self.stalled.0 == left { self.stalled.1 + 1 } else { 0 });
-                if self.stalled.1 >= RESTARTS || self.is_damaged.get() {
+                if self.stalled.1 >= RESTARTS || self.is_damaged {
                     return Err(StoreError::Unavailable(
                         "read: the object was overwritten, damaged at the remote, or cannot be read".to_owned(),
                     ));

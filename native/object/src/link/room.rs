@@ -32,17 +32,11 @@ enum Unit {
 }
 
 impl Unit {
-    fn of_object(self, size: u64) -> u64 {
+    /// A partial fetch is an upload, which a quota counts as an object.
+    fn of(self, size: u64) -> u64 {
         match self {
             Unit::Bytes => size,
             Unit::Objects => 1,
-        }
-    }
-    fn of(self, victim: &Victim) -> u64 {
-        match (self, &victim.head) {
-            // Fetched parts are no object.
-            (Unit::Objects, None) => 0,
-            _ => self.of_object(victim.bytes),
         }
     }
 }
@@ -217,33 +211,31 @@ async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreErr
     let mut offer = |victim: Victim| {
         if let Some(until) = link.room.kept.borrow().get(&victim.origin) {
             retried += if until.since(now) <= RETRIED_AFTER {
-                demand.unit.of(&victim)
+                demand.unit.of(victim.bytes)
             } else {
                 0
             };
             return;
         }
-        (chosen, evictable) = (chosen + demand.unit.of(&victim), evictable + demand.unit.of(&victim));
+        (chosen, evictable) = (chosen + demand.unit.of(victim.bytes), evictable + demand.unit.of(victim.bytes));
         let used_ms = victim.origin.time_ms().max(reads.last_ms(link.bucket.id, &victim.key));
         coldest.insert((used_ms, victim.origin), victim);
         while coldest
             .last_key_value()
-            .is_some_and(|(_, last)| chosen - demand.unit.of(last) >= demand.wanted)
+            .is_some_and(|(_, last)| chosen - demand.unit.of(last.bytes) >= demand.wanted)
             || coldest.len() > MAX_VICTIMS
         {
-            chosen -= coldest.pop_last().map_or(0, |(_, last)| demand.unit.of(&last));
+            chosen -= coldest.pop_last().map_or(0, |(_, last)| demand.unit.of(last.bytes));
         }
     };
     let partial = partial_fetches(link, "").await?.into_iter();
-    partial
-        .filter(|victim| !link.settings.is_pinned(&victim.key) && demand.unit.of(victim) > 0)
-        .for_each(&mut offer);
+    partial.filter(|victim| !link.settings.is_pinned(&victim.key)).for_each(&mut offer);
     let mut next = Some(String::new());
     while let Some(after) = next {
         let page = link.page("", &after).await?;
         for (key, head) in page.rows.iter().map(|(key, head)| own_row(key, head)) {
             if link.is_pending(&head) && !link.settings.is_pinned(&key) {
-                pending += demand.unit.of_object(head.size);
+                pending += demand.unit.of(head.size);
             }
             Victim::of(link, key, head).into_iter().for_each(&mut offer);
         }
@@ -252,8 +244,8 @@ async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreErr
     pending += retried;
     let (recent_ms, mut taken) = (link.coordinator().wall_ms().saturating_sub(RECENT_MS), 0);
     let is_taken = |((used_ms, _), victim): &((u64, _), Victim)| {
-        taken += demand.unit.of(victim);
-        taken - demand.unit.of(victim) < demand.needed || *used_ms < recent_ms
+        taken += demand.unit.of(victim.bytes);
+        taken - demand.unit.of(victim.bytes) < demand.needed || *used_ms < recent_ms
     };
     let victims = coldest.into_iter().take_while(is_taken).map(|(_, victim)| victim).collect();
     Ok(Candidates {

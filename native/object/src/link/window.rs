@@ -43,6 +43,8 @@ impl Window {
     }
     /// Runs a request once there is room. It counts as `weight` requests.
     pub async fn run<T>(&self, weight: usize, request: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+        // A waiter that is dropped after its wake-up passes that on.
+        let _waiting = Place(self, 0);
         while self.is_full() {
             let (sender, receiver) = oneshot::channel();
             self.waiting.borrow_mut().push_back(sender);
@@ -68,5 +70,24 @@ impl Window {
     /// Wakes one waiter, which wakes the next if room is left.
     fn wake(&self) {
         while !self.is_full() && self.waiting.borrow_mut().pop_front().is_some_and(|next| next.send(()).is_err()) {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+
+    #[test]
+    fn a_waiter_that_is_dropped_after_its_wake_up_passes_it_on() {
+        let window = Window::new();
+        window.set_most(1);
+        let mut running = Box::pin(window.run(1, std::future::pending::<Result<(), Failure>>()));
+        let [mut dropped, mut last] = [(); 2].map(|()| Box::pin(window.run(1, std::future::ready(Ok(())))));
+        assert_eq!(running.as_mut().now_or_never(), None);
+        assert_eq!([dropped.as_mut().now_or_never(), last.as_mut().now_or_never()], [None, None]);
+        drop(running);
+        drop(dropped);
+        assert_eq!(last.now_or_never(), Some(Ok(())));
     }
 }

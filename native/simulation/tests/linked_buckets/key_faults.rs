@@ -191,8 +191,8 @@ fn a_read_of_a_whole_imported_object_never_ends_well_with_wrong_bytes() {
 
 #[test]
 fn a_copy_of_a_range_of_an_imported_object_fails_if_its_bytes_are_wrong() {
-    // The first download is that of the whole object. Without a wrong one, the remote's object is damaged.
-    for wrong in [None, Some(2), Some(3)] {
+    // The first two downloads are those of the whole object. Without a wrong one, the remote's object is damaged.
+    for wrong in [None, Some(3), Some(4)] {
         let mut scene = Scene::unlinked();
         scene.remote.write("b/key", 1, PART_BYTES + 1000);
         scene.remote.edit_object("b/key", |object| {
