@@ -125,7 +125,9 @@ export function keyCases(linked: LinkedCluster): void {
     assert.match(await pair.refused('warm'), /InvalidBucketState.*gzip\/theirs/);
     assert.deepEqual(await pair.fetchedFor(plain), []);
     assert.match((await pair.attempt('evict')).stderr, /^Kept gzip\/ours: /m);
-    assert.deepEqual(await pair.fetchedFor({ ...plain, 'gzip/ours': zipped }), ['a', 'z']);
+    assert.deepEqual(await pair.fetchedFor(plain), ['a', 'z']);
+    // The remote cannot serve it. Its requests prove nothing, as the leader keeps trying the key.
+    await pair.local.assertServes({ 'gzip/ours': zipped });
   });
 
   test('an archived object is not evicted, and a stub of one is Degraded until it is restored or written again', async () => {
@@ -137,7 +139,8 @@ export function keyCases(linked: LinkedCluster): void {
     {
       using _ = pair.inject(readsOf('cold/'), archived);
       await pair.attempt('evict');
-      assert.deepEqual(await pair.fetchedFor(ours), ['warm']);
+      assert.deepEqual(await pair.fetchedFor({ warm: ours.warm }), ['warm']);
+      await pair.local.assertServes(ours);
       await assertNotRetried(pair, 'cold/restored');
       assert.match(await pair.refused('warm'), /InvalidBucketState.*cold\/re/);
       await pair.waitForStatus({ State: 'Degraded' });

@@ -46,6 +46,8 @@ mod operations;
 mod pairs;
 mod part_sizes;
 mod plan;
+mod position;
+mod range_checksum;
 mod read;
 mod read_back;
 mod records;

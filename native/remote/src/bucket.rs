@@ -90,6 +90,8 @@ pub struct Listed {
 pub struct ListedPage {
     pub objects: Vec<Listed>,
     pub is_truncated: bool,
+    /// Continues a truncated page, if the remote has sent one.
+    pub token: Option<String>,
 }
 
 /// A body in pieces.
@@ -126,10 +128,11 @@ pub trait RemoteBucket {
     fn part_bytes<'a>(&'a self, key: &'a str, number: u16) -> Call<'a, Option<u64>>;
     /// Reads a range, or the whole object. `Changed` unless the object has the ETag.
     fn get<'a>(&'a self, key: &'a str, etag: &'a str, range: Option<Range<u64>>) -> Call<'a, Download>;
-    /// At most `limit` of the keys that begin with `prefix` and follow `after` in the remote's order. `after` may be the last key of
-    /// the previous page, even if it sorts before earlier ones. The empty key is omitted. An entry without a usable ETag or size has the
-    /// ETag `unknown`.
+    /// At most `limit` of the keys that begin with `prefix` and follow `after` in the remote's order. The empty key is omitted.
+    /// An entry without a usable ETag or size has the ETag `unknown`.
     fn list<'a>(&'a self, prefix: &'a str, after: &'a str, limit: usize) -> Call<'a, ListedPage>;
+    /// The page that follows the one with this token.
+    fn continue_list<'a>(&'a self, prefix: &'a str, token: &'a str, limit: usize) -> Call<'a, ListedPage>;
     /// Returns the ETag.
     fn put<'a>(&'a self, key: &'a str, headers: &'a [(String, String)], payload: Payload<'a>) -> Call<'a, String>;
     /// Also succeeds if there is no such key, or if the remote cannot have one.

@@ -47,17 +47,32 @@ pub(crate) async fn list(bucket: &S3Bucket, prefix: &str, after: &str, limit: us
         skipped: None,
         limit,
     };
-    let mut page = list_around_names(bucket, wanted)
-        .await
-        .map_err(|failure| match failure.error.fault {
-            Fault::Rejected | Fault::NotFound | Fault::Changed => RemoteError::new(Fault::Denied, failure.error.text),
-            _ => failure.error,
-        })?;
-    page.is_truncated |= page.objects.len() > limit;
-    page.objects.truncate(limit);
-    page.objects
-        .iter_mut()
-        .for_each(|listed| listed.key.replace_range(..base.len(), ""));
+    relative(bucket, list_around_names(bucket, wanted).await, limit)
+}
+
+pub(crate) async fn continue_list(bucket: &S3Bucket, prefix: &str, token: &str, limit: usize) -> Result<ListedPage, RemoteError> {
+    let wanted = Wanted {
+        prefix: &[&bucket.target.prefix, prefix].concat(),
+        start_after: None,
+        skipped: None,
+        limit: limit.clamp(1, MAX_KEYS),
+    };
+    relative(bucket, first_page(bucket, wanted, Some(token.to_owned())).await, wanted.limit)
+}
+
+/// A page as callers get it: within their limit, and without the link's prefix.
+fn relative(bucket: &S3Bucket, listed: Result<ListedPage, Failure>, limit: usize) -> Result<ListedPage, RemoteError> {
+    let mut page = listed.map_err(|failure| match failure.error.fault {
+        Fault::Rejected | Fault::NotFound | Fault::Changed => RemoteError::new(Fault::Denied, failure.error.text),
+        _ => failure.error,
+    })?;
+    if page.objects.len() > limit {
+        page.objects.truncate(limit);
+        (page.is_truncated, page.token) = (true, None);
+    }
+    for listed in &mut page.objects {
+        listed.key.replace_range(..bucket.target.prefix.len(), "");
+    }
     Ok(page)
 }
 
@@ -84,7 +99,7 @@ async fn list_around_names(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<List
                     limit: MAX_KEYS,
                     ..wanted
                 };
-                listed = first_page(bucket, from_earlier).await;
+                listed = first_page(bucket, from_earlier, None).await;
             }
         }
     }
@@ -97,7 +112,7 @@ async fn list_around_names(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<List
                 skipped: None,
                 limit: 1,
             };
-            first_page(bucket, probe).await.map(|_| ListedPage::default())
+            first_page(bucket, probe, None).await.map(|_| ListedPage::default())
         }
         listed => listed,
     }
@@ -116,7 +131,7 @@ fn plain_part(key: &str) -> &str {
 
 /// A key that sorts before the start is either in the remote's own order, or shows that the remote has ignored the start.
 async fn list_from_start(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<ListedPage, Failure> {
-    let page = first_page(bucket, wanted).await?;
+    let page = first_page(bucket, wanted, None).await?;
     let (Some(after), Some(first), Some(last)) = (wanted.start_after, page.objects.first(), page.objects.last()) else {
         return Ok(page);
     };
@@ -144,8 +159,7 @@ async fn list_from_start(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<Listed
 }
 
 /// Follows continuation tokens until a page has a wanted key, or is the last.
-async fn first_page(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<ListedPage, Failure> {
-    let mut token = None;
+async fn first_page(bucket: &S3Bucket, wanted: Wanted<'_>, mut token: Option<String>) -> Result<ListedPage, Failure> {
     for _ in 0..MAX_EMPTY_PAGES {
         let listing = request_page(bucket, wanted, token.as_deref()).await?;
         let (mut objects, is_truncated) = (listing.objects, listing.is_truncated);
@@ -164,15 +178,13 @@ async fn first_page(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<ListedPage,
         objects.retain(|Listed { key, .. }| {
             key.starts_with(wanted.prefix) && *key != bucket.target.prefix && Some(key.as_str()) > wanted.skipped
         });
-        if let Some(token) = listing
-            .token
-            .as_deref()
-            .filter(|_| is_truncated && !objects.is_sorted_by_key(|listed| &listed.key))
-        {
-            Box::pin(end_with_continuation(bucket, wanted, token, &mut objects)).await?;
-        }
         if !is_truncated || !objects.is_empty() {
-            return Ok(ListedPage { objects, is_truncated });
+            let token = listing.token.filter(|token| is_truncated && !token.is_empty());
+            return Ok(ListedPage {
+                objects,
+                is_truncated,
+                token,
+            });
         }
         if listing.token.is_none() || listing.token == token {
             break;
@@ -180,31 +192,6 @@ async fn first_page(bucket: &S3Bucket, wanted: Wanted<'_>) -> Result<ListedPage,
         token = listing.token;
     }
     Err(denied(bucket, "the listing is truncated, and does not advance").into())
-}
-
-/// Callers continue after the last key of a page. For a page that is not sorted, the token shows after which key that loses nothing.
-async fn end_with_continuation(bucket: &S3Bucket, wanted: Wanted<'_>, token: &str, page: &mut [Listed]) -> Result<(), Failure> {
-    let next = async |start_after: Option<&str>, token: Option<&str>| {
-        let listing = request_page(
-            bucket,
-            Wanted {
-                start_after,
-                limit: 1,
-                ..wanted
-            },
-            token,
-        )
-        .await?;
-        Ok::<_, Failure>(listing.objects.into_iter().next().map(|listed| listed.key))
-    };
-    let (expected, keys) = (next(None, Some(token)).await?, || page.iter().map(|listed| listed.key.as_str()));
-    if expected.is_some() && next(keys().max(), None).await? == expected {
-        page.sort_unstable_by(|one, other| one.key.cmp(&other.key));
-    } else if next(keys().next_back(), None).await? != expected {
-        let text = "the listing is not sorted, and start-after does not continue it, so keys would be missed";
-        return Err(denied(bucket, text).into());
-    }
-    Ok(())
 }
 
 /// A remote that normalizes keys or ignores their case also lists other spellings of a prefix.

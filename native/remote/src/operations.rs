@@ -35,6 +35,9 @@ impl RemoteBucket for S3Bucket {
     fn list<'a>(&'a self, prefix: &'a str, after: &'a str, limit: usize) -> Call<'a, ListedPage> {
         Box::pin(listing::list(self, prefix, after, limit))
     }
+    fn continue_list<'a>(&'a self, prefix: &'a str, token: &'a str, limit: usize) -> Call<'a, ListedPage> {
+        Box::pin(listing::continue_list(self, prefix, token, limit))
+    }
     fn put<'a>(&'a self, key: &'a str, headers: &'a [(String, String)], payload: Payload<'a>) -> Call<'a, String> {
         Box::pin(writes::put(self, key, headers, payload))
     }

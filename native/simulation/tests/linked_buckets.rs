@@ -2,6 +2,7 @@
 
 mod backlog;
 mod checkpoints;
+mod damage;
 mod key_faults;
 mod lost_remote;
 mod node_faults;

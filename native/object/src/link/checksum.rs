@@ -3,16 +3,14 @@
 use crate::body::checksum_kind::ChecksumKind;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
-use crate::link::job::{Parts, Task};
-use crate::link::node::Count;
+use crate::link::job::{Outcome, Parts, Task};
 use crate::link::part_sizes::part_sizes;
 use crate::link::wire::hash;
 use crate::metadata::link_mark::{PART_DIGESTS, parse_etag};
 use crate::metadata::{unhex, value_of};
 use bytes::Bytes;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_checksum::{Algorithm, Hasher, base64, hex};
-use openlake_drive::{Ballot, Head};
+use openlake_drive::Head;
 use openlake_remote::{Call, Content, Fault, RemoteError, RemoteObject};
 use std::ops::Range;
 use std::rc::Rc;
@@ -24,8 +22,7 @@ const ATTEMPTS: u32 = 3;
 const PART_DIGITS: usize = 8;
 const MAX_DIGITS: usize = 2048;
 /// Below the read timeout of clients. The check goes on, and their next attempt joins it.
-const SOURCE_WAIT: Duration = Duration::from_secs(40);
-const SOURCE_PARTS_AT_ONCE: usize = 4;
+const RANGE_WAIT: Duration = Duration::from_secs(40);
 
 /// A checksum of bytes that arrive in order.
 pub(super) struct Check {
@@ -47,17 +44,29 @@ struct Composite {
     digests: Hasher,
 }
 
-/// What a record keeps of the ETags of its uploaded parts. `None`: they are no MD5s, or too many.
-pub(super) fn part_digests(etags: &[String]) -> Option<String> {
-    let digits = PART_DIGITS.min(MAX_DIGITS / etags.len().max(1));
-    let first = |etag: &String| unhex(etag).map(|_| etag[..digits].to_ascii_lowercase());
-    etags.iter().map(first).collect::<Option<String>>().filter(|text| !text.is_empty())
+/// What a record keeps of the MD5s of its uploaded parts. `None`: one is unknown, or they are too many.
+pub(super) fn part_digests(md5s: &[Option<String>]) -> Option<String> {
+    let digits = PART_DIGITS.min(MAX_DIGITS / md5s.len().max(1));
+    let digests = md5s.iter().map(|md5| md5.as_ref()?.get(..digits));
+    digests.collect::<Option<String>>().filter(|_| digits > 0)
 }
 
 fn digest_of_part(stub: &Head, number: u16) -> Option<&str> {
     let digests = value_of(&stub.metadata, PART_DIGESTS)?;
     let digits = digests.len() / usize::from(Parts::of(stub.size)?.count());
     digests.get(usize::from(number.checked_sub(1)?) * digits..usize::from(number) * digits)
+}
+
+/// Whether the digests of a record's parts make a check of the whole object needless.
+pub(super) fn has_checked_parts(head: &Head) -> bool {
+    digest_of_part(head, 1).is_some_and(|digest| digest.len() == PART_DIGITS)
+}
+
+/// The fewest bytes around an offset that can have a checksum: its part, or the whole object.
+pub(super) fn checked_span(head: &Head, offset: u64) -> Range<u64> {
+    let parts = Parts::of(head.size).filter(|_| has_checked_parts(head));
+    let (first, length) = parts.map_or((0, head.size), |parts| parts.span(parts.number_at(offset)));
+    first..first + length
 }
 
 impl Check {
@@ -72,8 +81,8 @@ impl Check {
         }
     }
 
-    pub fn of_part(link: &Link, key: &[u8], stub: &Head, number: u16, theirs: &RemoteObject) -> Option<Check> {
-        let digest = digest_of_part(stub, number).filter(|_| theirs.has_md5_etag)?;
+    pub fn of_part(link: &Link, key: &[u8], stub: &Head, number: u16) -> Option<Check> {
+        let digest = digest_of_part(stub, number)?;
         Some(Check::new(
             link,
             (key, number),
@@ -83,39 +92,37 @@ impl Check {
         ))
     }
 
-    /// For all parts of a stub together. `None` also if each of them is checked well enough when it is fetched.
-    pub async fn of_large(link: &Link, key: &[u8], stub: &Head) -> Result<Option<Check>, Failure> {
+    /// For the `checked_span` that begins at `first`.
+    pub async fn of_span(link: &Link, key: &[u8], stub: &Head, first: u64) -> Result<Option<Check>, Failure> {
+        if let Some(parts) = Parts::of(stub.size).filter(|_| has_checked_parts(stub)) {
+            return Ok(Check::of_part(link, key, stub, parts.number_at(first)));
+        }
         let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
         let theirs = match link.context.retrying(async || link.counted(remote.head(name)).await).await {
             Ok(theirs) if link.mark_of(stub).is_some_and(|mark| mark.etag == theirs.etag) => theirs,
             Err(failure) if failure.is_transient() => return Err(failure),
-            // The parts may be the last copy.
+            // The fetched parts may be the last copy.
             _ => RemoteObject::default(),
         };
-        if theirs.has_md5_etag && digest_of_part(stub, 1).is_some_and(|digest| digest.len() == PART_DIGITS) {
-            return Ok(None);
-        }
         Check::of_object(link, key, stub, &theirs).await
     }
 
-    /// For a copy of a range of a stub, which is stored for good. The whole object is checked once for lasting damage, and the range is
-    /// compared with another download.
-    pub async fn of_range(link: &Link, key: &Bytes, stub: &Head, range: Range<u64>) -> Result<Check, Failure> {
-        let (runtime, task) = (&link.coordinator().runtime, Task::CheckSource { stub: stub.origin });
-        let text = "The source is being checked against its checksum at the remote. Repeat the copy later, or warm the source first.";
-        let checked = runtime.timeout(SOURCE_WAIT, link.run_joined(key, task)).await;
-        checked.map_err(|_| Failure::new(Cause::Throttled, text))??;
-        let download = async || {
-            let mut hasher = Hasher::new(Algorithm::Crc64Nvme);
-            let mut content = link.download(key, stub, Some(range.clone())).await?.content;
-            while let Some(bytes) = content.next().await? {
-                hasher.update(&bytes);
-            }
-            link.counters.add(Count::DownloadedBytes, range.end - range.start);
-            Ok(hex(&hasher.finish()))
-        };
-        let expected = link.context.retrying(download).await?;
-        Ok(Check::new(link, (key, 0), "another download", Algorithm::Crc64Nvme, expected))
+    /// For a range within one `checked_span`. The first range of a span takes a download of all of it.
+    pub async fn of_range(link: &Link, key: &Bytes, stub: &Head, range: Range<u64>) -> Result<Option<Check>, Failure> {
+        let (head, first, end) = (stub.clone(), range.start, range.end);
+        let derived = link.run_joined(key, Task::Checksum { head, first, end });
+        let text = "The object is being checked against its checksum at the remote. Repeat the request later, or warm the object first.";
+        let derived = link.coordinator().runtime.timeout(RANGE_WAIT, derived).await;
+        Ok(match derived.map_err(|_| Failure::new(Cause::Throttled, text))?? {
+            Outcome::Checksum { crc } => Some(Check::new(
+                link,
+                (key, 0),
+                "a checked download",
+                Algorithm::Crc64Nvme,
+                format!("{crc:016x}"),
+            )),
+            _ => None,
+        })
     }
 
     pub async fn of_object(link: &Link, key: &[u8], stub: &Head, theirs: &RemoteObject) -> Result<Option<Check>, Failure> {
@@ -147,7 +154,7 @@ impl Check {
             return Ok(Some(check(source, Algorithm::Md5, &digest)));
         }
         let check = check(source, Algorithm::Md5, &digest);
-        let is_suspect = [check.id, !check.id].into_iter().any(|id| link.context.strikes.has(id));
+        let is_suspect = link.context.strikes.has(!check.id);
         let mut sizes = Box::pin(part_sizes(link, key, (stub.size, count), is_suspect)).await?.into_iter();
         Ok(sizes.next().map(|left_bytes| {
             let digests = Hasher::new(Algorithm::Md5);
@@ -160,9 +167,19 @@ impl Check {
         }))
     }
 
-    /// Responses see the same download as the check of the stored parts, and must not use up its attempts.
-    pub fn for_response(self) -> Check {
-        Check { id: !self.id, ..self }
+    /// Whether the bytes were right. Unlike `finish`, it counts no attempt: many responses may have seen the same download.
+    pub fn holds(self) -> bool {
+        let mut found = self.hasher.finish();
+        if let Some(mut composite) = self.composite {
+            composite.digests.update(&found);
+            found = composite.digests.finish();
+        }
+        let holds = hex(&found).starts_with(&self.expected);
+        if !holds {
+            // The next check asks for the size of each part.
+            self.context.strikes.add(!self.id, self.context.store.coordinator.runtime.now());
+        }
+        holds
     }
 
     pub fn update(&mut self, mut bytes: &[u8]) {
@@ -183,60 +200,20 @@ impl Check {
 
     /// `Unavailable`: another download may have the right bytes.
     pub fn finish(self) -> Result<(), Failure> {
-        let mut found = self.hasher.finish();
-        if let Some(mut composite) = self.composite {
-            composite.digests.update(&found);
-            found = composite.digests.finish();
-        }
-        let (strikes, now) = (&self.context.strikes, self.context.store.coordinator.runtime.now());
-        if !hex(&found).starts_with(&self.expected) {
-            let cause = match strikes.add(self.id, now).count < ATTEMPTS {
-                true => Cause::Unavailable,
-                false => Cause::Rejected,
-            };
-            return Err(Failure {
-                cause,
-                ..Failure::damage(self.source)
-            });
-        }
-        strikes.clear(self.id);
-        Ok(())
-    }
-}
-
-/// Downloads the stub with this origin for its checksum, if one is known, without storing it.
-pub(super) async fn check_source(link: &Link, key: &Bytes, origin: Ballot) -> Result<(), Failure> {
-    let stub = link.current(key).await?.filter(|head| head.origin == origin);
-    let stub = stub.ok_or_else(Failure::superseded)?;
-    let cut = Parts::of(stub.size);
-    let download = async |number| {
-        let range = cut.map(|cut| cut.span(number)).map(|(first, length)| first..first + length);
-        let attempt = async || {
-            let (mut content, mut pieces) = (link.download(key, &stub, range.clone()).await?.content, Vec::new());
-            while let Some(bytes) = content.next().await? {
-                pieces.push(bytes);
-            }
-            Ok(pieces)
-        };
-        link.context.retrying(attempt).await
-    };
-    let attempt = async || {
-        let Some(mut check) = Check::of_large(link, key, &stub).await? else {
+        let (context, id, source) = (self.context.clone(), self.id, self.source);
+        if self.holds() {
+            context.strikes.clear(id);
             return Ok(());
-        };
-        let mut parts = stream::iter(1..=cut.map_or(1, Parts::count))
-            .map(&download)
-            .buffered(SOURCE_PARTS_AT_ONCE);
-        while let Some(pieces) = parts.try_next().await? {
-            for bytes in pieces {
-                link.coordinator().runtime.bulk_turn().await;
-                check.update(&bytes);
-            }
         }
-        link.counters.add(Count::DownloadedBytes, stub.size);
-        check.finish()
-    };
-    link.context.retrying(attempt).await
+        let cause = match context.strikes.add(id, context.store.coordinator.runtime.now()).count < ATTEMPTS {
+            true => Cause::Unavailable,
+            false => Cause::Rejected,
+        };
+        Err(Failure {
+            cause,
+            ..Failure::damage(source)
+        })
+    }
 }
 
 /// A download whose last piece is withheld if the bytes are wrong.

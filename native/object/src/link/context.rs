@@ -226,8 +226,7 @@ impl Context {
     pub fn submit(&self, job: Job) -> impl Future<Output = Outcome> + use<> {
         let affinity = match job.task {
             Task::Flush { .. } => 0,
-            Task::Fetch { number, .. } | Task::UploadPart { number, .. } | Task::ReadBack { number, .. } => hash(number.into(), &job.key),
-            _ => hash(0, &job.key),
+            _ => hash(job.task.number().into(), &job.key),
         };
         let outcome = self.node.submit(affinity, job);
         let failure = || Failure::new(Cause::Lost, "a core of the node has stopped");
@@ -285,6 +284,11 @@ impl Link {
     }
     /// Runs a task on a node.
     pub async fn run_on(&self, node: u32, key: &Bytes, task: Task) -> Result<Outcome, Failure> {
+        let outcome = self.offer(node, key, task).await?;
+        outcome.ok_or_else(|| Failure::new(Cause::Local, format!("node {node} takes no transfers at present")))
+    }
+    /// The same. `None`: the node has not begun it, as it takes no jobs or does not know this one.
+    pub async fn offer(&self, node: u32, key: &Bytes, task: Task) -> Result<Option<Outcome>, Failure> {
         let timeout = if matches!(task, Task::Report { .. }) {
             REPORT_TIMEOUT
         } else {
@@ -300,19 +304,15 @@ impl Link {
                 Err(_) => return Err(Failure::new(Cause::Lost, format!("node {node} did not answer"))),
             },
         };
-        match outcome.ok_or_else(|| Failure::new(Cause::Local, format!("node {node} takes no transfers at present")))? {
-            Outcome::Failed { failure } => Err(failure),
+        match outcome {
+            Some(Outcome::Failed { failure }) => Err(failure),
             outcome => Ok(outcome),
         }
     }
     /// Runs a read from the remote on the node that joins all requests for it, or here if that one does not answer.
     pub async fn run_joined(&self, key: &Bytes, task: Task) -> Result<Outcome, Failure> {
-        let number = match task {
-            Task::Fetch { number, .. } | Task::ReadBack { number, .. } => number,
-            _ => 0,
-        };
         let (node, own) = (
-            self.context.node_for(hash(self.bucket.id ^ u64::from(number), key)),
+            self.context.node_for(hash(self.bucket.id ^ u64::from(task.number()), key)),
             self.coordinator().node,
         );
         match self.run_on(node, key, task.clone()).await {

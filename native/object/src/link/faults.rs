@@ -57,9 +57,15 @@ pub(super) async fn forget_damage(link: &Link, prefix: &str) -> Result<(), Store
 }
 
 /// The fault of this object that the status names.
-pub(super) async fn known_fault(link: &Link, key: &[u8], head: &Head) -> Option<KeyFault> {
+async fn known_fault(link: &Link, key: &[u8], head: &Head) -> Option<KeyFault> {
     let is_of_object = |fault: &KeyFault| fault.key.as_bytes() == key && link.mark_of(head).is_some_and(|mark| mark.etag == fault.etag);
     Health::read(link).await.ok()?.faults.into_iter().find(is_of_object)
+}
+
+/// A part or a range may have no checksum of its own, so none is downloaded of an object that was found damaged.
+pub(super) async fn refuse_if_damaged(link: &Link, key: &[u8], head: &Head) -> Result<(), Failure> {
+    let damage = known_fault(link, key, head).await.filter(|fault| fault.is_damage);
+    damage.map_or(Ok(()), |fault| Err(Failure::new(Cause::Rejected, fault.text)))
 }
 
 /// The result of a client's read. It is a refusal only if the remote answers other requests.

@@ -10,7 +10,7 @@ use crate::error::{BodyError, StoreError};
 use crate::link::checksum::{Check, Checked};
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
-use crate::link::faults::known_fault;
+use crate::link::faults::refuse_if_damaged;
 use crate::link::job::{Outcome, Parts};
 use crate::link::node::Count;
 use crate::link::records::with_headers;
@@ -196,13 +196,10 @@ impl Link {
             return Ok(outcome);
         }
         let (first, length) = parts.span(number);
-        // A part may have no checksum of its own, so none is served of an object that was found damaged.
-        if let Some(fault) = Box::pin(known_fault(self, key, stub)).await.filter(|fault| fault.is_damage) {
-            return Err(Failure::new(Cause::Rejected, fault.text));
-        }
+        Box::pin(refuse_if_damaged(self, key, stub)).await?;
         let _admission = self.admit_fetch(key, Amount::of_part(length)).await?;
         let download = self.download(key, stub, Some(first..first + length)).await?;
-        let check = Check::of_part(self, key, stub, number, &download.object);
+        let check = Check::of_part(self, key, stub, number);
         let mut body = Fetched::new(download, length, check);
         let put = id.put_part(number, &mut body).await;
         put.map_err(|error| body.failure.take().unwrap_or_else(|| error.into()))?;

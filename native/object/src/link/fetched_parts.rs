@@ -4,10 +4,11 @@ use crate::admission::Intent;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::commit::condition::Condition;
-use crate::link::checksum::Check;
+use crate::link::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::context::Link;
 use crate::link::failure::Failure;
-use crate::link::job::Parts;
+use crate::link::job::{Parts, Task};
+use crate::metadata::link_mark::is_stub;
 use crate::multipart::manifest::{Excerpt, ManifestPart};
 use crate::multipart::part::CompletePart;
 use crate::multipart::part_reader::PartReader;
@@ -54,7 +55,10 @@ pub(super) async fn open_parts(
 
 /// Reads all parts for the object's checksum, if one is known. They are dropped if it differs.
 async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, stored: &[(u16, WriteId)]) -> Result<(), Failure> {
-    let Some(mut check) = Check::of_large(link, key, stub).await? else {
+    if has_checked_parts(stub) {
+        return Ok(());
+    }
+    let Some(mut check) = Check::of_span(link, key, stub, 0).await? else {
         return Ok(());
     };
     let (metadata, place) = (link.open_upload(key, stub, id).await?, link.coordinator().admit(LEAST_BYTES).await?);
@@ -68,6 +72,18 @@ async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, s
         id.abort().await?;
     }
     checked
+}
+
+/// After a response has found wrong bytes at an offset: forgets all that was fetched or learned of the stub, and then finds out whether
+/// the damage lasts, so that the status names it.
+pub(super) async fn distrust(link: &Link, key: &Bytes, stub: &Head, offset: u64) -> Result<(), Failure> {
+    let mark = link.mark_of(stub).ok_or_else(Failure::superseded)?;
+    link.put_stub(key, stub, &stub.metadata, mark.etag).await?;
+    // There may be none.
+    let _ = link.upload_of(key, stub.origin).await?.abort().await;
+    let head = link.current(key).await?.filter(is_stub).ok_or_else(Failure::superseded)?;
+    let first = checked_span(&head, offset).start;
+    link.run_joined(key, Task::Checksum { head, first, end: first }).await.map(drop)
 }
 
 /// Replaces the stub with this origin by its upload, if that has all parts.

@@ -6,7 +6,7 @@
 //! health   link u64, hold text, is wary u8, dropped u64, dropped since u64,
 //!          verified u64, verified objects u64, found tally, failure text,
 //!          running option verification, faults list fault, doubted list doubted
-//! verification   last key text, objects u64, tally
+//! verification   position text, objects u64, tally
 //! tally    local, local bytes, missing, missing bytes, replaced and others 6 u64,
 //!          examples list note, second pass option text, is second pass u8, is partial u8
 //! fault    key text, reason text, the remote's ETag text, is damage u8, since u64

@@ -11,6 +11,7 @@ use crate::link::findings::hold_text;
 use crate::link::health::{Health, Verification};
 use crate::link::look::is_untouched;
 use crate::link::pairs::{Pair, pairs};
+use crate::link::position::Position;
 use crate::link::records::PAGE;
 use crate::link::refresh::{Loss, Occasion, Refreshed, can_be_lost, refresh};
 use crate::link::state::Import;
@@ -227,6 +228,8 @@ impl Importer<'_> {
                 .map(async |(key, pair)| skipped.sift(key, pair.ours.as_ref(), self.compare(key, pair).await).await);
             let losses: Vec<_> = compared.buffer_unordered(KEYS_AT_ONCE).try_collect().await?;
             page.losses = losses.into_iter().flatten().flatten().map(|loss| *loss).collect();
+            // A key that the remote lists too late was compared with the other local ones.
+            page.losses.retain(|loss| loss.key > pairs.start.after.as_bytes());
             page.losses.sort_unstable_by(|one, other| one.key.cmp(&other.key));
             name_last(&skipped.finish().await?, refusal);
             Ok(Page { end: pairs.end, ..page })
@@ -295,12 +298,13 @@ pub(super) async fn await_import(link: &Link, listing: &Listing) -> Result<(), S
         return Ok(());
     }
     let (state, prefix) = (link.state().await?, String::from_utf8_lossy(&listing.prefix));
-    let done = state.importing.map(|import| import.after).unwrap_or_default();
+    let position = state.importing.map(|import| Position::parse(&import.after));
+    let done = position.unwrap_or_default().imported_through().to_owned();
     if state.imported.is_some() || *done > *prefix && !done.starts_with(&*prefix) {
         return Ok(());
     }
     let (mut after, until) = (
-        String::from_utf8_lossy(&listing.after).into_owned().max(done),
+        Position::after_key(String::from_utf8_lossy(&listing.after).into_owned().max(done)).text(),
         link.coordinator().after(LIST_WAIT),
     );
     let importer = Importer {
@@ -315,7 +319,7 @@ pub(super) async fn await_import(link: &Link, listing: &Listing) -> Result<(), S
     };
     while link.coordinator().runtime.now() < until {
         let end = list_heads(link.coordinator(), link.bucket, &longer).await?.next;
-        if end.is_some_and(|end| end <= after) {
+        if end.is_some_and(|end| end <= *Position::parse(&after).imported_through()) {
             return Ok(());
         }
         match importer.compare_page(&after, false, &mut String::new()).await?.end {

@@ -7,14 +7,15 @@
 //!          5 fetch    stub 16, number u16                6 flush        term u64, round u64
 //!          7 report   with reads u8                      8 complete     stub 16
 //!          9 room     bytes u64, drives are full u8  10 read back    origin 16, number u16
-//!         11 check    stub 16
+//!         11 checksum head, first u64, end u64       12 upload part  as 2, for outcome 9
 //! outcome  1 done                                        2 failed       cause u8, in doubt u8, text
 //!          3 deleted  head                               4 sent         etag text
 //!          5 fetched  write id 16, metadata bytes        6 flushing     round u64, done u8
 //!          7 report   counters list u64, fill u32, reads list u64
+//!          8 checksum CRC-64/NVME u64                     9 sent part    etag text, MD5 text
 //! ```
 //!
-//! Nodes of 0.3.0 give no outcome for tasks 8 to 11, so the node that asked does them itself.
+//! Nodes of 0.3.0 give no outcome for tasks 8 to 12, so the node that asked does 8 to 11 itself, and sends 2 for 12.
 
 use crate::link::failure::Failure;
 use bytes::Bytes;
@@ -80,15 +81,36 @@ pub(super) enum Task {
         bytes: u64,
         are_drives_full: bool,
     },
-    /// Checks all of a stub, of which a range is about to be copied.
-    CheckSource {
-        stub: Ballot,
+    /// Derives the CRC of a range of the remote's object from its checksum. `Done`: none is known.
+    Checksum {
+        head: Head,
+        first: u64,
+        end: u64,
+    },
+    /// `UploadPart`, for the outcome `SentPart`.
+    UploadHashedPart {
+        listed: Head,
+        upload: String,
+        number: u16,
     },
     /// Compares a part of a clean object with the remote's.
     ReadBack {
         origin: Ballot,
         number: u16,
     },
+}
+
+impl Task {
+    /// The part that it is about, or 0.
+    pub fn number(&self) -> u16 {
+        match self {
+            Task::Fetch { number, .. }
+            | Task::UploadPart { number, .. }
+            | Task::UploadHashedPart { number, .. }
+            | Task::ReadBack { number, .. } => *number,
+            _ => 0,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -103,6 +125,14 @@ pub(super) enum Outcome {
     },
     Sent {
         etag: String,
+    },
+    SentPart {
+        etag: String,
+        /// In hex.
+        md5: String,
+    },
+    Checksum {
+        crc: u64,
     },
     /// `metadata`: that of the part's upload.
     Fetched {
@@ -127,11 +157,11 @@ wire_enum!(Task {
     1 => Upload { listed, choice, not_after_ms }, 2 => UploadPart { listed, upload, number }, 3 => Delete { listed, marks, not_after_ms },
     4 => Refresh {}, 5 => Fetch { stub, number }, 6 => Flush { term, round }, 7 => Report { with_reads },
     8 => Complete { stub }, 9 => MakeRoom { bytes, are_drives_full }, 10 => ReadBack { origin, number },
-    11 => CheckSource { stub },
+    11 => Checksum { head, first, end }, 12 => UploadHashedPart { listed, upload, number },
 });
 wire_enum!(Outcome {
     1 => Done {}, 2 => Failed { failure }, 3 => Deleted { tombstone }, 4 => Sent { etag }, 5 => Fetched { write_id, metadata },
-    6 => Flushing { round, is_done }, 7 => Report { counters, fill, reads },
+    6 => Flushing { round, is_done }, 7 => Report { counters, fill, reads }, 8 => Checksum { crc }, 9 => SentPart { etag, md5 },
 });
 
 /// Larger objects travel in parts.

@@ -1,18 +1,15 @@
 //! Joins a page of the bucket's listing with the remote's.
 
 use crate::link::context::Link;
-use crate::link::failure::{Cause, Failure};
+use crate::link::failure::Failure;
 use crate::link::faults::Skipped;
-use crate::link::records::PAGE;
+use crate::link::position::Position;
 use bytes::Bytes;
 use openlake_drive::Head;
 use openlake_remote::{RemoteBucket, RemoteObject};
 use std::collections::BTreeMap;
 
-/// Bounds the memory for the local keys that one page of a remote with its own order spans.
-const MAX_ROWS: usize = 100 * PAGE;
-
-/// Listings are no snapshots, so a difference between them proves nothing.
+/// Listings are no snapshots, and the remote may have another order, so a difference between them proves nothing.
 #[derive(Default)]
 pub(super) struct Pair {
     pub ours: Option<Head>,
@@ -21,10 +18,12 @@ pub(super) struct Pair {
 
 pub(super) struct Pairs {
     pub keys: BTreeMap<Bytes, Pair>,
-    /// The key after which the next page begins; `None`: this is the last.
+    pub start: Position,
+    /// The text of the next position; `None`: this is the last page.
     pub end: Option<String>,
 }
 
+/// `after`: the text of a position.
 pub(super) async fn pairs(
     link: &Link,
     remote: &dyn RemoteBucket,
@@ -32,47 +31,53 @@ pub(super) async fn pairs(
     after: &str,
     skipped: &Skipped<'_>,
 ) -> Result<Pairs, Failure> {
-    let mut ours = link.page(prefix, after).await?;
-    let list = async || link.counted(remote.list(prefix, after, PAGE)).await;
-    let theirs = link.context.retrying(list).await.map_err(Failure::of_remote)?;
-    let their_end = theirs.objects.last().filter(|_| theirs.is_truncated).map(|last| last.key.clone());
-    let is_sorted = std::iter::once(after)
-        .chain(theirs.objects.iter().map(|listed| &*listed.key))
+    let mut start = Position::parse(after);
+    let mut ours = link.page(prefix, &start.after).await?;
+    let theirs = start.list(link, remote, prefix).await?;
+    let their_keys = theirs.objects.iter().map(|listed| &listed.key);
+    let their_end = their_keys.clone().max().filter(|_| theirs.is_truncated).cloned();
+    start.is_unsorted |= !std::iter::once(start.page_after())
+        .chain(their_keys.map(String::as_str))
         .is_sorted();
-    // A remote that has an order of its own can only continue after its own last key, so its whole page counts, and all local
-    // keys up to that one.
+    let is_before_their_end = |key: &String| their_end.as_ref().is_none_or(|end| key < end);
     let mut unknown = Vec::from_iter(ours.unknown.take());
-    while let Some(reached) = ours.end.as_ref().filter(|end| !is_sorted && Some(*end) < their_end.as_ref()) {
-        if ours.rows.len() > MAX_ROWS {
-            let text = "the order of the remote's listing is too far from that of S3 for a comparison";
-            return Err(Failure::new(Cause::Denied, text));
-        }
+    // Otherwise a few more local keys would cost a second request for the remote's page.
+    if let Some(reached) = ours.end.as_ref().filter(|end| their_end.is_some() && is_before_their_end(end)) {
         let more = link.page(prefix, reached).await?;
         ours.rows.extend(more.rows);
         unknown.extend(more.unknown);
         ours.end = more.end;
     }
-    let end = match is_sorted {
-        true => ours.end.into_iter().chain(their_end).min(),
-        false => their_end.or(ours.end),
-    };
-    let is_within = |key: &[u8]| end.as_ref().is_none_or(|end| key <= end.as_bytes());
-    let mut keys: BTreeMap<Bytes, Pair> = BTreeMap::new();
-    for listed in theirs
-        .objects
-        .into_iter()
-        .filter(|listed| !is_sorted || is_within(listed.key.as_bytes()))
-    {
-        keys.entry(listed.key.into()).or_default().theirs = Some(listed.object);
+    let mut cut = ours.end.filter(is_before_their_end);
+    let is_within = |key: &[u8]| cut.as_ref().or(their_end.as_ref()).is_none_or(|end| key <= end.as_bytes());
+    let (mut keys, mut late) = (BTreeMap::<Bytes, Pair>::new(), BTreeMap::new());
+    for listed in theirs.objects {
+        let into = match &*listed.key {
+            key if key < start.page_after() => &mut late,
+            key if key > &*start.after && is_within(key.as_bytes()) => &mut keys,
+            _ => continue,
+        };
+        into.entry(listed.key.into()).or_default().theirs = Some(listed.object);
     }
-    for (key, head) in ours.rows {
-        if is_within(&key) || keys.contains_key(&key) {
-            keys.entry(key).or_default().ours = Some(head);
-        }
+    for (key, head) in ours.rows.into_iter().filter(|(key, _)| is_within(key)) {
+        keys.entry(key).or_default().ours = Some(head);
     }
-    for (key, error) in unknown {
+    for (key, error) in unknown.into_iter().filter(|(key, _)| is_within(key)) {
         keys.remove(&key);
         skipped.note_unknown(Some((key, error)));
     }
-    Ok(Pairs { keys, end })
+    // The keys that the remote lists too late come last and alone, so that a caller who stops within a page sees them once.
+    if cut.is_none() && !late.is_empty() {
+        match keys.last_key_value() {
+            Some((last, _)) => cut = Some(String::from_utf8_lossy(last).into_owned()),
+            None => keys = late,
+        }
+    }
+    let end = match (cut, their_end) {
+        (Some(key), _) => Some(start.within_page(&key)),
+        (None, Some(last)) => Some(start.after_page(&last, theirs.token)?),
+        (None, None) => None,
+    };
+    let end = end.as_ref().map(Position::text);
+    Ok(Pairs { keys, start, end })
 }

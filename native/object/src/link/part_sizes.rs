@@ -5,8 +5,10 @@ use crate::link::failure::{Cause, Failure};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 const PARTS_AT_ONCE: usize = 16;
+/// Among so few parts, unequal ones fit equal ones by chance too often.
+const FEW_PARTS: u16 = 6;
 
-/// Empty: the remote does not tell. If the first and the last part fit equal parts, the others are asked for only if `is_suspect`.
+/// Empty: the remote does not tell. If the first and the last of many fit equal parts, the others are asked for only if `is_suspect`.
 pub(super) async fn part_sizes(link: &Link, key: &[u8], (size, count): (u64, u16), is_suspect: bool) -> Result<Vec<u64>, Failure> {
     if count == 1 {
         return Ok(vec![size]);
@@ -23,7 +25,7 @@ pub(super) async fn part_sizes(link: &Link, key: &[u8], (size, count): (u64, u16
     let Some(first) = ask(1).await? else { return Ok(Vec::new()) };
     let Some(last) = ask(count).await? else { return Ok(Vec::new()) };
     let mut sizes = vec![first; usize::from(count) - 1];
-    if is_suspect || sizes.iter().sum::<u64>() + last != size {
+    if is_suspect || count <= FEW_PARTS || sizes.iter().sum::<u64>() + last != size {
         let between: Vec<_> = stream::iter(2..count).map(&ask).buffered(PARTS_AT_ONCE).try_collect().await?;
         sizes = [first].into_iter().chain(between.into_iter().flatten()).collect();
     }

@@ -3,11 +3,11 @@
 use crate::admission::Intent;
 use crate::body::memory::Hold;
 use crate::error::{Pending, StoreError};
-use crate::link::checksum::Check;
+use crate::link::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
-use crate::link::faults::blamed;
-use crate::link::fetched_parts::open_parts;
+use crate::link::faults::refuse_if_damaged;
+use crate::link::fetched_parts::{distrust, open_parts};
 use crate::link::job::{Outcome, Parts, Task};
 use crate::link::node::Count;
 use crate::link::records::{has_same_bytes, with_headers};
@@ -53,8 +53,9 @@ struct Reader {
     /// The client has received wrong bytes, so its response must not end well.
     is_damaged: bool,
     purpose: Purpose,
-    has_chosen_check: bool,
-    /// Of a whole object or a copied range whose parts have no checksums, and the bytes that it has yet to see.
+    /// Up to here, it is decided how the bytes are checked.
+    check_end: u64,
+    /// Of the bytes that no fetch has checked, and the first one that it has yet to see.
     check: Option<(Box<Check>, u64)>,
 }
 
@@ -115,7 +116,7 @@ impl Context {
                 memory: None,
                 is_damaged: false,
                 purpose,
-                has_chosen_check: false,
+                check_end: 0,
                 check: None,
             });
             let body = match is_miss {
@@ -147,31 +148,47 @@ impl Reader {
         Ok(ObjectBody::empty())
     }
 
-    /// Decides once how the rest is checked, before bytes are read that no fetch has checked.
-    async fn choose_check(&mut self, link: &Link, first: u64) -> Result<(), Failure> {
-        let (key, stub) = (&self.key, &self.head);
-        let check = match ((first, self.end) == (0, stub.size), self.purpose) {
-            _ if self.has_chosen_check => return Ok(()),
-            (true, Purpose::Copy) => Box::pin(Check::of_large(link, key, stub)).await?,
-            (false, Purpose::Copy) => Some(blamed(link, key, Box::pin(Check::of_range(link, key, stub, first..self.end)).await).await?),
+    /// Decides how the next bytes are checked, up to `check_end`, before any are read that no fetch has checked.
+    async fn choose_check(&mut self, link: &Link, first: u64, is_stored: bool) -> Result<(), Failure> {
+        let (key, stub, span) = (&self.key, &self.head, checked_span(&self.head, first));
+        if first < self.check_end || is_stored && has_checked_parts(stub) {
+            return Ok(());
+        }
+        let (range, is_copy) = (first..self.end.min(span.end), self.purpose == Purpose::Copy);
+        let check = if range == span && is_stored && !is_copy {
             // Parts that are here already are served during an outage too.
-            (true, _) => {
-                let check = link
-                    .coordinator()
-                    .runtime
-                    .timeout(CHECKSUM_WAIT, Box::pin(Check::of_large(link, key, stub)))
-                    .await;
-                check.ok().and_then(Result::ok).flatten()
-            }
-            (false, _) => None,
+            let check = Box::pin(Check::of_span(link, key, stub, first));
+            let Ok(Ok(check)) = link.coordinator().runtime.timeout(CHECKSUM_WAIT, check).await else {
+                return Ok(());
+            };
+            check
+        } else if range == span {
+            Box::pin(Check::of_span(link, key, stub, first)).await?
+        } else if is_copy || has_checked_parts(stub) || Parts::of(stub.size).is_none() {
+            Box::pin(Check::of_range(link, key, stub, range.clone())).await?
+        } else {
+            // A read of a range must not wait for all of a large object.
+            None
         };
-        self.start_check(check, first);
+        (self.check, self.check_end) = (check.map(|check| (Box::new(check), first)), range.end);
         Ok(())
     }
 
-    fn start_check(&mut self, check: Option<Check>, first: u64) {
-        self.check = check.map(|check| (Box::new(check.for_response()), self.end - first));
-        self.has_chosen_check = true;
+    fn note_damage(&mut self) {
+        self.is_damaged = true;
+        let (context, bucket, key, stub, offset) = (
+            self.context.clone(),
+            self.bucket,
+            self.key.clone(),
+            self.head.clone(),
+            self.check_end - 1,
+        );
+        self.context.store.coordinator.runtime.spawn(async move {
+            if let Some(link) = context.link_of(bucket).await.ok().filter(|_| is_stub(&stub)) {
+                // The next response meets the damage again.
+                let _ = distrust(&link, &key, &stub, offset).await;
+            }
+        });
     }
 
     async fn admit(&self, length: u64) -> Result<Hold, StoreError> {
@@ -200,7 +217,7 @@ impl Reader {
     }
 
     async fn open_part(&mut self, link: &Rc<Link>, parts: Parts, first: u64) -> Result<ObjectBody, Failure> {
-        self.choose_check(link, first).await?;
+        self.choose_check(link, first, true).await?;
         let (stub, number) = (self.head.origin, parts.number_at(first));
         for number in number..=parts.number_at(self.end - 1).min(number + PARTS_AHEAD - 1) {
             self.fetches.entry((stub, number)).or_insert_with(|| {
@@ -220,25 +237,18 @@ impl Reader {
         open_parts(link, (&self.key, &self.head), (&[(number, write_id)], &metadata), first..end, place).await
     }
 
-    /// Passes the rest through without storing it.
+    /// Passes the next bytes through without storing them.
     async fn stream(&mut self, link: &Link, first: u64) -> Result<ObjectBody, Failure> {
-        let is_whole = (first, self.end) == (0, self.head.size);
-        if !is_whole {
-            self.choose_check(link, first).await?;
-        }
-        let download = link
-            .context
-            .retrying(async || link.download(&self.key, &self.head, Some(first..self.end)).await)
-            .await?;
-        link.counters.add(Count::DownloadedBytes, self.end - first);
+        Box::pin(refuse_if_damaged(link, &self.key, &self.head)).await?;
+        self.choose_check(link, first, false).await?;
+        let range = first..self.check_end;
+        let download = async || link.download(&self.key, &self.head, Some(range.clone())).await;
+        let download = link.context.retrying(download).await?;
+        link.counters.add(Count::DownloadedBytes, range.end - first);
         if lacks_headers(&self.head) {
             self.head.metadata = with_headers(&self.head.metadata, &download.object);
         }
-        if is_whole && self.check.is_none() {
-            let check = Check::of_object(link, &self.key, &self.head, &download.object).await?;
-            self.start_check(check, first);
-        }
-        let place = self.admit(self.end - first).await?;
+        let place = self.admit(range.end - first).await?;
         Ok(ObjectBody::new(Source::Remote(download.content), None, place))
     }
 
@@ -271,22 +281,19 @@ impl Continuation for Reader {
     }
 
     fn accepts(&mut self, left: u64, bytes: &[u8]) -> bool {
+        let Some((check, unseen)) = &mut self.check else { return true };
         // Bytes that a slow client did not take come twice.
-        if let Some((check, unseen)) = &mut self.check
-            && let Some(fresh) = left.checked_sub(*unseen).and_then(|seen| bytes.get(seen as usize..))
-        {
-            check.update(fresh);
-            *unseen = unseen.saturating_sub(fresh.len() as u64);
+        let first = self.end - left;
+        let end = self.check_end.min(first + bytes.len() as u64);
+        if (first..end).contains(unseen) {
+            check.update(&bytes[(*unseen - first) as usize..(end - first) as usize]);
+            *unseen = end;
         }
-        if self
-            .check
-            .take_if(|(_, unseen)| *unseen == 0)
-            .is_some_and(|(check, _)| check.finish().is_err())
-        {
-            self.is_damaged = true;
-            return false;
+        let ended = self.check.take_if(|(_, unseen)| *unseen == self.check_end);
+        if ended.is_some_and(|(check, _)| !check.holds()) {
+            self.note_damage();
         }
-        true
+        !self.is_damaged
     }
 
     fn open(&mut self, left: u64) -> Pending<'_, ObjectBody> {

@@ -102,9 +102,7 @@ pub(super) async fn compare_bytes(
         if !with_local || range.is_empty() {
             let mut check = match Parts::of(head.size).map(|parts| (parts, parts.number_at(range.start))) {
                 _ if is_stub(head) => None,
-                Some((parts, number)) if parts.span(number).1 == range.end - range.start => {
-                    Check::of_part(link, key, head, number, &download.object)
-                }
+                Some((parts, number)) if parts.span(number).1 == range.end - range.start => Check::of_part(link, key, head, number),
                 None if range == (0..head.size) => Check::of_object(link, key, head, &download.object).await?,
                 _ => None,
             };

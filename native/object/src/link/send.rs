@@ -171,21 +171,28 @@ impl Sender<'_> {
         self.lease.state.borrow_mut().uploads.push(note.clone());
         self.lease.publish();
         let part = async |number| {
-            let task = Task::UploadPart {
-                listed: listed.clone(),
-                upload: upload.clone(),
-                number,
+            let request = async |_| {
+                let (node, listed, upload) = (self.any_node(), listed.clone(), upload.clone());
+                let hashed = Task::UploadHashedPart {
+                    listed: listed.clone(),
+                    upload: upload.clone(),
+                    number,
+                };
+                match link.offer(node, key, hashed).await? {
+                    Some(outcome) => Ok(outcome),
+                    None => link.run_on(node, key, Task::UploadPart { listed, upload, number }).await,
+                }
             };
-            let request = async |_| link.run_on(self.any_node(), key, task.clone()).await;
             match self.attempts(retries, listed.size, None, request).await? {
-                Outcome::Sent { etag } => Ok((number, etag)),
+                Outcome::SentPart { etag, md5 } => Ok((number, etag, Some(md5))),
+                Outcome::Sent { etag } => Ok((number, etag, None)),
                 _ => Err(Failure::superseded()),
             }
         };
         let sent = stream::iter(1..=parts.count()).map(part).buffer_unordered(remote.max_requests());
-        let mut etags: Vec<(u16, String)> = sent.try_collect().await?;
-        etags.sort_unstable();
-        let etags: Vec<String> = etags.into_iter().map(|(_, etag)| etag).collect();
+        let mut sent: Vec<_> = sent.try_collect().await?;
+        sent.sort_unstable();
+        let (etags, md5s): (Vec<String>, Vec<_>) = sent.into_iter().map(|(_, etag, md5)| (etag, md5)).unzip();
         let complete = async |not_after_ms| {
             link.until(not_after_ms, link.counted(remote.complete_upload(name, &upload, &etags)))
                 .await
@@ -197,7 +204,7 @@ impl Sender<'_> {
         };
         self.lease.state.borrow_mut().uploads.retain(|open| *open != note);
         link.counters.add(Count::UploadedObjects, 1);
-        let digests = part_digests(&etags);
+        let digests = part_digests(&md5s);
         link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, digests.as_deref()))
             .await
     }

@@ -9,10 +9,11 @@
 //! doubt    hash of the key u64, origin 16, until u64
 //! note     key text, upload id or reason text
 //! failure  cause u8, in doubt u8, text
-//! import   began u64, last key text, objects u64, bytes u64
+//! import   began u64, position text, objects u64, bytes u64
+//! position last key, then U+0001 and in hex: token text, start of the page option text, listed u64, is unsorted u8
 //! ```
 //!
-//! A new leader keeps each doubt for `until` minus `renewed` milliseconds.
+//! A new leader keeps each doubt for `until` minus `renewed` milliseconds. A position of 0.3.0 has only the key.
 
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
@@ -50,7 +51,7 @@ pub(super) struct Backlog {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Import {
     pub began_ms: u64,
-    /// The last key that is done.
+    /// The text of a `Position`.
     pub after: String,
     pub objects: u64,
     pub bytes: u64,

@@ -51,7 +51,7 @@ pub struct Step {
 pub(super) struct Progress {
     pub link: u64,
     pub phase: LinkOperation,
-    /// The last key that is done.
+    /// The last key that is done, or the text of a `Position` while both listings are compared.
     pub after: String,
     /// For a flush: the leader's term, and the round. For a warm-up or an eviction: the object that follows `after`, and its parts
     /// that are done. For unlinking: the bucket's revision.

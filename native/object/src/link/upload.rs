@@ -104,26 +104,25 @@ impl Link {
         let head = located.head.clone();
         let (name, remote) = (self.check_uploadable(key, &head)?, self.remote().await?);
         let headers = self.headers_to_send(&head);
-        let mut digest = String::new();
         let put = async |payload: Payload<'_>| {
             let Payload { length, md5, content } = payload;
-            digest = hex(&md5);
             self.counted(remote.put(name, &headers, Payload { length, md5, content })).await
         };
-        let etag = match self.send_range(operation, located, (0, head.size), put).await {
+        let (etag, md5) = match self.send_range(operation, located, (0, head.size), put).await {
             Err(failure) if failure.cause == Cause::Superseded => {
                 let tombstone = self.current(key).await?.filter(|head| head.kind == Kind::Tombstone);
                 return tombstone.map(|tombstone| Outcome::Deleted { tombstone }).ok_or(failure);
             }
-            etag => etag?,
+            sent => sent?,
         };
         self.counters.add(Count::UploadedObjects, 1);
-        self.mark_clean(key, &head, &etag, Some(&*digest).filter(|digest| *digest != etag))
+        self.mark_clean(key, &head, &etag, Some(&*md5).filter(|digest| *digest != etag))
             .await?;
         Ok(Outcome::Done)
     }
 
-    pub async fn upload_part(&self, key: &Bytes, listed: &Head, upload: &str, number: u16) -> Result<Outcome, Failure> {
+    /// Returns the part's ETag and its MD5.
+    pub async fn upload_part(&self, key: &Bytes, listed: &Head, upload: &str, number: u16) -> Result<(String, String), Failure> {
         let (operation, current) = self
             .locate(key, Need::Data { first: 0, count: 0 })
             .await?
@@ -140,8 +139,7 @@ impl Link {
             self.counted(remote.put_part(name, upload, number, Payload { length, md5, content }))
                 .await
         };
-        let etag = self.send_range(&operation, located, span, put).await?;
-        Ok(Outcome::Sent { etag })
+        self.send_range(&operation, located, span, put).await
     }
 
     /// Sends a delete, unless the link keeps deleted objects, or the remote has a later version.
@@ -166,14 +164,14 @@ impl Link {
         Ok(Outcome::Done)
     }
 
-    /// Reads a range for its MD5, which a request needs before its body, and sends it.
+    /// Reads a range for its MD5, which a request needs before its body, and sends it. Returns the ETag, and the MD5 in hex.
     async fn send_range(
         &self,
         operation: &Rc<Operation>,
         located: Located,
         (first, length): (u64, u64),
         send: impl AsyncFnOnce(Payload<'_>) -> Result<String, Failure>,
-    ) -> Result<String, Failure> {
+    ) -> Result<(String, String), Failure> {
         let (coordinator, version) = (self.coordinator(), Located::new(located.head.clone(), located.holders));
         let open = async |located| {
             operation.deadline.restart();
@@ -196,16 +194,18 @@ impl Link {
         } else {
             Outgoing::Read(Box::new(open(version).await?), None)
         };
+        let md5 = md5.finish();
         let sent = send(Payload {
             length,
-            md5: md5.finish(),
+            md5,
             content: &mut content,
         })
         .await;
         if let Outgoing::Read(_, Some(error)) = content {
             return Err(error.into());
         }
-        sent.inspect(|_| self.counters.add(Count::UploadedBytes, length))
+        sent.map(|etag| (etag, hex(&md5)))
+            .inspect(|_| self.counters.add(Count::UploadedBytes, length))
     }
 }
 

@@ -68,7 +68,7 @@ impl<'link> Verifier<'link> {
                 .filter(|head| self.reads_data && !is_stub(head))
                 .map_or(0, |head| head.size);
             if let Some((last, _)) = keys.last().filter(|_| offset > 0 || bytes + size > STEP_BYTES) {
-                end = Some(String::from_utf8_lossy(<&Bytes>::clone(last)).into_owned());
+                end = Some(page.start.within_page(&String::from_utf8_lossy(<&Bytes>::clone(last))).text());
                 break;
             }
             (bytes, next_offset) = (bytes + size, if size > offset + STEP_BYTES { offset + STEP_BYTES } else { 0 });
@@ -76,6 +76,9 @@ impl<'link> Verifier<'link> {
         }
         let compare = async |(key, pair): &(&Bytes, &Pair)| {
             let compared = Box::pin(self.compare(key, pair, offset)).await;
+            // In an order of its own, the remote can list the key on any page.
+            let is_real = |(kind, _): &(DifferenceKind, String)| *kind != DifferenceKind::Unlisted || !page.start.is_unsorted;
+            let compared = compared.map(|found| found.filter(is_real));
             Ok::<_, Failure>(skipped.sift(key, pair.ours.as_ref(), compared).await?.flatten())
         };
         let compared: Vec<Found> = stream::iter(&keys).map(compare).buffered(KEYS_AT_ONCE).try_collect().await?;
@@ -112,11 +115,14 @@ impl<'link> Verifier<'link> {
         let link = self.link;
         let Some(head) = &pair.ours else {
             let is_expected = !link.view.mirrors_deletes && !link.view.mode.imports();
-            let is_deleted = |head: Head| head.kind == Kind::Tombstone && !link.is_pending(&head);
-            return Ok(match is_expected || !link.current(key).await?.is_none_or(is_deleted) {
-                true => None,
-                false => found(DifferenceKind::RemoteOnly, ""),
-            });
+            let is_remote_only = !is_expected
+                && match link.current(key).await? {
+                    None => true,
+                    Some(head) if head.kind == Kind::Data || link.is_pending(&head) => false,
+                    // The listing may be older than the delete.
+                    Some(_) => look(link, self.remote, link.settings.remote_key(key)?).await?.is_some(),
+                };
+            return Ok(found(DifferenceKind::RemoteOnly, "").filter(|_| is_remote_only));
         };
         if link.is_pending(head) {
             return Ok(None);

@@ -1,13 +1,13 @@
 //! Carries out the jobs that arrive at a core. Concurrent reads of the same thing from the remote are joined.
 
 use crate::bucket::lookup::live_record;
-use crate::link::checksum::check_source;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
 use crate::link::faults::blamed;
 use crate::link::fetched_parts::complete_fetch;
 use crate::link::job::{Job, Outcome, Parts, Task};
 use crate::link::node::Queued;
+use crate::link::range_checksum::RangeChecksums;
 use crate::link::read_back::prove_part;
 use crate::link::refresh::{Occasion, Refreshed, refresh};
 use crate::link::room::make_room_for;
@@ -25,7 +25,6 @@ use std::time::Duration;
 /// How long a 404 of the remote is believed. It counts only while the key has no object here.
 pub(super) const ABSENT_FOR: Duration = Duration::from_secs(10);
 const MAX_ABSENT: usize = 16 << 10;
-const MAX_CHECKED_SOURCES: usize = 16 << 10;
 
 /// Link, key, and for a fetch the stub and the part.
 type Flight = (u64, Bytes, Ballot, u16);
@@ -36,8 +35,7 @@ pub(super) struct Worker {
     absent: RefCell<HashMap<(u64, Bytes), Instant>>,
     /// The stubs whose parts are about to be counted.
     completions: RefCell<HashSet<Ballot>>,
-    /// The stubs that were checked for a copy, which asks again for each of its parts.
-    checked_sources: RefCell<HashSet<Ballot>>,
+    range_checksums: RangeChecksums,
 }
 
 impl Worker {
@@ -48,14 +46,13 @@ impl Worker {
             flights: RefCell::default(),
             absent: RefCell::default(),
             completions: RefCell::default(),
-            checked_sources: RefCell::default(),
+            range_checksums: RangeChecksums::default(),
         });
         while let Some((job, done)) = queue.next().await {
             let flight = match job.task {
                 Task::Refresh => Some((job.link, job.key.clone(), Ballot::ZERO, 0)),
                 Task::Fetch { stub, number } => Some((job.link, job.key.clone(), stub, number)),
                 Task::Complete { stub } => Some((job.link, job.key.clone(), stub, u16::MAX)),
-                Task::CheckSource { stub } => Some((job.link, job.key.clone(), stub, u16::MAX - 1)),
                 _ => None,
             };
             if let Some(flight) = &flight {
@@ -101,7 +98,14 @@ impl Worker {
                 marks,
                 not_after_ms,
             } => link.until(not_after_ms, Box::pin(link.delete(key, &listed, marks))).await,
-            Task::UploadPart { listed, upload, number } => Box::pin(link.upload_part(key, &listed, &upload, number)).await,
+            Task::UploadPart { listed, upload, number } => {
+                let (etag, _) = Box::pin(link.upload_part(key, &listed, &upload, number)).await?;
+                Ok(Outcome::Sent { etag })
+            }
+            Task::UploadHashedPart { listed, upload, number } => {
+                let (etag, md5) = Box::pin(link.upload_part(key, &listed, &upload, number)).await?;
+                Ok(Outcome::SentPart { etag, md5 })
+            }
             Task::Refresh => blamed(&link, key, Box::pin(self.refresh(&link, key)).await)
                 .await
                 .map(|()| Outcome::Done),
@@ -111,9 +115,12 @@ impl Worker {
             Task::MakeRoom { bytes, are_drives_full } => {
                 Box::pin(make_room_for(&link, bytes, are_drives_full)).await.map(|()| Outcome::Done)
             }
-            Task::CheckSource { stub } => blamed(&link, key, Box::pin(self.check_source(&link, key, stub)).await)
-                .await
-                .map(|()| Outcome::Done),
+            Task::Checksum { head, first, end } => {
+                let crc = Box::pin(self.range_checksums.of(&link, key, &head, first..end)).await;
+                Ok(blamed(&link, key, crc)
+                    .await?
+                    .map_or(Outcome::Done, |crc| Outcome::Checksum { crc }))
+            }
             Task::ReadBack { origin, number } => Box::pin(prove_part(&link, key, origin, number)).await.map(|()| Outcome::Done),
             Task::Fetch { stub, number } => {
                 let outcome = blamed(&link, key, Box::pin(link.fetch(key, stub, number)).await).await?;
@@ -149,18 +156,6 @@ impl Worker {
                 absent.clear();
             }
             absent.insert((name.0, Bytes::copy_from_slice(key)), now.after(ABSENT_FOR));
-        }
-        Ok(())
-    }
-
-    async fn check_source(&self, link: &Link, key: &Bytes, stub: Ballot) -> Result<(), Failure> {
-        if !self.checked_sources.borrow().contains(&stub) {
-            check_source(link, key, stub).await?;
-            let mut checked = self.checked_sources.borrow_mut();
-            if checked.len() >= MAX_CHECKED_SOURCES {
-                checked.clear();
-            }
-            checked.insert(stub);
         }
         Ok(())
     }

@@ -138,10 +138,11 @@ impl ObjectBody {
     }
     /// The next bytes, if possible in the client's window already, where they belong at `at`.
     pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
-        if self.sequel.as_ref().is_some_and(|sequel| sequel.continuation.is_checking()) {
-            return Box::pin(self.next()).await.map(|next| next.map(Piece::Bytes));
-        }
         loop {
+            // A check can begin with any source.
+            if self.sequel.as_ref().is_some_and(|sequel| sequel.continuation.is_checking()) {
+                return Box::pin(self.next()).await.map(|next| next.map(Piece::Bytes));
+            }
             let next = match &mut self.source {
                 Source::Empty => None,
                 Source::Remote(content) => next_of(content).await.map(|next| next.map(Piece::Bytes)),

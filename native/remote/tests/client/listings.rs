@@ -97,16 +97,16 @@ fn an_entry_with_unusable_attributes_is_kept() {
 }
 
 #[test]
-fn a_page_that_is_not_sorted_ends_with_the_key_that_continues_it() {
+fn a_token_continues_a_page_unless_that_was_cut() {
     simulate(async |bench| {
-        let (remote, one) = (bench.open().await, |key: &str| page(&[key], LAST));
-        let unsorted = || page(&["p/c", "p/b"], &more("t"));
-        bench.answer([unsorted(), one("p/d"), one("p/d")]);
-        assert_eq!(keys(&remote.list("", "", 2).await.unwrap()), ["b", "c"]);
-        bench.answer([unsorted(), one("p/a"), one("p/b"), one("p/a")]);
-        assert_eq!(keys(&remote.list("", "", 2).await.unwrap()), ["c", "b"]);
-        bench.answer([unsorted(), one("p/a"), page(&[], LAST), one("p/c")]);
-        assert_eq!(failure(remote.list("", "", 2).await), (Fault::Denied, false));
+        let (remote, unsorted) = (bench.open().await, || page(&["p/c", "p/b"], &more("t")));
+        bench.answer([unsorted(), page(&[], &more("u")), page(&["p/a"], LAST), unsorted()]);
+        let listed = remote.list("", "", 2).await.unwrap();
+        assert_eq!((keys(&listed), listed.token.as_deref()), (vec!["c", "b"], Some("t")));
+        let listed = remote.continue_list("", "t", 2).await.unwrap();
+        assert_eq!((keys(&listed), listed.token.as_deref()), (vec!["a"], None));
+        assert!(bench.seen.borrow()[1].head.contains("continuation-token=t&"));
+        assert_eq!(remote.list("", "", 1).await.unwrap().token, None);
     });
 }
 

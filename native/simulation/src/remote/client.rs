@@ -144,6 +144,36 @@ impl Remotes for Client {
     }
 }
 
+impl Client {
+    /// A token is the place of a key in the remote's order, whereas `after` is compared with the bytes of keys.
+    async fn page(&self, prefix: &str, (after, token): (&str, &str), limit: usize) -> Result<ListedPage, RemoteError> {
+        let (exchange, after) = (self.begin(Operation::List, prefix).await?, format!("{}{after}", self.prefix));
+        let page = |state: &mut State| {
+            let objects = state.contents.objects.range(exchange.key.clone()..);
+            let below = objects.take_while(|(key, _)| key.starts_with(&exchange.key));
+            let placed = below.filter_map(|(key, object)| Some(((state.order)(key)?, key, object)));
+            let mut placed: Vec<_> = placed.filter(|(place, key, _)| **place > *token && **key > after).collect();
+            placed.sort_by(|(one, ..), (other, ..)| one.cmp(other));
+            let listed = placed.iter().take(limit).map(|(_, key, object)| Listed {
+                key: key[self.prefix.len()..].to_owned(),
+                object: RemoteObject {
+                    last_modified_ms: object.modified_ms,
+                    headers: Vec::new(),
+                    has_md5_etag: false,
+                    ..object.attributes()
+                },
+            });
+            let is_truncated = placed.len() > limit;
+            Ok(ListedPage {
+                objects: listed.collect(),
+                is_truncated,
+                token: is_truncated.then(|| placed[limit - 1].0.clone()),
+            })
+        };
+        exchange.read(page).await
+    }
+}
+
 impl RemoteBucket for Client {
     fn endpoint(&self) -> &str {
         self.remote.state.borrow().endpoint
@@ -193,31 +223,10 @@ impl RemoteBucket for Client {
         })
     }
     fn list<'a>(&'a self, prefix: &'a str, after: &'a str, limit: usize) -> Call<'a, ListedPage> {
-        Box::pin(async move {
-            let exchange = self.begin(Operation::List, prefix).await?;
-            let page = |state: &mut State| {
-                let objects = state.contents.objects.range(exchange.key.clone()..);
-                let below = objects.take_while(|(key, _)| key.starts_with(&exchange.key));
-                let place = |key: &str| (state.order)(key);
-                let start = place(&format!("{}{after}", self.prefix)).unwrap_or_else(|| format!("{}{after}", self.prefix));
-                let mut placed: Vec<_> = below.filter_map(|(key, object)| Some((place(key)?, key, object))).collect();
-                placed.sort_by(|(one, ..), (other, ..)| one.cmp(other));
-                let mut listed = placed.iter().filter(|(place, ..)| *place > start).map(|(_, key, object)| Listed {
-                    key: key[self.prefix.len()..].to_owned(),
-                    object: RemoteObject {
-                        last_modified_ms: object.modified_ms,
-                        headers: Vec::new(),
-                        has_md5_etag: false,
-                        ..object.attributes()
-                    },
-                });
-                Ok(ListedPage {
-                    objects: listed.by_ref().take(limit).collect(),
-                    is_truncated: listed.next().is_some(),
-                })
-            };
-            exchange.read(page).await
-        })
+        Box::pin(self.page(prefix, (after, ""), limit))
+    }
+    fn continue_list<'a>(&'a self, prefix: &'a str, token: &'a str, limit: usize) -> Call<'a, ListedPage> {
+        Box::pin(self.page(prefix, ("", token), limit))
     }
     fn put<'a>(&'a self, key: &'a str, headers: &'a [(String, String)], payload: Payload<'a>) -> Call<'a, String> {
         Box::pin(async move {

@@ -2,7 +2,7 @@
 
 use super::scene::{BUCKET, BULK_BYTES, PART_BYTES, Scene, refusal, seconds};
 use openlake_drive::{Request, Space};
-use openlake_object::{DifferenceKind, LinkOperation, LinkState, Mode, Purpose, Range, StoreError};
+use openlake_object::{DifferenceKind, LinkOperation, LinkState, Mode, Range, StoreError};
 use openlake_remote::Fault;
 use openlake_simulation::interceptor::Action;
 use openlake_simulation::linked::client::settings;
@@ -165,82 +165,6 @@ fn an_upload_that_takes_several_steps_is_evicted_only_if_its_last_byte_is_right(
         "no part is read back twice"
     );
     assert_eq!(scene.verify(false, false), [("key-0".to_owned(), DifferenceKind::Different, false)]);
-}
-
-#[test]
-fn a_read_of_a_whole_imported_object_never_ends_well_with_wrong_bytes() {
-    let mut scene = Scene::unlinked();
-    scene.remote.write("b/key", 1, PART_BYTES + 1000);
-    scene.remote.edit_object("b/key", |object| object.cut(&[5 << 20]));
-    scene.link(settings(BUCKET, Mode::ReadOnly));
-    scene.once(Operation::Get, Fate::Flipped);
-    let received = scene.run(async |client| {
-        let read = async || {
-            let (.., mut body) = client.store.get(client.bucket().await?, &"key".into(), None, None).await?;
-            while body.next().await.transpose()?.is_some() {}
-            Ok(())
-        };
-        futures_util::future::join_all([read(), read()]).await
-    });
-    for read in received {
-        assert!(matches!(read, Err(StoreError::Unavailable(text)) if text.contains("damaged")));
-    }
-    scene.cluster.run_for(seconds(5));
-    assert_eq!(scene.get("key"), Ok(Some(1)));
-}
-
-#[test]
-fn a_copy_of_a_range_of_an_imported_object_fails_if_its_bytes_are_wrong() {
-    // The first two downloads are those of the whole object. Without a wrong one, the remote's object is damaged.
-    for wrong in [None, Some(3), Some(4)] {
-        let mut scene = Scene::unlinked();
-        scene.remote.write("b/key", 1, PART_BYTES + 1000);
-        scene.remote.edit_object("b/key", |object| {
-            object.cut(&[5 << 20]);
-            if wrong.is_none() {
-                object.damage(PART_BYTES as usize);
-            }
-        });
-        scene.link(settings(BUCKET, Mode::WriteBack));
-        scene.await_status("the first import", |status| status.is_imported);
-        let mut downloads = 0;
-        scene.remote.set_rule(move |request| {
-            downloads += usize::from(request.operation == Operation::Get);
-            match request.operation == Operation::Get && Some(downloads) == wrong {
-                true => Fate::Flipped,
-                false => Fate::Answered,
-            }
-        });
-        let copied = scene.run(async |client| {
-            let (bucket, key, range) = (client.bucket().await?, "key".into(), Some(Range::Last(1000)));
-            let (.., mut body) = client.store.get_for(Purpose::Copy, bucket, &key, None, range).await?;
-            while body.next().await.transpose()?.is_some() {}
-            Ok(())
-        });
-        match wrong {
-            None => assert_eq!(refusal(copied).0, "InvalidObjectState"),
-            Some(_) => assert!(
-                matches!(&copied, Err(StoreError::Unavailable(text)) if text.contains("damaged")),
-                "{copied:?}"
-            ),
-        }
-    }
-}
-
-#[test]
-fn an_object_with_unequal_parts_is_readable() {
-    let mut scene = Scene::unlinked();
-    for (key, unit) in [("b/small", 1), ("b/large", 17_000)] {
-        scene.remote.write(key, 1, 1000 * unit as u64);
-        scene.remote.edit_object(key, |object| object.cut(&[400 * unit, 300 * unit]));
-    }
-    // Its first and last part are those of equal ones.
-    scene.remote.write("b/middle", 1, 1400);
-    scene.remote.edit_object("b/middle", |object| object.cut(&[400, 300, 500]));
-    scene.link(settings(BUCKET, Mode::ReadOnly));
-    for key in ["small", "large", "middle"] {
-        assert_eq!(scene.get(key), Ok(Some(1)), "{key}");
-    }
 }
 
 #[test]

@@ -231,17 +231,28 @@ fn a_verification_skips_no_local_key_where_the_remote_has_another_order() {
 
 #[test]
 fn a_listing_in_another_order_is_imported_whole_and_drops_nothing() {
-    let mut scene = Scene::unlinked();
-    let names: Vec<_> = (0..1100).map(|number| format!("{}{number}", ["a", "b", "c"][number % 3])).collect();
-    (0..)
-        .zip(&names)
-        .for_each(|(value, name)| scene.remote.write(&format!("b/{name}"), value, 10));
-    scene.remote.set_order(|key| Some(key.replacen("b/a", "b/d", 1)));
-    scene.link(settings(BUCKET, Mode::ReadOnly));
-    scene.await_status("the first import", |status| status.is_imported);
-    assert_eq!(scene.get("a0"), Ok(Some(0)));
-    scene.remote.write("b/a999", 2000, 10);
-    scene.operate(LinkOperation::Sync);
-    assert_eq!((scene.keys().len(), scene.get("a999")), (1100, Ok(Some(2000))));
-    assert!(scene.has_local("a0", 0));
+    // Pages that are not sorted, and sorted ones that only the last key does not continue.
+    for (moved, to) in [("b/a", "b/d"), ("b/a0", "b/d")] {
+        let mut scene = Scene::unlinked();
+        let names: Vec<_> = (0..1100).map(|number| format!("{}{number}", ["a", "b", "c"][number % 3])).collect();
+        (0..)
+            .zip(&names)
+            .for_each(|(value, name)| scene.remote.write(&format!("b/{name}"), value, 10));
+        scene.remote.set_order(move |key| Some(key.replacen(moved, to, 1)));
+        scene.link(settings(BUCKET, Mode::ReadOnly));
+        scene.await_that("a listing", |scene| {
+            let listed = scene.run(async |client| client.list().await);
+            listed.inspect(|keys| assert_eq!(keys.len(), 1100)).is_ok()
+        });
+        scene.await_status("the first import", |status| status.is_imported);
+        assert_eq!(scene.get("a0"), Ok(Some(0)));
+        scene.remote.write("b/a999", 2000, 10);
+        scene.remote.write("b/a00", 2001, 10);
+        let differences = scene.verify(false, false);
+        let expected = [("a00", RemoteOnly), ("a999", Different)];
+        assert_eq!(differences, expected.map(|(key, kind)| (key.to_owned(), kind, false)));
+        scene.operate(LinkOperation::Sync);
+        assert_eq!((scene.keys().len(), scene.get("a999")), (1101, Ok(Some(2000))));
+        assert!(scene.has_local("a0", 0));
+    }
 }
