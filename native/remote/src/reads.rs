@@ -85,7 +85,8 @@ pub(crate) async fn part_bytes(bucket: &S3Bucket, key: &str, number: u16) -> Res
     {
         // A remote that ignores the parameter describes the whole object, without a count.
         Ok(Response { head, .. }) => Ok(head.number("x-amz-mp-parts-count").and(head.number("content-length"))),
-        Err(failure) if matches!(failure.error.fault, Fault::Rejected | Fault::Changed) => Ok(None),
+        // A denial says nothing about the parameter.
+        Err(failure) if matches!(failure.error.fault, Fault::Rejected | Fault::Changed) && failure.status != 403 => Ok(None),
         Err(failure) => Err(failure.error),
     }
 }

@@ -186,9 +186,12 @@ impl Quotas {
         if used.bytes <= room_bytes || used.bytes - usage.loose_parts().1 > room_bytes {
             return used;
         }
-        let Some(open_bytes) = (self.counters.part_bytes)(coordinator, bucket).await else {
-            return used;
-        };
+        self.kept_by(bucket).await
+    }
+    /// The same, always without those parts if the open uploads can be counted.
+    pub async fn kept_by(&self, bucket: BucketView) -> Amount {
+        let coordinator = &self.buckets.coordinator;
+        let open_bytes = (self.counters.part_bytes)(coordinator, bucket).await.unwrap_or(u64::MAX);
         // An upload that was completed meanwhile is not open any more, and only a later sum has its object.
         let usage = sum(coordinator, Some(bucket.id)).await.of(bucket.id);
         let used = Amount::of_usage(&usage);

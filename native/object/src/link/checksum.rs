@@ -4,6 +4,7 @@ use crate::body::checksum_kind::ChecksumKind;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Outcome, Parts, Task};
+use crate::link::look::look;
 use crate::link::part_sizes::part_sizes;
 use crate::link::wire::hash;
 use crate::metadata::link_mark::{PART_DIGESTS, parse_etag};
@@ -97,14 +98,15 @@ impl Check {
         if let Some(parts) = Parts::of(stub.size).filter(|_| has_checked_parts(stub)) {
             return Ok(Check::of_part(link, key, stub, parts.number_at(first)));
         }
-        let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
-        let theirs = match link.context.retrying(async || link.counted(remote.head(name)).await).await {
-            Ok(theirs) if link.mark_of(stub).is_some_and(|mark| mark.etag == theirs.etag) => theirs,
-            Err(failure) if failure.is_transient() => return Err(failure),
-            // The fetched parts may be the last copy.
-            _ => RemoteObject::default(),
-        };
-        Check::of_object(link, key, stub, &theirs).await
+        if let Some(check) = Check::of_record(link, key, stub) {
+            return Ok(Some(check));
+        }
+        // Only a remote that no longer has the object excuses the check: the fetched parts are then the last copy.
+        let theirs = look(link, &*link.any_remote().await?, link.settings.remote_key(key)?).await?;
+        match theirs.filter(|theirs| link.mark_of(stub).is_some_and(|mark| mark.etag == theirs.etag)) {
+            Some(theirs) => Check::of_object(link, key, stub, &theirs).await,
+            None => Ok(None),
+        }
     }
 
     /// For a range within one `checked_span`. The first range of a span takes a download of all of it.
@@ -125,24 +127,30 @@ impl Check {
         })
     }
 
+    /// `value`: in base64.
+    fn of_checksum(link: &Link, key: &[u8], source: &'static str, algorithm: Algorithm, value: &str) -> Option<Check> {
+        let value = base64::decode(value).filter(|value| value.len() == algorithm.length_bytes())?;
+        Some(Check::new(link, (key, 0), source, algorithm, hex(&value)))
+    }
+
+    /// For the whole object, without asking the remote.
+    fn of_record(link: &Link, key: &[u8], stub: &Head) -> Option<Check> {
+        let written = ChecksumKind::of(&stub.metadata).filter(|kind| !kind.composite).and_then(|kind| {
+            let value = value_of(&stub.metadata, kind.algorithm.header_name())?;
+            Check::of_checksum(link, key, "the checksum that it was written with", kind.algorithm, value)
+        });
+        written.or_else(|| {
+            let digest: [u8; 16] = unhex(value_of(&stub.metadata, PART_DIGESTS).filter(|_| Parts::of(stub.size).is_none())?)?;
+            Some(Check::new(link, (key, 0), "the MD5 of its upload", Algorithm::Md5, hex(&digest)))
+        })
+    }
+
+    /// `theirs`: what the remote has said of the whole object.
     pub async fn of_object(link: &Link, key: &[u8], stub: &Head, theirs: &RemoteObject) -> Result<Option<Check>, Failure> {
-        let check = |source, algorithm, value: &[u8]| Check::new(link, (key, 0), source, algorithm, hex(value));
-        let kind = ChecksumKind::of(&stub.metadata).filter(|kind| !kind.composite);
-        let own = kind.and_then(|kind| Some((kind.algorithm, value_of(&stub.metadata, kind.algorithm.header_name())?)));
-        let stated = theirs.checksum.as_ref();
-        let stated = stated.and_then(|(name, value)| Some((Algorithm::from_header(name)?, value.as_str())));
-        for (source, checksum) in [("the checksum that it was written with", own), ("the remote's checksum", stated)] {
-            if let Some((algorithm, value)) = checksum.and_then(|(algorithm, value)| Some((algorithm, base64::decode(value)?)))
-                && value.len() == algorithm.length_bytes()
-            {
-                return Ok(Some(check(source, algorithm, &value)));
-            }
-        }
-        if let Some(digest) = value_of(&stub.metadata, PART_DIGESTS)
-            .filter(|_| Parts::of(stub.size).is_none())
-            .and_then(unhex)
-        {
-            return Ok(Some(check("the MD5 of its upload", Algorithm::Md5, &digest)));
+        let stated =
+            |(name, value): &(String, String)| Check::of_checksum(link, key, "the remote's checksum", Algorithm::from_header(name)?, value);
+        if let Some(check) = Check::of_record(link, key, stub).or_else(|| stated(theirs.checksum.as_ref()?)) {
+            return Ok(Some(check));
         }
         let mark = link.mark_of(stub).ok_or_else(Failure::superseded)?;
         let (digest, count) = parse_etag(mark.etag);
@@ -150,10 +158,10 @@ impl Check {
             return Ok(None);
         }
         let source = "its ETag. If the ETags of this remote are no MD5s, declare it with etags: Opaque";
+        let check = Check::new(link, (key, 0), source, Algorithm::Md5, hex(&digest));
         if count == 0 {
-            return Ok(Some(check(source, Algorithm::Md5, &digest)));
+            return Ok(Some(check));
         }
-        let check = check(source, Algorithm::Md5, &digest);
         let is_suspect = link.context.strikes.has(!check.id);
         let mut sizes = Box::pin(part_sizes(link, key, (stub.size, count), is_suspect)).await?.into_iter();
         Ok(sizes.next().map(|left_bytes| {

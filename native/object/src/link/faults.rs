@@ -77,7 +77,11 @@ pub(super) async fn blamed<T>(link: &Link, key: &Bytes, result: Result<T, Failur
     let head = Box::pin(link.current(key)).await.ok().flatten();
     if failure.cause == Cause::Unavailable {
         let Some(head) = head else { return Err(failure) };
-        let is_known = Box::pin(known_fault(link, key, &head)).await.is_some() && link.probe().await.is_ok();
+        // Wrong bytes have attempts of their own, whatever else the remote did before.
+        let known = Box::pin(known_fault(link, key, &head))
+            .await
+            .filter(|fault| fault.is_damage || !failure.is_damage);
+        let is_known = known.is_some() && link.probe().await.is_ok();
         return Err(if is_known {
             Failure::new(Cause::Rejected, failure.text)
         } else {

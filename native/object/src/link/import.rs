@@ -292,19 +292,21 @@ fn count_losses(tally: &mut Tally, page: &Page, after: &str) {
     }
 }
 
-/// Returns once the keys of a listing are imported. Until the leader's first import has passed them, this one imports them itself.
+/// Returns once the keys of a listing are imported. Until the leader's first import has ended, this one imports them itself,
+/// except for those beyond its first page that the leader has passed.
 pub(super) async fn await_import(link: &Link, listing: &Listing) -> Result<(), StoreError> {
     if link.is_imported.get() {
         return Ok(());
     }
     let (state, prefix) = (link.state().await?, String::from_utf8_lossy(&listing.prefix));
-    let position = state.importing.map(|import| Position::parse(&import.after));
-    let done = position.unwrap_or_default().imported_through().to_owned();
-    if state.imported.is_some() || *done > *prefix && !done.starts_with(&*prefix) {
+    if state.imported.is_some() {
         return Ok(());
     }
+    let position = state.importing.map(|import| Position::parse(&import.after)).unwrap_or_default();
+    let (mut done, mut listed) = (Some(position.imported_through()), 0);
+    let is_passed = done.is_some_and(|done| *done > *prefix && !done.starts_with(&*prefix));
     let (mut after, until) = (
-        Position::after_key(String::from_utf8_lossy(&listing.after).into_owned().max(done)).text(),
+        Position::after_key(String::from_utf8_lossy(&listing.after).into_owned()).text(),
         link.coordinator().after(LIST_WAIT),
     );
     let importer = Importer {
@@ -318,13 +320,26 @@ pub(super) async fn await_import(link: &Link, listing: &Listing) -> Result<(), S
         ..listing.clone()
     };
     while link.coordinator().runtime.now() < until {
-        let end = list_heads(link.coordinator(), link.bucket, &longer).await?.next;
-        if end.is_some_and(|end| end <= *Position::parse(&after).imported_through()) {
+        let page = match importer.compare_page(&after, false, &mut String::new()).await {
+            Err(_) if is_passed => return Ok(()),
+            page => page?,
+        };
+        let Some(next) = page.end else { return Ok(()) };
+        (after, listed) = (next, listed + page.objects);
+        // The order of a few keys says little about that of the rest.
+        let reached = Position::parse(&after);
+        if listed < PAGE as u64 || reached.is_unsorted {
+            continue;
+        }
+        if is_passed {
             return Ok(());
         }
-        match importer.compare_page(&after, false, &mut String::new()).await?.end {
-            Some(end) => after = end,
-            None => return Ok(()),
+        if let Some(done) = done.take().filter(|done| **done > *reached.after) {
+            after = Position::after_key(done.to_owned()).text();
+        }
+        let end = list_heads(link.coordinator(), link.bucket, &longer).await?.next;
+        if end.is_some_and(|end| end <= Position::parse(&after).after) {
+            return Ok(());
         }
     }
     let text = format!("The first import of bucket {} has not reached these keys yet.", link.name);

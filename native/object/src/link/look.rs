@@ -2,6 +2,7 @@
 
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
+use crate::link::position::Position;
 use crate::link::records::PAGE;
 use crate::link::stamp::travels;
 use crate::metadata::link_mark::{LinkMark, parse_etag, seen_ms};
@@ -11,15 +12,19 @@ use openlake_remote::{RemoteBucket, RemoteObject};
 use std::collections::BTreeMap;
 
 const ATTEMPTS: u32 = 3;
+/// So many sorted keys show that the remote does not list a key later than it should.
+const MAX_SEARCHED_KEYS: usize = 3 * PAGE;
 
 /// `None`: the remote has no such key. The listing decides that: a HEAD gets the same 404 if the bucket is missing, and some stores refuse
 /// it for a key that is absent or that they cannot name.
 pub(super) async fn look(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<Option<RemoteObject>, Failure> {
     for attempt in 0..ATTEMPTS {
         match link.context.retrying(async || link.counted(remote.head(name)).await).await {
-            Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => match is_listed(link, remote, name).await? {
+            Err(failure) if failure.cause == Cause::Rejected && is_listed(link, remote, name).await? => return Err(failure),
+            Err(failure) if failure.cause == Cause::Rejected => return Ok(None),
+            // Clients ask for the names of large folders all the time, and the 404 has said most of it.
+            Err(failure) if failure.cause == Cause::Superseded => match is_among_first(link, remote, name, 1).await? {
                 false => return Ok(None),
-                true if failure.cause == Cause::Rejected => return Err(failure),
                 // It may have been written meanwhile.
                 true => link.context.back_off(attempt).await,
             },
@@ -35,21 +40,35 @@ pub(super) async fn look(link: &Link, remote: &dyn RemoteBucket, name: &str) -> 
 /// Whether a listing of the whole link has a key. MinIO hides keys there that a listing of their own folder has.
 pub(super) async fn is_listed_in_link(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
     let before = &name[..name.char_indices().last().map_or(0, |(at, _)| at)];
-    let page = link
-        .context
-        .retrying(async || link.counted(remote.list("", before, PAGE)).await)
-        .await;
-    let page = page.map_err(Failure::of_remote)?;
-    let ends_before = page.is_truncated && page.objects.last().is_some_and(|last| *last.key < *name);
-    // In an order of the remote's own, the key can be on any page.
-    let is_sorted = std::iter::once(before)
-        .chain(page.objects.iter().map(|listed| &*listed.key))
-        .is_sorted();
-    Ok(ends_before || !is_sorted || page.objects.iter().any(|listed| listed.key == name))
+    let (mut position, mut listed) = (Position::after_key(before.to_owned()), 0);
+    loop {
+        let page = position.list(link, remote, "").await?;
+        let keys = page.objects.iter().map(|listed| &*listed.key);
+        // In an order of the remote's own, the key can be on any page.
+        if !std::iter::once(&*position.after).chain(keys.clone()).is_sorted() || keys.clone().any(|key| key == name) {
+            return Ok(true);
+        }
+        let Some(last) = keys.max().filter(|_| page.is_truncated) else {
+            return Ok(false);
+        };
+        listed += page.objects.len();
+        if listed >= MAX_SEARCHED_KEYS {
+            return Ok(last < name);
+        }
+        position = position.after_page(last, page.token.clone())?;
+    }
 }
 
 pub(super) async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
-    let page = link.context.retrying(async || link.counted(remote.list(name, "", 1)).await).await;
+    is_among_first(link, remote, name, PAGE).await
+}
+
+/// Of the keys that begin with it. In byte order, it is the first.
+async fn is_among_first(link: &Link, remote: &dyn RemoteBucket, name: &str, limit: usize) -> Result<bool, Failure> {
+    let page = link
+        .context
+        .retrying(async || link.counted(remote.list(name, "", limit)).await)
+        .await;
     Ok(page.map_err(Failure::of_remote)?.objects.iter().any(|listed| listed.key == name))
 }
 

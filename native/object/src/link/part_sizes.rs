@@ -19,18 +19,29 @@ pub(super) async fn part_sizes(link: &Link, key: &[u8], (size, count): (u64, u16
         .retrying(async || link.counted(remote.part_bytes(name, number)).await)
         .await
     {
-        Err(failure) if matches!(failure.cause, Cause::Superseded | Cause::Rejected) => Ok(None),
+        // It has just described the object.
+        Err(failure) if failure.cause == Cause::Superseded => Err(Failure::new(Cause::Unavailable, failure.text)),
+        Err(failure) if failure.cause == Cause::Rejected => {
+            let text = format!(
+                "{}. If the remote never describes parts, declare it with etags: Opaque",
+                failure.text
+            );
+            Err(Failure { text, ..failure })
+        }
         answered => answered.map(|bytes| bytes.filter(|bytes| *bytes <= size)),
     };
     let Some(first) = ask(1).await? else { return Ok(Vec::new()) };
-    let Some(last) = ask(count).await? else { return Ok(Vec::new()) };
-    let mut sizes = vec![first; usize::from(count) - 1];
+    let ask_again = async |number| {
+        let text = "the remote has told the size of the first part, but not that of another";
+        ask(number).await?.ok_or_else(|| Failure::new(Cause::Unavailable, text))
+    };
+    let (last, mut sizes) = (ask_again(count).await?, vec![first; usize::from(count) - 1]);
     if is_suspect || count <= FEW_PARTS || sizes.iter().sum::<u64>() + last != size {
-        let between: Vec<_> = stream::iter(2..count).map(&ask).buffered(PARTS_AT_ONCE).try_collect().await?;
-        sizes = [first].into_iter().chain(between.into_iter().flatten()).collect();
+        let between: Vec<_> = stream::iter(2..count).map(&ask_again).buffered(PARTS_AT_ONCE).try_collect().await?;
+        sizes = [first].into_iter().chain(between).collect();
     }
     sizes.push(last);
     // An empty part has a digest too, which a stream of bytes would pass.
-    let is_complete = sizes.len() == usize::from(count) && sizes.iter().sum::<u64>() == size && !sizes.contains(&0);
+    let is_complete = sizes.iter().sum::<u64>() == size && !sizes.contains(&0);
     Ok(if is_complete { sizes } else { Vec::new() })
 }

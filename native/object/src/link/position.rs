@@ -11,6 +11,8 @@ use openlake_checksum::{hex, vec_from_hex};
 use openlake_remote::{ListedPage, RemoteBucket};
 
 const SEPARATOR: char = '\u{1}';
+/// That of a key. The token of a step has two positions, and must fit into a URL.
+const MAX_TEXT_BYTES: usize = 1024;
 /// MinIO continues a token from a cached listing, which must be much younger than the tombstones of its keys.
 const TOKEN_LIFETIME_MS: u64 = 600_000;
 
@@ -49,7 +51,12 @@ impl Position {
         }
     }
     pub fn text(&self) -> String {
-        format!("{}{SEPARATOR}{}", self.after, hex(&encode(self)))
+        let text = format!("{}{SEPARATOR}{}", self.after, hex(&encode(self)));
+        if text.len() <= MAX_TEXT_BYTES || self.is_unsorted {
+            text
+        } else {
+            self.after.clone()
+        }
     }
     /// The key up to which nothing is left to import.
     pub fn imported_through(&self) -> &str {

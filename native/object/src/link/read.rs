@@ -6,7 +6,7 @@ use crate::error::{Pending, StoreError};
 use crate::link::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
-use crate::link::faults::refuse_if_damaged;
+use crate::link::faults::{blamed, refuse_if_damaged};
 use crate::link::fetched_parts::{distrust, open_parts};
 use crate::link::job::{Outcome, Parts, Task};
 use crate::link::node::Count;
@@ -26,14 +26,11 @@ use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::encrypted_length;
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::time::Duration;
 
 /// How often a read begins again at one place, because the key's record has changed.
 const RESTARTS: u32 = 8;
 /// The parts that are fetched ahead of a client, within its range.
 const PARTS_AHEAD: u16 = 16;
-/// How long a read of a whole object waits for the remote to name its checksum.
-const CHECKSUM_WAIT: Duration = Duration::from_secs(10);
 
 /// The rest of one response.
 struct Reader {
@@ -155,15 +152,8 @@ impl Reader {
             return Ok(());
         }
         let (range, is_copy) = (first..self.end.min(span.end), self.purpose == Purpose::Copy);
-        let check = if range == span && is_stored && !is_copy {
-            // Parts that are here already are served during an outage too.
-            let check = Box::pin(Check::of_span(link, key, stub, first));
-            let Ok(Ok(check)) = link.coordinator().runtime.timeout(CHECKSUM_WAIT, check).await else {
-                return Ok(());
-            };
-            check
-        } else if range == span {
-            Box::pin(Check::of_span(link, key, stub, first)).await?
+        let check = if range == span {
+            blamed(link, key, Box::pin(Check::of_span(link, key, stub, first)).await).await?
         } else if is_copy || has_checked_parts(stub) || Parts::of(stub.size).is_none() {
             Box::pin(Check::of_range(link, key, stub, range.clone())).await?
         } else {

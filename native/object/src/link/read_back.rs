@@ -6,13 +6,13 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Parts, Task};
 use crate::link::node::Count;
 use crate::link::records::has_pair;
-use crate::metadata::link_mark::{DAMAGED, UPLOADED, is_fetched, is_stub, seen_ms};
+use crate::metadata::link_mark::{DAMAGED, UPLOADED, is_fetched, is_of_unknown_source, is_stub};
 use crate::store::get::{self, Purpose};
 use crate::store::object_body::ObjectBody;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Ballot, Head};
-use openlake_remote::{Content, RemoteBucket};
+use openlake_remote::{Content, RemoteBucket, RemoteObject};
 use std::ops::{Range, RangeInclusive};
 
 /// What is read back of an object that has come from the remote. All of it would double the traffic of a dataset.
@@ -26,6 +26,11 @@ pub(super) fn known_damage() -> Failure {
     Failure::damage("the local object. 'openlake remote verify --download --repair' compares it again")
 }
 
+/// A fetched object has been read from the remote once.
+fn may_be_upload(head: &Head) -> bool {
+    has_pair(head, UPLOADED) || is_of_unknown_source(head)
+}
+
 /// Whether the remote has the object's bytes, or its first ones. Those of a stub only have to arrive, and those of an object that
 /// cannot be read here have to match its checksum.
 /// `Superseded`: the remote has another object, or none.
@@ -33,9 +38,7 @@ pub(super) async fn prove_readable(link: &Link, key: &Bytes, head: &Head) -> Res
     if has_pair(head, DAMAGED) {
         return Err(known_damage());
     }
-    // A fetched object has been read from there once. Records of 0.3.0 do not tell, and have no time.
-    let may_be_upload = has_pair(head, UPLOADED) || seen_ms(head) == 0;
-    let is_whole = may_be_upload && !is_stub(head) && Parts::of(head.size).is_none();
+    let is_whole = may_be_upload(head) && !is_stub(head) && Parts::of(head.size).is_none();
     let (remote, range) = (
         link.remote().await?,
         0..if is_whole { head.size } else { head.size.min(PROOF_BYTES) },
@@ -100,12 +103,7 @@ pub(super) async fn compare_bytes(
         }
         link.counters.add(Count::DownloadedBytes, range.end - range.start);
         if !with_local || range.is_empty() {
-            let mut check = match Parts::of(head.size).map(|parts| (parts, parts.number_at(range.start))) {
-                _ if is_stub(head) => None,
-                Some((parts, number)) if parts.span(number).1 == range.end - range.start => Check::of_part(link, key, head, number),
-                None if range == (0..head.size) => Check::of_object(link, key, head, &download.object).await?,
-                _ => None,
-            };
+            let mut check = check_without_local(link, (key, head), &range, &download.object).await?;
             while let Some(piece) = download.content.next().await? {
                 check.iter_mut().for_each(|check| check.update(&piece));
             }
@@ -121,6 +119,28 @@ pub(super) async fn compare_bytes(
     match link.context.retrying(&is_equal).await? || link.context.retrying(&is_equal).await? {
         true => Ok(()),
         false => Err(Failure::damage("the local object")),
+    }
+}
+
+/// For a download that cannot be compared with local bytes. An upload may be readable again later, and then be the only good copy.
+async fn check_without_local(
+    link: &Link,
+    (key, head): (&Bytes, &Head),
+    range: &Range<u64>,
+    theirs: &RemoteObject,
+) -> Result<Option<Check>, Failure> {
+    let check = match Parts::of(head.size).map(|parts| (parts, parts.number_at(range.start))) {
+        _ if is_stub(head) || range.is_empty() => return Ok(None),
+        Some((parts, number)) if parts.span(number).1 == range.end - range.start => Check::of_part(link, key, head, number),
+        None if *range == (0..head.size) => Check::of_object(link, key, head, theirs).await?,
+        _ => return Ok(None),
+    };
+    match check.is_none() && may_be_upload(head) {
+        true => Err(Failure::new(
+            Cause::Unavailable,
+            "the local object cannot be read, and has no checksum that would prove the remote's",
+        )),
+        false => Ok(check),
     }
 }
 

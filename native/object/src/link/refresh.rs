@@ -9,7 +9,7 @@ use crate::link::stamp::Stamp;
 use crate::link::tally::BULK_OBJECTS;
 use crate::link::wire::hash;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{Residency, UPLOADED, seen_at, seen_ms};
+use crate::metadata::link_mark::{Residency, UPLOADED, is_of_unknown_source, seen_at, seen_ms};
 use crate::metadata::with_pairs;
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
@@ -142,9 +142,7 @@ pub(super) async fn follow_attributes(link: &Link, key: &Bytes, head: &Head, the
     if !is_modified && mark.residency != Residency::Listed {
         return Ok(());
     }
-    // Release 0.3.0 noted neither the time nor its uploads.
-    let is_unmarked_upload =
-        seen_ms(head) == 0 && !has_pair(head, UPLOADED) && Stamp::of(theirs).is_some_and(|stamp| stamp.link == link.view.id);
+    let is_unmarked_upload = is_of_unknown_source(head) && Stamp::of(theirs).is_some_and(|stamp| stamp.link == link.view.id);
     let change = |metadata: &Bytes| {
         let metadata = seen_at(
             &with_pairs(metadata, is_unmarked_upload.then_some((UPLOADED, ""))),

@@ -117,7 +117,7 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
     {
         return Err(hopeless());
     }
-    let (quotas, relieved_at) = (&link.store().quotas, link.room.relieved_at.get());
+    let relieved_at = link.room.relieved_at.get();
     let demand = if are_drives_full {
         if relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES) {
             return Ok(());
@@ -132,26 +132,10 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
             useful: 1,
         }
     } else {
-        let quota = quotas.quota_of(link.bucket, Some(&link.name)).await;
-        let used = quotas.used_by(link.bucket, quota.bytes.saturating_sub(bytes)).await.bytes;
-        let (unit, quota, needed) = match (used + bytes).saturating_sub(quota.bytes) {
-            0 if quota.objects < u64::MAX => {
-                let counted = quotas.counted_objects(link.bucket, quota.objects).await;
-                (Unit::Objects, quota.objects, (counted + 1).saturating_sub(quota.objects))
-            }
-            needed => (Unit::Bytes, quota.bytes, needed),
-        };
-        if needed == 0 {
+        let Some(demand) = demand_of_quota(link, bytes).await else {
             return Ok(());
-        }
-        // The parts of an upload arrive one by one, so the reserve is taken from recent objects too.
-        let wanted = needed + quota / 20;
-        Demand {
-            unit,
-            needed: wanted,
-            wanted,
-            useful: needed,
-        }
+        };
+        demand
     };
     match make_room(link, &demand).await? {
         // Less than one write needs must not delay the next eviction.
@@ -159,7 +143,9 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
         Room::Made(_) => {}
         // The drives may still be freeing what was evicted.
         Room::None if are_drives_full && relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES * 4) => {}
-        Room::AfterUploads if link.state().await?.upload_failure.is_none_or(|failure| failure.is_transient()) => {
+        // Another eviction may have taken the objects meanwhile.
+        Room::None if !are_drives_full && demand_of_quota(link, bytes).await.is_none_or(|now| now.useful < demand.useful) => {}
+        Room::AfterUploads if !link.state().await?.upload_failure.is_some_and(blocks_all_uploads) => {
             return Err(Failure::new(Cause::Throttled, "the remote has not confirmed the objects yet."));
         }
         Room::AfterUploads | Room::None => {
@@ -168,6 +154,32 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
         }
     }
     Ok(())
+}
+
+fn blocks_all_uploads(failure: Failure) -> bool {
+    matches!(failure.cause, Cause::Denied | Cause::Suspended)
+}
+
+/// `None`: a write of so many bytes fits.
+async fn demand_of_quota(link: &Link, bytes: u64) -> Option<Demand> {
+    let quotas = &link.store().quotas;
+    let quota = quotas.quota_of(link.bucket, Some(&link.name)).await;
+    let used = quotas.kept_by(link.bucket).await.bytes;
+    let (unit, quota, needed) = match (used + bytes).saturating_sub(quota.bytes) {
+        0 if quota.objects < u64::MAX => {
+            let counted = quotas.counted_objects(link.bucket, quota.objects).await;
+            (Unit::Objects, quota.objects, (counted + 1).saturating_sub(quota.objects))
+        }
+        needed => (Unit::Bytes, quota.bytes, needed),
+    };
+    // The parts of an upload arrive one by one, so the reserve is taken from recent objects too.
+    let wanted = needed + quota / 20;
+    (needed > 0).then_some(Demand {
+        unit,
+        needed: wanted,
+        wanted,
+        useful: needed,
+    })
 }
 
 async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
@@ -230,11 +242,11 @@ async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreErr
     };
     let partial = partial_fetches(link, "").await?.into_iter();
     partial.filter(|victim| !link.settings.is_pinned(&victim.key)).for_each(&mut offer);
-    let mut next = Some(String::new());
+    let (mut next, stuck) = (Some(String::new()), link.state().await?.stuck);
     while let Some(after) = next {
         let page = link.page("", &after).await?;
         for (key, head) in page.rows.iter().map(|(key, head)| own_row(key, head)) {
-            if link.is_pending(&head) && !link.settings.is_pinned(&key) {
+            if link.is_pending(&head) && !link.settings.is_pinned(&key) && stuck.iter().all(|note| note.key != key) {
                 pending += demand.unit.of(head.size);
             }
             Victim::of(link, key, head).into_iter().for_each(&mut offer);

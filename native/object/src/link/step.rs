@@ -53,8 +53,8 @@ pub(super) struct Progress {
     pub phase: LinkOperation,
     /// The last key that is done, or the text of a `Position` while both listings are compared.
     pub after: String,
-    /// For a flush: the leader's term, and the round. For a warm-up or an eviction: the object that follows `after`, and its parts
-    /// that are done. For unlinking: the bucket's revision.
+    /// For a flush: the leader's term, and the round. For a warm-up, an eviction or a verification: the object that follows
+    /// `after`, and its parts that are done. For unlinking: the bucket's revision.
     pub version: u64,
     pub count: u64,
     pub objects: u64,
@@ -63,9 +63,8 @@ pub(super) struct Progress {
     pub partial_bytes: u64,
     /// The last object that had to be skipped and why, or why an import is held.
     pub refusal: String,
-    /// It follows the other fields after a hyphen, once it has more than `local` and `local_bytes`, which are in `count` and
-    /// `version` until then. So nodes of 0.3.0
-    /// continue an operation until it finds a difference, and refuse its token from then on.
+    /// It follows the other fields after a hyphen, unless it is empty. An import has `local` and `local_bytes` in `count` and `version`,
+    /// so nodes of 0.3.0 continue it until it finds a difference, and refuse its token from then on.
     pub tally: Tally,
 }
 
@@ -103,7 +102,7 @@ impl Progress {
             .and_then(|bytes| decode::<Progress>(&bytes))
             .and_then(|mut progress| {
                 match tally {
-                    "" if progress.is_comparing() => {
+                    "" if progress.phase == LinkOperation::Sync => {
                         (progress.tally.local, progress.tally.local_bytes) = (progress.count, progress.version)
                     }
                     "" => {}
@@ -114,29 +113,14 @@ impl Progress {
         let invalid = || StoreError::Invalid("The continuation token is not one of this link: start the operation again.".to_owned());
         progress.filter(|progress| progress.link == link).ok_or_else(invalid)
     }
-    fn is_comparing(&self) -> bool {
-        matches!(self.phase, LinkOperation::Sync | LinkOperation::Verify { .. })
-    }
     fn token(&self) -> String {
-        let Tally { local, local_bytes, .. } = self.tally;
-        let (count, version) = if self.is_comparing() {
-            (local, local_bytes)
-        } else {
-            (self.count, self.version)
-        };
-        let fields = hex(&encode(&Progress {
-            count,
-            version,
-            ..self.clone()
-        }));
-        match self.tally
-            == (Tally {
-                local,
-                local_bytes,
-                ..Tally::default()
-            }) {
-            true => fields,
-            false => format!("{fields}-{}", hex(&encode(&self.tally))),
+        let (mut fields, mut rest) = (self.clone(), self.tally.clone());
+        if self.phase == LinkOperation::Sync {
+            (fields.count, fields.version) = (std::mem::take(&mut rest.local), std::mem::take(&mut rest.local_bytes));
+        }
+        match rest == Tally::default() {
+            true => hex(&encode(&fields)),
+            false => format!("{}-{}", hex(&encode(&fields)), hex(&encode(&self.tally))),
         }
     }
     pub fn into_step(self, is_done: bool, differences: Vec<Difference>) -> Step {

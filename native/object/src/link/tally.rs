@@ -62,7 +62,7 @@ impl Tally {
     }
     pub fn add_example(&mut self, key: &[u8], text: &str) {
         let bytes: usize = self.examples.iter().map(|note| note.key.len() + note.text.len()).sum();
-        if self.examples.len() < MAX_EXAMPLES && bytes < MAX_EXAMPLE_BYTES {
+        if self.examples.is_empty() || self.examples.len() < MAX_EXAMPLES && bytes + key.len() + text.len() <= MAX_EXAMPLE_BYTES {
             self.examples.push(KeyNote::new(key, text));
         }
     }

@@ -116,8 +116,7 @@ impl Link {
             sent => sent?,
         };
         self.counters.add(Count::UploadedObjects, 1);
-        self.mark_clean(key, &head, &etag, Some(&*md5).filter(|digest| *digest != etag))
-            .await?;
+        self.mark_clean(key, &head, &etag, Some(&md5)).await?;
         Ok(Outcome::Done)
     }
 

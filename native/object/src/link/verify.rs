@@ -54,8 +54,8 @@ impl<'link> Verifier<'link> {
     pub async fn advance(&self, progress: &mut Progress) -> Result<(Vec<Difference>, bool), Failure> {
         let (link, skipped, mut tally) = (self.link, Skipped::new(self.link, Work::Compare), progress.tally.clone());
         let page = pairs(link, self.remote, self.prefix, &progress.after, &skipped).await?;
-        let (mut keys, mut end, offset) = (Vec::new(), page.end, progress.partial_bytes);
-        let (mut bytes, mut next_offset) = (0, 0);
+        let (mut keys, mut end) = (Vec::new(), page.end);
+        let (mut bytes, mut offset, mut next_offset, mut begun) = (0, 0, 0, 0);
         for (key, pair) in &page.keys {
             // A last key is repaired after all others, so that the remote has it only with its checkpoint.
             if self.repairs && link.settings.is_last(key) != tally.is_second_pass {
@@ -70,6 +70,11 @@ impl<'link> Verifier<'link> {
             if let Some((last, _)) = keys.last().filter(|_| offset > 0 || bytes + size > STEP_BYTES) {
                 end = Some(page.start.within_page(&String::from_utf8_lossy(<&Bytes>::clone(last))).text());
                 break;
+            }
+            // The object that the previous step began may have been replaced or deleted.
+            if let Some(head) = pair.ours.as_ref().filter(|_| size > STEP_BYTES) {
+                let is_begun = keys.is_empty() && head.origin.clock == progress.version;
+                (offset, begun) = (if is_begun { progress.partial_bytes } else { 0 }, head.origin.clock);
             }
             (bytes, next_offset) = (bytes + size, if size > offset + STEP_BYTES { offset + STEP_BYTES } else { 0 });
             keys.push((key, pair));
@@ -86,7 +91,7 @@ impl<'link> Verifier<'link> {
         let mut differences = self.repair(&keys, compared, end.is_some()).await?;
         differences.extend(unreadable);
         if next_offset > 0 && differences.is_empty() {
-            progress.partial_bytes = next_offset;
+            (progress.version, progress.partial_bytes) = (begun, next_offset);
             return Ok((differences, false));
         }
         for head in keys

@@ -4,7 +4,7 @@
 //! tombstone. A record without the mark of the bucket's link is pending.
 //!
 //! Beside it, `openlake-remote-seen-ms` is the time up to which the remote's object is known to be unchanged, and `openlake-remote-parts`
-//! has the first hex digits of the MD5 of each uploaded part, or the whole MD5 of one upload if that is not the ETag.
+//! has the first hex digits of the MD5 of each uploaded part, or the whole MD5 of an upload in one piece.
 //! `openlake-remote-uploaded` marks an object that the remote has from this cluster, and `openlake-remote-damaged` one whose bytes differ
 //! there. Older records have none of these, and older nodes keep them.
 
@@ -100,6 +100,11 @@ pub(crate) fn lacks_headers(head: &Head) -> bool {
 pub(crate) fn seen_ms(head: &Head) -> u64 {
     let noted = value_of(&head.metadata, SEEN_MS).and_then(|text| text.parse().ok());
     noted.unwrap_or(head.origin.time_ms())
+}
+
+/// Release 0.3.0 noted neither that time nor which objects it has uploaded.
+pub(crate) fn is_of_unknown_source(head: &Head) -> bool {
+    value_of(&head.metadata, SEEN_MS).is_none()
 }
 
 pub(crate) fn seen_at(metadata: &Bytes, time_ms: u64) -> Bytes {

@@ -125,7 +125,7 @@ fn a_remote_that_refuses_the_checksum_mode_is_read_without_it() {
 fn the_first_part_is_known_only_if_the_remote_tells_it() {
     simulate(async |bench| {
         let part = |headers: &str| send(format!("HTTP/1.1 206 X\r\netag: e-2\r\ncontent-length: 7\r\n{headers}\r\n"));
-        let refusals = [400, 403, 416, 501].map(|status| (response(status, "", ""), None));
+        let refusals = [400, 416, 501].map(|status| (response(status, "", ""), None));
         for (step, expected) in [(part("x-amz-mp-parts-count: 2\r\n"), Some(7)), (part(""), None)]
             .into_iter()
             .chain(refusals)
@@ -133,7 +133,9 @@ fn the_first_part_is_known_only_if_the_remote_tells_it() {
             bench.answer([step]);
             assert_eq!(bench.open().await.part_bytes("k", 1).await, Ok(expected));
         }
-        bench.answer([response(503, "", "")]);
-        assert!(bench.open().await.part_bytes("k", 1).await.is_err());
+        for status in [403, 503] {
+            bench.answer([response(status, "", "")]);
+            assert!(bench.open().await.part_bytes("k", 1).await.is_err());
+        }
     });
 }

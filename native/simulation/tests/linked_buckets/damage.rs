@@ -2,6 +2,7 @@
 
 use super::scene::{BUCKET, PART_BYTES, Scene, refusal, seconds};
 use openlake_object::{LinkOperation, LinkState, Mode, Purpose, Range, StoreError};
+use openlake_remote::Fault;
 use openlake_simulation::linked::client::settings;
 use openlake_simulation::remote::{Fate, Operation};
 
@@ -88,6 +89,51 @@ fn a_range_of_a_small_object_or_an_upload_is_checked_without_room() {
         });
         assert!(read_near_end(&mut scene, Purpose::Reply, &good).is_err());
     }
+}
+
+#[test]
+fn a_check_that_cannot_be_made_does_not_count_as_passed() {
+    for fault in [Fault::Rejected, Fault::Denied, Fault::NotFound, Fault::Unavailable] {
+        let mut scene = with_stub(LARGE_BYTES, false, true);
+        let good = scene.remote.objects()["b/key"].bytes.clone();
+        scene.run(async |client| client.head("key").await).expect("its headers");
+        scene
+            .remote
+            .edit_object("b/key", |object| object.damage(LARGE_BYTES as usize - 300_000));
+        scene.remote.set_rule(move |request| match request.operation {
+            Operation::Head => Fate::Refused(fault),
+            _ => Fate::Answered,
+        });
+        assert!(read_near_end(&mut scene, Purpose::Copy, &good).is_err(), "{fault:?}");
+        let whole = scene.run(async |client| client.store.get(client.bucket().await?, &"key".into(), None, None).await.map(drop));
+        assert!(whole.is_err() && scene.attempt(LinkOperation::Warm).is_err(), "{fault:?}");
+        scene.remote.edit_object("b/key", |object| object.bytes = good.clone());
+        scene.remote.repair();
+        scene.operate(LinkOperation::Warm);
+        assert!(scene.has_local("key", 1));
+    }
+}
+
+#[test]
+fn a_comparison_that_has_lost_its_object_begins_the_next_one_at_its_first_byte() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.fill(0..1, 8 * PART_BYTES + 1);
+    scene.fill(1..2, 100);
+    scene.remote.edit_object("b/key-1", |object| object.damage(0));
+    // So that the step ends within the first object.
+    scene.once(Operation::Get, Fate::SlowAnswer(seconds(3)));
+    let verify = LinkOperation::Verify {
+        repairs: false,
+        reads_data: true,
+    };
+    let begun = scene
+        .run(async move |client| client.links.step(BUCKET, verify, "", None).await)
+        .expect("a step");
+    assert_eq!((begun.objects, begun.bytes), (0, 8 * PART_BYTES));
+    scene.delete("key-0");
+    let next = scene.run(async move |client| client.links.step(BUCKET, verify, "", begun.token.as_deref()).await);
+    let differences = next.expect("a step").differences;
+    assert!(differences.iter().any(|difference| difference.key == "key-1"), "{differences:?}");
 }
 
 #[test]

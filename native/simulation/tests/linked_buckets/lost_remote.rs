@@ -246,9 +246,11 @@ fn a_listing_in_another_order_is_imported_whole_and_drops_nothing() {
         });
         scene.await_status("the first import", |status| status.is_imported);
         assert_eq!(scene.get("a0"), Ok(Some(0)));
+        assert_eq!(scene.verify(false, false), []);
         scene.remote.write("b/a999", 2000, 10);
         scene.remote.write("b/a00", 2001, 10);
-        let differences = scene.verify(false, false);
+        let mut differences = scene.verify(false, false);
+        differences.sort_by_key(|(key, ..)| key.clone());
         let expected = [("a00", RemoteOnly), ("a999", Different)];
         assert_eq!(differences, expected.map(|(key, kind)| (key.to_owned(), kind, false)));
         scene.operate(LinkOperation::Sync);

@@ -35,6 +35,17 @@ fn a_quota_makes_room_past_objects_that_must_stay() {
 }
 
 #[test]
+fn the_parts_of_evicted_objects_do_not_count_against_the_room_that_is_needed() {
+    let mut scene = with_quota();
+    for value in 0..8 {
+        let key = format!("parts-{value}");
+        let written = scene.run(async move |client| client.put_in_parts(&key, value, 4 * UNIT_BYTES).await);
+        written.expect("a write");
+        scene.operate(LinkOperation::Flush);
+    }
+}
+
+#[test]
 fn a_quota_of_objects_makes_room_too() {
     let mut scene = with_quota();
     let set = |scene: &mut Scene, objects: u64| {
@@ -67,6 +78,24 @@ fn a_stuck_key_does_not_use_up_the_limit_of_pending_bytes() {
     scene.await_status("the fault", |status| !status.stuck_keys.is_empty());
     scene.cluster.run_for(seconds(2));
     assert_eq!(put(&mut scene, 1), Ok(()));
+}
+
+#[test]
+fn a_stuck_key_does_not_make_a_write_give_up_on_the_uploads_of_others() {
+    let mut scene = with_quota();
+    scene.operate(LinkOperation::Evict);
+    scene.remote.set_rule(|request| match request.key == "b/refused" {
+        true => Fate::Refused(Fault::Rejected),
+        false => Fate::Answered,
+    });
+    scene.put("refused", 1, 3 * UNIT_BYTES);
+    scene.await_status("the fault", |status| !status.stuck_keys.is_empty());
+    assert!(matches!(put(&mut scene, 8), Err(StoreError::QuotaExceeded(_))));
+    scene.put("pending", 2, 6 * UNIT_BYTES);
+    match put(&mut scene, 6) {
+        Ok(()) => {}
+        refused => assert_eq!(refusal(refused).0, "SlowDown"),
+    }
 }
 
 #[test]
