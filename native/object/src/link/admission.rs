@@ -97,7 +97,10 @@ impl Context {
             } else {
                 refusal.to_string()
             };
-            if let Ok(Err(failure)) = made {
+            // The uploads that it waits for may end in time.
+            let failure = made.ok().and_then(Result::err);
+            if let Some(failure) = failure.filter(|failure| failure.cause != Cause::Throttled || are_drives_full || runtime.now() >= until)
+            {
                 return Err(slow_down(format!("{lack} Eviction has to wait: {}", failure.text)));
             }
             // Only a quota refuses a write before its body is read.

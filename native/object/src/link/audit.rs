@@ -2,7 +2,7 @@
 
 use crate::link::change::rebind;
 use crate::link::context::Link;
-use crate::link::difference::DifferenceKind;
+use crate::link::difference::{Difference, DifferenceKind};
 use crate::link::failure::{Cause, Failure};
 use crate::link::health::{Doubted, Health, KeyFault, Verification};
 use crate::link::lease::Lease;
@@ -105,17 +105,16 @@ pub(super) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
     if link.binding.compare_before_ms == 0 && link.coordinator().wall_ms() < link.bucket.revision.time_ms() + CONFIG_SPREADS_MS {
         return Err(suspension);
     }
-    let (mut progress, mut missing, mut example) = (Progress::new(link.view.id, LinkOperation::Sync), 0, None);
+    let mut progress = Progress::new(link.view.id, LinkOperation::Sync);
     loop {
         let (differences, is_done) = Box::pin(Verifier::of_all(link, &*remote).advance(&mut progress)).await?;
-        missing += differences.iter().filter(|found| found.kind == DifferenceKind::Missing).count() as u64;
-        example = example.or(differences.into_iter().find(|found| found.kind.is_loss()).map(|found| found.key));
-        // A few stubs may have been deleted since the last import.
-        if progress.tally.losses() > 0 || is_done && missing * 2 > progress.objects {
-            let (name, example) = (&link.name, example.unwrap_or_default());
+        // Stubs count too: the old store may be the only one that has their bytes.
+        let is_unproven = |found: &Difference| found.kind.is_loss() || found.kind == DifferenceKind::Unreadable;
+        if let Some(example) = differences.into_iter().find(is_unproven) {
+            let (name, example) = (&link.name, example.key);
             let text = format!(
-                "{}. The new one lacks objects of the bucket, such as {example}. Restore the endpoint, or accept it with 'openlake remote \
-                 link {name} --force', and then run 'openlake remote verify {name}'.",
+                "{}. The new one lacks objects of the bucket or has other versions, such as {example}. Restore the endpoint, or accept it \
+                 with 'openlake remote link {name} --force', and then run 'openlake remote verify {name}'.",
                 suspension.text
             );
             return Err(Failure { text, ..suspension });

@@ -13,7 +13,7 @@ use crate::lifecycle::daily;
 use crate::lifecycle::rules::Rules;
 use crate::link::context::{Context, Link};
 use crate::link::failure::Cause;
-use crate::link::health::Health;
+use crate::link::health::{Health, Verification};
 use crate::link::settings::{Binding, LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
@@ -57,6 +57,9 @@ impl Context {
                 // What the remote has lost so far must not look like its changes.
                 if mode.imports() && (!view.mode.imports() || binding.endpoint != known.binding.endpoint) {
                     Health::update(&known, &|health| health.is_wary = true).await?;
+                }
+                if mode.uploads() && binding.endpoint != known.binding.endpoint {
+                    Health::update(&known, &|health| health.running = Some(Verification::default())).await?;
                 }
                 if wanted.mirrors_deletes && !view.mirrors_deletes && view.mode.uploads() {
                     require_settled_deletes(&known).await?;

@@ -81,6 +81,8 @@ pub(super) struct Evictions {
     pub kept: RefCell<BTreeMap<Ballot, Instant>>,
     /// Until when writes of at least so many bytes are refused.
     pub hopeless: Cell<Option<(u64, Instant)>>,
+    /// Until when writes wait for uploads without another look for room.
+    pub awaits_uploads_until: Cell<Option<Instant>>,
     /// The last eviction for full drives.
     pub relieved_at: Cell<Option<Instant>>,
 }

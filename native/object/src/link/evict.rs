@@ -36,7 +36,7 @@ pub(super) struct Victim {
 
 impl Victim {
     pub fn of(link: &Link, key: Bytes, head: Head) -> Option<Victim> {
-        let is_clean = head.size > 0 && link.mark_of(&head).is_some_and(|mark| mark.residency == Residency::Clean);
+        let is_clean = link.mark_of(&head).is_some_and(|mark| mark.residency == Residency::Clean);
         (is_clean && !link.settings.is_pinned(&key)).then(|| Victim {
             key,
             origin: head.origin,
@@ -84,7 +84,9 @@ impl Victim {
             proven => proven?,
         }
         let mark = link.mark_of(head).ok_or_else(Failure::superseded)?;
-        link.put_stub(&self.key, head, &head.metadata, mark.etag).await
+        // An empty stub that has its headers is clean, and counts against a quota of objects.
+        let residency = if head.size == 0 { Residency::Listed } else { Residency::Stub };
+        link.put_stub_as(residency, &self.key, head, &head.metadata, mark.etag).await
     }
 }
 
@@ -150,7 +152,7 @@ pub(super) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progres
     let mut victims: Vec<_> = page
         .rows
         .into_iter()
-        .filter_map(|(key, head)| Victim::of(link, key, head))
+        .filter_map(|(key, head)| Victim::of(link, key, head).filter(|victim| victim.bytes > 0))
         .collect();
     if let Some(first) = victims.first_mut() {
         first.proven_parts = if first.origin.clock == progress.version {

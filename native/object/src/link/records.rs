@@ -227,11 +227,14 @@ impl Link {
     }
     /// Replaces an object or a stub by a stub with the same attributes, and this metadata.
     pub async fn put_stub(&self, key: &Bytes, head: &Head, metadata: &Bytes, etag: &str) -> Result<(), Failure> {
+        self.put_stub_as(Residency::Stub, key, head, metadata, etag).await
+    }
+    pub async fn put_stub_as(&self, residency: Residency, key: &Bytes, head: &Head, metadata: &Bytes, etag: &str) -> Result<(), Failure> {
         let metadata = without_pairs(metadata, &[ENVELOPE, FETCHED, "openlake-lost"]);
         let label = Label {
             etag: head.etag,
             etag_parts: head.etag_parts,
-            metadata: self.marked(&restamped(head, Metadata::decode(&metadata)), Residency::Stub, etag),
+            metadata: self.marked(&restamped(head, Metadata::decode(&metadata)), residency, etag),
             size: Some(head.size),
             is_copy: true,
             ..Label::default()

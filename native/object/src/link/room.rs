@@ -24,6 +24,8 @@ const RETRIED_AFTER: Duration = Duration::from_secs(3);
 const RECENT_MS: u64 = 600_000;
 /// How long further writes are refused without another look for room.
 const HOPELESS_FOR: Duration = Duration::from_secs(3);
+/// The same for writes that wait for uploads.
+const UPLOADS_AWAITED_FOR: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Copy)]
 enum Unit {
@@ -117,6 +119,10 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
     {
         return Err(hopeless());
     }
+    let unconfirmed = || Failure::new(Cause::Throttled, "the remote has not confirmed the objects yet.");
+    if link.room.awaits_uploads_until.get().is_some_and(|until| runtime.now() < until) {
+        return Err(unconfirmed());
+    }
     let relieved_at = link.room.relieved_at.get();
     let demand = if are_drives_full {
         if relieved_at.is_some_and(|at| runtime.now().since(at) < RELIEF_TAKES) {
@@ -146,7 +152,10 @@ pub(super) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
         // Another eviction may have taken the objects meanwhile.
         Room::None if !are_drives_full && demand_of_quota(link, bytes).await.is_none_or(|now| now.useful < demand.useful) => {}
         Room::AfterUploads if !link.state().await?.upload_failure.is_some_and(blocks_all_uploads) => {
-            return Err(Failure::new(Cause::Throttled, "the remote has not confirmed the objects yet."));
+            link.room
+                .awaits_uploads_until
+                .set(Some(link.coordinator().after(UPLOADS_AWAITED_FOR)));
+            return Err(unconfirmed());
         }
         Room::AfterUploads | Room::None => {
             link.room.hopeless.set(Some((bytes, link.coordinator().after(HOPELESS_FOR))));
@@ -249,7 +258,8 @@ async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreErr
             if link.is_pending(&head) && !link.settings.is_pinned(&key) && stuck.iter().all(|note| note.key != key) {
                 pending += demand.unit.of(head.size);
             }
-            Victim::of(link, key, head).into_iter().for_each(&mut offer);
+            let victim = Victim::of(link, key, head).filter(|victim| demand.unit.of(victim.bytes) > 0);
+            victim.into_iter().for_each(&mut offer);
         }
         next = page.end;
     }

@@ -178,6 +178,23 @@ fn a_new_endpoint_of_the_same_store_is_adopted() {
 }
 
 #[test]
+fn a_store_that_lacks_one_imported_object_or_has_another_version_is_not_adopted() {
+    for is_missing in [true, false] {
+        let mut scene = Scene::linked(Mode::ReadOnly, &[("a", 100), ("b", 100), ("c", 100)]);
+        scene.remote.set_endpoint("https://unfinished-copy");
+        match is_missing {
+            true => scene.remote.delete("b/c"),
+            false => scene.remote.write("b/c", 9, 100),
+        }
+        scene.await_status("the refusal", |status| {
+            status.state == LinkState::Suspended && status.reason.contains("such as c")
+        });
+        assert!(scene.get("c").is_err() && scene.attempt(LinkOperation::Sync).is_err());
+        assert_eq!(scene.keys(), ["a", "b", "c"]);
+    }
+}
+
+#[test]
 fn another_store_is_left_alone_until_it_is_accepted() {
     let mut scene = Scene::linked(Mode::WriteBack, &[]);
     scene.fill(0..3, 100);
@@ -197,6 +214,7 @@ fn another_store_is_left_alone_until_it_is_accepted() {
     scene.remote.set_endpoint("https://another");
     assert!(scene.remote.objects().keys().eq(["b/key-0"]) && scene.has_local("key-1", 1));
     force_link(&mut scene);
+    scene.await_status("the losses", |status| status.state == LinkState::Diverged);
     assert_eq!(scene.verify(true, false).len(), 2);
     scene.flush_and_compare();
     // As for a leader that is late, and finds every object at the old endpoint.

@@ -4,7 +4,7 @@ use super::scene::{BUCKET, Scene, refusal, seconds};
 use openlake_object::{LinkOperation, LinkSettings, Mode, StoreError};
 use openlake_remote::Fault;
 use openlake_simulation::linked::client::settings;
-use openlake_simulation::remote::Fate;
+use openlake_simulation::remote::{Fate, Operation};
 
 const UNIT_BYTES: u64 = 100_000;
 
@@ -92,10 +92,25 @@ fn a_stuck_key_does_not_make_a_write_give_up_on_the_uploads_of_others() {
     scene.await_status("the fault", |status| !status.stuck_keys.is_empty());
     assert!(matches!(put(&mut scene, 8), Err(StoreError::QuotaExceeded(_))));
     scene.put("pending", 2, 6 * UNIT_BYTES);
-    match put(&mut scene, 6) {
-        Ok(()) => {}
-        refused => assert_eq!(refusal(refused).0, "SlowDown"),
-    }
+    assert_eq!(put(&mut scene, 6), Ok(()));
+}
+
+#[test]
+fn a_write_waits_for_the_uploads_that_make_its_room() {
+    let mut scene = with_quota();
+    scene.operate(LinkOperation::Evict);
+    scene.once(Operation::Put, Fate::SlowAnswer(seconds(3)));
+    scene.put("pending", 2, 6 * UNIT_BYTES);
+    assert_eq!(put(&mut scene, 6), Ok(()));
+}
+
+#[test]
+fn empty_objects_give_way_in_a_quota_of_objects() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    let quota = scene.run(async |client| client.set("quota", "objects 3\n".to_owned()).await);
+    quota.expect("a quota");
+    (0..8).for_each(|value| scene.fill(value..value + 1, 0));
+    assert_eq!((scene.keys().len(), scene.get("key-0")), (8, Ok(Some(0))));
 }
 
 #[test]
