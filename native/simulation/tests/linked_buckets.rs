@@ -3,6 +3,7 @@
 mod backlog;
 mod checkpoints;
 mod damage;
+mod expiration;
 mod key_faults;
 mod lost_remote;
 mod node_faults;

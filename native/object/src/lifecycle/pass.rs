@@ -6,6 +6,7 @@ use crate::lifecycle::rules::Rules;
 use crate::lifecycle::status::Expired;
 use crate::list::set_cursor::SetCursor;
 use crate::metadata::info::last_modified_ms;
+use crate::metadata::link_mark::as_expired;
 use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::part::upload_of;
@@ -276,6 +277,7 @@ fn current(head: &Head) -> Doomed {
     Doomed::Object {
         origin: head.origin,
         is_null: VersionPlace::of(head).is_some_and(|place| place.id == VersionId::Null),
+        for_remote: as_expired(head),
     }
 }
 

@@ -8,7 +8,6 @@ use crate::bucket::buckets::Buckets;
 use crate::commit::condition::Condition;
 use crate::commit::rules::Permit;
 use crate::error::StoreError;
-use crate::metadata::info::last_modified_ms;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::{VersionId, is_delete_marker};
 use crate::multipart::record::Upload;
@@ -17,7 +16,7 @@ use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::operation::Operation;
 use crate::versions::removal::{MayGo, remove};
 use crate::write::preserve::versioned_write;
-use crate::write::put::put_tombstone_as;
+use crate::write::put::put_tombstone_with;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use openlake_drive::{Ballot, Head, Kind};
@@ -29,6 +28,8 @@ pub(crate) enum Doomed {
     Object {
         origin: Ballot,
         is_null: bool,
+        /// The metadata of its tombstone, if that deletes the object at a remote too.
+        for_remote: Bytes,
     },
     /// Another version, or a delete marker that is all there is.
     Version {
@@ -58,10 +59,11 @@ impl RuledBucket {
             _ => Err(StoreError::Unavailable(format!("bucket {} was changed concurrently", self.name))),
         }
     }
-    /// An object from before the link has to be compared with the remote's, which its expiration would delete unseen.
-    fn may_hide_newer_object(&self, head: &Head) -> bool {
-        let link = self.view.link.filter(|link| link.mirrors_deletes);
-        link.is_some_and(|link| head.kind == Kind::Data && link.pending().admits_head(head) && last_modified_ms(head) <= link.made_ms())
+    /// Its expiration would leave it on neither side, or delete a newer object at the remote unseen.
+    fn awaits_upload(&self, head: &Head) -> bool {
+        self.view
+            .link
+            .is_some_and(|link| head.kind == Kind::Data && link.pending().admits_head(head))
     }
     fn must_not_be_locked(&self, head: &Head) -> Result<(), StoreError> {
         match is_locked(&head.metadata, self.buckets.coordinator.wall_ms(), false) {
@@ -74,7 +76,11 @@ impl RuledBucket {
     pub async fn remove(&self, object: &Rc<Operation>, doomed: &Doomed) -> Result<bool, StoreError> {
         self.must_be_as_read()?;
         let removed = match doomed {
-            Doomed::Object { origin, is_null } => self.delete(object, *origin, *is_null).await,
+            Doomed::Object {
+                origin,
+                is_null,
+                for_remote,
+            } => self.delete(object, *origin, *is_null, for_remote).await,
             Doomed::Version { id, origin, .. } => self.remove_version(object, *id, *origin).await,
             Doomed::Upload { id, record } => self.end_upload(object, *id, record).await,
         };
@@ -85,20 +91,23 @@ impl RuledBucket {
     }
 
     /// As a client's DELETE, if the object is still the version first proposed at `origin`.
-    async fn delete(&self, object: &Rc<Operation>, origin: Ballot, is_null: bool) -> Result<bool, StoreError> {
+    async fn delete(&self, object: &Rc<Operation>, origin: Ballot, is_null: bool, for_remote: &Bytes) -> Result<bool, StoreError> {
         let write = object.sibling(object.key.clone())?;
         let rules = versioned_write(&write, self.view.versioning, &Condition::Version(origin));
         let (bucket, is_for_good) = (self.clone(), self.view.versioning != Versioning::Enabled && is_null);
         let rules = rules.with_permit(Box::new(move |found| {
             let allowed = bucket.must_be_as_read().and_then(|()| match found {
-                Some(head) if bucket.may_hide_newer_object(&head) => Err(StoreError::PreconditionFailed),
+                Some(head) if bucket.awaits_upload(&head) => Err(StoreError::PreconditionFailed),
                 Some(head) if is_for_good => bucket.must_not_be_locked(&head),
                 _ => Ok(()),
             });
             async move { allowed }.boxed_local()
         }));
         let write_id = write.coordinator.new_write_id();
-        put_tombstone_as(&write, write_id, &rules).await.map(|_| true)
+        let metadata = self.view.link.filter(|link| link.mirrors_deletes).map(|_| for_remote.clone());
+        put_tombstone_with(&write, write_id, &rules, metadata.unwrap_or_default())
+            .await
+            .map(|_| true)
     }
 
     /// For good, if its record is still the one first proposed at `origin`. A version that has become the current one again has another.

@@ -11,6 +11,7 @@ use crate::link::state::KeyNote;
 use crate::link::stuck::{MAX_WAITS, Stuck, Wait};
 use crate::link::window::Window;
 use crate::metadata::info::last_modified_ms;
+use crate::metadata::version_id::is_restored;
 use crate::write::copy_version::is_inline;
 use bytes::Bytes;
 use futures_util::{StreamExt, future, stream};
@@ -24,6 +25,7 @@ const LOGGED_AT_ONCE: usize = 512;
 /// A round gives up after this many keys in a row have met an outage, or with this many requests in doubt.
 const MAX_OUTAGES: u32 = 8;
 const MAX_DOUBTS: usize = 8192;
+const RESTORED_WAITS_MS: u64 = 15_000;
 const STUCK_SHOWN: usize = 10;
 
 /// How far a round has come.
@@ -99,6 +101,11 @@ pub(super) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
     *stuck = round.failed.stuck.take();
     publish(lease, stuck, failure);
     Ok(ending)
+}
+
+/// Deleting all versions of a key makes each the current one for a moment, which must not replace the newest in a backup that keeps it.
+fn may_be_removed_next(link: &Link, head: &Head) -> bool {
+    !link.view.mirrors_deletes && is_restored(head) && link.coordinator().wall_ms() < head.origin.time_ms() + RESTORED_WAITS_MS
 }
 
 fn publish(lease: &Lease, stuck: &BTreeMap<Bytes, Stuck>, failure: Option<Failure>) {
@@ -235,6 +242,10 @@ impl Round<'_> {
                     let text = "an earlier request for the key has an unknown outcome, and may still take effect";
                     self.failed
                         .postpone(key, Some(head), Failure::new(Cause::Local, text), Some(Wait::Doubt));
+                }
+                _ if !is_flush && may_be_removed_next(link, head) => {
+                    let failure = Failure::new(Cause::Superseded, "its newer version was just deleted");
+                    self.failed.postpone(key, Some(head), failure, Some(Wait::Removals));
                 }
                 // First, so that the link is not `Stuck` during a long round once the key is readable again.
                 Some(stuck) if stuck.is_unreadable() => due.push((0, false, key, head)),

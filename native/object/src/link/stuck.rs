@@ -18,6 +18,8 @@ const UNREADABLE_PAUSE: Duration = Duration::from_secs(4);
 pub(super) enum Wait {
     Deletes,
     Doubt,
+    /// For the removal of further versions.
+    Removals,
     /// For a key in its folder that has a permanent fault.
     Fault,
 }
@@ -42,6 +44,7 @@ impl Stuck {
     pub fn is_reported(&self) -> bool {
         match self.failure.cause {
             Cause::Rejected => true,
+            _ if self.wait == Some(Wait::Removals) => false,
             Cause::Superseded | Cause::Local => self.rounds > MAX_WAITS,
             Cause::Unavailable => self.is_unreadable(),
             Cause::Lost | Cause::Throttled | Cause::Denied | Cause::Suspended => false,

@@ -7,6 +7,7 @@ use crate::link::job::{Choice, Outcome, Parts};
 use crate::link::look::{is_listed, look};
 use crate::link::node::Count;
 use crate::metadata::Metadata;
+use crate::metadata::link_mark::{Residency, expired_version};
 use crate::metadata::lost::loss_mark;
 use crate::read::locate::Need;
 use crate::read::version::Located;
@@ -19,6 +20,7 @@ use futures_util::future::poll_fn;
 use openlake_checksum::hex;
 use openlake_checksum::md5::Md5;
 use openlake_drive::{Head, Kind};
+use openlake_peer::MAX_SKEW_MS;
 use openlake_remote::{Call, Content, Fault, Payload, RemoteError};
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -148,6 +150,17 @@ impl Link {
         }
         if let (true, Ok(name)) = (self.view.mirrors_deletes, self.settings.remote_key(key)) {
             let remote = self.remote().await?;
+            // A rule was applied to a record, which may have been older than the remote's object.
+            if let Some((seen_ms, etag)) = expired_version(listed)
+                && let Some(theirs) = look(self, &*remote, name).await?
+                && (theirs.etag != etag || theirs.last_modified_ms > seen_ms + MAX_SKEW_MS)
+            {
+                let kept = match self.view.mode.imports() {
+                    true => self.put_stub_of(key, Some(listed), &theirs, Residency::Stub).await,
+                    false => self.mark_clean(key, listed, "", None).await,
+                };
+                return kept.map(|()| Outcome::Done);
+            }
             match self.counted(remote.delete(name)).await {
                 // A key that the remote refuses to name, or that someone has deleted there instead, is not there.
                 Err(failure) if failure.cause == Cause::Rejected && look(self, &*remote, name).await != Ok(None) => return Err(failure),

@@ -7,6 +7,8 @@
 //! has the first hex digits of the MD5 of each uploaded part, or the whole MD5 of an upload in one piece.
 //! `openlake-remote-uploaded` marks an object that the remote has from this cluster, and `openlake-remote-damaged` one whose bytes differ
 //! there. Older records have none of these, and older nodes keep them.
+//!
+//! The tombstone of an expiration has `openlake-remote-expired`: `TIME ETAG`, the remote's version that the rule was applied to.
 
 use crate::metadata::{unhex, value_of, with_pairs, without_pairs};
 use bytes::Bytes;
@@ -14,6 +16,7 @@ use openlake_checksum::{hex, md5};
 use openlake_drive::{FETCHED, Head, LINK_MARK, is_stub_mark, split_link_mark};
 
 const SEEN_MS: &str = "openlake-remote-seen-ms";
+const EXPIRED: &str = "openlake-remote-expired";
 pub(crate) const UPLOADED: &str = "openlake-remote-uploaded";
 pub(crate) const DAMAGED: &str = "openlake-remote-damaged";
 pub(crate) const PART_DIGESTS: &str = "openlake-remote-parts";
@@ -105,6 +108,19 @@ pub(crate) fn seen_ms(head: &Head) -> u64 {
 /// Release 0.3.0 noted neither that time nor which objects it has uploaded.
 pub(crate) fn is_of_unknown_source(head: &Head) -> bool {
     value_of(&head.metadata, SEEN_MS).is_none()
+}
+
+/// The metadata for the tombstone of a record that expires; empty if no remote has it.
+pub(crate) fn as_expired(head: &Head) -> Bytes {
+    let mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
+    let text = mark.map(|mark| format!("{} {}", seen_ms(head), mark.etag));
+    with_pairs(&Bytes::new(), text.as_deref().map(|text| (EXPIRED, text)))
+}
+
+/// Up to when the remote's object was unchanged, and its ETag, if a tombstone is that of its expiration.
+pub(crate) fn expired_version(tombstone: &Head) -> Option<(u64, &str)> {
+    let (seen_ms, etag) = value_of(&tombstone.metadata, EXPIRED)?.split_once(' ')?;
+    Some((seen_ms.parse().ok()?, etag))
 }
 
 pub(crate) fn seen_at(metadata: &Bytes, time_ms: u64) -> Bytes {

@@ -119,6 +119,10 @@ pub(crate) fn with_removal(metadata: &Bytes, removed: VersionId) -> Bytes {
     with_pairs(&without_removal(metadata), [(REMOVED, removed.to_string().as_str())])
 }
 
+pub(crate) fn is_restored(head: &Head) -> bool {
+    head.metadata.starts_with(RESTORED_MARK)
+}
+
 /// The metadata of a noncurrent version that becomes the current one. Its noncurrent record stays, and drives count the two as one.
 pub(crate) fn as_restored(metadata: &Bytes) -> Bytes {
     with_pairs(&Bytes::from_static(RESTORED_MARK), pairs_of(metadata))

@@ -278,15 +278,26 @@ pub(crate) async fn put_tombstone(operation: &Rc<Operation>, condition: &Conditi
 
 /// The same under a write id of the caller's. Where versions are kept, it is a delete marker.
 pub(crate) async fn put_tombstone_as(operation: &Rc<Operation>, write_id: WriteId, rules: &WriteRules) -> Result<Ballot, StoreError> {
+    put_tombstone_with(operation, write_id, rules, Bytes::new()).await
+}
+
+/// The same with further metadata.
+pub(crate) async fn put_tombstone_with(
+    operation: &Rc<Operation>,
+    write_id: WriteId,
+    rules: &WriteRules,
+    metadata: Bytes,
+) -> Result<Ballot, StoreError> {
     let draft = Proposal::tombstone(operation, write_id, rules.condition == Condition::None);
     let draft = match operation.terms.versioning() {
-        Versioning::Off => draft,
-        versioning => draft.with_metadata(as_new_version(&Bytes::new(), versioning == Versioning::Suspended)),
+        Versioning::Off if metadata.is_empty() => draft,
+        Versioning::Off => draft.with_metadata(metadata),
+        versioning => draft.with_metadata(as_new_version(&metadata, versioning == Versioning::Suspended)),
     };
     propose_tombstone(operation, draft, rules).await
 }
 
-/// The same with metadata.
+/// The same for any draft.
 pub(crate) async fn propose_tombstone(operation: &Rc<Operation>, draft: Proposal, rules: &WriteRules) -> Result<Ballot, StoreError> {
     propose(operation, draft, rules, Bounds::default()).await
 }
