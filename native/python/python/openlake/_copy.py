@@ -11,9 +11,10 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from ._client import Client
+from ._copy_target import OlderWeights, Target, say, warn_of_older_weights
 from ._errors import OpenLakeError, failed, not_found
 from ._invalidation import invalidate
-from ._local_files import PARTIAL_NAME, copy_object, has_same_content, replacing, stat_with_checksum
+from ._local_files import PARTIAL_NAME, copy_object, has_same_content, local_path, replacing, stat_with_checksum
 from ._progress import progress_bar
 from ._threads import in_parallel
 
@@ -82,21 +83,6 @@ def _find(client: Client, source: str, target: str) -> list[_File]:
     if not listed:
         raise not_found(f"{source} is no object, and has none below it", "NoSuchKey")
     return [_File(info.url, info.size, info.url[len(prefix) :]) for info in listed]
-
-
-def local_path(folder: str, name: str) -> str:
-    """Creates the folders of a name that came from a key, none of which may lead out of `folder`."""
-    parts = name.split("/")
-    if "\0" in name or {"", ".", ".."}.intersection(parts):
-        raise failed(f"the name {name!r} is not a path below {folder}", "UnsafeKey")
-    os.makedirs(folder, exist_ok=True)
-    path, root = folder, os.path.realpath(folder)
-    for part in parts[:-1]:
-        path = os.path.join(path, part)
-        if os.path.islink(path) and os.path.commonpath([root, os.path.realpath(path)]) != root:
-            raise failed(f"{path} is a link that leads out of {folder}", "UnsafeKey")
-        os.makedirs(path, exist_ok=True)
-    return os.path.join(path, parts[-1])
 
 
 def _download(client: Client, file: _File, path: str, advance: Callable[[int], object]) -> bool:
@@ -177,12 +163,18 @@ def _compare_model_files(client: Client, files: list[_File], target: str) -> dic
     return compared
 
 
-def _invalidate_changes(client: Client, compared: dict[str, bool | None]) -> str | None:
+def _invalidate_changes(client: Client, compared: dict[str, bool | None], superseded: list[str]) -> str | None:
     replaced = [url for url, has_copy in compared.items() if has_copy is False]
-    folders = set(map(posixpath.dirname, replaced))
+    folders = set(map(posixpath.dirname, replaced + superseded))
     # A reader opens a new shard only through its index, and a new step is another checkpoint.
     added = [url for url, has_copy in compared.items() if has_copy is None and not _NUMBERED.search(posixpath.basename(url))]
-    return invalidate(client, replaced, [url for url in added if posixpath.dirname(url) in folders])
+    return invalidate(client, replaced, [url for url in added if posixpath.dirname(url) in folders], superseded)
+
+
+def _is_replaced(client: Client, file: _File, place: str, compared: dict[str, bool | None]) -> bool:
+    if is_url(place):
+        return compared.get(place) is False
+    return os.path.isfile(place) and not has_same_content(client._engine(), file.source, place)
 
 
 def copy(client: Client, source: str, target: str, has_progress: bool) -> list[bool | Exception]:
@@ -190,7 +182,13 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
     files = _find(client, source, target)
     outcomes: list[bool | Exception] = []
     compared = _compare_model_files(client, files, target) if is_url(target) else {}
-    warning = _invalidate_changes(client, compared)
+    folder, is_one_file = Target(client, target), [file.source for file in files] == [source]
+    older = OlderWeights(folder, set() if is_one_file else {str(file.name) for file in files}, {file.source for file in files})
+    warning = _invalidate_changes(client, compared, older.entries()) if is_url(target) else None
+    configs = [file for file in files if file.name in older.configs]
+    for config in configs:
+        if _is_replaced(client, config, folder.place(str(config.name)), compared):
+            older.block(str(config.name))
     with progress_bar("Copying", source, sum(file.size for file in files), has_progress) as bar:
         advance = bar or (lambda _: None)
 
@@ -208,10 +206,18 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
             advance(0 if is_copied else file.size)
             return is_copied
 
-        for stage in _stages(files):
+        for stage in _stages([file for file in files if file.name not in older.configs]):
             outcomes += _for_each(copy_one, stage)
+        if older.names and not all(isinstance(outcome, bool) for outcome in outcomes):
+            problem = f"{target} keeps the older {', '.join(older.names)}, and may fail to load until all files are copied"
+            raise failed(problem, "SupersededWeights")
+        older.delete()
+        outcomes += _for_each(copy_one, configs)
+    older.report()
+    if is_one_file:
+        warn_of_older_weights(client, target if files[0].name is None else posixpath.join(target, files[0].name))
     if warning:
-        print(f"warning: {warning}", file=sys.stderr)
+        say(warning)
     return outcomes
 
 

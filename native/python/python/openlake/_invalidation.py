@@ -5,6 +5,7 @@ there is then old or invalid, and later invalid or new, in any order of uploads.
 would a flush, which needs a permission of its own and waits for every stuck key of the bucket.
 """
 
+import contextlib
 import time
 from collections.abc import Collection
 
@@ -19,13 +20,13 @@ _THREADS = 16
 _NOTICE = b'"OpenLake: a save is replacing this file, or was interrupted"\n'
 
 
-def _invalid_content(url: str) -> bytes:
+def invalid_content(url: str) -> bytes:
     """transformers ignores a generation_config.json that is not JSON, and takes any UTF-8 for a chat template or a vocabulary."""
     return _NOTICE if url.endswith(".json") else b"\xff" + _NOTICE
 
 
 def is_invalidated(client: Client, info: ObjectInfo) -> bool:
-    content = _invalid_content(info.url)
+    content = invalid_content(info.url)
     return info.size == len(content) and client.get(info.url) == content
 
 
@@ -43,19 +44,39 @@ def _wait_for_upload(client: Client, url: str, deadline: float) -> None:
         time.sleep(_PAUSE_SECONDS)
 
 
-def invalidate(client: Client, replaced: Collection[str], added: Collection[str] = ()) -> str | None:
-    """Takes the URLs that a save is about to write. Returns a warning for after the save if the remote may still get a mixture."""
-    urls = sorted({*replaced, *added})
-    if not replaced or len(urls) < 2:
+def _overwrite(client: Client, urls: list[str], deadline: float) -> None:
+    in_parallel(lambda url: client.put_from(url, invalid_content(url)), urls, _THREADS)
+    for url in urls:
+        _wait_for_upload(client, url, deadline)
+
+
+def _warning(error: OSError, superseded: Collection[str]) -> str:
+    warning = f"the files are stored, but until a link has uploaded them, its remote can have old and new ones that load together: {error}"
+    return f"{warning}. If the link ignores deletes, delete these at the remote: {', '.join(superseded)}" if superseded else warning
+
+
+def invalidate(client: Client, replaced: Collection[str], added: Collection[str] = (), superseded: Collection[str] = ()) -> str | None:
+    """Takes the URLs that a save is about to write and to delete. Returns a warning for after the save if the remote may get a mixture."""
+    urls = sorted({*replaced, *added, *superseded})
+    if not superseded and (not replaced or len(urls) < 2):
         return None
     try:
-        if replication_status(client._engine(), min(replaced)) is None:
-            return None
-        in_parallel(lambda url: client.put_from(url, _invalid_content(url)), urls, _THREADS)
-        deadline = time.monotonic() + _WAIT_SECONDS
-        for url in urls:
-            _wait_for_upload(client, url, deadline)
+        if replication_status(client._engine(), min(replaced or superseded)) is not None:
+            _overwrite(client, urls, time.monotonic() + _WAIT_SECONDS)
     except OSError as error:
         # The local save matters more, and reports any fault that affects its own writes.
-        return f"the files are stored, but until a link has uploaded them, its remote can have old and new ones that load together: {error}"
+        return _warning(error, superseded)
+    return None
+
+
+def invalidate_after(client: Client, written: Collection[str], superseded: Collection[str]) -> str | None:
+    """For a linked bucket whose remote can load the superseded files until those that a save has written arrive."""
+    began = time.monotonic()
+    with contextlib.suppress(TimeoutError):
+        for url in written:
+            _wait_for_upload(client, url, began + _WAIT_SECONDS / 2)
+    try:
+        _overwrite(client, sorted(superseded), began + _WAIT_SECONDS)
+    except OSError as error:
+        return _warning(error, superseded)
     return None

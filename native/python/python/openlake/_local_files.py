@@ -51,6 +51,21 @@ def upload_file(engine: Callable[[], Engine], path: str, url: str, progress: Pro
     return target.info
 
 
+def local_path(folder: str, name: str) -> str:
+    """Creates the folders of a name that came from a key, none of which may lead out of `folder`."""
+    parts = name.split("/")
+    if "\0" in name or {"", ".", ".."}.intersection(parts):
+        raise failed(f"the name {name!r} is not a path below {folder}", "UnsafeKey")
+    os.makedirs(folder, exist_ok=True)
+    path, root = folder, os.path.realpath(folder)
+    for part in parts[:-1]:
+        path = os.path.join(path, part)
+        if os.path.islink(path) and os.path.commonpath([root, os.path.realpath(path)]) != root:
+            raise failed(f"{path} is a link that leads out of {folder}", "UnsafeKey")
+        os.makedirs(path, exist_ok=True)
+    return os.path.join(path, parts[-1])
+
+
 @contextlib.contextmanager
 def replacing(path: str) -> Iterator[Callable[[memoryview | bytes], object]]:
     """Yields a function that writes a new file, which takes the place of `path` if the block succeeds."""

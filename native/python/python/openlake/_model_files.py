@@ -7,8 +7,8 @@ import re
 from typing import Any
 
 from ._client import Client, ObjectInfo
-from ._copy import local_path
 from ._errors import not_found
+from ._local_files import local_path
 from ._threads import in_parallel
 
 LOAD_FORMAT = "openlake"

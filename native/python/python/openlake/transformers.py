@@ -13,16 +13,17 @@ from collections.abc import Iterator
 from typing import Any
 
 from ._client import Client, ObjectInfo
-from ._copy import local_path
 from ._default_client import client_or_default
 from ._errors import not_found
+from ._local_files import local_path
 from ._model_files import download_small_files, list_model, model_prefix, weights_url
 from ._threads import in_parallel
+from ._weight_names import SHARD
 from .torch._header import serialize
 from .torch._process import progress_bar, warn_if_cache
 from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME, find_tensors
 from .torch._store import store_files, store_model
-from .torch._weight_files import SHARD, Parts, new_save_id, total_bytes, with_save_id
+from .torch._weight_files import Parts, new_save_id, total_bytes, with_save_id
 
 _INTERCEPTION = threading.RLock()
 

@@ -148,7 +148,7 @@ def test_transformers_does_not_skip_an_invalidated_file(tmp_path, saved, load):
     assert load(tmp_path) == {2}
     for path in tmp_path.iterdir():
         content = path.read_bytes()
-        path.write_bytes(_invalidation._invalid_content(path.name))
+        path.write_bytes(_invalidation.invalid_content(path.name))
         with pytest.raises(Exception):  # noqa: B017
             load(tmp_path)
         path.write_bytes(content)
@@ -193,12 +193,12 @@ def test_a_save_needs_only_the_permissions_to_read_and_write(link, linking_clust
         for number in (1, 2):
             save_pretrained(Files(number, *ADAPTER), url, client=client)
             local.flush(url)
-    assert dict(zip(ADAPTER, map(_invalidation._invalid_content, ADAPTER), strict=True)) in states
+    assert dict(zip(ADAPTER, map(_invalidation.invalid_content, ADAPTER), strict=True)) in states
     assert load_files(write(tmp_path, states[-1])) == {2}
 
 
 def test_nothing_is_invalidated_without_need(link, local, origin, prefix, tmp_path, monkeypatch):
-    monkeypatch.setattr(_invalidation, "_invalid_content", lambda url: pytest.fail(f"{url} is invalidated"))
+    monkeypatch.setattr(_invalidation, "invalid_content", lambda url: pytest.fail(f"{url} is invalidated"))
     url = link("Backup")
     for number in (1, 2):
         save_pretrained(with_generation(number), prefix + "model/", client=origin)

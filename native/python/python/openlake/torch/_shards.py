@@ -84,7 +84,13 @@ def _choose(client: Client, single: str, index: _Index) -> _Index | list[str]:
 def _resolve_prefix(client: Client, prefix: str) -> _Index | list[str]:
     """What transformers loads, which needs no permission to list. Otherwise another index, or the files directly below the prefix."""
     single = prefix + SINGLE_NAME
-    index = if_visible(lambda: _read_index(client, prefix + INDEX_NAME))
+    try:
+        index = if_visible(lambda: _read_index(client, prefix + INDEX_NAME))
+    except SafetensorsError:
+        # The remote of a link that ignores deletes keeps the index that a single file has superseded.
+        if is_invalidated(client, client.stat(prefix + INDEX_NAME)) and if_visible(lambda: client.stat(single)) is not None:
+            return [single]
+        raise
     if index is not None:
         other = None if single in index.files.values() else if_visible(lambda: client.stat(single))
         # The remote of a link that ignores deletes keeps the file that shards have superseded.

@@ -11,28 +11,17 @@ import posixpath
 from collections.abc import Collection, Mapping
 
 from .. import Client, ObjectInfo, _native
-from .._invalidation import invalidate
+from .._invalidation import invalidate, invalidate_after, is_invalidated
 from .._local_files import stat_with_checksum
 from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
 from .._requests import is_replicated
 from .._threads import in_parallel
+from .._weight_names import INDEX, SHARD, listing_stems, rivals, superseded, whole_name
 from ._folder import Folder, inspect_folder
 from ._process import Progress, warn
 from ._shards import INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME, if_visible
 from ._transfer import write_object
-from ._weight_files import (
-    INDEX,
-    SHARD,
-    Parts,
-    content,
-    encode_index,
-    encode_json,
-    files_in_index,
-    index_of_file,
-    new_save_id,
-    shard_name,
-    whole_name,
-)
+from ._weight_files import Parts, content, encode_index, encode_json, files_in_index, index_of_file, new_save_id, shard_name
 
 _PLACEHOLDER = encode_index({"unfinished": UNFINISHED_NAME}, 0, "unfinished")
 
@@ -69,8 +58,12 @@ def _compare(client: Client, prefix: str, files: Mapping[str, Parts]) -> tuple[l
     return [name for name in files if found[name]], [name for name in files if found[name] is None]
 
 
-def _invalidate(client: Client, prefix: str, replaced: Collection[str], added: Collection[str]) -> str | None:
-    return invalidate(client, [prefix + name for name in replaced], [prefix + name for name in added])
+def _invalidate(client: Client, prefix: str, replaced: Collection[str], added: Collection[str], older: Collection[str]) -> str | None:
+    return invalidate(client, *([prefix + name for name in names] for names in (replaced, added, older)))
+
+
+def _is_invalidated(client: Client, url: str) -> bool:
+    return bool(if_visible(lambda: is_invalidated(client, client.stat(url))))
 
 
 def _in_order(files: Mapping[str, Parts]) -> list[str]:
@@ -138,12 +131,13 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
     if is_linked and revision > 1 and index is None:
         # The remote may still have an earlier configuration, which leads to model.safetensors.
         weights = {shard_name(save_id, 1, 1): weights[SINGLE_NAME]}
-    warning = None
+    # A linked folder always gets an index, so no other file that readers open first is superseded.
+    warning, older = None, [SINGLE_NAME] if is_linked and SINGLE_NAME in previous and SINGLE_NAME not in weights else []
     if is_linked and (changed or added):
         # Before the shards, behind whose upload these would have to wait.
         entries = [name for name in previous if not SHARD.fullmatch(name)] or previous[:1]
         fixed = [name for name in (*weights, *others) if name in (SINGLE_NAME, CONFIG_NAME)]
-        warning = _invalidate(client, prefix, entries, [*changed, *added, *fixed, INDEX_NAME])
+        warning = _invalidate(client, prefix, entries, [*changed, *added, *fixed, INDEX_NAME], older)
     written = _write_weights(folder, weights, advance)
     if not previous and written and (can_bind or index is None):
         is_linked = is_replicated(client._engine(), written[0].url)
@@ -167,7 +161,11 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
     position = len(rest) - bool(bound)
     rest[position:position] = [(name, [index or b""]) for name in indexes]
     written += [write_object(client, prefix + name, parts, advance if name in files else None) for name, parts in rest]
-    folder.remove_superseded({*weights, *indexes})
+    if older and not (changed or added):
+        warning = invalidate_after(client, [info.url for info in written], [prefix + name for name in older])
+    # A delete would cancel the upload of the invalid content, and the configuration hides the file until the next save deletes it.
+    pending = [name for name in older if warning and bound and _is_invalidated(client, prefix + name)]
+    folder.remove_superseded({*weights, *indexes, *pending})
     if warning:
         warn(warning)
     return written[0]
@@ -179,7 +177,7 @@ def _remove_superseded(client: Client, prefix: str, saved: Collection[str], befo
         try:
             client.delete(prefix + name)
         except OSError as error:
-            if whole_name(name) == name:
+            if not SHARD.fullmatch(name):
                 raise
             warn(f"the weights are saved, but the older {prefix}{name} cannot be deleted: {error}")
             return
@@ -188,13 +186,12 @@ def _remove_superseded(client: Client, prefix: str, saved: Collection[str], befo
 def store_files(client: Client, prefix: str, files: Mapping[str, Parts], advance: Progress | None) -> ObjectInfo:
     """For any other folder of a framework, such as a tokenizer, an adapter, a variant or a pipeline."""
     wholes = {whole for name in files if (whole := whole_name(name))}
-    stems = {posixpath.join(posixpath.dirname(whole), posixpath.basename(whole).partition(".")[0]) for whole in wholes}
-    listed = [info.url[len(prefix) :] for stem in sorted(stems) for info in _list(client, prefix + stem)]
-    before = [name for name in listed if whole_name(name) in wholes]
+    listed = [info.url[len(prefix) :] for stem in listing_stems(wholes | rivals(files)) for info in _list(client, prefix + stem)]
+    before = [name for name in listed if whole_name(name) in wholes] + superseded(files, listed)
     changed, added = _compare(client, prefix, files)
-    # Readers prefer a single file to the shards that supersede it, and a link may ignore its delete.
-    changed += [name for name in before if name in wholes and name not in files]
-    warning = _invalidate(client, prefix, changed, [name for name in added if not SHARD.fullmatch(name)])
+    # A link may ignore the delete of a file that readers open first.
+    older = sorted({name for name in before if name not in files and not SHARD.fullmatch(name)})
+    warning = _invalidate(client, prefix, changed, [name for name in added if not SHARD.fullmatch(name)], older)
     for name in _in_order(files):
         written = write_object(client, prefix + name, files[name], advance)
     _remove_superseded(client, prefix, files, before)

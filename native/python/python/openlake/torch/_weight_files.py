@@ -2,22 +2,18 @@
 
 import json
 import posixpath
-import re
 import uuid
 from collections.abc import Mapping
 
 import torch
 
 from .._model_files import parse_config
+from .._weight_names import INDEX, SHARD
 from ._shards import SAVE_ID_KEY
 from ._transfer import size_of
 
 # What is concatenated to an object.
 Parts = list[bytes | torch.Tensor]
-
-# The ID precedes the numbers, because transformers and SGLang recognize a shard by the end of its name.
-SHARD = re.compile(r"(?P<stem>.+?)(-[0-9a-f]{16})?(?P<numbers>-\d+-of-\d+)(?P<format>\.safetensors|\.bin)")
-INDEX = re.compile(r"(?P<stem>.+)(?P<format>\.safetensors|\.bin)\.index(?P<variant>\.[^/]+)?\.json")
 
 
 def new_save_id() -> str:
@@ -26,16 +22,6 @@ def new_save_id() -> str:
 
 def shard_name(save_id: str, number: int, count: int) -> str:
     return f"model-{save_id}-{number:05}-of-{count:05}.safetensors"
-
-
-def whole_name(name: str) -> str | None:
-    """The name that the weights of this file, shard or index have as a single file. None for other files."""
-    if shard := SHARD.fullmatch(name):
-        # Qwen names its shards model.safetensors-N-of-M.safetensors.
-        return shard["stem"].removesuffix(shard["format"]) + shard["format"]
-    if index := INDEX.fullmatch(name):
-        return index["stem"] + (index["variant"] or "") + index["format"]
-    return name if name.endswith((".safetensors", ".bin")) else None
 
 
 def total_bytes(files: Mapping[str, Parts]) -> int:

@@ -1,0 +1,132 @@
+"""Older weights never win over a newer save or copy: in a bucket, in a local folder, or at a remote that keeps deleted files."""
+
+import contextlib
+
+import pytest
+import torch
+from test_fixed_names import SHARDED, Files, copy, write
+from test_remote_order import INDEX, Model, folder_of, llama, numbers_in, numbers_of, record, stored
+
+from openlake import _copy, _invalidation
+from openlake._weight_names import superseded
+from openlake.torch import load_file, save_model
+from openlake.transformers import save_pretrained
+
+SINGLE, SHARD = "model.safetensors", "model-00001-of-00002.safetensors"
+
+pytestmark = pytest.mark.filterwarnings("error:the files are stored")
+
+
+class Pickled:
+    def __init__(self, number):
+        self.model = llama(number, step=number)
+
+    def save_pretrained(self, folder):
+        self.model.config.save_pretrained(folder)
+        torch.save(self.model.state_dict(), f"{folder}/pytorch_model.bin")
+
+
+def form(name, number):
+    return (Pickled(number) if name == "pickled" else llama(number, step=number)), SHARDED if name == "shards" else {}
+
+
+def load(folder):
+    # Without it, the class would take its default configuration, of 7 billion parameters.
+    if (folder / "config.json").exists():
+        with contextlib.suppress(Exception):
+            return numbers_of(Model.from_pretrained(folder))
+    return None
+
+
+@pytest.mark.parametrize(
+    ("saved", "present", "expected"),
+    [
+        ([SHARD, INDEX], [SINGLE, "model-1-of-9.safetensors", "pytorch_model.bin", "model.fp16.safetensors", f"a/{SINGLE}"], [SINGLE]),
+        ([SINGLE], [SHARD, INDEX, "adapter_model.safetensors"], [INDEX, SHARD]),
+        (["a/adapter_model.bin"], ["a/adapter_model.safetensors", f"a/{SINGLE}"], ["a/adapter_model.safetensors"]),
+        (["pytorch_model.fp16.bin"], [SINGLE, "model.safetensors.index.fp16.json"], ["model.safetensors.index.fp16.json"]),
+        (["pytorch_model.bin", SINGLE], [SINGLE], []),
+        ([INDEX], [SINGLE], []),
+        ([SHARD], [SINGLE, INDEX], []),
+        (["data.bin", "model.bin"], ["data.safetensors", "data-1-of-2.bin", SINGLE], []),
+    ],
+)
+def test_only_files_that_readers_would_load_instead_are_superseded(saved, present, expected):
+    assert superseded(saved, present) == expected
+
+
+@pytest.mark.parametrize(("old", "new"), [("single", "shards"), ("shards", "single"), ("shards", "pickled")])
+def test_a_copy_deletes_superseded_weights_and_says_so(origin, prefix, tmp_path, capsys, old, new):
+    for number, name in enumerate((old, new), 1):
+        saved, options = form(name, number)
+        copy(saved, prefix, origin, tmp_path / name, **options)
+        _copy.copy(origin, prefix, str(tmp_path / "target"), False)
+    assert stored(origin, prefix).keys() - {"generation_config.json"} <= {path.name for path in (tmp_path / new).iterdir()}
+    assert load(tmp_path / "target") == load(write(tmp_path / "bucket", stored(origin, prefix))) == {2}
+    said, name = capsys.readouterr().err, SINGLE if old == "single" else INDEX
+    assert f"deleted {prefix}{name}," in said and f"deleted {tmp_path}/target/{name}," in said
+
+
+def test_a_failed_copy_and_the_copy_of_one_file_delete_nothing(origin, prefix, tmp_path, capsys):
+    copy(llama(1, step=1), prefix, origin, tmp_path / "old")
+    old = origin.get(prefix + SINGLE)
+    (tmp_path / "new").mkdir()
+    (tmp_path / "new/broken").symlink_to("missing")
+    with pytest.raises(OSError, match="keeps the older model.safetensors"):
+        copy(llama(2, step=2), prefix, origin, tmp_path / "new", **SHARDED)
+    assert load(write(tmp_path / "bucket", stored(origin, prefix))) is None
+    Pickled(3).save_pretrained(tmp_path)
+    _copy.copy(origin, str(tmp_path / "pytorch_model.bin"), prefix, False)
+    assert "readers may load these in place of" in capsys.readouterr().err and origin.get(prefix + SINGLE) == old
+
+
+def test_a_pickled_save_supersedes_safetensors(origin, prefix):
+    for name in ("adapter_model.safetensors", "adapter_model.bin"):
+        save_pretrained(Files(1, name), prefix, client=origin)
+    assert list(stored(origin, prefix)) == ["adapter_model.bin"]
+
+
+def test_a_remote_that_keeps_deleted_files_never_loads_them(link, local, origin, remote, bucket, bucket_url, tmp_path, capsys):
+    url, states = link("Backup") + "/model/", record(remote, bucket)
+    for options in ({}, SHARDED):
+        save_pretrained(llama(2 if options else 1), url, client=local, **options)
+        local.flush(url)
+    assert numbers_in(load_file(bucket_url + "/model/", client=origin).values()) == {2}
+    first = len(states) - 1
+    for number, options in ((3, SHARDED), (4, {})):
+        copy(llama(number, step=number), url, local, tmp_path / f"source{number}", **options)
+        local.flush(url)
+        assert f"delete these there: {url}{SINGLE}" in capsys.readouterr().err
+    found = [load(write(tmp_path / str(position), folder_of(state, "model/"))) for position, state in enumerate(states[first:])]
+    assert (found[0], found[-1]) == ({2}, {4}) and all(numbers is None or len(numbers) == 1 for numbers in found), found
+    assert numbers_in(load_file(bucket_url + "/model/", client=origin).values()) == {4}
+
+
+def test_shards_of_save_model_supersede_the_single_file_at_the_remote(link, local, origin, bucket_url):
+    url = link("Backup") + "/model/"
+    for number, file in enumerate((SINGLE, ""), 1):
+        save_model(llama(number), url + file, client=local)
+        local.flush(url)
+    assert numbers_in(load_file(bucket_url + "/model/", client=origin).values()) == {2}
+
+
+def test_a_superseded_file_is_invalidated_at_a_remote_that_was_down(link, local, origin, remote, bucket_url, monkeypatch):
+    monkeypatch.setattr(_invalidation, "_WAIT_SECONDS", 0.5)
+    url = link("Backup") + "/model/"
+    save_pretrained(llama(1), url, client=local)
+    local.flush(url)
+    remote.before = lambda exchange: setattr(exchange, "status", 503)
+    with pytest.warns(RuntimeWarning, match="delete these at the remote"):
+        save_pretrained(llama(2), url, client=local, **SHARDED)
+    remote.before = lambda exchange: None
+    local.flush(url)
+    assert numbers_in(load_file(bucket_url + "/model/", client=origin).values()) == {2}
+
+
+def test_a_copy_of_weights_alone_is_not_hidden_by_the_stored_configuration(link, local, tmp_path):
+    url = link("Backup") + "/model/"
+    save_pretrained(llama(1), url, client=local, **SHARDED)
+    llama(2).save_pretrained(tmp_path / "new", **SHARDED)
+    (tmp_path / "new/config.json").unlink()
+    _copy.copy(local, str(tmp_path / "new"), url, False)
+    assert load(write(tmp_path / "bucket", stored(local, url))) == {2}
