@@ -45,6 +45,8 @@ function readFile(remote: RemoteConfig, key: FileKey): string | undefined {
     return file === undefined ? undefined : readTextLossily(file, { maximumBytes: MAX_BYTES, onlyFiles: true });
   } catch (error) {
     // A secret key can begin with a slash, so the path may be one.
-    throw new AccessError('denied', `${key} cannot be read: ${messageOf(error).replaceAll(file ?? '', 'the file')}`);
+    const message = messageOf(error);
+    const reason = /^E[A-Z]+: ([^,]+),/.exec(message)?.[1] ?? message.replaceAll(file ?? '', 'the path');
+    throw new AccessError('denied', `${key} cannot be read: ${reason}`);
   }
 }

@@ -75,7 +75,7 @@ test('changed files and a changed namespace take effect', async () => {
   assert.deepEqual([second.headers['secret-key'], second.body], ['second', 'two']);
   rmSync(files.secret_key_file);
   const { status, body } = await ask();
-  assert.ok(status === 401 && body.startsWith('secret_key_file cannot be read') && !body.includes(folder), body);
+  assert.deepEqual([status, body], [401, 'secret_key_file cannot be read: no such file or directory']);
   state.namespace = 'vision';
   assert.equal((await ask()).status, 403);
 });
