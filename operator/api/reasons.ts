@@ -156,6 +156,7 @@ const table = {
   RequestRefused: { place: 'Bucket, User', impact: 'changes are not applied; the existing state is retained' },
   NameTaken: { place: 'Bucket, User', impact: 'none: the existing bucket or user is not modified' },
   SettingRefused: { place: 'Bucket', impact: 'the rejected setting keeps its previous value; the others are applied' },
+  SettingHeld: { place: 'Bucket', impact: 'the setting keeps its previous value; the others are applied' },
   BucketNotEmpty: { place: 'Bucket', impact: 'the bucket and the resource remain until the bucket is empty' },
   LinkSuspended: { place: 'Bucket', impact: 'nothing is uploaded or fetched; pending writes are retained' },
   Importing: { place: 'Bucket', impact: 'listings are slower, and may fail with 503' },

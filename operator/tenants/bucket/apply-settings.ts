@@ -18,16 +18,23 @@ export type AppliedSettings = {
   /** Fields that had drifted. */
   readonly restored: readonly string[];
   readonly refused: readonly { readonly field: string; readonly message: string }[];
+  /** Changes that were not sent. */
+  readonly held: AppliedSettings['refused'];
 };
+
+/** Why a changed setting must not be written yet, if so. `found` is the stored document. */
+export type Hold = (setting: WantedSetting, found: string) => Promise<string | undefined>;
 
 /** A rejected setting does not prevent the others from being written. */
 export async function applySettings(
   storage: StorageClient,
   bucket: { readonly name: string; readonly wanted: readonly WantedSetting[]; readonly marks: Hashes },
+  hold?: Hold,
 ): Promise<AppliedSettings> {
   const marks: Record<string, string> = {};
   const restored: string[] = [];
   const refused: { field: string; message: string }[] = [];
+  const held: typeof refused = [];
   for (const setting of bucket.wanted) {
     const { field, parameter, document } = setting;
     const known = bucket.marks[field];
@@ -36,6 +43,11 @@ export async function applySettings(
       const mark = driftHash(document, found);
       if (known === mark) {
         marks[field] = mark;
+        continue;
+      }
+      const message = await hold?.(setting, found);
+      if (message !== undefined) {
+        held.push({ field, message });
         continue;
       }
       if (document !== '') await storage.s3({ method: 'PUT', path: `/${bucket.name}`, query: parameter, body: document });
@@ -47,7 +59,7 @@ export async function applySettings(
       refused.push({ field, message: error.message });
     }
   }
-  return { marks, restored, refused };
+  return { marks, restored, refused, held };
 }
 
 function driftHash(document: string, found: string): string {

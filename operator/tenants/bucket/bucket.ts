@@ -19,10 +19,14 @@ import { revokeBucket } from '../user/revoke-bucket.ts';
 import { applySettings } from './apply-settings.ts';
 import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
 import { isCacheBucket } from './cache.ts';
+import { holdUnderLink } from './hold-settings.ts';
 import { applyLink, type LinkPass, releaseLink } from './link.ts';
 import { restrictSettings } from './restrict-settings.ts';
 
 type Bucket = Tenant<BucketSpec, BucketStatus>;
+
+/** The pass that holds a setting back may also have changed the link that was in its way. */
+const HELD_MS = 5_000;
 
 export function bucketNameOf(bucket: { readonly name: string; readonly spec: Pick<BucketSpec, 'bucketName'> }): string {
   return bucket.spec.bucketName ?? bucket.name;
@@ -98,20 +102,30 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   const unlinked = bucket.spec.remote === undefined ? await applyLink(pass) : undefined;
   // First, as a new policy that is refused leaves the old one in place.
   const repaired = await applySettings(asNamespace, { name, wanted: repair, marks: {} });
-  const { marks, restored, refused: rejected } = await applySettings(asNamespace, { name, wanted, marks: settings });
+  const {
+    marks,
+    restored,
+    refused: rejected,
+    held,
+  } = await applySettings(asNamespace, { name, wanted, marks: settings }, holdUnderLink(pass));
   const link = unlinked ?? (await applyLink(pass));
   // What an administrator's own policy grants is their decision.
   const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ message }) => !message.includes(SET_BY_ADMINISTRATOR));
   const refused = [...denied, ...rejected, ...unrepaired];
-  // The status keeps recording that the resource applied a setting, even while a change of it is rejected.
-  const kept = Object.entries(settings).filter(([field]) => refused.some((refusal) => refusal.field === field));
-  const messages = [...refused.map(({ field, message }) => `spec.${field}: ${message}`), ...(link.waitsFor ? [link.waitsFor.message] : [])];
-  const ready =
-    refused.length > 0 ? no('SettingRefused', messages.join('; ')) : (link.waitsFor ?? yes('InForce', `bucket ${name} matches the spec`));
+  const unapplied = [...refused, ...held];
+  // The status keeps recording that the resource applied a setting, even while a change of it is rejected or held back.
+  const kept = Object.entries(settings).filter(([field]) => unapplied.some((one) => one.field === field));
+  const messages = [
+    ...unapplied.map(({ field, message }) => `spec.${field}: ${message}`),
+    ...(link.waitsFor ? [link.waitsFor.message] : []),
+  ];
+  const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
+  const reason = refused.length > 0 ? 'SettingRefused' : isOnlyHeld ? 'SettingHeld' : link.waitsFor?.reason;
+  const ready = reason === undefined ? yes('InForce', `bucket ${name} matches the spec`) : no(reason, messages.join('; '));
   return {
     ready,
     isStalled: refused.length > 0 || link.isStalled === true,
-    requeueAfterMs: link.requeueAfterMs,
+    requeueAfterMs: isOnlyHeld ? HELD_MS : link.requeueAfterMs,
     status: {
       bucketName: name,
       endpoint,

@@ -57,6 +57,8 @@ const WARNINGS: Readonly<Record<string, TenantEvent['reason']>> = {
   Diverged: 'LinkDiverged',
   Degraded: 'LinkDegraded',
 };
+/** These states take precedence over Diverged, and Denied includes a remote bucket that no longer exists. */
+const UNCONFIRMED: readonly string[] = ['Unavailable', 'Denied', 'Suspended'];
 /** Older nodes take the request for a CreateBucket. */
 const TOO_OLD: readonly string[] = ['NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou'];
 /** In the 503 of a newer node, while the cluster has older ones (native/object/src/link/change.rs). */
@@ -104,7 +106,8 @@ function wantedLink(spec: LinkSpec, found: LinkedBucket | undefined): Link {
 
 /**
  * For a bucket that is to be deleted, and is not empty: what that waits for, unless the bucket is not linked. Its objects must not be
- * deleted before then, because the link may repeat that at the remote. Stubs are dropped only once nothing is pending.
+ * deleted before then, because the link may repeat that at the remote. Stubs are dropped only once nothing is pending. A link that
+ * uploads stays while the remote may lack objects, because the user is told next to delete them here.
  */
 export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> {
   const { bucket, name } = pass;
@@ -122,11 +125,23 @@ export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> 
         'To keep the bucket, set spec.deletionPolicy to Retain',
     );
   if (targetOf(link) !== bucket.status.remote?.target) return waits(`Ask an administrator to run 'openlake remote unlink ${name}'`);
+  const orForce = `or, to give up such objects, have the root user run 'openlake remote unlink ${name} --force'`;
+  if (uploads(link) && (status.state === 'Diverged' || status.differenceCount > 0))
+    return waits(
+      'The remote differs, so the bucket may have the only copies of some objects. ' +
+        `Upload them with 'openlake remote verify ${name} --repair' ${orForce}`,
+    );
+  const isPending = status.pendingObjects + status.pendingDeletes > 0;
   const isBegun = status.state === 'Unlinking' && imports(link);
+  if (uploads(link) && !isPending && UNCONFIRMED.includes(status.state))
+    return waits(
+      `It is ${status.state}: ${status.reason.replace(/\.$/, '')}. The bucket may have the only copies of some objects. ` +
+        `Restore access to the remote ${orForce}`,
+    );
   if (!isBegun && link.mode !== 'ReadOnly') {
     const why = `It is unlinked once all writes have reached the remote${status.reason === '' ? '' : `; it is ${status.state}: ${status.reason}`}`;
     // The counts may be seconds old, so only the flush proves it.
-    if (status.pendingObjects + status.pendingDeletes > 0 || !(await step(pass, { operation: 'flush' }))) return waits(why);
+    if (isPending || !(await step(pass, { operation: 'flush' }))) return waits(why);
   }
   try {
     return (await step(pass, { operation: 'unlink', isForced: imports(link) })) ? undefined : waits('It is being unlinked');
@@ -196,6 +211,6 @@ function explain(error: unknown, { remote }: BucketSpec): [Finding, number] {
   return [no('SettingRefused', `spec.remote: ${error.message}`), REFUSED_MS];
 }
 
-function sender({ storage }: LinkPass): Send {
+export function sender({ storage }: LinkPass): Send {
   return async (request) => ({ body: await storage.s3({ ...request, mayWaitForRemote: request.method !== 'GET' }) });
 }
