@@ -8,7 +8,9 @@ use crate::bucket::buckets::Buckets;
 use crate::commit::condition::Condition;
 use crate::commit::rules::Permit;
 use crate::error::StoreError;
+use crate::metadata::link_mark::{DAMAGED, LOST_AT_REMOTE};
 use crate::metadata::object_lock::is_locked;
+use crate::metadata::value_of;
 use crate::metadata::version_id::{VersionId, is_delete_marker};
 use crate::multipart::record::Upload;
 use crate::multipart::upload::UploadId;
@@ -61,9 +63,13 @@ impl RuledBucket {
     }
     /// Its expiration would leave it on neither side, or delete a newer object at the remote unseen.
     fn awaits_upload(&self, head: &Head) -> bool {
-        self.view
-            .link
-            .is_some_and(|link| head.kind == Kind::Data && link.pending().admits_head(head))
+        let Some(link) = self.view.link.filter(|_| head.kind == Kind::Data) else {
+            return false;
+        };
+        let lacks_backup = [DAMAGED, LOST_AT_REMOTE]
+            .iter()
+            .any(|name| value_of(&head.metadata, name).is_some());
+        link.pending().admits_head(head) || lacks_backup && !link.mirrors_deletes
     }
     fn must_not_be_locked(&self, head: &Head) -> Result<(), StoreError> {
         match is_locked(&head.metadata, self.buckets.coordinator.wall_ms(), false) {

@@ -9,6 +9,7 @@ use crate::link::node::Count;
 use crate::metadata::Metadata;
 use crate::metadata::link_mark::{Residency, expired_version};
 use crate::metadata::lost::loss_mark;
+use crate::metadata::version_id::is_restored;
 use crate::read::locate::Need;
 use crate::read::version::Located;
 use crate::set::operation::Operation;
@@ -93,7 +94,7 @@ impl Link {
             return Ok(Outcome::Done);
         };
         let newest = current.head.clone();
-        let is_newer = choice == Choice::Newest && newest.kind == Kind::Data && Parts::of(newest.size).is_none();
+        let is_newer = choice == Choice::Newest && newest.kind == Kind::Data && Parts::of(newest.size).is_none() && !is_restored(&newest);
         let located = match is_newer || self.is_same_object(&newest, listed) {
             true => current,
             false if choice == Choice::Unchanged => return Err(Failure::superseded()),

@@ -10,7 +10,7 @@ use crate::commit::condition::Condition;
 use crate::commit::rules::WriteRules;
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{LinkMark, Residency};
+use crate::metadata::link_mark::{EXPIRED, LinkMark, Residency};
 use crate::metadata::version_id::{VersionId, VersionPlace, as_restored, as_same_version, with_removal};
 use crate::metadata::without_pairs;
 use crate::protocol::proposal::Proposal;
@@ -167,7 +167,7 @@ async fn remove_newest(
         Some((noncurrent, located)) => {
             let head = located.head.clone();
             // A remote that had this version has a later one by now.
-            let pending = without_pairs(&head.metadata, &[LINK_MARK]);
+            let pending = without_pairs(&head.metadata, &[LINK_MARK, EXPIRED]);
             let metadata = with_removal(&as_same_version(&head, &pending, last_modified_ms(&head)), place.id);
             let metadata = if head.kind == Kind::Tombstone {
                 of_tombstone(metadata)

@@ -37,11 +37,30 @@ fn an_object_expires_only_once_it_is_uploaded() {
 }
 
 #[test]
+fn an_object_that_its_backup_is_known_to_lack_does_not_expire() {
+    let mut scene = keeping_backup();
+    scene.fill(0..4, 100);
+    let good = scene.remote.objects();
+    scene.remote.delete("b/key-0");
+    scene.remote.delete("b/key-1");
+    scene.remote.edit_object("b/key-2", |object| object.damage(0));
+    assert_eq!(scene.verify(false, true).len(), 3);
+    scene.remote.edit(|objects| objects.extend(good.into_iter().take(1)));
+    assert_eq!(scene.verify(false, false).len(), 2);
+    expire_all(&mut scene);
+    assert_eq!(scene.keys(), ["key-1", "key-2"]);
+    scene.verify(true, false);
+    expire_all(&mut scene);
+    assert_eq!((scene.keys().len(), scene.remote.objects().len()), (0, 4));
+}
+
+#[test]
 fn an_expiration_deletes_only_the_version_that_it_has_seen() {
     let mut scene = Scene::linked(Mode::WriteBack, &[("old", 100), ("rewritten", 100), ("touched", 100)]);
     scene.cluster.run_for(seconds(10));
-    scene.remote.write("b/rewritten", 9, 100);
     scene.remote.write("b/touched", 3, 100);
+    scene.operate(LinkOperation::Sync);
+    scene.remote.write("b/rewritten", 9, 100);
     assert_eq!(expire_all(&mut scene), 3);
     scene.flush_and_compare();
     assert_eq!(
