@@ -12,11 +12,12 @@ from typing import TypeVar
 
 from ._client import Client
 from ._copy_target import OlderWeights, Target, say, warn_of_older_weights
-from ._errors import OpenLakeError, failed, not_found
-from ._invalidation import invalidate
+from ._errors import failed, not_found
+from ._invalidation import exists, invalidate
 from ._local_files import PARTIAL_NAME, copy_object, has_same_content, local_path, replacing, stat_with_checksum
 from ._progress import progress_bar
 from ._threads import in_parallel
+from ._weight_names import SHARD
 
 T = TypeVar("T")
 
@@ -28,6 +29,8 @@ _SMALL_AT_ONCE = 32
 _FILES_PER_ROUND = 4096
 # Errors that concern one file. Any other would repeat for all.
 _CODES_OF_ONE_FILE = (None, "AccessDenied", "ChecksumMismatch", "KeyTooLongError", "NoSuchKey", "PreconditionFailed", "UnsafeKey")
+# Errors of a HEAD that do not tell whether the object exists.
+_CODES_OF_UNKNOWN_OBJECT = ("AccessDenied", "InvalidObjectState", "ServiceUnavailable", "SlowDown")
 # The default `uploadLast` of a link. Such a file tells readers that its folder is complete, and a link can only keep the order of writes.
 _LAST_SUFFIXES = (".metadata", "_SUCCESS", ".index.json", "/config.json")
 # Files that load together. Logs, datasets and Lightning's self-contained *.ckpt are not among them, and stay valid during a copy.
@@ -98,18 +101,25 @@ def _download(client: Client, file: _File, path: str, advance: Callable[[int], o
 
 
 def _has_copy(client: Client, source: str, url: str) -> bool | None:
-    """None if the two cannot be compared, as when there is no object at `url`."""
+    """None if there is no object at `url`, or none at the source. An object that cannot be compared counts as different."""
     engine = client._engine()
     try:
-        if not is_url(source):
-            return has_same_content(engine, url, source)
-        (original, expected), (copy, found) = (stat_with_checksum(engine, each) for each in (source, url))
+        # Apart from the target, which must not be invalidated for a source that is unavailable.
+        stat = stat_with_checksum(engine, source) if is_url(source) else None
     except (FileNotFoundError, PermissionError):
-        # The copy reports what is wrong, and may need fewer permissions.
+        # The copy reports it.
         return None
-    except OpenLakeError as error:
-        # A linked bucket cannot look for a key while its remote is down, but accepts writes.
-        if error.code in ("ServiceUnavailable", "SlowDown"):
+    try:
+        if stat is None:
+            return has_same_content(engine, url, source)
+        (original, expected), (copy, found) = stat, stat_with_checksum(engine, url)
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        # A write may need fewer permissions, and a linked bucket accepts it while the remote is down.
+        if getattr(error, "code", None) in _CODES_OF_UNKNOWN_OBJECT:
+            return False if exists(client, url) else None
+        if isinstance(error, PermissionError):
             return None
         raise
     return original.size == copy.size and (original.etag == copy.etag or expected is not None and expected == found)
@@ -166,9 +176,13 @@ def _compare_model_files(client: Client, files: list[_File], target: str) -> dic
 def _invalidate_changes(client: Client, compared: dict[str, bool | None], superseded: list[str]) -> str | None:
     replaced = [url for url, has_copy in compared.items() if has_copy is False]
     folders = set(map(posixpath.dirname, replaced + superseded))
+    new = [url for url, has_copy in compared.items() if has_copy is None]
     # A reader opens a new shard only through its index, and a new step is another checkpoint.
-    added = [url for url, has_copy in compared.items() if has_copy is None and not _NUMBERED.search(posixpath.basename(url))]
-    return invalidate(client, replaced, [url for url in added if posixpath.dirname(url) in folders], superseded)
+    named = [url for url in new if not _NUMBERED.search(posixpath.basename(url))]
+    # A folder in which all files are numbered holds steps or samples.
+    new_folders = set(map(posixpath.dirname, named))
+    unseen = [url for url in new if posixpath.dirname(url) in new_folders or SHARD.fullmatch(url)]
+    return invalidate(client, replaced, [url for url in named if posixpath.dirname(url) in folders], superseded, unseen)
 
 
 def _is_replaced(client: Client, file: _File, place: str, compared: dict[str, bool | None]) -> bool:

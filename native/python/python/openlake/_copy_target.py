@@ -10,10 +10,10 @@ from dataclasses import dataclass
 
 from ._client import Client
 from ._errors import failed
-from ._invalidation import invalid_content
+from ._invalidation import exists, invalid_content
 from ._local_files import local_path, replacing
 from ._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
-from ._requests import is_replicated
+from ._requests import is_replicated, may_ignore_deletes
 from ._threads import in_parallel
 from ._weight_names import SHARD, index_name, listing_stems, rivals, saved_models, superseded, whole_name
 
@@ -49,19 +49,12 @@ class Target:
             # The copy into this folder reports it.
             return []
 
-    def _exists(self, name: str) -> bool:
-        try:
-            self.client.stat(self.place(name))
-        except OSError:
-            return False
-        return True
-
     def find(self, wholes: Collection[str]) -> set[str]:
         """At least the files of these weights. Without the permission to list, only those that readers open first."""
         try:
             return {name for names in in_parallel(self._list, listing_stems(wholes)) for name in names}
         except PermissionError:
-            return {name for whole in wholes for name in (whole, index_name(whole)) if self._exists(name)}
+            return {name for whole in wholes for name in (whole, index_name(whole)) if exists(self.client, self.place(name))}
 
     def read(self, name: str) -> bytes | None:
         with contextlib.suppress(FileNotFoundError, PermissionError):
@@ -133,8 +126,10 @@ class OlderWeights:
         # An earlier save may have deleted a single file, which only its configuration hid at the remote.
         hidden = {posixpath.join(folder, _MAIN_MODELS[0]) for folder in self._bound_folders} - self._copied
         kept = sorted({*self.entries(), *map(target.place, hidden)})
-        if kept and target.is_bucket and is_replicated(target.client._engine(), target.place(min(self._copied))):
-            say(f"if the link ignores deletes, its remote may fail to load until you delete these there: {', '.join(kept)}")
+        if kept and target.is_bucket:
+            engine, url = target.client._engine(), target.place(min(self._copied))
+            if is_replicated(engine, url) and may_ignore_deletes(engine, url):
+                say(f"if the link ignores deletes, its remote may fail to load until you delete these there: {', '.join(kept)}")
 
 
 def warn_of_older_weights(client: Client, place: str) -> None:

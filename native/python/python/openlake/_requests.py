@@ -22,6 +22,17 @@ class Response(NamedTuple):
     body: bytes
 
 
+class Link(NamedTuple):
+    """`mode` is empty for a bucket without a link."""
+
+    mode: str = ""
+    sends_deletes: bool = False
+
+    @property
+    def uploads(self) -> bool:
+        return self.mode in ("Backup", "WriteBack")
+
+
 def send(engine: Engine, method: str, url: str, query: Mapping[str, str], extra_seconds: float = 0) -> Response:
     """One attempt of a request without a body. `extra_seconds`: how long the node may work before it responds."""
     settings, endpoint = engine.settings, urlsplit(engine.settings.endpoint_url)
@@ -63,8 +74,21 @@ def post(engine: Engine, url: str, query: Mapping[str, str], extra_seconds: floa
     raise kinds.get(status, failed)(f"{url}: {message}", code)
 
 
+def find_link(engine: Engine, url: str) -> Link | None:
+    """Of the bucket of `url`, with one request. None if unknown, as without s3:GetBucketRemote."""
+    if engine.native.stats()["server"] == "s3":
+        return Link()
+    with contextlib.suppress(OSError, ElementTree.ParseError):
+        document = ElementTree.fromstring(send(engine, "GET", "/".join(url.split("/")[:3]), {"remote": ""}).body)
+        if mode := document.findtext("{*}Mode"):
+            return Link(mode, mode == "WriteBack" or document.findtext("{*}Deletes") == "Mirror")
+        if document.findtext("{*}Code") == "NoSuchConfiguration":
+            return Link()
+    return None
+
+
 def replication_status(engine: Engine, url: str) -> str | None:
-    """PENDING or COMPLETED if a link uploads this object to a remote. It needs only s3:GetObject, and is None without that."""
+    """PENDING or COMPLETED if a link uploads this object to a remote. It needs only s3:GetObject."""
     if engine.native.stats()["server"] == "s3":
         return None
     for _ in range(min(engine.settings.max_attempts, 3)):
@@ -73,15 +97,27 @@ def replication_status(engine: Engine, url: str) -> str | None:
         except OSError as error:
             failure = error
             continue
+        if response.status == 403:
+            raise denied(f"{url}: HTTP status 403", "AccessDenied")
         if response.status < 500:
             return response.headers.get("x-amz-replication-status")
         failure = failed(f"{url}: HTTP status {response.status}", "ServiceUnavailable")
     raise failure
 
 
-def is_replicated(engine: Engine, url: str) -> bool:
-    """True if in doubt, for precautions that are harmless in any other bucket."""
+def is_replicated(engine: Engine, url: str, may_be_unreadable: bool = True) -> bool:
+    """For an object that exists. True if in doubt, because the HEAD of a stub fails when the remote does."""
     try:
         return replication_status(engine, url) is not None
-    except OSError:
-        return True
+    except OSError as error:
+        is_denied = isinstance(error, PermissionError)
+        if is_denied and not may_be_unreadable:
+            return False
+        link = find_link(engine, url)
+        return not is_denied if link is None else link.uploads
+
+
+def may_ignore_deletes(engine: Engine, url: str) -> bool:
+    """For a bucket whose link uploads."""
+    link = find_link(engine, url)
+    return link is None or not link.sends_deletes

@@ -5,7 +5,7 @@ import re
 from collections.abc import Collection
 
 # The ID precedes the numbers, because transformers and SGLang recognize a shard by the end of its name.
-SHARD = re.compile(r"(?P<stem>.+?)(-[0-9a-f]{16})?(?P<numbers>-\d+-of-\d+)(?P<format>\.safetensors|\.bin)")
+SHARD = re.compile(r"(?P<stem>.+?)(?P<id>-[0-9a-f]{16})?(?P<numbers>-\d+-of-\d+)(?P<format>\.safetensors|\.bin)")
 INDEX = re.compile(r"(?P<stem>.+)(?P<format>\.safetensors|\.bin)\.index(?P<variant>\.[^/]+)?\.json")
 # The stems that transformers, PEFT and diffusers look for, as safetensors and pickled. Any other file may be the user's own.
 _STEMS = (("model", "pytorch_model"), ("adapter_model", "adapter_model"), ("diffusion_pytorch_model", "diffusion_pytorch_model"))
@@ -19,6 +19,11 @@ def whole_name(name: str) -> str | None:
     if index := INDEX.fullmatch(name):
         return index["stem"] + (index["variant"] or "") + index["format"]
     return name if name.endswith((".safetensors", ".bin")) else None
+
+
+def has_save_id(name: str) -> bool:
+    """Whether this is a shard whose name no other save uses."""
+    return bool((shard := SHARD.fullmatch(name)) and shard["id"])
 
 
 def index_name(whole: str) -> str:

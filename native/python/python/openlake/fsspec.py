@@ -16,9 +16,10 @@ from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.utils import isfilelike
 
 from ._client import Client, ObjectInfo
+from ._invalidation import exists
 from ._local_files import copy_object, steps_of
 from ._reader import READ_AHEAD_BYTES, ObjectReader
-from ._requests import replication_status
+from ._requests import is_replicated, replication_status
 from ._threads import in_parallel
 from ._writer import ObjectWriter
 
@@ -169,10 +170,15 @@ class OpenLakeFileSystem(AbstractFileSystem):
 
     def _warn_if_replicated(self, url: str) -> None:
         """Invalidating .metadata would destroy a checkpoint whose writer, unlike dcp.save, has stored that file first."""
-        with contextlib.suppress(OSError):
-            if replication_status(self.client._engine(), url) is not None:
-                problem = "the remote of this linked bucket can have old and new files that load together"
-                warnings.warn(f"{url} is being replaced, so {problem}: use openlake.torch.StorageWriter", RuntimeWarning, stacklevel=2)
+        engine, is_replaced = self.client._engine(), False
+        try:
+            is_replaced = replication_status(engine, url) is not None
+        except OSError:
+            with contextlib.suppress(OSError):
+                is_replaced = exists(self.client, url) and is_replicated(engine, url)
+        if is_replaced:
+            problem = "the remote of this linked bucket can have old and new files that load together"
+            warnings.warn(f"{url} is being replaced, so {problem}: use openlake.torch.StorageWriter", RuntimeWarning, stacklevel=2)
 
     def cat_file(self, path: Any, start: int | None = None, end: int | None = None, **_: Any) -> bytes:
         url = f"s3://{self._name(path)}"

@@ -199,7 +199,7 @@ def test_a_save_needs_only_the_permissions_to_read_and_write(link, linking_clust
 
 def test_nothing_is_invalidated_without_need(link, local, origin, prefix, tmp_path, monkeypatch):
     monkeypatch.setattr(_invalidation, "invalid_content", lambda url: pytest.fail(f"{url} is invalidated"))
-    url = link("Backup")
+    url = link("WriteBack")
     for number in (1, 2):
         save_pretrained(with_generation(number), prefix + "model/", client=origin)
         copy(with_generation(number), prefix + "copy/", origin, tmp_path / "model", **SHARDED)

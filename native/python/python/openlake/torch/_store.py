@@ -11,10 +11,10 @@ import posixpath
 from collections.abc import Collection, Mapping
 
 from .. import Client, ObjectInfo, _native
-from .._invalidation import invalidate, invalidate_after, is_invalidated
+from .._invalidation import exists, invalidate, invalidate_after, invalidate_unseen, is_invalidated
 from .._local_files import stat_with_checksum
 from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
-from .._requests import is_replicated
+from .._requests import find_link, is_replicated
 from .._threads import in_parallel
 from .._weight_names import INDEX, SHARD, listing_stems, rivals, superseded, whole_name
 from ._folder import Folder, inspect_folder
@@ -30,21 +30,11 @@ def _list(client: Client, stem: str) -> list[ObjectInfo]:
     return if_visible(lambda: client.list_folder(stem)[0]) or []
 
 
-def _exists(client: Client, url: str) -> bool:
-    """A HEAD for a missing key would ask the remote of a linked bucket, and a save must succeed while that is down."""
-    if (listed := if_visible(lambda: client.list_folder(url)[0])) is not None:
-        return any(info.url == url for info in listed)
-    try:
-        return if_visible(lambda: client.stat(url)) is not None
-    except OSError:
-        return True
-
-
 def _compare(client: Client, prefix: str, files: Mapping[str, Parts]) -> tuple[list[str], list[str]]:
     """The files that replace an object with other content, and those that are new. Tensors are not compared."""
 
     def is_changed(name: str) -> bool | None:
-        if not _exists(client, prefix + name):
+        if not exists(client, prefix + name):
             return None
         try:
             (info, crc64), data = stat_with_checksum(client._engine(), prefix + name), content(files[name])
@@ -58,12 +48,16 @@ def _compare(client: Client, prefix: str, files: Mapping[str, Parts]) -> tuple[l
     return [name for name in files if found[name]], [name for name in files if found[name] is None]
 
 
-def _invalidate(client: Client, prefix: str, replaced: Collection[str], added: Collection[str], older: Collection[str]) -> str | None:
-    return invalidate(client, *([prefix + name for name in names] for names in (replaced, added, older)))
+def _invalidate(client: Client, prefix: str, *groups: Collection[str]) -> str | None:
+    return invalidate(client, *([prefix + name for name in names] for names in groups))
 
 
 def _is_invalidated(client: Client, url: str) -> bool:
-    return bool(if_visible(lambda: is_invalidated(client, client.stat(url))))
+    """A file that cannot be read is a stub, which this save has not written."""
+    try:
+        return is_invalidated(client, client.stat(url))
+    except OSError:
+        return False
 
 
 def _in_order(files: Mapping[str, Parts]) -> list[str]:
@@ -133,14 +127,21 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
         weights = {shard_name(save_id, 1, 1): weights[SINGLE_NAME]}
     # A linked folder always gets an index, so no other file that readers open first is superseded.
     warning, older = None, [SINGLE_NAME] if is_linked and SINGLE_NAME in previous and SINGLE_NAME not in weights else []
+    fixed = [*changed, *added, *(name for name in (*weights, *others) if name in (SINGLE_NAME, CONFIG_NAME)), INDEX_NAME]
+    # Without a listing, the folder only looks new.
+    link = find_link(client._engine(), prefix) if others and not previous and folder.is_listed else None
+    # Before the shards, behind whose upload these would have to wait.
     if is_linked and (changed or added):
-        # Before the shards, behind whose upload these would have to wait.
         entries = [name for name in previous if not SHARD.fullmatch(name)] or previous[:1]
-        fixed = [name for name in (*weights, *others) if name in (SINGLE_NAME, CONFIG_NAME)]
-        warning = _invalidate(client, prefix, entries, [*changed, *added, *fixed, INDEX_NAME], older)
+        warning = _invalidate(client, prefix, entries, fixed, older)
+    elif changed or added:
+        invalidate_unseen(client, link, {prefix + name for name in (*fixed, bound) if name})
     written = _write_weights(folder, weights, advance)
-    if not previous and written and (can_bind or index is None):
-        is_linked = is_replicated(client._engine(), written[0].url)
+    if link is not None:
+        is_linked = link.uploads
+    elif not previous and written and (can_bind or index is None):
+        # Credentials that cannot read would not find the indexes again to update them.
+        is_linked = is_replicated(client._engine(), written[0].url, may_be_unreadable=False)
 
     bound = bound if is_linked else None
     indexes = [bound] if bound else []
@@ -191,7 +192,7 @@ def store_files(client: Client, prefix: str, files: Mapping[str, Parts], advance
     changed, added = _compare(client, prefix, files)
     # A link may ignore the delete of a file that readers open first.
     older = sorted({name for name in before if name not in files and not SHARD.fullmatch(name)})
-    warning = _invalidate(client, prefix, changed, [name for name in added if not SHARD.fullmatch(name)], older)
+    warning = _invalidate(client, prefix, changed, [name for name in added if not SHARD.fullmatch(name)], older, added)
     for name in _in_order(files):
         written = write_object(client, prefix + name, files[name], advance)
     _remove_superseded(client, prefix, files, before)
