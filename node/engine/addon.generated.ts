@@ -1128,6 +1128,8 @@ export type WantedRemoteAccess = {
   readonly mode: 'Backup' | 'ReadOnly' | 'WriteBack';
   /** The endpoint whose CAs the core has already. */
   readonly knownService: string;
+  /** The remote has refused the previous keys as expired. */
+  readonly areKeysExpired: boolean;
 };
 
 /** A key of the key management service. */

@@ -21,7 +21,7 @@ import { roleSessions } from './role-sessions.ts';
 import { AccessError, readCa, readKeys } from './secrets.ts';
 
 type Reply = { readonly status: number; readonly headers: Readonly<Record<string, string>>; readonly body: string };
-type Wanted = LinkTarget & { readonly localBucket: string; readonly knownService: string };
+type Wanted = LinkTarget & { readonly localBucket: string; readonly knownService: string; readonly areKeysExpired?: boolean };
 type Lookup = { readonly addresses: Promise<readonly string[]>; untilMs: number };
 
 export type AccessOptions = {
@@ -59,7 +59,7 @@ export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHo
     return addresses;
   };
 
-  const grant = async (remote: RemoteConfig, { bucket, knownService }: Wanted): Promise<Reply> => {
+  const grant = async (remote: RemoteConfig, { bucket, knownService, areKeysExpired = false }: Wanted): Promise<Reply> => {
     const url = new URL(endpointOf(remote));
     const [endpoint, isSecure, isInHost] = [url.origin, url.protocol === 'https:', isVirtualHosted(remote, bucket)];
     if (isInHost) url.hostname = `${bucket}.${url.hostname}`;
@@ -72,7 +72,7 @@ export function accessAnswers({ remotes, namespaceOf, nowMs, resolve = resolveHo
       .digest('hex');
     // Behind a proxy, nodes may be unable to resolve the remote's name.
     const { host, port } = proxy ?? own;
-    const keys = remote.role_arn === undefined ? Promise.resolve(readKeys(remote)) : credentialsOfRole(remote);
+    const keys = remote.role_arn === undefined ? Promise.resolve(readKeys(remote)) : credentialsOfRole(remote, areKeysExpired);
     const [credentials, addresses] = await Promise.all([keys, addressesOf(host)]);
     const headers = {
       service,

@@ -66,6 +66,8 @@ pub struct WantedRemoteAccess {
     pub mode: String,
     /// The endpoint whose CAs the core has already.
     pub known_service: String,
+    /// The remote has refused the previous keys as expired.
+    pub are_keys_expired: bool,
 }
 
 /// A use of an access key or a role.
@@ -101,6 +103,7 @@ pub fn message_object(Asked { id, message }: Asked) -> RawMessage {
                 prefix: wanted.target.prefix,
                 mode: wanted.target.mode.name().to_owned(),
                 known_service: wanted.known_service,
+                are_keys_expired: wanted.are_keys_expired,
             });
         }
         ControlMessage::KeyUse(key) => {

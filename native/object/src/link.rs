@@ -18,6 +18,7 @@ mod wire;
 
 mod admission;
 mod audit;
+mod backup_check;
 mod change;
 mod checksum;
 mod conflict;

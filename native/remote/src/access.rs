@@ -21,6 +21,8 @@ pub struct WantedAccess {
     pub target: Target,
     /// The `service` of the previous reply. If it is the same, the CAs are not sent again.
     pub known_service: String,
+    /// The remote has said that the keys of the previous reply have expired.
+    pub are_keys_expired: bool,
 }
 
 pub struct AccessReply {

@@ -8,7 +8,7 @@ use crate::service::Service;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, Shared};
 use openlake_io::{Instant, Runtime};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
@@ -64,8 +64,7 @@ impl HttpRemotes {
             };
             let is_current = |(began, renewal): &(Instant, Renewal)| renewal.peek().is_none() || now.since(*began) < RETRY;
             let renewal = link.renewal.take().filter(is_current).unwrap_or_else(|| {
-                let service = previous.as_ref().map(|bucket| bucket.service.clone());
-                let renewal = self.clone().renew(key, service).boxed_local().shared();
+                let renewal = self.clone().renew(key, previous.clone()).boxed_local().shared();
                 self.runtime.spawn(renewal.clone().map(drop));
                 (now, renewal)
             });
@@ -80,11 +79,12 @@ impl HttpRemotes {
         }
     }
 
-    async fn renew(self, key: (String, Target), known: Option<Rc<Service>>) -> Opened {
+    async fn renew(self, key: (String, Target), previous: Option<Rc<S3Bucket>>) -> Opened {
         let wanted = WantedAccess {
             bucket: key.0.clone(),
             target: key.1.clone(),
-            known_service: known.as_ref().map(|service| service.id.clone()).unwrap_or_default(),
+            known_service: previous.as_ref().map(|bucket| bucket.service.id.clone()).unwrap_or_default(),
+            are_keys_expired: previous.as_ref().is_some_and(|bucket| bucket.are_keys_expired.get()),
         };
         let opened = match self.runtime.timeout(DEADLINE, self.source.ask(wanted)).await {
             Ok(Some(reply)) => self.read(&reply, &key.1),
@@ -119,7 +119,12 @@ impl HttpRemotes {
         let tls = reply.field("server-name").map(|name| (name, &*body));
         let start = || Service::start(&self.runtime, id, tls).inspect(|service| services.push(Rc::downgrade(service)));
         let (service, target) = (known.map_or_else(start, Ok).map_err(|text| (Fault::Denied, text))?, target.clone());
-        Ok(Rc::new(S3Bucket { service, access, target }))
+        Ok(Rc::new(S3Bucket {
+            service,
+            access,
+            target,
+            are_keys_expired: Cell::new(false),
+        }))
     }
 }
 

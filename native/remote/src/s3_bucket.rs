@@ -10,6 +10,7 @@ use crate::service::Service;
 use openlake_checksum::base64;
 use openlake_codec::xml::ErrorDocument;
 use openlake_codec::{CACHE_WRITE_HEADER, Head};
+use std::cell::Cell;
 use std::rc::Rc;
 use unicode_normalization::is_nfc;
 
@@ -17,6 +18,7 @@ pub(crate) struct S3Bucket {
     pub service: Rc<Service>,
     pub access: Access,
     pub target: Target,
+    pub are_keys_expired: Cell<bool>,
 }
 
 /// Reads the head and body of a write's response.
@@ -54,6 +56,9 @@ impl S3Bucket {
     }
 
     fn named(&self, request: &Request, failure: Failure) -> Failure {
+        if failure.code == "ExpiredToken" && failure.error.fault == Fault::Denied {
+            self.are_keys_expired.set(true);
+        }
         let error = about(&self.subject(request), failure.error);
         Failure { error, ..failure }
     }

@@ -99,7 +99,7 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
 
   const { wanted, denied, repair } = await restrictSettings(storage, { name, spec: bucket.spec }, cluster.deniesComplianceLock === true);
   // An unlink comes first, as the link may exclude versioning. A new link comes last, so that nothing is fetched before encryption is on.
-  const unlinked = bucket.spec.remote === undefined ? await applyLink(pass) : undefined;
+  const unlinked = bucket.spec.remote === undefined ? await applyLink(pass, false) : undefined;
   // First, as a new policy that is refused leaves the old one in place.
   const repaired = await applySettings(asNamespace, { name, wanted: repair, marks: {} });
   const {
@@ -108,7 +108,8 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
     refused: rejected,
     held,
   } = await applySettings(asNamespace, { name, wanted, marks: settings }, holdUnderLink(pass));
-  const link = unlinked ?? (await applyLink(pass));
+  const hasUnwantedRules = 'lifecycle' in settings && [...denied, ...rejected, ...held].some(({ field }) => field === 'lifecycle');
+  const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   // What an administrator's own policy grants is their decision.
   const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ message }) => !message.includes(SET_BY_ADMINISTRATOR));
   const refused = [...denied, ...rejected, ...unrepaired];

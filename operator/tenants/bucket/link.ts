@@ -64,8 +64,11 @@ const TOO_OLD: readonly string[] = ['NotImplemented', 'MalformedXML', 'BucketAlr
 /** In the 503 of a newer node, while the cluster has older ones (native/object/src/link/change.rs). */
 const HAS_OLDER_NODES = 'does not support linked buckets';
 
-/** Links, changes or unlinks. A failure is part of the outcome, so that the bucket's other settings are still applied. */
-export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
+/**
+ * Links, changes or unlinks. A failure is part of the outcome, so that the bucket's other settings are still applied.
+ * `hasUnwantedRules`: the lifecycle rules of an earlier spec are still in effect.
+ */
+export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Promise<LinkOutcome> {
   const { bucket, name } = pass;
   const { spec, status } = bucket;
   const problems = checkLinkSpec(spec).map(describeProblem).join('; ');
@@ -84,6 +87,7 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
       const remedy = known === undefined ? `ask an administrator to run 'openlake remote unlink ${name}'` : 'remove spec.remote first';
       throw new AwsError({ status: 409, code: 'InvalidBucketState', message: `the bucket is linked to ${target}: ${remedy}` });
     }
+    if (hasUnwantedRules) refuseNewDeletes(wanted, found);
     await sender(pass)(putLinkRequest(name, optionsOf(wanted)));
     found = await readLink(sender(pass), name);
     if (found === undefined) throw new AwsError({ status: 501, code: 'NotImplemented', message: 'the request had no effect' });
@@ -95,6 +99,12 @@ export async function applyLink(pass: LinkPass): Promise<LinkOutcome> {
     const [waitsFor, requeueAfterMs] = explain(error, spec);
     return { status: known, waitsFor, isStalled: true, events: [], requeueAfterMs };
   }
+}
+
+function refuseNewDeletes(wanted: Link, found: LinkedBucket | undefined): void {
+  if (!wanted.mirrorsDeletes || found?.link.mirrorsDeletes === true) return;
+  const message = 'held back until spec.lifecycle is applied, because the earlier rules could delete objects at the remote';
+  throw new AwsError({ status: 409, code: 'InvalidBucketState', message });
 }
 
 /** An upgrade of the operator must not change a link whose resource has not changed. */

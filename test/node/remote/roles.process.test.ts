@@ -22,7 +22,8 @@ function node(settings: Partial<RemoteConfig>) {
   const remote = { name: 'origin', endpoint: 'http://127.0.0.1:9', role_arn: ROLE, web_identity_token_file: tokenFile, ...settings };
   const clock = { nowMs: Date.UTC(2030, 0) };
   const answer = accessAnswers({ remotes: () => [remote], namespaceOf: () => Promise.resolve(undefined), nowMs: () => clock.nowMs });
-  const ask = () => answer({ localBucket: 'local', remote: 'origin', bucket: 'corp', prefix: '', mode: 'Backup', knownService: '' });
+  const ask = (areKeysExpired = false) =>
+    answer({ localBucket: 'local', remote: 'origin', bucket: 'corp', prefix: '', mode: 'Backup', knownService: '', areKeysExpired });
   /** The access key, or the failure. */
   const outcome = async (): Promise<string> => {
     const { status, headers, body } = await ask();
@@ -65,6 +66,16 @@ await test('credentials are shared, renewed with the current token, and outlast 
   reply = session('other');
   remote.role_arn = `${ROLE}-2`;
   assert.equal(await outcome(), 'other');
+});
+
+await test('keys that the remote calls expired are replaced, unless they are new', async () => {
+  let issued = 0;
+  using sts = await startSts(() => session(`key-${++issued}`));
+  const { clock, ask } = node({ sts_endpoint: `http://127.0.0.1:${sts.port}` });
+  const refusedKey = async () => (await ask(true)).headers['access-key'];
+  assert.deepEqual([await refusedKey(), await refusedKey()], ['key-1', 'key-1']);
+  clock.nowMs += MINUTE_MS;
+  assert.deepEqual(await Promise.all([refusedKey(), refusedKey()]), ['key-2', 'key-2']);
 });
 
 await test('a refusal needs an administrator unless a retry can help, and never shows the token', async () => {

@@ -110,6 +110,15 @@ test("an expiration under an administrator's link waits until the spec declares 
   assert.equal((await pass({ ...linked('WriteBack'), ...expiring(1) })).reason, 'InForce');
 });
 
+test('a link begins to send deletes only once the rules of the same edit are in force', async () => {
+  const { link, pass } = await bucketWith({ ...linked('Backup'), ...expiring(1) });
+  const mirrored = linked('Backup', { deletes: 'Mirror' });
+  assert.match((await pass({ ...mirrored, ...expiring(0) })).message, /spec\.remote: held back/);
+  assert.notEqual(link.options?.deletes, 'Mirror');
+  assert.equal((await pass({ ...mirrored, ...expiring(90) })).reason, 'InForce');
+  assert.equal(link.options?.deletes, 'Mirror');
+});
+
 test('a quota can be raised but not lowered under an unwanted link that evicts', async () => {
   const { link, pass, stored } = await bucketWith({ ...linked('ReadOnly'), quota: { maxObjects: 100 } });
   link.behavior = 'refuses';

@@ -9,7 +9,7 @@ use crate::cluster::handoff_record::refreshed_routing;
 use crate::error::{Pending, StoreError};
 use crate::heal::healing::{Healing, leads};
 use crate::lifecycle::pass::Pass;
-use crate::lifecycle::removal::RuledBucket;
+use crate::lifecycle::removal::{BackupCheck, RuledBucket};
 use crate::lifecycle::rules::{Rules, day_of};
 use crate::lifecycle::status::{Expired, LifecycleStatus, LifecycleStatuses};
 use crate::pacing::pace::Pace;
@@ -21,7 +21,7 @@ use futures_util::future::{LocalBoxFuture, join_all};
 use openlake_drive::{Drive, Key, Space};
 use openlake_io::Instant;
 use openlake_peer::SlotId;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
@@ -56,6 +56,8 @@ pub struct Lifecycle {
     past: RefCell<HashMap<(u32, u64), Past>>,
     /// Names the first bucket whose rules could not be read; empty: none.
     unreadable: RefCell<String>,
+    /// Links provide it, which are started later.
+    pub(crate) is_backed_up: OnceCell<BackupCheck>,
 }
 
 /// A bucket and the text of its rules.
@@ -70,6 +72,16 @@ impl Lifecycle {
             statuses: LifecycleStatuses::default(),
             past: RefCell::default(),
             unreadable: RefCell::default(),
+            is_backed_up: OnceCell::new(),
+        }
+    }
+
+    fn ruled_bucket(&self, name: &str, view: BucketView) -> RuledBucket {
+        RuledBucket {
+            buckets: self.buckets.clone(),
+            name: name.into(),
+            view,
+            is_backed_up: self.is_backed_up.get().cloned(),
         }
     }
 
@@ -95,7 +107,7 @@ impl Lifecycle {
                 let set = operation_in(&self.buckets, layout.sets[position].id, view)?;
                 let now_ms = earliest_clock(&set, set.quorum.write()).await;
                 let now_ms = now_ms.ok_or_else(|| set.unavailable("expire: too few nodes reported their time"))?;
-                let ruled = ruled_bucket(&self.buckets, bucket, view);
+                let ruled = self.ruled_bucket(bucket, view);
                 let (expired, _) = run_pass(&ruled, &rules, &set, now_ms, None, &|_| ()).await;
                 all += expired;
             }
@@ -215,7 +227,7 @@ impl Lifecycle {
                 continue;
             }
             self.statuses.change(slot, |status| status.bucket.clone_from(name));
-            let bucket = ruled_bucket(&self.buckets, name, *view);
+            let bucket = self.ruled_bucket(name, *view);
             let note = |one| self.statuses.change(slot, |status| status.expired += one);
             let (expired, failure) = run_pass(&bucket, &Rules::parse(text), &set, now_ms, Some(&pace), &note).await;
             passes += 1;
@@ -266,14 +278,6 @@ impl Lifecycle {
             slot.set
         ));
         is_settled
-    }
-}
-
-pub(crate) fn ruled_bucket(buckets: &Rc<Buckets>, name: &str, view: BucketView) -> RuledBucket {
-    RuledBucket {
-        buckets: buckets.clone(),
-        name: name.into(),
-        view,
     }
 }
 

@@ -1,12 +1,11 @@
 //! One lifecycle pass over a bucket's keys in one erasure set: finds what has expired, and removes it.
 
 use crate::error::StoreError;
-use crate::lifecycle::removal::{Doomed, RuledBucket};
+use crate::lifecycle::removal::{Doomed, RuledBucket, as_expired};
 use crate::lifecycle::rules::Rules;
 use crate::lifecycle::status::Expired;
 use crate::list::set_cursor::SetCursor;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::as_expired;
 use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::part::upload_of;
@@ -227,6 +226,10 @@ impl Pass<'_> {
     }
     async fn remove_of_object(&self, found: &Found) -> Result<(), StoreError> {
         for doomed in &found.doomed {
+            // An outage of the remote ends the pass, as each key would wait for it.
+            if matches!(doomed, Doomed::Object { .. }) && self.bucket.lacks_backup(&found.object.key.name).await? {
+                continue;
+            }
             found.object.deadline.restart();
             match self.bucket.remove(&found.object, doomed).await {
                 Ok(true) => self.count(expired_by(doomed)),

@@ -7,11 +7,12 @@
 use crate::bucket::buckets::Buckets;
 use crate::commit::condition::Condition;
 use crate::commit::rules::Permit;
-use crate::error::StoreError;
-use crate::metadata::link_mark::{DAMAGED, LOST_AT_REMOTE};
+use crate::error::{Pending, StoreError};
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::link_mark::{EXPIRED, LinkMark, UPLOADED, is_of_unknown_source, seen_ms};
 use crate::metadata::object_lock::is_locked;
-use crate::metadata::value_of;
 use crate::metadata::version_id::{VersionId, is_delete_marker};
+use crate::metadata::{value_of, with_pairs};
 use crate::multipart::record::Upload;
 use crate::multipart::upload::UploadId;
 use crate::set::bucket_view::{BucketView, Versioning};
@@ -21,7 +22,7 @@ use crate::write::preserve::versioned_write;
 use crate::write::put::put_tombstone_with;
 use bytes::Bytes;
 use futures_util::FutureExt;
-use openlake_drive::{Ballot, Head, Kind};
+use openlake_drive::{Ballot, Head, Kind, LINK_MARK};
 use std::rc::Rc;
 
 /// What has to go.
@@ -45,12 +46,26 @@ pub(crate) enum Doomed {
     },
 }
 
+/// The metadata for the tombstone of a record that expires; empty if no remote has it.
+pub(crate) fn as_expired(head: &Head) -> Bytes {
+    let mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
+    // Rules count the days from the record's time, which stays when the same bytes are written again at the remote.
+    let is_import = value_of(&head.metadata, UPLOADED).is_none() && !is_of_unknown_source(head);
+    let time_ms = if is_import { last_modified_ms(head) } else { seen_ms(head) };
+    let text = mark.map(|mark| format!("{time_ms} {}", mark.etag));
+    with_pairs(&Bytes::new(), text.as_deref().map(|text| (EXPIRED, text)))
+}
+
+/// Asks the remote of a linked bucket whether it has a key's object.
+pub(crate) type BackupCheck = Rc<dyn Fn(BucketView, Bytes) -> Pending<'static, bool>>;
+
 /// A bucket as it was when its rules were read.
 #[derive(Clone)]
 pub(crate) struct RuledBucket {
     pub buckets: Rc<Buckets>,
     pub name: Rc<str>,
     pub view: BucketView,
+    pub is_backed_up: Option<BackupCheck>,
 }
 
 impl RuledBucket {
@@ -63,13 +78,17 @@ impl RuledBucket {
     }
     /// Its expiration would leave it on neither side, or delete a newer object at the remote unseen.
     fn awaits_upload(&self, head: &Head) -> bool {
-        let Some(link) = self.view.link.filter(|_| head.kind == Kind::Data) else {
-            return false;
-        };
-        let lacks_backup = [DAMAGED, LOST_AT_REMOTE]
-            .iter()
-            .any(|name| value_of(&head.metadata, name).is_some());
-        link.pending().admits_head(head) || lacks_backup && !link.mirrors_deletes
+        self.view
+            .link
+            .is_some_and(|link| head.kind == Kind::Data && link.pending().admits_head(head))
+    }
+    /// Whether the expiration of a key's object would remove the copy that a backup is meant to keep, but lacks.
+    pub async fn lacks_backup(&self, key: &Bytes) -> Result<bool, StoreError> {
+        match &self.is_backed_up {
+            _ if self.view.link.is_none_or(|link| link.mirrors_deletes) => Ok(false),
+            Some(is_backed_up) => Ok(!is_backed_up(self.view, key.clone()).await?),
+            None => Ok(true),
+        }
     }
     fn must_not_be_locked(&self, head: &Head) -> Result<(), StoreError> {
         match is_locked(&head.metadata, self.buckets.coordinator.wall_ms(), false) {

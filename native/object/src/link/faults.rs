@@ -57,7 +57,7 @@ pub(super) async fn forget_damage(link: &Link, prefix: &str) -> Result<(), Store
 }
 
 /// The fault of this object that the status names.
-async fn known_fault(link: &Link, key: &[u8], head: &Head) -> Option<KeyFault> {
+pub(super) async fn known_fault(link: &Link, key: &[u8], head: &Head) -> Option<KeyFault> {
     let is_of_object = |fault: &KeyFault| fault.key.as_bytes() == key && link.mark_of(head).is_some_and(|mark| mark.etag == fault.etag);
     Health::read(link).await.ok()?.faults.into_iter().find(is_of_object)
 }

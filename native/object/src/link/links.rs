@@ -3,6 +3,7 @@
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::lookup::live_record;
 use crate::error::{Pending, StoreError};
+use crate::link::backup_check::is_backed_up;
 use crate::link::context::{Context, not_linked};
 use crate::link::leader::stand_by;
 use crate::link::link_status::LinkStatus;
@@ -67,6 +68,13 @@ impl Links {
                 }
             })
         }));
+        let checker = Rc::downgrade(&context);
+        store.lifecycle.is_backed_up.get_or_init(|| {
+            Rc::new(move |bucket, key| match checker.upgrade() {
+                Some(context) => Box::pin(is_backed_up(context, bucket, key)),
+                None => Box::pin(async { Ok(false) }),
+            })
+        });
         let links = Links {
             context: context.clone(),
             known: Rc::default(),

@@ -5,7 +5,9 @@ use crate::error::StoreError;
 use crate::link::context::{Context, Link, not_linked};
 use crate::link::difference::Difference;
 use crate::link::evict::evict_page;
+use crate::link::failure::Cause;
 use crate::link::faults::forget_damage;
+use crate::link::health::Health;
 use crate::link::import::{Consent, Imported, Importer, Pass};
 use crate::link::room::check_fits;
 use crate::link::state::Import;
@@ -123,7 +125,21 @@ async fn advance(
                 repairs,
                 reads_data,
             };
-            let (differences, is_done) = Box::pin(verifier.advance(progress)).await?;
+            let compared = Box::pin(verifier.advance(progress)).await;
+            // An idle link would not notice that for hours.
+            if let Some(failure) = compared
+                .as_ref()
+                .err()
+                .filter(|failure| failure.cause == Cause::Denied && link.view.mode.uploads())
+            {
+                let note = |health: &mut Health| {
+                    health.failure.clone_from(&failure.text);
+                    // The leader's verification ends the fault.
+                    health.running.get_or_insert_default();
+                };
+                Health::update(link, &note).await?;
+            }
+            let (differences, is_done) = compared?;
             if is_done {
                 note_result(link, prefix.is_empty(), &progress.tally).await?;
             }

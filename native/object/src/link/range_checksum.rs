@@ -14,7 +14,7 @@ use futures_util::future::{LocalBoxFuture, Shared};
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use openlake_checksum::{combine, crc64};
 use openlake_drive::{Ballot, Head};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -39,7 +39,10 @@ type Learned = Shared<LocalBoxFuture<'static, Result<Option<Rc<Blocks>>, Failure
 
 /// What one core has learned, by the record's origin and the first byte.
 #[derive(Default)]
-pub(super) struct RangeChecksums(RefCell<(HashMap<(Ballot, u64), Learned>, u64)>);
+pub(super) struct RangeChecksums {
+    entries: RefCell<HashMap<(Ballot, u64), Learned>>,
+    kept_blocks: Cell<u64>,
+}
 
 impl RangeChecksums {
     /// The CRC-64/NVME of a range within one `checked_span`. `None`: no checksum is known.
@@ -84,20 +87,21 @@ impl RangeChecksums {
     }
 
     fn forget(&self, id: (Ballot, u64)) {
-        self.0.borrow_mut().0.remove(&id);
+        self.entries.borrow_mut().remove(&id);
     }
 
     fn learned<F>(&self, id: (Ballot, u64), learn: impl FnOnce() -> F, span: &Range<u64>) -> Learned
     where
         F: Future<Output = Result<Option<Rc<Blocks>>, Failure>> + 'static,
     {
-        let (entries, kept_blocks) = &mut *self.0.borrow_mut();
+        let mut entries = self.entries.borrow_mut();
         if !entries.contains_key(&id) {
-            if *kept_blocks >= MAX_KEPT_BLOCKS {
+            if self.kept_blocks.get() >= MAX_KEPT_BLOCKS {
                 entries.retain(|_, learned| learned.peek().is_none());
-                *kept_blocks = 0;
+                self.kept_blocks.set(0);
             }
-            *kept_blocks += ENTRY_BLOCKS + MAX_BLOCKS.min((span.end - span.start) / MIN_BLOCK_BYTES);
+            let blocks = ENTRY_BLOCKS + MAX_BLOCKS.min((span.end - span.start) / MIN_BLOCK_BYTES);
+            self.kept_blocks.update(|kept| kept + blocks);
         }
         entries.entry(id).or_insert_with(|| learn().boxed_local().shared()).clone()
     }

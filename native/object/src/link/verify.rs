@@ -14,7 +14,7 @@ use crate::link::records::has_pair;
 use crate::link::refresh::{can_be_lost, follow_attributes};
 use crate::link::step::Progress;
 use crate::link::tally::Tally;
-use crate::metadata::link_mark::{DAMAGED, LOST_AT_REMOTE, Residency, is_stub, lacks_headers};
+use crate::metadata::link_mark::{DAMAGED, Residency, is_stub, lacks_headers};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
@@ -150,7 +150,7 @@ impl<'link> Verifier<'link> {
             let range = offset.min(head.size)..head.size.min(offset + STEP_BYTES);
             difference = match compare_bytes(link, self.remote, (key, head), range, true).await {
                 Err(failure) if failure.is_damage => {
-                    link.set_flag(key, head, DAMAGED, true).await?;
+                    link.set_damaged(key, head, true).await?;
                     found(DifferenceKind::Different, DAMAGE)
                 }
                 Err(failure) if failure.cause == Cause::Superseded => self.examine(key, head, pair.theirs.as_ref()).await?,
@@ -159,22 +159,16 @@ impl<'link> Verifier<'link> {
                     link.check_uploadable(key, head)?;
                     return Err(Failure::new(Cause::Unavailable, failure.text));
                 }
-                Ok(()) if offset + STEP_BYTES >= head.size => link.set_flag(key, head, DAMAGED, false).await.map(|()| None)?,
+                Ok(()) if offset + STEP_BYTES >= head.size => link.set_damaged(key, head, false).await.map(|()| None)?,
                 compared => compared.map(|()| None)?,
             };
         }
         // The remote may have answered with a client's later write or delete.
         let is_unchanged = |current: Head| link.is_same_object(&current, head) && !link.is_pending(&current);
-        if difference.is_some() && !link.current(key).await?.is_some_and(is_unchanged) {
-            return Ok(None);
+        match difference.is_some() && link.current(key).await?.is_some_and(is_unchanged) {
+            true => Ok(difference),
+            false => Ok(None),
         }
-        // Lifecycle rules remove only the local object then, and rely on the backup.
-        if !link.view.mirrors_deletes && !link.view.mode.imports() {
-            let is_lost = difference.as_ref().is_some_and(|(kind, _)| kind.is_loss());
-            // A failure must not hide the difference, and the next verification tries again.
-            let _ = link.set_flag(key, head, LOST_AT_REMOTE, is_lost).await;
-        }
-        Ok(difference)
     }
 
     async fn examine(&self, key: &Bytes, head: &Head, listed: Option<&RemoteObject>) -> Result<Found, Failure> {

@@ -6,12 +6,10 @@
 //! Beside it, `openlake-remote-seen-ms` is the time up to which the remote's object is known to be unchanged, and `openlake-remote-parts`
 //! has the first hex digits of the MD5 of each uploaded part, or the whole MD5 of an upload in one piece.
 //! `openlake-remote-uploaded` marks an object that the remote has from this cluster, and `openlake-remote-damaged` one whose bytes differ
-//! there. `openlake-remote-lost` marks one that a verification has missed in a backup, or found replaced.
-//! Older records have none of these, and older nodes keep them.
+//! there. Older records have none of these, and older nodes keep them.
 //!
 //! The tombstone of an expiration has `openlake-remote-expired`: `TIME ETAG`, the remote's version that the rule was applied to.
 
-use crate::metadata::info::last_modified_ms;
 use crate::metadata::{unhex, value_of, with_pairs, without_pairs};
 use bytes::Bytes;
 use openlake_checksum::{hex, md5};
@@ -21,7 +19,6 @@ const SEEN_MS: &str = "openlake-remote-seen-ms";
 pub(crate) const EXPIRED: &str = "openlake-remote-expired";
 pub(crate) const UPLOADED: &str = "openlake-remote-uploaded";
 pub(crate) const DAMAGED: &str = "openlake-remote-damaged";
-pub(crate) const LOST_AT_REMOTE: &str = "openlake-remote-lost";
 pub(crate) const PART_DIGESTS: &str = "openlake-remote-parts";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,16 +108,6 @@ pub(crate) fn seen_ms(head: &Head) -> u64 {
 /// Release 0.3.0 noted neither that time nor which objects it has uploaded.
 pub(crate) fn is_of_unknown_source(head: &Head) -> bool {
     value_of(&head.metadata, SEEN_MS).is_none()
-}
-
-/// The metadata for the tombstone of a record that expires; empty if no remote has it.
-pub(crate) fn as_expired(head: &Head) -> Bytes {
-    let mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
-    // Rules count the days from the record's time, which stays when the same bytes are written again at the remote.
-    let is_import = value_of(&head.metadata, UPLOADED).is_none() && !is_of_unknown_source(head);
-    let time_ms = if is_import { last_modified_ms(head) } else { seen_ms(head) };
-    let text = mark.map(|mark| format!("{time_ms} {}", mark.etag));
-    with_pairs(&Bytes::new(), text.as_deref().map(|text| (EXPIRED, text)))
 }
 
 /// Up to when the remote's object was unchanged, and its ETag, if a tombstone is that of its expiration.

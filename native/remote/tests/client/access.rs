@@ -1,6 +1,6 @@
 //! The cache of the control plane's answers.
 
-use crate::support::{SECOND, failure, simulate};
+use crate::support::{SECOND, error, failure, simulate};
 use futures_util::future::join_all;
 use openlake_remote::Fault;
 
@@ -26,6 +26,19 @@ fn lookups_are_joined_and_changes_take_effect_within_seconds() {
         bench.status.set(200);
         bench.runtime.sleep(SECOND).await;
         bench.open().await;
+    });
+}
+
+#[test]
+fn the_control_plane_hears_of_expired_keys() {
+    simulate(async |bench| {
+        for (code, is_expiry) in [("InvalidAccessKeyId", false), ("ExpiredToken", true)] {
+            bench.answer([error(400, code, "")]);
+            assert_eq!(failure(bench.open().await.list("", "", 1).await), (Fault::Denied, false));
+            bench.runtime.sleep(6 * SECOND).await;
+            bench.open().await;
+            assert_eq!(bench.heard_of_expiry.get(), is_expiry);
+        }
     });
 }
 

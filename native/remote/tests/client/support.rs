@@ -50,6 +50,7 @@ pub struct Bench {
     pub fields: RefCell<HashMap<&'static str, String>>,
     pub ca: RefCell<String>,
     pub asked: Cell<usize>,
+    pub heard_of_expiry: Cell<bool>,
     pub target: RefCell<Target>,
     remotes: RefCell<Option<HttpRemotes>>,
 }
@@ -164,6 +165,7 @@ impl Bench {
             fields: RefCell::new(fields.into_iter().map(|(name, value)| (name, value.to_owned())).collect()),
             ca: RefCell::default(),
             asked: Cell::new(0),
+            heard_of_expiry: Cell::new(false),
             target: RefCell::new(Target {
                 remote: "origin".to_owned(),
                 bucket: "corp".to_owned(),
@@ -319,6 +321,7 @@ impl AccessSource for Bench {
     fn ask(&self, wanted: WantedAccess) -> LocalBoxFuture<'_, Option<AccessReply>> {
         Box::pin(async move {
             self.asked.update(|count| count + 1);
+            self.heard_of_expiry.set(wanted.are_keys_expired);
             self.runtime
                 .sleep(if self.status.get() == 0 { 5 * SECOND } else { SECOND / 1000 })
                 .await;

@@ -1,10 +1,10 @@
 //! Lifecycle rules and deletes of versions take nothing from the remote that they were not meant for.
 
 use super::scene::{BUCKET, Scene, seconds};
-use openlake_object::{LinkOperation, LinkSettings, Mode, Versioning};
+use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode, Versioning};
 use openlake_remote::Fault;
 use openlake_simulation::linked::client::settings;
-use openlake_simulation::remote::Fate;
+use openlake_simulation::remote::{Fate, Operation};
 
 fn keeping_backup() -> Scene {
     let mut scene = Scene::unlinked();
@@ -37,21 +37,44 @@ fn an_object_expires_only_once_it_is_uploaded() {
 }
 
 #[test]
-fn an_object_that_its_backup_is_known_to_lack_does_not_expire() {
+fn an_object_expires_only_if_its_backup_has_it() {
     let mut scene = keeping_backup();
-    scene.fill(0..4, 100);
-    let good = scene.remote.objects();
-    scene.remote.delete("b/key-0");
-    scene.remote.delete("b/key-1");
+    scene.fill(0..5, 100);
     scene.remote.edit_object("b/key-2", |object| object.damage(0));
-    assert_eq!(scene.verify(false, true).len(), 3);
-    scene.remote.edit(|objects| objects.extend(good.into_iter().take(1)));
-    assert_eq!(scene.verify(false, false).len(), 2);
+    assert_eq!(scene.verify(false, true).len(), 1);
+    scene.remote.delete("b/key-0");
+    scene.remote.write("b/key-1", 9, 100);
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Denied));
+    assert_eq!(expire_all(&mut scene), 0);
+    scene
+        .remote
+        .set_rule(|request| match request.key == "b/key-3" && request.operation == Operation::Head {
+            true => Fate::Refused(Fault::Unavailable),
+            false => Fate::Answered,
+        });
     expire_all(&mut scene);
-    assert_eq!(scene.keys(), ["key-1", "key-2"]);
+    assert_eq!(scene.keys(), ["key-0", "key-1", "key-2", "key-3"]);
+    scene.remote.repair();
     scene.verify(true, false);
     expire_all(&mut scene);
-    assert_eq!((scene.keys().len(), scene.remote.objects().len()), (0, 4));
+    assert_eq!((scene.keys().len(), scene.remote.objects().len()), (0, 5));
+}
+
+#[test]
+fn a_refused_verification_shows_in_the_status_until_the_remote_relents() {
+    let mut scene = keeping_backup();
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Denied));
+    assert!(
+        scene
+            .attempt(LinkOperation::Verify {
+                repairs: false,
+                reads_data: false
+            })
+            .is_err()
+    );
+    assert_eq!(scene.status().state, LinkState::Degraded);
+    scene.remote.repair();
+    scene.await_status("the next verification", |status| status.state == LinkState::Synced);
 }
 
 #[test]
