@@ -2,9 +2,10 @@
 
 use crate::error::StoreError;
 use crate::link::context::Context;
-use crate::link::failure::Cause;
+use crate::link::failure::{Cause, Failure};
 use crate::link::faults::known_fault;
-use crate::link::look::{has_bytes_of, look};
+use crate::link::health::Health;
+use crate::link::look::{has_bytes_of, is_listed_in_link, look};
 use crate::link::records::has_pair;
 use crate::metadata::link_mark::DAMAGED;
 use crate::set::bucket_view::BucketView;
@@ -22,8 +23,17 @@ pub(super) async fn is_backed_up(context: Rc<Context>, bucket: BucketView, key: 
         return Ok(false);
     };
     let remote = link.remote().await?;
-    match async { look(&link, &*remote, link.settings.remote_key(&key)?).await }.await {
-        Ok(theirs) => Ok(theirs.is_some_and(|theirs| has_bytes_of(&head, &theirs)) && known_fault(&link, &key, &head).await.is_none()),
+    let ask = async {
+        let name = link.settings.remote_key(&key)?;
+        let is_there = look(&link, &*remote, name)
+            .await?
+            .is_some_and(|theirs| has_bytes_of(&head, &theirs));
+        // A restore misses a key that is not listed. That takes a page to find out, so only once a verification has met one.
+        let may_be_unlisted = Health::read(&link).await?.found.others > 0;
+        Ok::<_, Failure>(is_there && (!may_be_unlisted || is_listed_in_link(&link, &*remote, name).await?))
+    };
+    match ask.await {
+        Ok(is_there) => Ok(is_there && known_fault(&link, &key, &head).await.is_none()),
         Err(failure) if matches!(failure.cause, Cause::Rejected | Cause::Unavailable) => Ok(link.probe().await.map(|()| false)?),
         Err(failure) => Err(failure.into()),
     }

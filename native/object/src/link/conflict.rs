@@ -77,7 +77,7 @@ pub(super) fn refusal(link: &Link) -> Failure {
         false => "copy the remote's object into the bucket".to_owned(),
     };
     let text = format!(
-        "the remote has a different object, which is newer or was restored. Run 'openlake remote link {name} --force' to overwrite it, or {keep}"
+        "the remote has an object with another ETag or other headers, which is newer or was restored. Run 'openlake remote link {name} --force' to overwrite it, or {keep}"
     );
     Failure::new(Cause::Rejected, text)
 }

@@ -16,6 +16,7 @@ from ._errors import failed, not_found
 from ._invalidation import exists, invalidate
 from ._local_files import PARTIAL_NAME, copy_object, has_same_content, local_path, replacing, stat_with_checksum
 from ._progress import progress_bar
+from ._requests import find_link, is_replicated
 from ._threads import in_parallel
 from ._weight_names import SHARD
 
@@ -173,6 +174,48 @@ def _compare_model_files(client: Client, files: list[_File], target: str) -> dic
     return compared
 
 
+def _require_readable(client: Client, files: list[_File]) -> None:
+    """A HEAD succeeds for an archived object too."""
+
+    def read(file: _File) -> None:
+        if is_url(file.source):
+            client.get_into(file.source, bytearray(1))
+        else:
+            open(file.source, "rb").close()
+
+    list(_for_each(read, files))
+
+
+def _may_overwrite_sources(client: Client, changing: dict[str, _File]) -> bool:
+    """Whether an upload of these URLs may replace the only bytes of a source, as in a restore through a ReadOnly link to the backup."""
+    url, file = next(iter(changing.items()))
+    if not is_url(file.source) or file.source.split("/")[2] == url.split("/")[2]:
+        return False
+    ours, theirs = (find_link(client._engine(), each) for each in (url, file.source))
+    if ours is not None and not ours.uploads or theirs is not None and theirs.mode == "Backup":
+        return False
+    if ours is None or theirs is None:
+        return theirs is None or bool(theirs.mode)
+    return not set(map(ours.at_remote, changing)).isdisjoint(theirs.at_remote(file.source) for file in changing.values())
+
+
+def _prepare(client: Client, files: list[_File], target: str, compared: dict[str, bool | None], older: OlderWeights) -> str | None:
+    """Invalidates what the copy changes, unless that could destroy what it cannot replace. Returns a warning for afterwards."""
+    if not is_url(target):
+        _require_readable(client, [file for file in files if older.names and _MODEL_FILE.fullmatch(posixpath.basename(file.name or ""))])
+        return None
+    changing = {url: file for file in files if compared.get(url := _url_of(file, target), True) is not True}
+    if len(changing) + len(older.names) > 1 and changing:
+        replaced = [url for url in changing if compared[url] is False]
+        if _may_overwrite_sources(client, changing):
+            problem = "until a link has uploaded the files, its remote can have old and new ones that load together"
+            is_mixed = replaced and is_replicated(client._engine(), replaced[0])
+            return f"{problem}: they were not invalidated, because the source may be the same objects at that remote" if is_mixed else None
+        if older.names or (link := find_link(client._engine(), target)) is None or link.uploads:
+            _require_readable(client, list(changing.values()))
+    return _invalidate_changes(client, compared, older.entries())
+
+
 def _invalidate_changes(client: Client, compared: dict[str, bool | None], superseded: list[str]) -> str | None:
     replaced = [url for url, has_copy in compared.items() if has_copy is False]
     folders = set(map(posixpath.dirname, replaced + superseded))
@@ -182,6 +225,8 @@ def _invalidate_changes(client: Client, compared: dict[str, bool | None], supers
     # A folder in which all files are numbered holds steps or samples.
     new_folders = set(map(posixpath.dirname, named))
     unseen = [url for url in new if posixpath.dirname(url) in new_folders or SHARD.fullmatch(url)]
+    # A restore takes the newest folder with this file for complete. An older one fails to load with the invalid shards.
+    unseen = [url for url in unseen if not url.endswith(".metadata")]
     return invalidate(client, replaced, [url for url in named if posixpath.dirname(url) in folders], superseded, unseen)
 
 
@@ -198,7 +243,7 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
     compared = _compare_model_files(client, files, target) if is_url(target) else {}
     folder, is_one_file = Target(client, target), [file.source for file in files] == [source]
     older = OlderWeights(folder, set() if is_one_file else {str(file.name) for file in files}, {file.source for file in files})
-    warning = _invalidate_changes(client, compared, older.entries()) if is_url(target) else None
+    warning = _prepare(client, files, target, compared, older)
     configs = [file for file in files if file.name in older.configs]
     for config in configs:
         if _is_replaced(client, config, folder.place(str(config.name)), compared):

@@ -27,10 +27,16 @@ class Link(NamedTuple):
 
     mode: str = ""
     sends_deletes: bool = False
+    # The URL of its prefix at the remote.
+    target: str = ""
 
     @property
     def uploads(self) -> bool:
         return self.mode in ("Backup", "WriteBack")
+
+    def at_remote(self, url: str) -> str:
+        """The URL that an object of its bucket has in the store that holds it."""
+        return self.target + url.split("/", 3)[3] if self.mode else url
 
 
 def send(engine: Engine, method: str, url: str, query: Mapping[str, str], extra_seconds: float = 0) -> Response:
@@ -81,7 +87,8 @@ def find_link(engine: Engine, url: str) -> Link | None:
     with contextlib.suppress(OSError, ElementTree.ParseError):
         document = ElementTree.fromstring(send(engine, "GET", "/".join(url.split("/")[:3]), {"remote": ""}).body)
         if mode := document.findtext("{*}Mode"):
-            return Link(mode, mode == "WriteBack" or document.findtext("{*}Deletes") == "Mirror")
+            target = f"s3://{document.findtext('{*}Bucket')}/{document.findtext('{*}Prefix') or ''}"
+            return Link(mode, mode == "WriteBack" or document.findtext("{*}Deletes") == "Mirror", target)
         if document.findtext("{*}Code") == "NoSuchConfiguration":
             return Link()
     return None

@@ -8,7 +8,8 @@ from local_cluster import options_of
 from test_fixed_names import ADAPTER, CASES, SHARDED, Files, copy, load_files, load_with_generation, with_generation, write
 from test_remote_order import folder_of, llama, record, stored
 
-from openlake import Client, _invalidation
+from openlake import Client, _copy, _invalidation
+from openlake._requests import post
 from openlake.transformers import save_pretrained
 
 pytestmark = pytest.mark.filterwarnings("error:the files are stored")
@@ -95,3 +96,31 @@ def test_a_copy_does_not_ask_for_deletes_that_the_link_sends(link, local, tmp_pa
         copy(llama(number), url, local, tmp_path / str(number), **options)
     said = capsys.readouterr().err
     assert "supersede" in said and "ignores deletes" not in said
+
+
+@pytest.mark.parametrize("deleted", [ADAPTER, ADAPTER[:1]], ids=["all", "one"])
+def test_a_restore_from_the_backup_itself_does_not_invalidate_it(link, local, origin, bucket_url, tmp_path, monkeypatch, deleted):
+    # As for large files, whose ETags differ at the remote.
+    monkeypatch.setattr(_copy, "_has_copy", lambda client, source, url: False if _invalidation.exists(client, url) else None)
+    url = link("Backup") + "/model/"
+    copy(Files(1, *ADAPTER), url, local, tmp_path / "source")
+    local.flush(url)
+    saved = stored(local, url)
+    for name in deleted:
+        local.delete(url + name)
+    assert set(_copy.copy(local, link("ReadOnly") + "/model/", url, False)) == {True}
+    local.flush(url)
+    assert stored(local, url) == stored(origin, bucket_url + "/model/") == saved
+
+
+def test_a_copy_that_cannot_read_its_source_invalidates_nothing(link, local, remote, tmp_path, invalidated):
+    url = link("WriteBack")
+    for number, folder in enumerate(("/archived/", "/model/")):
+        copy(Files(number, *ADAPTER), url + folder, local, tmp_path / str(number))
+    local.flush(url)
+    saved = stored(local, url + "/model/")
+    post(local._engine(), url + "/archived/", {"remote-evict": ""}, 30)
+    remote.before = lambda exchange: exchange.method == "GET" and "/archived/" in exchange.path and setattr(exchange, "status", 403)
+    with pytest.raises(PermissionError):
+        _copy.copy(local, url + "/archived/", url + "/model/", False)
+    assert not invalidated and stored(local, url + "/model/") == saved

@@ -39,9 +39,10 @@ fn an_object_expires_only_once_it_is_uploaded() {
 #[test]
 fn an_object_expires_only_if_its_backup_has_it() {
     let mut scene = keeping_backup();
-    scene.fill(0..5, 100);
+    scene.fill(0..6, 100);
+    scene.remote.set_order(|key| (key != "b/key-5").then(|| key.to_owned()));
     scene.remote.edit_object("b/key-2", |object| object.damage(0));
-    assert_eq!(scene.verify(false, true).len(), 1);
+    assert_eq!(scene.verify(false, true).len(), 2);
     scene.remote.delete("b/key-0");
     scene.remote.write("b/key-1", 9, 100);
     scene.remote.set_rule(|_| Fate::Refused(Fault::Denied));
@@ -53,11 +54,12 @@ fn an_object_expires_only_if_its_backup_has_it() {
             false => Fate::Answered,
         });
     expire_all(&mut scene);
-    assert_eq!(scene.keys(), ["key-0", "key-1", "key-2", "key-3"]);
+    assert_eq!(scene.keys(), ["key-0", "key-1", "key-2", "key-3", "key-5"]);
+    scene.remote.set_order(|key| Some(key.to_owned()));
     scene.remote.repair();
     scene.verify(true, false);
     expire_all(&mut scene);
-    assert_eq!((scene.keys().len(), scene.remote.objects().len()), (0, 5));
+    assert_eq!((scene.keys().len(), scene.remote.objects().len()), (0, 6));
 }
 
 #[test]
