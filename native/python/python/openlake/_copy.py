@@ -8,9 +8,11 @@ import signal
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TypeVar
 
 from ._client import Client
+from ._copy_source import find_defects
 from ._copy_target import OlderWeights, Target, say, warn_of_older_weights
 from ._errors import failed, not_found
 from ._invalidation import exists, invalidate
@@ -169,9 +171,33 @@ def _compare_model_files(client: Client, files: list[_File], target: str) -> dic
             if getattr(error, "code", None) not in _CODES_OF_ONE_FILE:
                 raise
 
-    models = [file for file in files if _MODEL_FILE.fullmatch(posixpath.basename(file.name or "")) and _url_of(file, target) not in sources]
+    models = [file for file in files if _is_model_file(file) and _url_of(file, target) not in sources]
     list(_for_each(compare, models))
     return compared
+
+
+def _is_model_file(file: _File) -> bool:
+    return bool(_MODEL_FILE.fullmatch(posixpath.basename(file.name or "")))
+
+
+def _without_invalid(client: Client, files: list[_File]) -> tuple[list[_File], set[str], list[Exception]]:
+    """The files to copy, the names of those that may supersede weights, and an error for each model file that is refused."""
+    models = {str(file.name): file for file in files if _is_model_file(file)}
+
+    def read(name: str) -> bytes:
+        source = models[name].source
+        return client.get(source) if is_url(source) else Path(source).read_bytes()
+
+    defects = find_defects({name: file.size for name, file in models.items()}, read)
+    folders, errors = set(map(posixpath.dirname, defects.unfinished)), list[Exception]()
+    refused = {name for name in models if posixpath.dirname(name) in folders}
+    for name in sorted(refused):
+        errors.append(failed("a save is replacing the model in its folder, or was interrupted", "InvalidatedSource"))
+        print(f"error: {models[name].source!r}: {errors[-1]}", file=sys.stderr)
+    for name in sorted(defects.leftovers - refused):
+        say(f"skipped {models[name].source}, which a later save has invalidated")
+    files = [file for file in files if file.name not in refused and file.name not in defects.leftovers]
+    return files, {str(file.name) for file in files} - defects.incomplete, errors
 
 
 def _require_readable(client: Client, files: list[_File]) -> None:
@@ -201,19 +227,22 @@ def _may_overwrite_sources(client: Client, changing: dict[str, _File]) -> bool:
 
 def _prepare(client: Client, files: list[_File], target: str, compared: dict[str, bool | None], older: OlderWeights) -> str | None:
     """Invalidates what the copy changes, unless that could destroy what it cannot replace. Returns a warning for afterwards."""
-    if not is_url(target):
-        _require_readable(client, [file for file in files if older.names and _MODEL_FILE.fullmatch(posixpath.basename(file.name or ""))])
-        return None
     changing = {url: file for file in files if compared.get(url := _url_of(file, target), True) is not True}
-    if len(changing) + len(older.names) > 1 and changing:
-        replaced = [url for url in changing if compared[url] is False]
+    if changing and len(changing) + len(older.names) > 1:
         if _may_overwrite_sources(client, changing):
+            replaced = [url for url in changing if compared[url] is False]
             problem = "until a link has uploaded the files, its remote can have old and new ones that load together"
             is_mixed = replaced and is_replicated(client._engine(), replaced[0])
             return f"{problem}: they were not invalidated, because the source may be the same objects at that remote" if is_mixed else None
         if older.names or (link := find_link(client._engine(), target)) is None or link.uploads:
             _require_readable(client, list(changing.values()))
-    return _invalidate_changes(client, compared, older.entries())
+    elif older.names and not is_url(target):
+        _require_readable(client, list(filter(_is_model_file, files)))
+    warning = _invalidate_changes(client, compared, older.entries()) if is_url(target) else None
+    for file in files:
+        if file.name in older.configs and _is_replaced(client, file, older.place(str(file.name)), compared):
+            older.block(str(file.name))
+    return warning
 
 
 def _invalidate_changes(client: Client, compared: dict[str, bool | None], superseded: list[str]) -> str | None:
@@ -238,16 +267,14 @@ def _is_replaced(client: Client, file: _File, place: str, compared: dict[str, bo
 
 def copy(client: Client, source: str, target: str, has_progress: bool) -> list[bool | Exception]:
     """For each file: whether it was copied or was there already, or why it failed."""
-    files = _find(client, source, target)
-    outcomes: list[bool | Exception] = []
+    found = _find(client, source, target)
+    is_one_file = [file.source for file in found] == [source]
+    files, weights, refusals = (found, set[str](), []) if is_one_file else _without_invalid(client, found)
+    outcomes: list[bool | Exception] = [*refusals]
     compared = _compare_model_files(client, files, target) if is_url(target) else {}
-    folder, is_one_file = Target(client, target), [file.source for file in files] == [source]
-    older = OlderWeights(folder, set() if is_one_file else {str(file.name) for file in files}, {file.source for file in files})
+    older = OlderWeights(Target(client, target), weights, {file.source for file in found}, {str(file.name) for file in files})
     warning = _prepare(client, files, target, compared, older)
-    configs = [file for file in files if file.name in older.configs]
-    for config in configs:
-        if _is_replaced(client, config, folder.place(str(config.name)), compared):
-            older.block(str(config.name))
+    configs, missing = [file for file in files if file.name in older.configs], list[_File]()
     with progress_bar("Copying", source, sum(file.size for file in files), has_progress) as bar:
         advance = bar or (lambda _: None)
 
@@ -261,14 +288,16 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
                 if getattr(error, "code", None) not in _CODES_OF_ONE_FILE:
                     raise
                 print(f"error: {file.source!r}: {error}", file=sys.stderr)
+                missing.append(file)
                 return error
             advance(0 if is_copied else file.size)
             return is_copied
 
         for stage in _stages([file for file in files if file.name not in older.configs]):
             outcomes += _for_each(copy_one, stage)
-        if older.names and not all(isinstance(outcome, bool) for outcome in outcomes):
-            problem = f"{target} keeps the older {', '.join(older.names)}, and may fail to load until all files are copied"
+        folders = set(map(posixpath.dirname, older.names))
+        if any(_is_model_file(file) and posixpath.dirname(str(file.name)) in folders for file in missing):
+            problem = f"the older {', '.join(older.names)} was not deleted, and {target} may fail to load until all files are copied"
             raise failed(problem, "SupersededWeights")
         older.delete()
         outcomes += _for_each(copy_one, configs)

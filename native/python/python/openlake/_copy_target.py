@@ -72,16 +72,19 @@ class Target:
                 write(data)
 
     def delete(self, name: str) -> None:
-        (self.client.delete if self.is_bucket else os.unlink)(self.place(name))
+        # Another copy to the same folder may have been faster.
+        with contextlib.suppress(FileNotFoundError):
+            (self.client.delete if self.is_bucket else os.unlink)(self.place(name))
 
 
 class OlderWeights:
     """The superseded files at a target. They are deleted once the new weights are there, and the configurations follow."""
 
-    def __init__(self, target: Target, copied: set[str], sources: Collection[str]) -> None:
+    def __init__(self, target: Target, copied: set[str], sources: Collection[str], written: Collection[str]) -> None:
+        """`copied`: the names that count as new weights, among all that are `written`."""
         self._target, self._copied = target, copied
         self._present = target.find(rivals(copied)) if rivals(copied) else set()
-        self.names = [name for name in superseded(copied, self._present) if target.place(name) not in sources]
+        self.names = [name for name in superseded(copied, self._present) if name not in written and target.place(name) not in sources]
         models = saved_models(copied)
         main = {posixpath.dirname(whole) for whole in models if posixpath.basename(whole) in _MAIN_MODELS}
         self._bound_folders = main & {posixpath.dirname(name) for name in self._present if BOUND_INDEX.fullmatch(posixpath.basename(name))}
@@ -95,6 +98,9 @@ class OlderWeights:
                     self._unbound[name] = (json.dumps(config, indent=2, sort_keys=True) + "\n").encode()
                     self.names.insert(0, bound)
         self.configs = copied & {posixpath.join(posixpath.dirname(name), config) for name in self.names for config in _CONFIGS}
+
+    def place(self, name: str) -> str:
+        return self._target.place(name)
 
     def entries(self) -> list[str]:
         """The places of those that readers open first."""

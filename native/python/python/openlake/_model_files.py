@@ -70,6 +70,11 @@ def parse_config(text: bytes | None) -> dict[str, Any]:
     return config if isinstance(config, dict) else {}
 
 
+def files_in_index(text: bytes | None) -> list[str]:
+    weight_map = parse_config(text).get("weight_map")
+    return sorted({file for file in weight_map.values() if isinstance(file, str)}) if isinstance(weight_map, dict) else []
+
+
 def bound_index(config: dict[str, Any]) -> re.Match[str] | None:
     return BOUND_INDEX.fullmatch(str(config.get(WEIGHTS_FIELD)))
 

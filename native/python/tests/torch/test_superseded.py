@@ -71,13 +71,33 @@ def test_a_failed_copy_and_the_copy_of_one_file_delete_nothing(origin, prefix, t
     copy(llama(1, step=1), prefix, origin, tmp_path / "old")
     old = origin.get(prefix + SINGLE)
     (tmp_path / "new").mkdir()
-    (tmp_path / "new/broken").symlink_to("missing")
-    with pytest.raises(OSError, match="keeps the older model.safetensors"):
+    (tmp_path / "new/tokenizer.json").symlink_to("missing")
+    with pytest.raises(FileNotFoundError):
         copy(llama(2, step=2), prefix, origin, tmp_path / "new", **SHARDED)
-    assert load(write(tmp_path / "bucket", stored(origin, prefix))) is None
+    assert load(write(tmp_path / "bucket", stored(origin, prefix))) == {1}
     Pickled(3).save_pretrained(tmp_path)
     _copy.copy(origin, str(tmp_path / "pytorch_model.bin"), prefix, False)
     assert "readers may load these in place of" in capsys.readouterr().err and origin.get(prefix + SINGLE) == old
+
+
+@pytest.mark.parametrize("damage", ["missing shard", "invalidated shard", "unrelated broken link", "invalidated leftover"])
+def test_only_a_complete_source_supersedes_weights(origin, prefix, tmp_path, damage):
+    copy(llama(1, step=1), prefix, origin, tmp_path / "old")
+    old, source = origin.get(prefix + SINGLE), tmp_path / "new"
+    llama(2, step=2).save_pretrained(source, **SHARDED)
+    shard = min(source.glob("model-*"))
+    if damage == "missing shard":
+        shard.unlink()
+    elif damage == "unrelated broken link":
+        (source / "latest-run").symlink_to("missing")
+    else:
+        (shard if damage == "invalidated shard" else source / SINGLE).write_bytes(_invalidation.invalid_content(SINGLE))
+    has_failed = not all(isinstance(outcome, bool) for outcome in _copy.copy(origin, str(source), prefix, False))
+    assert has_failed == (damage in ("invalidated shard", "unrelated broken link"))
+    if damage.endswith("shard"):
+        assert origin.get(prefix + SINGLE) == old
+    else:
+        assert load(write(tmp_path / "bucket", stored(origin, prefix))) == {2}
 
 
 def test_a_pickled_save_supersedes_safetensors(origin, prefix):

@@ -8,11 +8,10 @@ from dataclasses import dataclass
 
 from .. import Client
 from .._errors import denied, failed
-from .._model_files import BOUND_INDEX, CONFIG_NAME, bound_index, parse_config
+from .._model_files import BOUND_INDEX, CONFIG_NAME, bound_index, files_in_index, parse_config
 from .._weight_names import SHARD, whole_name
 from ._process import error_code, warn
 from ._shards import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, if_visible
-from ._weight_files import files_in_index
 
 _PICKLED = re.compile(r"pytorch_model((-[0-9a-f]{16})?-\d+-of-\d+)?\.bin")
 _VARIANT = re.compile(r"model\.(?!safetensors)[^/]+\.safetensors")

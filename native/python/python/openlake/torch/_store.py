@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping
 from .. import Client, ObjectInfo, _native
 from .._invalidation import exists, invalidate, invalidate_after, invalidate_unseen, is_invalidated
 from .._local_files import stat_with_checksum
-from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
+from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, files_in_index, parse_config
 from .._requests import find_link, is_replicated
 from .._threads import in_parallel
 from .._weight_names import INDEX, SHARD, listing_stems, rivals, superseded, whole_name
@@ -21,7 +21,7 @@ from ._folder import Folder, inspect_folder
 from ._process import Progress, warn
 from ._shards import INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME, if_visible
 from ._transfer import write_object
-from ._weight_files import Parts, content, encode_index, encode_json, files_in_index, index_of_file, new_save_id, shard_name
+from ._weight_files import Parts, content, encode_index, encode_json, index_of_file, new_save_id, shard_name
 
 _PLACEHOLDER = encode_index({"unfinished": UNFINISHED_NAME}, 0, "unfinished")
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 import torch
 
-from .._model_files import parse_config
+from .._model_files import files_in_index
 from .._weight_names import INDEX, SHARD
 from ._shards import SAVE_ID_KEY
 from ._transfer import size_of
@@ -46,11 +46,6 @@ def index_of_file(name: str, parts: Parts, save_id: str) -> bytes:
     """For the result of `serialize`."""
     tensors = [each for each in json.loads(content(parts)[8:]) if each != "__metadata__"]
     return encode_index(dict.fromkeys(tensors, name), sum(map(size_of, parts[1:])), save_id)
-
-
-def files_in_index(text: bytes | None) -> list[str]:
-    weight_map = parse_config(text).get("weight_map")
-    return sorted({file for file in weight_map.values() if isinstance(file, str)}) if isinstance(weight_map, dict) else []
 
 
 def with_save_id(files: Mapping[str, Parts], save_id: str) -> dict[str, Parts]:
