@@ -10,8 +10,9 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from local_cluster import ROOT, options_of
+from proxy import flip_middle_bit
 
-from openlake import AsyncClient, Client, Difference, OpenLakeError, Verification, _links
+from openlake import AsyncClient, Client, Difference, OpenLakeError, Verification, _copy, _links
 
 MIB = 1 << 20
 
@@ -245,3 +246,21 @@ def test_an_object_that_the_remote_cannot_serve_is_not_requested_again(proxy, pr
             read(info.url)
         assert raised.value.code == "InvalidObjectState"
     assert proxied.stats()["retries"] == 0
+
+
+def test_a_download_or_copy_of_a_large_stub_never_has_damaged_bytes(link, local, s3, bucket, remote, tmp_path):
+    data, damaged = os.urandom(17 * MIB), set()
+
+    def damage_once(exchange):
+        if exchange.method == "GET" and len(exchange.reply) == 16 * MIB and urlsplit(exchange.path).path not in damaged:
+            damaged.add(urlsplit(exchange.path).path)
+            exchange.reply = flip_middle_bit(exchange.reply)
+
+    for key in ("downloaded", "copied"):
+        s3.put_object(Bucket=bucket, Key=key, Body=data)
+    url, steps = link("WriteBack"), []
+    remote.after = damage_once
+    local.download_file(f"{url}/downloaded", tmp_path / "file", progress=steps.append)
+    assert _copy.copy(local, f"{url}/copied", f"{url}/copy", False) == [True]
+    assert len(damaged) == 2 and sum(steps) == len(data)
+    assert (tmp_path / "file").read_bytes() == local.get(f"{url}/copy") == data

@@ -31,7 +31,16 @@ _LARGE_AT_ONCE = 4
 _SMALL_AT_ONCE = 32
 _FILES_PER_ROUND = 4096
 # Errors that concern one file. Any other would repeat for all.
-_CODES_OF_ONE_FILE = (None, "AccessDenied", "ChecksumMismatch", "KeyTooLongError", "NoSuchKey", "PreconditionFailed", "UnsafeKey")
+_CODES_OF_ONE_FILE = (
+    None,
+    "AccessDenied",
+    "ChecksumMismatch",
+    "InvalidObjectState",
+    "KeyTooLongError",
+    "NoSuchKey",
+    "PreconditionFailed",
+    "UnsafeKey",
+)
 # Errors of a HEAD that do not tell whether the object exists.
 _CODES_OF_UNKNOWN_OBJECT = ("AccessDenied", "InvalidObjectState", "ServiceUnavailable", "SlowDown")
 # The default `uploadLast` of a link. Such a file tells readers that its folder is complete, and a link can only keep the order of writes.

@@ -5,16 +5,19 @@ import hashlib
 import itertools
 import os
 import re
+import time
 import uuid
 from collections import deque
 from collections.abc import Callable, Generator, Iterator
+from contextlib import AbstractContextManager
 from typing import Protocol
 
 from . import _native
 from ._engine import Engine, Progress
-from ._errors import failed
+from ._errors import OpenLakeError, failed
 from ._object_info import ObjectInfo
 from ._reader import read_range
+from ._requests import find_link, read_whole, send
 from ._threads import Workers, check_cancellation, result_of
 from ._writer import ObjectWriter
 
@@ -22,6 +25,11 @@ PARTIAL_NAME = re.compile(r"\.openlake-[0-9a-f]{32}\.partial")
 _STEP_BYTES = 4 << 20
 _CHUNK_BYTES = 4 << 20
 _CHUNKS = 3
+# A node fetches and checks an object of a linked bucket in one piece up to this size.
+_LINK_PART_BYTES = 16 << 20
+_PASSING_CODES = ("ConnectionFailed", "IncompleteBody", "ServiceUnavailable", "SlowDown")
+
+_Write = Callable[[memoryview | bytes], object]
 
 
 class _Source(Protocol):
@@ -67,7 +75,7 @@ def local_path(folder: str, name: str) -> str:
 
 
 @contextlib.contextmanager
-def replacing(path: str) -> Iterator[Callable[[memoryview | bytes], object]]:
+def replacing(path: str) -> Iterator[_Write]:
     """Yields a function that writes a new file, which takes the place of `path` if the block succeeds."""
     if os.path.isdir(path):
         raise IsADirectoryError(f"{path} is a directory, expected the path of a file")
@@ -102,29 +110,67 @@ def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo) -> Generator[memo
         workers.cancel()
 
 
-def _read_verified(engine: Callable[[], Engine], url: str, write: Callable[[memoryview], object], progress: Progress | None) -> ObjectInfo:
+def _may_be_fetched(engine: Engine, info: ObjectInfo) -> bool:
+    """Whether a node may have to fetch the object in parts, which it can check only together."""
+    if info.size <= _LINK_PART_BYTES:
+        return False
+    link = find_link(engine, info.url)
+    if link is not None:
+        return link.mode in ("ReadOnly", "WriteBack")
+    # In doubt it may, unless the endpoint is down: only the extension module reaches the other nodes.
+    with contextlib.suppress(OSError):
+        return send(engine, "HEAD", info.url, {}).status == 200
+    return False
+
+
+def _read_verified(
+    engine: Callable[[], Engine], url: str, open_target: Callable[[], AbstractContextManager[_Write]], progress: Progress | None
+) -> ObjectInfo:
     info, expected = stat_with_checksum(engine(), url)
-    crc64 = 0
-    with contextlib.closing(_chunks_of(engine, info)) as chunks:
-        for chunk in chunks:
-            write(chunk)
-            # Other stores have no checksums for ranges.
-            crc64 = crc64 if expected is None else _native.crc64(chunk, crc64)
-            if progress is not None:
-                progress(len(chunk))
-    if expected not in (None, crc64):
-        raise failed(f"{url}: the bytes do not match the object's checksum", "ChecksumMismatch")
+    is_whole, reported = expected is None and _may_be_fetched(engine(), info), 0
+
+    def attempt() -> None:
+        nonlocal reported
+        crc64 = count = 0
+        chunks = read_whole(engine(), info, _CHUNK_BYTES) if is_whole else _chunks_of(engine, info)
+        with open_target() as write, contextlib.closing(chunks):
+            for chunk in chunks:
+                write(chunk)
+                check_cancellation()
+                # Other stores have no checksums for ranges.
+                crc64 = crc64 if expected is None else _native.crc64(chunk, crc64)
+                count += len(chunk)
+                if progress is not None and count > reported:
+                    progress(count - reported)
+                    reported = count
+            if expected not in (None, crc64):
+                raise failed(f"{url}: the bytes do not match the object's checksum", "ChecksumMismatch")
+
+    # The extension module repeats its own requests.
+    for number in range(engine().settings.max_attempts - 1 if is_whole else 0):
+        try:
+            attempt()
+        except OpenLakeError as error:
+            if error.code not in _PASSING_CODES:
+                raise
+            time.sleep(min(0.1 * 2**number, 4))
+        else:
+            return info
+    attempt()
     return info
 
 
 def download_file(engine: Callable[[], Engine], url: str, path: str, progress: Progress | None) -> ObjectInfo:
-    with replacing(path) as write:
-        return _read_verified(engine, url, write, progress)
+    return _read_verified(engine, url, lambda: replacing(path), progress)
 
 
 def copy_object(engine: Callable[[], Engine], source: str, target: str, progress: Progress | None = None) -> None:
-    with ObjectWriter(engine, target) as file:
-        _read_verified(engine, source, file.write, progress)
+    @contextlib.contextmanager
+    def open_target() -> Iterator[_Write]:
+        with ObjectWriter(engine, target) as file:
+            yield file.write
+
+    _read_verified(engine, source, open_target, progress)
 
 
 def has_same_content(engine: Engine, url: str, path: str) -> bool:

@@ -4,7 +4,7 @@ import contextlib
 import http.client
 import re
 import ssl
-from collections.abc import Mapping
+from collections.abc import Generator, Iterator, Mapping
 from typing import NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 from xml.etree import ElementTree
@@ -14,6 +14,10 @@ from botocore.awsrequest import AWSRequest
 
 from ._engine import Engine
 from ._errors import denied, failed, not_found
+from ._object_info import ObjectInfo
+
+# A node may have to fetch the first part from its remote before it responds.
+_FETCH_SECONDS = 60
 
 
 class Response(NamedTuple):
@@ -39,11 +43,13 @@ class Link(NamedTuple):
         return self.target + url.split("/", 3)[3] if self.mode else url
 
 
-def send(engine: Engine, method: str, url: str, query: Mapping[str, str], extra_seconds: float = 0) -> Response:
-    """One attempt of a request without a body. `extra_seconds`: how long the node may work before it responds."""
+@contextlib.contextmanager
+def _exchange(
+    engine: Engine, method: str, url: str, query: Mapping[str, str], extra_seconds: float, headers: Mapping[str, str]
+) -> Iterator[http.client.HTTPResponse]:
     settings, endpoint = engine.settings, urlsplit(engine.settings.endpoint_url)
     target = f"/{quote(url.removeprefix('s3://'))}?{urlencode(query, quote_via=quote)}".removesuffix("?")
-    request = AWSRequest(method, f"{endpoint.scheme}://{endpoint.netloc}{target}")
+    request = AWSRequest(method, f"{endpoint.scheme}://{endpoint.netloc}{target}", dict(headers))
     if (credentials := engine.credentials()) is not None:
         S3SigV4Auth(credentials, "s3", settings.region).add_auth(request)
     timeout = settings.timeout_ms / 1000 + extra_seconds
@@ -57,11 +63,28 @@ def send(engine: Engine, method: str, url: str, query: Mapping[str, str], extra_
             connection = http.client.HTTPSConnection(endpoint.netloc, timeout=timeout, context=context)
         with contextlib.closing(connection):
             connection.request(method, target, headers=dict(request.headers.items()))
-            response = connection.getresponse()
-            return Response(response.status, response.headers, response.read())
+            yield connection.getresponse()
     except (OSError, http.client.HTTPException) as error:
         code = "TlsError" if isinstance(error, ssl.SSLError) else "ConnectionFailed"
         raise failed(f"{url}: {settings.endpoint_url}: {error}", code) from error
+
+
+def send(engine: Engine, method: str, url: str, query: Mapping[str, str], extra_seconds: float = 0) -> Response:
+    """One attempt of a request without a body. `extra_seconds`: how long the node may work before it responds."""
+    with _exchange(engine, method, url, query, extra_seconds, {}) as response:
+        return Response(response.status, response.headers, response.read())
+
+
+def read_whole(engine: Engine, info: ObjectInfo, chunk_bytes: int) -> Generator[memoryview, None, None]:
+    """One GET, which a node ends early if a remote's bytes do not match their checksum. Each view is valid until the next."""
+    buffer, left = memoryview(bytearray(chunk_bytes)), info.size
+    with _exchange(engine, "GET", info.url, {}, _FETCH_SECONDS, {"If-Match": f'"{info.etag}"'}) as response:
+        refusal = None if response.status == 200 else _error(info.url, response.status, response.read())
+        while refusal is None and (count := response.readinto(buffer)):
+            left -= count
+            yield buffer[:count]
+    if refusal is not None or left:
+        raise refusal or failed(f"{info.url}: the response ended early, as it does if the remote's bytes are damaged", "IncompleteBody")
 
 
 def post(engine: Engine, url: str, query: Mapping[str, str], extra_seconds: float) -> bytes:
@@ -69,15 +92,19 @@ def post(engine: Engine, url: str, query: Mapping[str, str], extra_seconds: floa
     if not isinstance(url, str) or not (place := re.fullmatch(r"(s3://[^/]+)/?(.*)", url, re.DOTALL)):
         raise ValueError(f"url is {url!r}, expected s3://BUCKET or s3://BUCKET/PREFIX")
     status, _, body = send(engine, "POST", place[1], {**query, **({"prefix": place[2]} if place[2] else {})}, extra_seconds)
-    if status < 300:
-        return body
+    if status >= 300:
+        raise _error(url, status, body)
+    return body
+
+
+def _error(url: str, status: int, body: bytes) -> OSError:
     # A proxy that has given up on a node sends no S3 document.
     code, message = "ServiceUnavailable" if status in (502, 503, 504) else "HttpError", f"HTTP status {status}"
     with contextlib.suppress(ElementTree.ParseError):
         document = ElementTree.fromstring(body)
         code, message = document.findtext("{*}Code") or code, document.findtext("{*}Message") or message
     kinds = {} if code == "HttpError" else {401: denied, 403: denied, 404: not_found}
-    raise kinds.get(status, failed)(f"{url}: {message}", code)
+    return kinds.get(status, failed)(f"{url}: {message}", code)
 
 
 def find_link(engine: Engine, url: str) -> Link | None:
