@@ -1,9 +1,11 @@
 """flush, warm, sync and verify on a cluster whose remote is the shared cluster, behind the proxy."""
 
 import asyncio
+import dataclasses
 import os
 import re
 import signal
+import socket
 import threading
 from types import SimpleNamespace
 from urllib.parse import parse_qsl, urlsplit
@@ -12,7 +14,7 @@ import pytest
 from local_cluster import ROOT, options_of
 from proxy import flip_middle_bit
 
-from openlake import AsyncClient, Client, Difference, OpenLakeError, Verification, _copy, _links
+from openlake import AsyncClient, Client, Difference, OpenLakeError, Verification, _copy, _links, _requests
 
 MIB = 1 << 20
 
@@ -264,3 +266,14 @@ def test_a_download_or_copy_of_a_large_stub_never_has_damaged_bytes(link, local,
     assert _copy.copy(local, f"{url}/copied", f"{url}/copy", False) == [True]
     assert len(damaged) == 2 and sum(steps) == len(data)
     assert (tmp_path / "file").read_bytes() == local.get(f"{url}/copy") == data
+
+
+def test_a_single_get_goes_to_another_node_if_the_endpoint_is_down(cluster, bucket_url):
+    with Client("http") as client:
+        info = client.put_from(f"{bucket_url}/key", b"data")
+        engine = client._engine()
+        # Nothing listens on the port of a socket that is only bound.
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            engine.settings = dataclasses.replace(engine.settings, endpoint_url=f"http://127.0.0.1:{closed.getsockname()[1]}")
+            assert [bytes(chunk) for chunk in _requests.read_whole(engine, info, MIB)] == [b"data"]

@@ -87,6 +87,8 @@ async fn next_phase(link: &Link, prefix: &str, ended: Progress, phase: LinkOpera
         let Progress { objects, bytes, .. } = ended;
         return Ok(Progress { objects, bytes, ..next });
     }
+    // The remote may have been repaired since. Objects that do not fit become readable too.
+    forget_damage(link, prefix).await?;
     check_fits(
         link,
         prefix,
@@ -96,8 +98,6 @@ async fn next_phase(link: &Link, prefix: &str, ended: Progress, phase: LinkOpera
         },
     )
     .await?;
-    // The remote may have been repaired since.
-    forget_damage(link, prefix).await?;
     let Progress { refusal, tally, .. } = ended;
     let tally = if tally.losses() > 0 { tally } else { Tally::default() };
     Ok(Progress { refusal, tally, ..next })

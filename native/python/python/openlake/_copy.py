@@ -16,7 +16,7 @@ from ._copy_source import find_defects
 from ._copy_target import OlderWeights, Target, say, warn_of_older_weights
 from ._errors import failed, not_found
 from ._invalidation import exists, invalidate
-from ._local_files import PARTIAL_NAME, copy_object, has_same_content, local_path, replacing, stat_with_checksum
+from ._local_files import PARTIAL_NAME, copy_object, has_same_content, local_path, replacing, require_readable, stat_with_checksum
 from ._progress import progress_bar
 from ._requests import find_link, is_replicated
 from ._threads import in_parallel
@@ -35,6 +35,7 @@ _CODES_OF_ONE_FILE = (
     None,
     "AccessDenied",
     "ChecksumMismatch",
+    "IncompleteFolder",
     "InvalidObjectState",
     "KeyTooLongError",
     "NoSuchKey",
@@ -210,11 +211,9 @@ def _without_invalid(client: Client, files: list[_File]) -> tuple[list[_File], s
 
 
 def _require_readable(client: Client, files: list[_File]) -> None:
-    """A HEAD succeeds for an archived object too."""
-
     def read(file: _File) -> None:
         if is_url(file.source):
-            client.get_into(file.source, bytearray(1))
+            require_readable(client._engine, client.stat(file.source))
         else:
             open(file.source, "rb").close()
 
@@ -268,6 +267,15 @@ def _invalidate_changes(client: Client, compared: dict[str, bool | None], supers
     return invalidate(client, replaced, [url for url in named if posixpath.dirname(url) in folders], superseded, unseen)
 
 
+def _require_complete(file: _File, missing: list[_File]) -> None:
+    """Readers and restores take a folder with one of the last files for complete."""
+    if f"/{file.name}".endswith(_LAST_SUFFIXES):
+        folder = posixpath.dirname(str(file.name))
+        for other in missing:
+            if _is_model_file(other) and posixpath.dirname(str(other.name)) == folder:
+                raise failed(f"it would complete a folder that lacks {other.name}", "IncompleteFolder")
+
+
 def _is_replaced(client: Client, file: _File, place: str, compared: dict[str, bool | None]) -> bool:
     if is_url(place):
         return compared.get(place) is False
@@ -289,6 +297,7 @@ def copy(client: Client, source: str, target: str, has_progress: bool) -> list[b
 
         def copy_one(file: _File) -> bool | Exception:
             try:
+                _require_complete(file, missing)
                 if is_url(target):
                     is_copied = _upload(client, file, _url_of(file, target), advance, compared)
                 else:

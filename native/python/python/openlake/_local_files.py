@@ -17,7 +17,7 @@ from ._engine import Engine, Progress
 from ._errors import OpenLakeError, failed
 from ._object_info import ObjectInfo
 from ._reader import read_range
-from ._requests import find_link, read_whole, send
+from ._requests import find_link, read_whole
 from ._threads import Workers, check_cancellation, result_of
 from ._writer import ObjectWriter
 
@@ -115,12 +115,7 @@ def _may_be_fetched(engine: Engine, info: ObjectInfo) -> bool:
     if info.size <= _LINK_PART_BYTES:
         return False
     link = find_link(engine, info.url)
-    if link is not None:
-        return link.mode in ("ReadOnly", "WriteBack")
-    # In doubt it may, unless the endpoint is down: only the extension module reaches the other nodes.
-    with contextlib.suppress(OSError):
-        return send(engine, "HEAD", info.url, {}).status == 200
-    return False
+    return link is None or link.mode in ("ReadOnly", "WriteBack")
 
 
 def _read_verified(
@@ -158,6 +153,14 @@ def _read_verified(
             return info
     attempt()
     return info
+
+
+def require_readable(engine: Callable[[], Engine], info: ObjectInfo) -> None:
+    """A HEAD succeeds for an archived object too, and the damage of a remote may be in any part."""
+    if _may_be_fetched(engine(), info):
+        _read_verified(engine, info.url, lambda: contextlib.nullcontext(len), None)
+    elif info.size > 0:
+        read_range(engine(), info, 0, memoryview(bytearray(1)))
 
 
 def download_file(engine: Callable[[], Engine], url: str, path: str, progress: Progress | None) -> ObjectInfo:

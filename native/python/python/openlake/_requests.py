@@ -1,8 +1,9 @@
-"""The rare requests to an OpenLake cluster that the extension module cannot express. Each opens its own connection to the endpoint."""
+"""The rare requests to an OpenLake cluster that the extension module cannot express. Each opens its own connection."""
 
 import contextlib
 import http.client
 import re
+import socket
 import ssl
 from collections.abc import Generator, Iterator, Mapping
 from typing import NamedTuple
@@ -43,6 +44,19 @@ class Link(NamedTuple):
         return self.target + url.split("/", 3)[3] if self.mode else url
 
 
+def _connect(engine: Engine) -> socket.socket:
+    """To the endpoint, or else to a node that the extension module has found up, and so of the same cluster."""
+    nodes = [url for name, url in engine.known_nodes().nodes if engine.native.stats()["nodes"].get(name, {}).get("up")]
+    failures: list[OSError] = []
+    for place in map(urlsplit, [engine.settings.endpoint_url, *nodes]):
+        try:
+            port = place.port or (443 if place.scheme == "https" else 80)
+            return socket.create_connection((place.hostname, port), engine.settings.timeout_ms / (6000 if nodes else 1000))
+        except OSError as error:
+            failures.append(error)
+    raise failures[0]
+
+
 @contextlib.contextmanager
 def _exchange(
     engine: Engine, method: str, url: str, query: Mapping[str, str], extra_seconds: float, headers: Mapping[str, str]
@@ -54,14 +68,18 @@ def _exchange(
         S3SigV4Auth(credentials, "s3", settings.region).add_auth(request)
     timeout = settings.timeout_ms / 1000 + extra_seconds
     try:
-        connection = http.client.HTTPConnection(endpoint.netloc, timeout=timeout)
+        connection, context = http.client.HTTPConnection(endpoint.netloc), None
         if settings.ca_pem is not None:
             # Bundles have comments in other scripts, which `cadata` refuses.
             context = ssl.create_default_context(cadata=settings.ca_pem.encode("ascii", "ignore").decode())
             # The certificates that the extension module accepts need not have every extension of RFC 5280.
             context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-            connection = http.client.HTTPSConnection(endpoint.netloc, timeout=timeout, context=context)
+            connection = http.client.HTTPSConnection(endpoint.netloc, context=context)
         with contextlib.closing(connection):
+            connection.sock = _connect(engine)
+            connection.sock.settimeout(timeout)
+            if context is not None:
+                connection.sock = context.wrap_socket(connection.sock, server_hostname=endpoint.hostname)
             connection.request(method, target, headers=dict(request.headers.items()))
             yield connection.getresponse()
     except (OSError, http.client.HTTPException) as error:

@@ -5,6 +5,7 @@ import contextlib
 import pytest
 import torch.distributed.checkpoint as dcp
 from local_cluster import options_of
+from proxy import flip_middle_bit
 from test_fixed_names import ADAPTER, CASES, SHARDED, Files, copy, load_files, load_with_generation, with_generation, write
 from test_remote_order import folder_of, llama, record, stored
 
@@ -124,3 +125,21 @@ def test_a_copy_that_cannot_read_its_source_invalidates_nothing(link, local, rem
     with pytest.raises(PermissionError):
         _copy.copy(local, url + "/archived/", url + "/model/", False)
     assert not invalidated and stored(local, url + "/model/") == saved
+
+
+def test_a_source_with_a_damaged_end_costs_no_model_and_completes_no_folder(link, local, s3, bucket, remote, tmp_path):
+    def damage(exchange):
+        if exchange.method == "GET" and len(exchange.reply) == 1 << 20:
+            exchange.reply = flip_middle_bit(exchange.reply)
+
+    for name, content in zip(ADAPTER, (b"{}", bytes(17 << 20)), strict=True):
+        s3.put_object(Bucket=bucket, Key=f"damaged/{name}", Body=content)
+    s3.put_object(Bucket=bucket, Key="damaged/.metadata", Body=b"complete")
+    url = link("WriteBack")
+    copy(Files(1, *ADAPTER), url + "/model/", local, tmp_path / "source")
+    saved, remote.after = stored(local, url + "/model/"), damage
+    with pytest.raises(PermissionError):
+        _copy.copy(local, url + "/damaged/", url + "/model/", False)
+    assert stored(local, url + "/model/") == saved
+    _copy.copy(local, url + "/damaged/", str(tmp_path / "target"), False)
+    assert [path.name for path in (tmp_path / "target").iterdir()] == ["adapter_config.json"]
