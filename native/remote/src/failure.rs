@@ -115,6 +115,17 @@ fn shown(text: &str) -> String {
     harmless.chars().take(300).collect::<String>().replace(char::is_control, " ")
 }
 
+/// Whether a success may be the maintenance or sign-in page of a proxy. Not all stores send headers of their own.
+pub(crate) fn may_be_page(head: &Head) -> bool {
+    let is_of_store = |name: &str| {
+        ["x-amz-", "x-goog-"]
+            .iter()
+            .any(|start| name.to_ascii_lowercase().starts_with(start))
+    };
+    let is_page = |kind: &str| ["text/html", "application/json"].iter().any(|start| kind.starts_with(start));
+    head.get("content-type").is_some_and(is_page) && !head.fields().any(|(name, _)| is_of_store(name))
+}
+
 /// A response that is cut off or contradicts itself. A retry may get a better one.
 pub(crate) fn malformed(text: impl Into<String>) -> RemoteError {
     RemoteError::new(Fault::Unavailable, text)

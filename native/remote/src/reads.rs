@@ -4,8 +4,8 @@ use crate::attributes::{read_checksum, read_object};
 use crate::bucket::{Call, Content, Download, RemoteObject};
 use crate::error::{Fault, RemoteError};
 use crate::exchange::Response;
-use crate::failure::{Failure, about, malformed, unusable};
-use crate::listing::is_listed;
+use crate::failure::{Failure, about, malformed, may_be_page, unusable};
+use crate::listing::{is_listed, list};
 use crate::names::{narrow, refuse_unlisted};
 use crate::request::Request;
 use crate::s3_bucket::S3Bucket;
@@ -61,7 +61,18 @@ pub(crate) async fn head(bucket: &S3Bucket, key: &str) -> Result<RemoteObject, R
         let checksum = read_checksum(&head);
         Ok(RemoteObject { checksum, ..object })
     };
-    read().map_err(|error| about(&bucket.subject(&request), error))
+    let named = |error| about(&bucket.subject(&request), error);
+    let object = read().map_err(named)?;
+    // A page cannot pass for a listing. A GET needs no such check, because its ETag must be a known one.
+    if may_be_page(&head) {
+        let listed = list(bucket, key, "", usize::MAX).await?.objects;
+        if !listed.iter().any(|listed| listed.key == key && listed.object.etag == object.etag) {
+            return Err(named(malformed(
+                "the response is a web page, or an object that the remote does not list yet",
+            )));
+        }
+    }
+    Ok(object)
 }
 
 /// The refusal of a HEAD has no code. It may be about the credentials, about this object, or about a key that does not exist, as with an

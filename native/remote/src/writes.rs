@@ -3,7 +3,7 @@
 use crate::attributes::strong_etag;
 use crate::bucket::Payload;
 use crate::error::{Fault, RemoteError};
-use crate::failure::malformed;
+use crate::failure::{malformed, may_be_page};
 use crate::listing::is_listed;
 use crate::names::{is_alias, may_be_renamed, narrow, narrow_upload, refuse_alias};
 use crate::request::Request;
@@ -50,7 +50,7 @@ pub(crate) async fn abort_upload(bucket: &S3Bucket, key: &str, upload: &str) -> 
     let request = bucket
         .request("AbortMultipartUpload", "DELETE", Some(key))
         .query("uploadId", upload);
-    match bucket.write(request, None, confirms_delete).await {
+    match bucket.write(request, None, refuse_page).await {
         Err(failure) if failure.error.fault != Fault::NotFound && !failure.is_invalid_name() => Err(failure.error),
         _ => Ok(()),
     }
@@ -62,7 +62,7 @@ pub(crate) async fn delete(bucket: &S3Bucket, key: &str) -> Result<(), RemoteErr
     if is_alias(bucket, key).await? {
         return Ok(());
     }
-    let failure = match bucket.write(request, None, confirms_delete).await {
+    let failure = match bucket.write(request, None, refuse_page).await {
         Err(failure) if failure.error.fault != Fault::NotFound && !failure.is_invalid_name() => narrow(bucket, key, failure).await,
         _ => return Ok(()),
     };
@@ -74,8 +74,9 @@ pub(crate) async fn delete(bucket: &S3Bucket, key: &str) -> Result<(), RemoteErr
 }
 
 /// A proxy can answer with a page of its own.
-fn confirms_delete(head: &Head, body: &[u8]) -> Result<(), RemoteError> {
-    match head.get("content-type").is_some_and(|kind| kind.starts_with("text/html")) && !body.is_empty() {
+fn refuse_page(head: &Head, body: &[u8]) -> Result<(), RemoteError> {
+    let is_html = head.get("content-type").is_some_and(|kind| kind.starts_with("text/html"));
+    match (is_html || may_be_page(head)) && !body.is_empty() {
         true => Err(malformed("the response is a web page")),
         false => Ok(()),
     }
@@ -112,7 +113,8 @@ async fn send(
     }
 }
 
-fn etag_in_head(head: &Head, _body: &[u8]) -> Result<String, RemoteError> {
+fn etag_in_head(head: &Head, body: &[u8]) -> Result<String, RemoteError> {
+    refuse_page(head, body)?;
     strong_etag(head.get("etag"))
 }
 

@@ -270,9 +270,10 @@ def _invalidate_changes(client: Client, compared: dict[str, bool | None], supers
 def _require_complete(file: _File, missing: list[_File]) -> None:
     """Readers and restores take a folder with one of the last files for complete."""
     if f"/{file.name}".endswith(_LAST_SUFFIXES):
-        folder = posixpath.dirname(str(file.name))
+        folder, is_of_model = posixpath.dirname(f"/{file.name}").rstrip("/"), str(file.name).endswith(".json")
         for other in missing:
-            if _is_model_file(other) and posixpath.dirname(str(other.name)) == folder:
+            is_beside = _is_model_file(other) and posixpath.dirname(str(other.name)) == folder.lstrip("/")
+            if is_beside if is_of_model else f"/{other.name}".startswith(f"{folder}/"):
                 raise failed(f"it would complete a folder that lacks {other.name}", "IncompleteFolder")
 
 

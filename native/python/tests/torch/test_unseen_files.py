@@ -134,7 +134,8 @@ def test_a_source_with_a_damaged_end_costs_no_model_and_completes_no_folder(link
 
     for name, content in zip(ADAPTER, (b"{}", bytes(17 << 20)), strict=True):
         s3.put_object(Bucket=bucket, Key=f"damaged/{name}", Body=content)
-    s3.put_object(Bucket=bucket, Key="damaged/.metadata", Body=b"complete")
+    for key in ("damaged/.metadata", "_SUCCESS"):
+        s3.put_object(Bucket=bucket, Key=key, Body=b"complete")
     url = link("WriteBack")
     copy(Files(1, *ADAPTER), url + "/model/", local, tmp_path / "source")
     saved, remote.after = stored(local, url + "/model/"), damage
@@ -143,3 +144,5 @@ def test_a_source_with_a_damaged_end_costs_no_model_and_completes_no_folder(link
     assert stored(local, url + "/model/") == saved
     _copy.copy(local, url + "/damaged/", str(tmp_path / "target"), False)
     assert [path.name for path in (tmp_path / "target").iterdir()] == ["adapter_config.json"]
+    _copy.copy(local, url + "/", str(tmp_path / "all"), False)
+    assert sorted(path.name for path in (tmp_path / "all").iterdir()) == ["damaged", "model"]

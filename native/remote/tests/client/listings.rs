@@ -1,6 +1,6 @@
 //! Listings are complete, or errors.
 
-use crate::support::{LAST, document, error, failure, keys, page, response, simulate};
+use crate::support::{LAST, document, error, failure, keys, page, response, send, simulate};
 use openlake_remote::{Fault, ListedPage};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use proptest::prelude::*;
@@ -38,6 +38,33 @@ fn a_listing_is_never_asked_for_compressed() {
         bench.answer([page(&[], LAST)]);
         bench.open().await.list("", "", 10).await.unwrap();
         assert!(bench.last_head().contains("accept-encoding: identity"));
+    });
+}
+
+#[test]
+fn a_head_that_may_be_a_web_page_counts_only_if_a_listing_confirms_it() {
+    simulate(async |bench| {
+        let described = |more: &str| {
+            send(format!(
+                "HTTP/1.1 200 OK\r\ncontent-type: text/html\r\netag: \"e\"\r\ncontent-length: 5\r\n{more}\r\n"
+            ))
+        };
+        let (remote, other) = (
+            bench.open().await,
+            document(&["p/k"], LAST).replace("&quot;e&quot;", "&quot;f&quot;"),
+        );
+        for listing in [
+            response(200, "", "<html>Back soon</html>"),
+            page(&[], LAST),
+            response(200, "", &other),
+        ] {
+            bench.answer([described(""), listing]);
+            assert_eq!(failure(remote.head("k").await), (Fault::Unavailable, false));
+        }
+        bench.answer([described(""), page(&["p/k"], LAST), described("x-amz-request-id: 1\r\n")]);
+        for _ in 0..2 {
+            assert_eq!(remote.head("k").await.map(|object| object.size), Ok(5));
+        }
     });
 }
 
