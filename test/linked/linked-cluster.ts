@@ -171,11 +171,11 @@ export class Pair {
     return this.#linked.proxy[list].filter((request) => request.bucket === this.remote.name && selects(request));
   }
 
-  /** The keys that the nodes fetch while these objects are read and verified. */
+  /** Which of these objects the nodes fetch while they are read and verified. The leader retries faulty keys at any time. */
   async fetchedFor(objects: Objects): Promise<readonly string[]> {
     const before = this.requests(isRead).length;
     await this.local.assertServes(objects);
     const fetches = this.requests(isRead).slice(before);
-    return [...new Set(fetches.map(({ key }) => key.slice(PREFIX.length)))].toSorted();
+    return [...new Set(fetches.map(({ key }) => key.slice(PREFIX.length)))].filter((key) => key in objects).toSorted();
   }
 }
