@@ -117,10 +117,10 @@ fn shown(text: &str) -> String {
 
 /// Whether a success may be the maintenance or sign-in page of a proxy. Not all stores send headers of their own.
 pub(crate) fn may_be_page(head: &Head) -> bool {
+    // CloudFront adds its own to any response.
     let is_of_store = |name: &str| {
-        ["x-amz-", "x-goog-"]
-            .iter()
-            .any(|start| name.to_ascii_lowercase().starts_with(start))
+        let name = name.to_ascii_lowercase();
+        name.starts_with("x-amz-") && !name.starts_with("x-amz-cf-") || name.starts_with("x-goog-")
     };
     let is_page = |kind: &str| ["text/html", "application/json"].iter().any(|start| kind.starts_with(start));
     head.get("content-type").is_some_and(is_page) && !head.fields().any(|(name, _)| is_of_store(name))

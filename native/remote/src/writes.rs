@@ -3,7 +3,7 @@
 use crate::attributes::strong_etag;
 use crate::bucket::Payload;
 use crate::error::{Fault, RemoteError};
-use crate::failure::{malformed, may_be_page};
+use crate::failure::malformed;
 use crate::listing::is_listed;
 use crate::names::{is_alias, may_be_renamed, narrow, narrow_upload, refuse_alias};
 use crate::request::Request;
@@ -73,12 +73,15 @@ pub(crate) async fn delete(bucket: &S3Bucket, key: &str) -> Result<(), RemoteErr
     }
 }
 
-/// A proxy can answer with a page of its own.
+/// A proxy can answer with a page of its own, whereas a store sends no body, or at most an XML document.
 fn refuse_page(head: &Head, body: &[u8]) -> Result<(), RemoteError> {
-    let is_html = head.get("content-type").is_some_and(|kind| kind.starts_with("text/html"));
-    match (is_html || may_be_page(head)) && !body.is_empty() {
-        true => Err(malformed("the response is a web page")),
-        false => Ok(()),
+    let (body, is_html) = (
+        body.trim_ascii(),
+        head.get("content-type").is_some_and(|kind| kind.contains("html")),
+    );
+    match body.is_empty() || body.starts_with(b"<?xml") && !is_html {
+        true => Ok(()),
+        false => Err(malformed("the response is a web page")),
     }
 }
 

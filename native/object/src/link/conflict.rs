@@ -2,7 +2,7 @@
 
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
-use crate::link::look::{has_bytes_of, has_headers_of, look};
+use crate::link::look::{has_bytes_of, has_headers_of, is_listed, look};
 use crate::link::records::has_pair;
 use crate::link::stamp::Stamp;
 use crate::metadata::info::last_modified_ms;
@@ -32,8 +32,9 @@ pub(super) async fn rival_of(link: &Link, remote: &dyn RemoteBucket, key: &[u8],
         return Ok(Rival::None);
     };
     let theirs = match link.context.retrying(async || link.counted(remote.head(name)).await).await {
-        // If the bucket is missing, the upload fails.
-        Err(failure) if failure.cause == Cause::Superseded => None,
+        // A proxy without a route answers so too, and may have one again for the upload.
+        Err(failure) if failure.cause == Cause::Superseded && !is_listed(link, remote, name).await? => None,
+        Err(failure) if failure.cause == Cause::Superseded => look(link, remote, name).await?,
         Err(failure) if failure.cause == Cause::Rejected => look(link, remote, name).await.map_err(|failure| unknown(link, failure))?,
         found => Some(found?),
     };

@@ -7,6 +7,7 @@ use crate::link::records::PAGE;
 use crate::link::stamp::travels;
 use crate::metadata::link_mark::{LinkMark, parse_etag, seen_ms};
 use crate::metadata::{pairs_of, value_of};
+use openlake_checksum::hex;
 use openlake_drive::{Head, LINK_MARK};
 use openlake_remote::{RemoteBucket, RemoteObject};
 use std::collections::BTreeMap;
@@ -18,23 +19,36 @@ const MAX_SEARCHED_KEYS: usize = 3 * PAGE;
 /// `None`: the remote has no such key. The listing decides that: a HEAD gets the same 404 if the bucket is missing, and some stores refuse
 /// it for a key that is absent or that they cannot name.
 pub(super) async fn look(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<Option<RemoteObject>, Failure> {
+    let mut problem = "the remote lists the key, but answers a HEAD with 404";
     for attempt in 0..ATTEMPTS {
         match link.context.retrying(async || link.counted(remote.head(name)).await).await {
             Err(failure) if failure.cause == Cause::Rejected && is_listed(link, remote, name).await? => return Err(failure),
             Err(failure) if failure.cause == Cause::Rejected => return Ok(None),
             // Clients ask for the names of large folders all the time, and the 404 has said most of it.
-            Err(failure) if failure.cause == Cause::Superseded => match is_among_first(link, remote, name, 1).await? {
+            Err(failure) if failure.cause == Cause::Superseded => match listed_among_first(link, remote, name, 1).await?.is_some() {
                 false => return Ok(None),
                 // It may have been written meanwhile.
                 true => link.context.back_off(attempt).await,
             },
+            // A web server gives its maintenance page, of any type, an ETag of another form than S3's.
+            Ok(theirs) if !has_form_of_s3(&theirs.etag) && !is_listed_as(link, remote, name, &theirs).await? => {
+                problem = "the remote answers a HEAD with an object that it does not list";
+                link.context.back_off(attempt).await;
+            }
             found => return found.map(Some),
         }
     }
-    Err(Failure::new(
-        Cause::Rejected,
-        "the remote lists the key, but answers a HEAD with 404",
-    ))
+    Err(Failure::new(Cause::Rejected, problem))
+}
+
+fn has_form_of_s3(etag: &str) -> bool {
+    etag.to_ascii_lowercase().starts_with(&hex(&parse_etag(etag).0))
+}
+
+async fn is_listed_as(link: &Link, remote: &dyn RemoteBucket, name: &str, theirs: &RemoteObject) -> Result<bool, Failure> {
+    // Some gateways list other ETags than they serve.
+    let listed = listed_among_first(link, remote, name, PAGE).await?;
+    Ok(listed.is_some_and(|listed| listed.etag == theirs.etag || listed.size == theirs.size))
 }
 
 /// Whether a listing of the whole link has a key. MinIO hides keys there that a listing of their own folder has.
@@ -60,16 +74,21 @@ pub(super) async fn is_listed_in_link(link: &Link, remote: &dyn RemoteBucket, na
 }
 
 pub(super) async fn is_listed(link: &Link, remote: &dyn RemoteBucket, name: &str) -> Result<bool, Failure> {
-    is_among_first(link, remote, name, PAGE).await
+    Ok(listed_among_first(link, remote, name, PAGE).await?.is_some())
 }
 
 /// Of the keys that begin with it. In byte order, it is the first.
-async fn is_among_first(link: &Link, remote: &dyn RemoteBucket, name: &str, limit: usize) -> Result<bool, Failure> {
+async fn listed_among_first(link: &Link, remote: &dyn RemoteBucket, name: &str, limit: usize) -> Result<Option<RemoteObject>, Failure> {
     let page = link
         .context
         .retrying(async || link.counted(remote.list(name, "", limit)).await)
         .await;
-    Ok(page.map_err(Failure::of_remote)?.objects.iter().any(|listed| listed.key == name))
+    let found = page
+        .map_err(Failure::of_remote)?
+        .objects
+        .into_iter()
+        .find(|listed| listed.key == name);
+    Ok(found.map(|listed| listed.object))
 }
 
 /// Whether the remote's object has a record's bytes: by the ETag that the remote gave them, for any link, or by the record's own.

@@ -58,7 +58,7 @@ fn a_head_that_may_be_a_web_page_counts_only_if_a_listing_confirms_it() {
             page(&[], LAST),
             response(200, "", &other),
         ] {
-            bench.answer([described(""), listing]);
+            bench.answer([described("x-amz-cf-id: 1\r\n"), listing]);
             assert_eq!(failure(remote.head("k").await), (Fault::Unavailable, false));
         }
         bench.answer([described(""), page(&["p/k"], LAST), described("x-amz-request-id: 1\r\n")]);

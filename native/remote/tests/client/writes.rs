@@ -57,6 +57,7 @@ fn a_complete_request_without_the_remotes_answer_is_in_doubt() {
                 response(200, "content-type: text/html\r\netag: \"5f-18\"\r\n", "<html>Back soon</html>"),
                 (Unavailable, true),
             ),
+            (response(200, "etag: \"5f-18\"\r\n", "Back soon"), (Unavailable, true)),
             (error(501, "NotImplemented", ""), (Rejected, false)),
             (error(502, "BadGateway", ""), (Unavailable, true)),
             (error(504, "GatewayTimeout", ""), (Unavailable, true)),

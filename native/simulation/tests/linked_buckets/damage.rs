@@ -137,6 +137,18 @@ fn a_comparison_that_has_lost_its_object_begins_the_next_one_at_its_first_byte()
 }
 
 #[test]
+fn an_object_with_the_etag_of_a_web_server_counts_only_if_it_is_listed() {
+    let mut scene = Scene::linked(Mode::ReadOnly, &[]);
+    for key in ["b/page", "b/real"] {
+        scene.remote.write(key, 1, 100);
+        scene.remote.edit_object(key, |object| object.etag = "5f3e-64".to_owned());
+    }
+    scene.remote.set_order(|key| (key != "b/page").then(|| key.to_owned()));
+    assert!(scene.get("page").is_err());
+    assert_eq!((scene.get("real"), scene.keys()), (Ok(Some(1)), vec!["real".to_owned()]));
+}
+
+#[test]
 fn a_part_that_was_fetched_wrong_is_dropped_when_a_copy_finds_that() {
     let mut scene = with_stub(2 * PART_BYTES + 1, false, true);
     let good = scene.remote.objects()["b/key"].bytes.clone();

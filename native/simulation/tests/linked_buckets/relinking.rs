@@ -133,6 +133,18 @@ fn an_object_that_is_stuck_on_a_newer_one_does_not_expire() {
 }
 
 #[test]
+fn one_false_404_does_not_let_a_new_link_overwrite_a_newer_object() {
+    let mut scene = Scene::unlinked();
+    scene.put("key", 1, 100);
+    scene.cluster.run_for(seconds(2));
+    scene.remote.write("b/key", 2, 100);
+    scene.once(Operation::Head, Fate::Refused(Fault::NotFound));
+    scene.link(settings(BUCKET, Mode::Backup));
+    scene.await_status("the conflict", |status| status.state == LinkState::Stuck);
+    assert_eq!(scene.remote.value("b/key"), Some(2));
+}
+
+#[test]
 fn a_new_link_replaces_a_copy_that_is_known_to_be_damaged() {
     let mut scene = Scene::linked(Mode::Backup, &[]);
     scene.fill(0..1, 100);
