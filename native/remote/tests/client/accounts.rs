@@ -1,6 +1,6 @@
 //! Signatures in headers, Requester Pays and proxies.
 
-use crate::support::{SECOND, Step, error, expiry_of, failure, response, send, simulate};
+use crate::support::{SECOND, Step, error, expiry_of, failure, response, send, simulate, stored};
 use crate::transport::serve_tls;
 use openlake_remote::Fault::{Denied, Unavailable};
 
@@ -14,7 +14,7 @@ fn a_signature_in_a_header_covers_the_token_and_the_payer() {
         for (field, value) in [("signature", "Header"), ("session-token", "a/b"), ("request-payer", "requester")] {
             bench.set(field, value);
         }
-        bench.answer([found()]);
+        bench.answer([stored()]);
         bench.put(b"x").await.unwrap();
         for part in [
             "PUT /corp/p/k HTTP/1.1\r\n",
@@ -47,7 +47,7 @@ fn posts_alone_can_be_signed_in_headers() {
     simulate(async |bench| {
         bench.set("signature", "HeaderForPost");
         let created = "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>";
-        bench.answer([response(200, "", created), found()]);
+        bench.answer([response(200, "", created), stored()]);
         bench.open().await.create_upload("k", &[]).await.unwrap();
         assert!(bench.last_head().starts_with("POST /corp/p/k?uploads= HTTP") && bench.last_head().contains("\r\nauthorization: "));
         bench.put(b"x").await.unwrap();
@@ -60,7 +60,7 @@ fn a_proxy_forwards_requests_to_a_remote_without_tls() {
     simulate(async |bench| {
         bench.set("proxy-target", "s3.test:80");
         bench.set("proxy-authorization", "Basic c2VjcmV0");
-        bench.answer([found(), found()]);
+        bench.answer([found(), stored()]);
         bench.get(None).await.unwrap();
         bench.put(b"x").await.unwrap();
         for (seen, method) in bench.seen.borrow().iter().zip(["GET", "PUT"]) {
@@ -102,7 +102,7 @@ fn a_tunnel_is_verified_like_a_direct_connection_and_reused() {
         }
         bench.seen.take();
         bench.script([established(), Step::StartTls(genuine)]);
-        bench.answer([found(), found()]);
+        bench.answer([stored(), found()]);
         bench.put(b"x").await.unwrap();
         assert_eq!(bench.get(None).await.unwrap(), b"x");
         let has_credentials: Vec<_> = bench.seen.borrow().iter().map(|seen| seen.head.contains("c2VjcmV0")).collect();

@@ -99,6 +99,11 @@ pub fn document(keys: &[&str], end: &str) -> String {
     format!("<ListBucketResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">{entries}{end}</ListBucketResult>")
 }
 
+/// The response to a PutObject.
+pub fn stored() -> Step {
+    response(200, "etag: e\r\n", "")
+}
+
 pub fn page(keys: &[&str], end: &str) -> Step {
     response(200, "", &document(keys, end))
 }

@@ -1,6 +1,6 @@
 //! Connections, addresses and TLS.
 
-use crate::support::{Bench, SECOND, Step, error, failure, response, send, simulate};
+use crate::support::{Bench, SECOND, Step, error, failure, response, send, simulate, stored};
 use openlake_io::{EngineKind, Runtime};
 use openlake_remote::Fault;
 use rustls::pki_types::PrivatePkcs8KeyDer;
@@ -131,7 +131,7 @@ fn large_bodies_and_early_refusals_cross_real_sockets() {
             bench.ca.replace(serve_tls(&bench));
         }
         runtime.run(async {
-            bench.script([Step::ReadBody, found()]);
+            bench.script([Step::ReadBody, stored()]);
             bench.put(&bytes).await.unwrap();
             let head = format!("HTTP/1.1 200 OK\r\netag: e\r\ncontent-length: {}\r\n\r\n", bytes.len());
             bench.script([send(head), send(bytes.clone())]);
