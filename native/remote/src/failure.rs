@@ -115,15 +115,18 @@ fn shown(text: &str) -> String {
     harmless.chars().take(300).collect::<String>().replace(char::is_control, " ")
 }
 
-/// Whether a success may be the maintenance or sign-in page of a proxy. Not all stores send headers of their own.
-pub(crate) fn may_be_page(head: &Head) -> bool {
-    // CloudFront adds its own to any response.
-    let is_of_store = |name: &str| {
+/// Whether a response has a header that a proxy's own page lacks. Some stores send none, and CloudFront adds its own to any response.
+pub(crate) fn has_store_headers(head: &Head) -> bool {
+    head.fields().any(|(name, _)| {
         let name = name.to_ascii_lowercase();
         name.starts_with("x-amz-") && !name.starts_with("x-amz-cf-") || name.starts_with("x-goog-")
-    };
+    })
+}
+
+/// For a store that sends no such headers.
+pub(crate) fn has_type_of_page(head: &Head) -> bool {
     let is_page = |kind: &str| ["text/html", "application/json"].iter().any(|start| kind.starts_with(start));
-    head.get("content-type").is_some_and(is_page) && !head.fields().any(|(name, _)| is_of_store(name))
+    head.get("content-type").is_some_and(is_page)
 }
 
 /// A response that is cut off or contradicts itself. A retry may get a better one.

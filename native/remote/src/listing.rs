@@ -3,7 +3,7 @@
 use crate::attributes::read_entry;
 use crate::bucket::{Listed, ListedPage};
 use crate::error::{Fault, RemoteError};
-use crate::failure::{Failure, about};
+use crate::failure::{Failure, about, has_store_headers, malformed};
 use crate::s3_bucket::S3Bucket;
 use openlake_codec::listing::Listing;
 use unicode_normalization::UnicodeNormalization;
@@ -83,6 +83,25 @@ pub(crate) async fn is_listed(bucket: &S3Bucket, key: &str) -> Result<bool, Remo
         .objects
         .iter()
         .any(|listed| listed.key == key))
+}
+
+/// For a success without the headers of a store: fails unless a listing, which no page of a proxy can pass for, has the key with this
+/// ETag, or without an ETag lacks it. A store that omits those headers is asked only if `is_suspect`.
+pub(crate) async fn confirm(bucket: &S3Bucket, key: &str, etag: Option<&str>, is_suspect: bool) -> Result<(), RemoteError> {
+    let is_excused = || bucket.service.omits_store_headers.get() && !is_suspect;
+    if is_excused() {
+        return Ok(());
+    }
+    let page = list(bucket, key, "", MAX_KEYS).await?;
+    let listed = page.objects.iter().find(|listed| listed.key == key);
+    if is_excused() || listed.map(|listed| &*listed.object.etag) == etag {
+        return Ok(());
+    }
+    let subject = bucket.subject(&bucket.request("ListObjectsV2", "GET", Some(key)));
+    Err(about(
+        &subject,
+        malformed("the listing contradicts a response, which may be a web page"),
+    ))
 }
 
 /// Prefix and start can be any local key, also one that the remote refuses to hear of.
@@ -213,15 +232,13 @@ async fn request_page(bucket: &S3Bucket, wanted: Wanted<'_>, token: Option<&str>
         (None, None) => request,
     };
     let named = |error| about(&bucket.subject(&request), error);
-    let body = bucket.read(&request).await?.read_all(MAX_LISTING_BYTES).await.map_err(named)?;
-    let listing = Listing::parse(&body, |entry| Ok(read_entry(entry))).map_err(|malformed| {
-        let fault = if malformed.is_permanent {
-            Fault::Denied
-        } else {
-            Fault::Unavailable
-        };
-        named(RemoteError::new(fault, malformed.text))
+    let mut response = bucket.read(&request).await?;
+    let body = response.read_all(MAX_LISTING_BYTES).await.map_err(named)?;
+    let listing = Listing::parse(&body, |entry| Ok(read_entry(entry))).map_err(|cause| {
+        let fault = if cause.is_permanent { Fault::Denied } else { Fault::Unavailable };
+        named(RemoteError::new(fault, cause.text))
     })?;
+    bucket.service.omits_store_headers.set(!has_store_headers(&response.head));
     match listing.common_prefixes.first() {
         Some(folder) => Err(denied(bucket, &format!("the remote lists the folder {folder:?} instead of its objects")).into()),
         None => Ok(listing),

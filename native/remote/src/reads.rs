@@ -4,8 +4,8 @@ use crate::attributes::{read_checksum, read_object};
 use crate::bucket::{Call, Content, Download, RemoteObject};
 use crate::error::{Fault, RemoteError};
 use crate::exchange::Response;
-use crate::failure::{Failure, about, malformed, may_be_page, unusable};
-use crate::listing::{is_listed, list};
+use crate::failure::{Failure, about, has_store_headers, has_type_of_page, malformed, unusable};
+use crate::listing::{confirm, is_listed};
 use crate::names::{narrow, refuse_unlisted};
 use crate::request::Request;
 use crate::s3_bucket::S3Bucket;
@@ -61,16 +61,10 @@ pub(crate) async fn head(bucket: &S3Bucket, key: &str) -> Result<RemoteObject, R
         let checksum = read_checksum(&head);
         Ok(RemoteObject { checksum, ..object })
     };
-    let named = |error| about(&bucket.subject(&request), error);
-    let object = read().map_err(named)?;
-    // A page cannot pass for a listing. A GET needs no such check, because its ETag must be a known one.
-    if may_be_page(&head) {
-        let listed = list(bucket, key, "", usize::MAX).await?.objects;
-        if !listed.iter().any(|listed| listed.key == key && listed.object.etag == object.etag) {
-            return Err(named(malformed(
-                "the response is a web page, or an object that the remote does not list yet",
-            )));
-        }
+    let object = read().map_err(|error| about(&bucket.subject(&request), error))?;
+    // A GET needs no such check, because its ETag must be a known one.
+    if !has_store_headers(&head) {
+        confirm(bucket, key, Some(&object.etag), has_type_of_page(&head)).await?;
     }
     Ok(object)
 }

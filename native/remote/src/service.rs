@@ -31,6 +31,8 @@ pub(crate) struct Service {
     /// The remote's time in milliseconds at an instant.
     clock: Cell<(Instant, u64)>,
     pub has_answered: Cell<bool>,
+    /// Its last listing had no header of a store, so their absence says nothing about other responses.
+    pub omits_store_headers: Cell<bool>,
     pub refuses_checksum_mode: Cell<bool>,
 }
 
@@ -46,6 +48,7 @@ impl Service {
             opened: Cell::new(usize::from(runtime.random_u64() as u8)),
             clock: Cell::new((runtime.now(), runtime.wall_ms())),
             has_answered: Cell::new(false),
+            omits_store_headers: Cell::new(false),
             refuses_checksum_mode: Cell::new(false),
         });
         let (watched, sleeper) = (Rc::downgrade(&service), runtime.clone());

@@ -3,8 +3,8 @@
 use crate::attributes::strong_etag;
 use crate::bucket::Payload;
 use crate::error::{Fault, RemoteError};
-use crate::failure::malformed;
-use crate::listing::is_listed;
+use crate::failure::{has_store_headers, malformed};
+use crate::listing::{confirm, is_listed};
 use crate::names::{is_alias, may_be_renamed, narrow, narrow_upload, refuse_alias};
 use crate::request::Request;
 use crate::s3_bucket::{ReadResult, S3Bucket};
@@ -15,7 +15,12 @@ use openlake_codec::{Head, Malformed};
 
 pub(crate) async fn put(bucket: &S3Bucket, key: &str, headers: &[(String, String)], payload: Payload<'_>) -> Result<String, RemoteError> {
     let request = bucket.request("PutObject", "PUT", Some(key)).describing(headers);
-    commit(bucket, key, request, payload, etag_in_head).await
+    let read: ReadResult<(String, bool)> = |head, body| Ok((etag_in_head(head, body)?, has_store_headers(head)));
+    let (etag, is_of_store) = commit(bucket, key, request, payload, read).await?;
+    if !is_of_store {
+        confirm(bucket, key, Some(&etag), false).await?;
+    }
+    Ok(etag)
 }
 
 pub(crate) async fn create_upload(bucket: &S3Bucket, key: &str, headers: &[(String, String)]) -> Result<String, RemoteError> {
@@ -62,7 +67,9 @@ pub(crate) async fn delete(bucket: &S3Bucket, key: &str) -> Result<(), RemoteErr
     if is_alias(bucket, key).await? {
         return Ok(());
     }
-    let failure = match bucket.write(request, None, refuse_page).await {
+    let read: ReadResult<bool> = |head, body| refuse_page(head, body).map(|()| has_store_headers(head));
+    let failure = match bucket.write(request, None, read).await {
+        Ok(false) => return confirm(bucket, key, None, false).await,
         Err(failure) if failure.error.fault != Fault::NotFound && !failure.is_invalid_name() => narrow(bucket, key, failure).await,
         _ => return Ok(()),
     };
@@ -86,13 +93,7 @@ fn refuse_page(head: &Head, body: &[u8]) -> Result<(), RemoteError> {
 }
 
 /// Sends a request that creates or replaces an object.
-async fn commit(
-    bucket: &S3Bucket,
-    key: &str,
-    request: Request,
-    payload: Payload<'_>,
-    read: ReadResult<String>,
-) -> Result<String, RemoteError> {
+async fn commit<T>(bucket: &S3Bucket, key: &str, request: Request, payload: Payload<'_>, read: ReadResult<T>) -> Result<T, RemoteError> {
     refuse_alias(bucket, key, &request).await?;
     let checked_again = may_be_renamed(key).then(|| request.clone());
     let etag = send(bucket, key, request, Some(payload), read).await?;
@@ -103,13 +104,13 @@ async fn commit(
     Ok(etag)
 }
 
-async fn send(
+async fn send<T>(
     bucket: &S3Bucket,
     key: &str,
     request: Request,
     payload: Option<Payload<'_>>,
-    read: ReadResult<String>,
-) -> Result<String, RemoteError> {
+    read: ReadResult<T>,
+) -> Result<T, RemoteError> {
     match bucket.write(request, payload, read).await {
         Ok(text) => Ok(text),
         Err(failure) => Err(narrow_upload(bucket, key, failure).await.error),

@@ -61,9 +61,25 @@ fn a_head_that_may_be_a_web_page_counts_only_if_a_listing_confirms_it() {
             bench.answer([described("x-amz-cf-id: 1\r\n"), listing]);
             assert_eq!(failure(remote.head("k").await), (Fault::Unavailable, false));
         }
-        bench.answer([described(""), page(&["p/k"], LAST), described("x-amz-request-id: 1\r\n")]);
+        bench.answer([described("x-amz-cf-id: 1\r\n"), page(&["p/k"], LAST), described("")]);
         for _ in 0..2 {
             assert_eq!(remote.head("k").await.map(|object| object.size), Ok(5));
+        }
+    });
+}
+
+#[test]
+fn a_write_without_the_headers_of_a_store_counts_only_if_a_listing_confirms_it_or_lacks_them_too() {
+    simulate(async |bench| {
+        let (remote, bare) = (bench.open().await, |body: &str| {
+            response(200, "x-amz-cf-id: 1\r\netag: e\r\n", body)
+        });
+        bench.answer([bare(""), page(&[], LAST), bare(""), page(&["p/k"], LAST)]);
+        assert_eq!(failure(bench.put(b"x").await).0, Fault::Unavailable);
+        assert_eq!(failure(remote.delete("k").await).0, Fault::Unavailable);
+        bench.answer([bare(""), page(&["p/k"], LAST), bare(""), bare(&document(&[], LAST)), bare("")]);
+        for _ in 0..3 {
+            bench.put(b"x").await.unwrap();
         }
     });
 }

@@ -67,8 +67,14 @@ pub fn simulate(test: impl AsyncFnOnce(Rc<Bench>) + 'static) {
     world.run(&runtime, async { test(bench).await }, 3600 * SECOND);
 }
 
+/// A success gets a header of a store, unless it has one of a proxy.
 pub fn send(text: impl Into<Bytes>) -> Step {
-    Step::Send(text.into())
+    let text = text.into();
+    let is_of_store = text.starts_with(b"HTTP/1.1 2") && !text.windows(9).any(|name| name == b"x-amz-cf-");
+    match text.windows(2).position(|end| end == b"\r\n").filter(|_| is_of_store) {
+        Some(end) => Step::Send([&text[..end], b"\r\nx-amz-request-id: 1", &text[end..]].concat().into()),
+        None => Step::Send(text),
+    }
 }
 
 /// `headers`: lines that end in CRLF.
