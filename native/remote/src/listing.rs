@@ -88,7 +88,7 @@ pub(crate) async fn is_listed(bucket: &S3Bucket, key: &str) -> Result<bool, Remo
 /// For a success without the headers of a store: fails unless a listing, which no page of a proxy can pass for, has the key with this
 /// ETag, or without an ETag lacks it. A store that omits those headers is asked only if `is_suspect`.
 pub(crate) async fn confirm(bucket: &S3Bucket, key: &str, etag: Option<&str>, is_suspect: bool) -> Result<(), RemoteError> {
-    let is_excused = || bucket.service.omits_store_headers.get() && !is_suspect;
+    let is_excused = || bucket.service.omits_store_headers.borrow().get(&bucket.target.bucket) == Some(&true) && !is_suspect;
     if is_excused() {
         return Ok(());
     }
@@ -238,7 +238,8 @@ async fn request_page(bucket: &S3Bucket, wanted: Wanted<'_>, token: Option<&str>
         let fault = if cause.is_permanent { Fault::Denied } else { Fault::Unavailable };
         named(RemoteError::new(fault, cause.text))
     })?;
-    bucket.service.omits_store_headers.set(!has_store_headers(&response.head));
+    let (name, is_bare) = (bucket.target.bucket.clone(), !has_store_headers(&response.head));
+    bucket.service.omits_store_headers.borrow_mut().insert(name, is_bare);
     match listing.common_prefixes.first() {
         Some(folder) => Err(denied(bucket, &format!("the remote lists the folder {folder:?} instead of its objects")).into()),
         None => Ok(listing),

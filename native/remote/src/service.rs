@@ -9,7 +9,7 @@ use openlake_io::http_date::parse_http_date;
 use openlake_io::{Instant, Runtime};
 use openlake_tls::{CaBundle, RECORD_BYTES};
 use std::cell::{Cell, RefCell};
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
@@ -31,8 +31,8 @@ pub(crate) struct Service {
     /// The remote's time in milliseconds at an instant.
     clock: Cell<(Instant, u64)>,
     pub has_answered: Cell<bool>,
-    /// Its last listing had no header of a store, so their absence says nothing about other responses.
-    pub omits_store_headers: Cell<bool>,
+    /// By bucket, as a gateway may have several backends: whether its last listing had no header of a store.
+    pub omits_store_headers: RefCell<HashMap<String, bool>>,
     pub refuses_checksum_mode: Cell<bool>,
 }
 
@@ -48,7 +48,7 @@ impl Service {
             opened: Cell::new(usize::from(runtime.random_u64() as u8)),
             clock: Cell::new((runtime.now(), runtime.wall_ms())),
             has_answered: Cell::new(false),
-            omits_store_headers: Cell::new(false),
+            omits_store_headers: RefCell::default(),
             refuses_checksum_mode: Cell::new(false),
         });
         let (watched, sleeper) = (Rc::downgrade(&service), runtime.clone());

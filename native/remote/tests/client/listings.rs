@@ -81,6 +81,9 @@ fn a_write_without_the_headers_of_a_store_counts_only_if_a_listing_confirms_it_o
         for _ in 0..3 {
             bench.put(b"x").await.unwrap();
         }
+        bench.target.borrow_mut().bucket = "another".to_owned();
+        bench.answer([bare(""), page(&[], LAST)]);
+        assert_eq!(failure(bench.put(b"x").await).0, Fault::Unavailable);
     });
 }
 
