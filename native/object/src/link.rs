@@ -7,7 +7,7 @@
 //! failed   fetched_parts
 //! send   room   verify   import   fetch   flush
 //! plan   upload   evict   refresh   conflict   pairs   change
-//! look   read_back   checksum   faults
+//! look   read_back   receipt   checksum   faults
 //! records   findings   context                           changes of a key's record and of the health record; what a core knows
 //! lease  node  job  state  health  link_status  settings  step  tally  difference
 //! holds  stamp  strikes  stuck  window  failure  stored  signal  wire
@@ -51,6 +51,7 @@ mod position;
 mod range_checksum;
 mod read;
 mod read_back;
+mod receipt;
 mod records;
 mod refresh;
 pub(crate) mod report;

@@ -69,8 +69,10 @@ pub enum Fate {
     Lost,
     /// The body of a download ends halfway.
     Cut,
-    /// The body of a download has a wrong bit.
+    /// The body has a wrong bit. That of an upload is stored so, under its own ETag.
     Flipped,
+    /// An upload gets an ETag that only looks like an MD5.
+    Encrypted,
 }
 
 type Rule = Box<dyn FnMut(&Request) -> Fate>;

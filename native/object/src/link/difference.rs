@@ -16,6 +16,8 @@ pub enum DifferenceKind {
     RemoteOnly,
 }
 
+pub(super) const DAMAGE: &str = "its bytes differ under the same ETag";
+
 const LOSSES: [DifferenceKind; 2] = [DifferenceKind::Missing, DifferenceKind::Different];
 
 impl DifferenceKind {
@@ -45,7 +47,7 @@ impl Difference {
     }
 }
 
-/// Whether the text of a difference is that of a loss.
+/// Whether the text of a difference is that of a loss that an import would follow.
 pub(super) fn is_loss(text: &str) -> bool {
-    LOSSES.iter().any(|kind| text.starts_with(&format!("{kind:?}")))
+    !text.ends_with(DAMAGE) && LOSSES.iter().any(|kind| text.starts_with(&format!("{kind:?}")))
 }

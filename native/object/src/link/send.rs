@@ -8,6 +8,7 @@ use crate::link::job::{Choice, Outcome, Parts, Task};
 use crate::link::lease::Lease;
 use crate::link::node::Count;
 use crate::link::plan::Held;
+use crate::link::receipt::{Receipt, check_parts, check_stored};
 use crate::link::stamp::Stamp;
 use crate::link::state::KeyNote;
 use crate::link::window::Window;
@@ -192,7 +193,14 @@ impl Sender<'_> {
         let sent = stream::iter(1..=parts.count()).map(part).buffer_unordered(remote.max_requests());
         let mut sent: Vec<_> = sent.try_collect().await?;
         sent.sort_unstable();
-        let (etags, md5s): (Vec<String>, Vec<_>) = sent.into_iter().map(|(_, etag, md5)| (etag, md5)).unzip();
+        let receipts = sent.iter().filter_map(|(number, etag, md5)| {
+            let ((first, length), md5) = (parts.span(*number), md5.as_deref()?);
+            let range = first..first + length;
+            Some(Receipt { range, md5, etag })
+        });
+        let receipts: Vec<_> = receipts.collect();
+        check_parts(&receipts)?;
+        let (etags, md5s): (Vec<String>, Vec<_>) = sent.iter().map(|(_, etag, md5)| (etag.clone(), md5.clone())).unzip();
         let complete = async |not_after_ms| {
             link.until(not_after_ms, link.counted(remote.complete_upload(name, &upload, &etags)))
                 .await
@@ -203,6 +211,9 @@ impl Sender<'_> {
             Err(failure) => arrived().await.ok_or(failure)?,
         };
         self.lease.state.borrow_mut().uploads.retain(|open| *open != note);
+        if let Some(receipt) = receipts.first() {
+            Box::pin(check_stored(link, name, (&etag, listed.size), receipt)).await?;
+        }
         link.counters.add(Count::UploadedObjects, 1);
         let digests = part_digests(&md5s);
         link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, digests.as_deref()))

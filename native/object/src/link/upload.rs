@@ -6,6 +6,7 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Choice, Outcome, Parts};
 use crate::link::look::{is_listed, look};
 use crate::link::node::Count;
+use crate::link::receipt::{Receipt, check_stored};
 use crate::metadata::Metadata;
 use crate::metadata::link_mark::{Residency, expired_version};
 use crate::metadata::lost::loss_mark;
@@ -118,8 +119,10 @@ impl Link {
             }
             sent => sent?,
         };
+        let (range, md5, etag) = (0..head.size, &*md5, &*etag);
+        Box::pin(check_stored(self, name, (etag, head.size), &Receipt { range, md5, etag })).await?;
         self.counters.add(Count::UploadedObjects, 1);
-        self.mark_clean(key, &head, &etag, Some(&md5)).await?;
+        self.mark_clean(key, &head, etag, Some(md5)).await?;
         Ok(Outcome::Done)
     }
 

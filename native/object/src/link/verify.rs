@@ -2,7 +2,7 @@
 
 use crate::error::StoreError;
 use crate::link::context::Link;
-use crate::link::difference::{Difference, DifferenceKind};
+use crate::link::difference::{DAMAGE, Difference, DifferenceKind};
 use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work};
 use crate::link::findings::hold_text;
@@ -21,8 +21,6 @@ use openlake_drive::{Head, Kind};
 use openlake_remote::{RemoteBucket, RemoteObject};
 
 const KEYS_AT_ONCE: usize = 32;
-
-const DAMAGE: &str = "its bytes differ under the same ETag";
 
 pub(super) struct Verifier<'link> {
     pub link: &'link Link,
@@ -242,6 +240,7 @@ fn count(tally: &mut Tally, difference: &Difference) {
     match difference.kind {
         _ if difference.is_repaired => return,
         DifferenceKind::Missing => tally.missing += 1,
+        DifferenceKind::Different if difference.reason == DAMAGE => tally.others += 1,
         DifferenceKind::Different => tally.replaced += 1,
         DifferenceKind::Unlisted | DifferenceKind::Unreadable => tally.others += 1,
         DifferenceKind::Archived | DifferenceKind::RemoteOnly => return,

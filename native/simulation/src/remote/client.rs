@@ -3,7 +3,7 @@
 use super::contents::{Effect, StoredObject};
 use super::{Fate, LATENCY, MAX_REQUESTS, Operation, Remote, Request, State, TIMEOUT};
 use bytes::Bytes;
-use openlake_checksum::hex;
+use openlake_checksum::{hex, md5};
 use openlake_io::Runtime;
 use openlake_remote::{
     Call, Content, Download, Fault, Listed, ListedPage, Payload, RemoteBucket, RemoteError, RemoteObject, Remotes, Target,
@@ -82,11 +82,18 @@ impl Exchange<'_> {
             let Some(piece) = payload.content.next().await? else { break };
             bytes.extend_from_slice(&piece);
         }
-        let object = StoredObject::new(bytes.into(), headers.to_vec());
+        let mut object = StoredObject::new(bytes.into(), headers.to_vec());
         if object.bytes.len() as u64 != payload.length || object.etag != hex(&payload.md5) {
             let problem = format!("the body for {} differs from its length or MD5", self.key);
             self.client.remote.history.problem(self.client.runtime.now(), problem);
             return Err(failure(Fault::Rejected, &self.key));
+        }
+        if self.fate == Fate::Flipped && !object.bytes.is_empty() {
+            object.damage(0);
+            object = StoredObject::new(object.bytes, object.headers);
+        }
+        if self.fate == Fate::Encrypted {
+            object.etag = hex(&md5::digest(&payload.md5));
         }
         Ok(object)
     }

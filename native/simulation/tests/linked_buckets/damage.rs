@@ -202,3 +202,50 @@ fn an_object_with_unequal_parts_is_readable() {
         assert_eq!(scene.get(key), Ok(Some(1)), "{key}");
     }
 }
+
+#[test]
+fn an_upload_that_the_remote_alters_stays_pending_and_its_bytes_stay_here() {
+    for (size, mut altered) in [(SMALL_BYTES, 1..), (LARGE_BYTES, 1..), (LARGE_BYTES, 0..)] {
+        let (mut scene, is_every_part) = (Scene::linked(Mode::WriteBack, &[]), altered.start == 1);
+        scene.remote.set_rule(move |request| match request.operation {
+            Operation::Put | Operation::PutPart if is_every_part || altered.next().is_some_and(|count| count % 2 == 1) => Fate::Flipped,
+            _ => Fate::Answered,
+        });
+        scene.put("key", 1, size);
+        scene.await_status("a stuck key", |status| status.state == LinkState::Stuck);
+        assert!(scene.status().stuck_keys[0].1.contains("other bytes"));
+        assert_eq!(scene.remote.objects().contains_key("b/key"), is_every_part);
+        scene.operate(LinkOperation::Sync);
+        assert!(scene.has_local("key", 1));
+        scene.remote.repair();
+        scene.flush_and_compare();
+    }
+}
+
+#[test]
+fn etags_that_are_no_md5s_cost_one_download_on_each_core() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.remote.set_rule(|_| Fate::Encrypted);
+    scene.put("large", 100, LARGE_BYTES);
+    for value in 0..40 {
+        scene.put(&format!("key-{value}"), value, 100);
+        scene.operate(LinkOperation::Flush);
+    }
+    assert!((1..20).contains(&scene.remote.count(Operation::Get)));
+    scene.flush_and_compare();
+}
+
+#[test]
+fn an_import_does_not_hide_a_damaged_copy() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..4, 100);
+    scene.flush_and_compare();
+    scene.remote.edit_object("b/key-2", |object| object.damage(50));
+    assert_eq!(scene.verify(false, true).len(), 1);
+    scene.operate(LinkOperation::Sync);
+    for _ in 0..2 {
+        let status = scene.status();
+        assert_eq!((status.state, status.difference_count), (LinkState::Diverged, 1));
+        scene.cluster.run_for(seconds(400));
+    }
+}
