@@ -67,7 +67,7 @@ pub enum Fate {
     LandsLate(Duration),
     /// Its connection breaks, and it never takes effect.
     Lost,
-    /// The body of a download ends halfway.
+    /// The body ends halfway. That of an upload is stored so, under an ETag that is no MD5.
     Cut,
     /// The body has a wrong bit. That of an upload is stored so, under its own ETag.
     Flipped,

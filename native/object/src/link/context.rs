@@ -65,8 +65,6 @@ pub(super) struct Link {
     pub setting_etag: [u8; 16],
     pub counters: Arc<Counters>,
     pub is_imported: Cell<bool>,
-    /// The ETag of the last upload has proven to be no MD5.
-    pub has_other_etags: Cell<bool>,
     /// The pending bytes, and when to read them again.
     pub backlog: Cell<(u64, Instant)>,
     /// Of warm-ups, and of the parts that evictions read back.
@@ -137,7 +135,6 @@ impl Context {
             setting_etag: setting.etag,
             counters: self.counters(view.id),
             is_imported: Cell::new(false),
-            has_other_etags: Cell::new(false),
             backlog: Cell::new((0, Instant(0))),
             window: Window::new(),
             room: Evictions::default(),

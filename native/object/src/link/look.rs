@@ -5,7 +5,7 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::position::Position;
 use crate::link::records::PAGE;
 use crate::link::stamp::travels;
-use crate::metadata::link_mark::{LinkMark, parse_etag, seen_ms};
+use crate::metadata::link_mark::{LinkMark, Residency, parse_etag, seen_ms};
 use crate::metadata::{pairs_of, value_of};
 use openlake_checksum::hex;
 use openlake_drive::{Head, LINK_MARK};
@@ -96,6 +96,12 @@ pub(super) fn has_bytes_of(head: &Head, theirs: &RemoteObject) -> bool {
     let mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
     head.size == theirs.size
         && (mark.is_some_and(|mark| mark.etag == theirs.etag) || parse_etag(&theirs.etag) == (head.etag, head.etag_parts))
+}
+
+/// Whether the remote's object is a record's own upload, but with another size. That is damage, and no change to follow.
+pub(super) fn is_cut_upload(link: &Link, head: &Head, theirs: &RemoteObject) -> bool {
+    let is_own = |mark: LinkMark<'_>| mark.residency == Residency::Clean && mark.etag == theirs.etag;
+    head.size != theirs.size && link.view.mode.uploads() && link.mark_of(head).is_some_and(is_own)
 }
 
 /// Whether a listing shows that nothing has happened to the remote's object. A copy onto itself changes only its time.

@@ -1,4 +1,4 @@
-//! Compares the ETag of an upload with the MD5 that was sent, because a gateway may drop Content-MD5.
+//! Checks that the remote has stored what it was sent. A gateway may drop Content-MD5, or a part of a completion.
 
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
@@ -38,32 +38,34 @@ pub(super) fn check_parts(receipts: &[Receipt<'_>]) -> Result<(), Failure> {
     }
 }
 
-/// Downloads the bytes of a receipt that contradicts them. If they are right, the remote's ETags say nothing until one agrees again.
-pub(super) async fn check_stored(link: &Link, name: &str, (etag, size): (&str, u64), receipt: &Receipt<'_>) -> Result<(), Failure> {
-    if receipt.agrees() {
-        link.has_other_etags.set(false);
-    }
-    if !receipt.contradicts() || link.has_other_etags.get() {
+/// Unless an MD5 vouches for the whole object, asks for its size, and downloads the bytes of a receipt that contradicts them.
+pub(super) async fn check_stored(link: &Link, name: &str, (etag, size): (&str, u64), receipt: Option<&Receipt<'_>>) -> Result<(), Failure> {
+    if receipt.is_some_and(|receipt| receipt.agrees() && receipt.range == (0..size)) {
         return Ok(());
     }
-    let (remote, range) = (
-        link.remote().await?,
-        Some(receipt.range.clone()).filter(|range| *range != (0..size)),
-    );
-    let is_intact = async || {
-        let (mut download, mut md5) = (link.counted(remote.get(name, etag, range.clone())).await?, Md5::new());
+    let remote = link.remote().await?;
+    let is_altered = async || {
+        let theirs = link.counted(remote.head(name)).await?;
+        if theirs.etag != etag {
+            return Err(Failure::superseded());
+        }
+        // Nothing says whether the ETags of parts are MD5s.
+        let doubted = receipt.filter(|receipt| receipt.contradicts() && (theirs.has_md5_etag || receipt.range != (0..size)));
+        let Some(receipt) = doubted.filter(|_| theirs.size == size) else {
+            return Ok(theirs.size != size);
+        };
+        let range = Some(receipt.range.clone()).filter(|range| *range != (0..size));
+        let (mut download, mut md5) = (link.counted(remote.get(name, etag, range)).await?, Md5::new());
         while let Some(piece) = download.content.next().await? {
             link.counters.add(Count::DownloadedBytes, piece.len() as u64);
             md5.update(&piece);
         }
-        Ok(download.object.size == size && hex(&md5.finish()) == receipt.md5)
+        Ok(hex(&md5.finish()) != receipt.md5)
     };
-    match link.context.retrying(is_intact).await {
-        Ok(true) => link.has_other_etags.set(true),
-        // A backup may lack the permission to read, or go to an archive tier. Eviction does not rely on this check.
-        Err(failure) if failure.cause == Cause::Rejected => link.has_other_etags.set(true),
-        Err(failure) if failure.cause != Cause::Superseded => return Err(failure),
-        Ok(false) | Err(_) => return Err(altered()),
+    match link.context.retrying(is_altered).await {
+        Ok(true) => Err(altered()),
+        Err(failure) if failure.is_transient() => Err(failure),
+        // A backup may lack the permission to read, or go to an archive tier. Eviction and imports do not rely on this check.
+        _ => Ok(()),
     }
-    Ok(())
 }

@@ -3,7 +3,7 @@
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::health::Health;
-use crate::link::look::{has_bytes_of, has_headers_of, look};
+use crate::link::look::{has_bytes_of, has_headers_of, is_cut_upload, look};
 use crate::link::records::{has_pair, with_headers};
 use crate::link::stamp::Stamp;
 use crate::link::tally::BULK_OBJECTS;
@@ -109,6 +109,9 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
             return follow_attributes(link, key, head, theirs, listed_ms)
                 .await
                 .map(|()| Refreshed::Followed);
+        }
+        if is_cut_upload(link, head, theirs) {
+            return link.set_damaged(key, head, true).await.map(|()| Refreshed::Followed);
         }
         if has_data && is_late_upload(link, key, head, theirs).await? {
             return link.upload_again(key, head).await.map(|()| Refreshed::Followed);

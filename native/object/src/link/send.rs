@@ -211,9 +211,8 @@ impl Sender<'_> {
             Err(failure) => arrived().await.ok_or(failure)?,
         };
         self.lease.state.borrow_mut().uploads.retain(|open| *open != note);
-        if let Some(receipt) = receipts.first() {
-            Box::pin(check_stored(link, name, (&etag, listed.size), receipt)).await?;
-        }
+        let check = async |_| Box::pin(check_stored(link, name, (&etag, listed.size), receipts.last())).await;
+        self.attempts(Retries::Many, 0, None, check).await?;
         link.counters.add(Count::UploadedObjects, 1);
         let digests = part_digests(&md5s);
         link.until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, digests.as_deref()))

@@ -120,7 +120,7 @@ impl Link {
             sent => sent?,
         };
         let (range, md5, etag) = (0..head.size, &*md5, &*etag);
-        Box::pin(check_stored(self, name, (etag, head.size), &Receipt { range, md5, etag })).await?;
+        Box::pin(check_stored(self, name, (etag, head.size), Some(&Receipt { range, md5, etag }))).await?;
         self.counters.add(Count::UploadedObjects, 1);
         self.mark_clean(key, &head, etag, Some(md5)).await?;
         Ok(Outcome::Done)

@@ -7,14 +7,14 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work};
 use crate::link::findings::hold_text;
 use crate::link::health::Health;
-use crate::link::look::{has_bytes_of, has_headers_of, is_listed_in_link, is_untouched, look};
+use crate::link::look::{has_bytes_of, has_headers_of, is_cut_upload, is_listed_in_link, is_untouched, look};
 use crate::link::pairs::{Pair, pairs};
 use crate::link::read_back::{STEP_BYTES, compare_bytes, prove_readable};
 use crate::link::records::has_pair;
 use crate::link::refresh::{can_be_lost, follow_attributes};
 use crate::link::step::Progress;
 use crate::link::tally::Tally;
-use crate::metadata::link_mark::{DAMAGED, Residency, is_stub, lacks_headers};
+use crate::metadata::link_mark::{DAMAGED, Residency, UPLOADED, is_stub, lacks_headers};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
@@ -131,7 +131,8 @@ impl<'link> Verifier<'link> {
             return Ok(None);
         }
         let mut difference = match &pair.theirs {
-            Some(listed) if is_untouched(link, head, listed) => None,
+            // A listing does not show the headers, which an upload may have lost.
+            Some(listed) if is_untouched(link, head, listed) && !(self.reads_data && offset == 0 && has_pair(head, UPLOADED)) => None,
             listed => self.examine(key, head, listed.as_ref()).await?,
         };
         if difference.is_none() && pair.theirs.as_ref().is_some_and(|listed| listed.is_archived) {
@@ -174,6 +175,9 @@ impl<'link> Verifier<'link> {
         let Some(theirs) = look(link, self.remote, name).await? else {
             return Ok(found(DifferenceKind::Missing, ""));
         };
+        if is_cut_upload(link, head, &theirs) {
+            return Ok(found(DifferenceKind::Different, DAMAGE));
+        }
         if !has_bytes_of(head, &theirs) {
             let reason = format!("the remote has {} bytes with the ETag {}", theirs.size, theirs.etag);
             return Ok(found(DifferenceKind::Different, &reason));

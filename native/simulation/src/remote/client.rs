@@ -92,7 +92,10 @@ impl Exchange<'_> {
             object.damage(0);
             object = StoredObject::new(object.bytes, object.headers);
         }
-        if self.fate == Fate::Encrypted {
+        if self.fate == Fate::Cut {
+            object.bytes.truncate(object.bytes.len() / 2);
+        }
+        if matches!(self.fate, Fate::Encrypted | Fate::Cut) {
             object.etag = hex(&md5::digest(&payload.md5));
         }
         Ok(object)

@@ -223,15 +223,41 @@ fn an_upload_that_the_remote_alters_stays_pending_and_its_bytes_stay_here() {
 }
 
 #[test]
-fn etags_that_are_no_md5s_cost_one_download_on_each_core() {
+fn a_remote_whose_etags_are_no_md5s_takes_uploads_unless_it_cuts_them() {
     let mut scene = Scene::linked(Mode::Backup, &[]);
     scene.remote.set_rule(|_| Fate::Encrypted);
-    scene.put("large", 100, LARGE_BYTES);
-    for value in 0..40 {
-        scene.put(&format!("key-{value}"), value, 100);
-        scene.operate(LinkOperation::Flush);
-    }
-    assert!((1..20).contains(&scene.remote.count(Operation::Get)));
+    scene.put("large", 1, LARGE_BYTES);
+    scene.put("small", 2, 100);
+    scene.flush_and_compare();
+    scene.remote.set_rule(|request| match request.operation {
+        Operation::Put => Fate::Cut,
+        _ => Fate::Answered,
+    });
+    scene.put("small", 3, 100);
+    scene.await_status("a stuck key", |status| status.state == LinkState::Stuck);
+}
+
+#[test]
+fn an_import_keeps_an_upload_that_has_another_size_under_the_same_etag() {
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..4, 100);
+    scene.flush_and_compare();
+    scene.remote.edit_object("b/key-2", |object| object.bytes.truncate(50));
+    scene.operate(LinkOperation::Sync);
+    assert!(scene.has_local("key-2", 2));
+    scene.cluster.run_for(seconds(400));
+    assert_eq!(scene.status().state, LinkState::Diverged);
+    assert_eq!(scene.verify(true, false).len(), 1);
+    scene.flush_and_compare();
+}
+
+#[test]
+fn a_verification_with_downloads_finds_headers_that_an_upload_has_lost() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.put("key", 1, 100);
+    scene.flush_and_compare();
+    scene.remote.edit_object("b/key", |object| object.headers.clear());
+    assert_eq!(scene.verify(true, true).len(), 1);
     scene.flush_and_compare();
 }
 
