@@ -170,7 +170,11 @@ groups:
           runbook_url: RUNBOOK_URL#a-linked-bucket-lags
       - alert: OpenLakeLinkBlocked
         # Without the state, which may change while the same link is blocked. The range bridges a change of the leader.
-        expr: max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_state{state=~"Denied|Suspended|Stuck"}[5m])) == 1
+        # A link that is Degraded without an unreadable key is denied its verification, as when an idle backup's bucket is deleted.
+        expr: |
+          max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_state{state=~"Denied|Suspended|Stuck"}[5m])) == 1
+            or (max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_state{state="Degraded"}[5m])) == 1
+              unless max by (namespace, openlake_cluster, bucket) (max_over_time(openlake_remote_unreadable_keys[5m])) > 0)
         for: 10m
         labels:
           severity: warning

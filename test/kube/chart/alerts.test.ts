@@ -163,7 +163,16 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeLinkDiverged'],
   },
   { name: 'differences that were repaired', samples: { [ofLink('different_keys')]: `200x${MINUTES - 7} 0x6` }, fires: [] },
-  { name: 'an archived object', samples: { [ofLink('unreadable_keys')]: steady(1) }, fires: ['OpenLakeLinkUnreadableKeys'] },
+  {
+    name: 'an archived object',
+    samples: { [linkIn('Degraded')]: steady(1), [ofLink('unreadable_keys')]: steady(1) },
+    fires: ['OpenLakeLinkUnreadableKeys'],
+  },
+  {
+    name: 'an idle backup whose remote bucket is deleted',
+    samples: { [linkIn('Degraded')]: steady(1), [ofLink('unreadable_keys')]: steady(0) },
+    fires: ['OpenLakeLinkBlocked'],
+  },
   // The clock of promtool begins at 0.
   {
     name: 'no verification for a day',

@@ -16,7 +16,7 @@ pub enum DifferenceKind {
     RemoteOnly,
 }
 
-pub(super) const DAMAGE: &str = "its bytes differ under the same ETag";
+pub(super) const DAMAGE: &str = "its bytes or headers differ under the same ETag";
 
 const LOSSES: [DifferenceKind; 2] = [DifferenceKind::Missing, DifferenceKind::Different];
 

@@ -131,14 +131,16 @@ impl<'link> Verifier<'link> {
             return Ok(None);
         }
         let mut difference = match &pair.theirs {
-            // A listing does not show the headers, which an upload may have lost.
-            Some(listed) if is_untouched(link, head, listed) && !(self.reads_data && offset == 0 && has_pair(head, UPLOADED)) => None,
+            Some(listed) if is_untouched(link, head, listed) => None,
             listed => self.examine(key, head, listed.as_ref()).await?,
         };
         if difference.is_none() && pair.theirs.as_ref().is_some_and(|listed| listed.is_archived) {
             return Ok(found(DifferenceKind::Archived, ""));
         }
         if difference.is_none() && !self.reads_data && has_pair(head, DAMAGED) {
+            difference = found(DifferenceKind::Different, DAMAGE);
+        } else if difference.is_none() && self.reads_data && self.has_lost_headers(key, head).await? {
+            link.set_damaged(key, head, true).await?;
             difference = found(DifferenceKind::Different, DAMAGE);
         } else if difference.is_none() && self.reads_data && is_stub(head) {
             difference = match prove_readable(link, key, head).await {
@@ -161,6 +163,8 @@ impl<'link> Verifier<'link> {
                 Ok(()) if offset + STEP_BYTES >= head.size => link.set_damaged(key, head, false).await.map(|()| None)?,
                 compared => compared.map(|()| None)?,
             };
+        } else if difference.is_none() && self.reads_data {
+            link.set_damaged(key, head, false).await?;
         }
         // The remote may have answered with a client's later write or delete.
         let is_unchanged = |current: Head| link.is_same_object(&current, head) && !link.is_pending(&current);
@@ -168,6 +172,15 @@ impl<'link> Verifier<'link> {
             true => Ok(difference),
             false => Ok(None),
         }
+    }
+
+    /// A listing does not show the headers, which a gateway may have dropped from an upload.
+    async fn has_lost_headers(&self, key: &Bytes, head: &Head) -> Result<bool, Failure> {
+        if is_stub(head) || !has_pair(head, UPLOADED) {
+            return Ok(false);
+        }
+        let theirs = look(self.link, self.remote, self.link.settings.remote_key(key)?).await?;
+        Ok(theirs.is_some_and(|theirs| has_bytes_of(head, &theirs) && !has_headers_of(head, &theirs)))
     }
 
     async fn examine(&self, key: &Bytes, head: &Head, listed: Option<&RemoteObject>) -> Result<Found, Failure> {

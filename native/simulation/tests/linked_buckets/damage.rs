@@ -257,7 +257,8 @@ fn a_verification_with_downloads_finds_headers_that_an_upload_has_lost() {
     scene.put("key", 1, 100);
     scene.flush_and_compare();
     scene.remote.edit_object("b/key", |object| object.headers.clear());
-    assert_eq!(scene.verify(true, true).len(), 1);
+    assert_eq!(scene.verify(false, true).len(), 1);
+    assert_eq!(scene.verify(true, false).len(), 1);
     scene.flush_and_compare();
 }
 
