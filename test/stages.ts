@@ -277,12 +277,12 @@ function pythonPackage(): readonly Defined[] {
     ),
     ...tests(
       withNodes('python', 'python package', 'libfabric'),
-      /^native\/python\/tests\/(?!engines\/|torch\/test_(frameworks|libraries))(\w+\/)?test_\w+\.py$/,
+      /^native\/python\/tests\/(?!engines\/|torch\/test_(frameworks|libraries))(\w+\/)?test_(?!with_)\w+\.py$/,
       [packageFolder],
     ),
     ...tests(
       withNodes('python', 'python package', 'training frameworks', 'libfabric'),
-      /^native\/python\/tests\/torch\/test_(frameworks|libraries)\.py$/,
+      /^native\/python\/tests\/(torch\/test_(frameworks|libraries)|(\w+\/)?test_with_\w+)\.py$/,
       [packageFolder, frameworksFolder],
     ),
     ...tests(

@@ -1,6 +1,6 @@
 /**
- * Installs Lightning, Accelerate, torchdata, pandas and Hugging Face datasets into a cached folder, for the interpreter of python-package.mjs.
- * Plain JavaScript, because the machine's own Node may be as old as 20.
+ * Installs the libraries that the integrations are tested with, such as Lightning, PEFT and s3fs, into a cached folder, for the
+ * interpreter of python-package.mjs. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,6 +27,23 @@ const FRAMEWORKS = [
   'charset-normalizer==3.5.3',
   'certifi==2026.10.19.post1',
   'xxhash==4.1.0',
+  'peft==0.22.0',
+  'duckdb==2.0.1',
+  's3fs==2026.9.0',
+  'aiobotocore==3.11.0',
+  'aiohappyeyeballs==2.7.1',
+  'aiohttp==3.14.5',
+  'aioitertools==0.13.0',
+  'aiosignal==1.4.0',
+  'attrs==26.1.0',
+  'frozenlist==1.8.0',
+  'multidict==7.3.0',
+  'propcache==0.5.4',
+  'wrapt==2.5.2',
+  'yarl==1.25.1',
+  'tensorboard==2.22.0',
+  'absl-py==2.5.1',
+  'protobuf==7.37.1',
 ];
 
 /** For PYTHONPATH. dill takes packages in a folder of another name for the user's own, and fails to pickle them by value. */

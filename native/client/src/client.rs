@@ -4,6 +4,7 @@ use crate::call::{Call, lock};
 use crate::cause::describe_bucket;
 use crate::cluster::Cluster;
 use crate::config::{Config, Credentials};
+use crate::custom::{self, Custom, Pairs, Reply};
 use crate::discovery;
 use crate::error::{Error, Result};
 use crate::list::{Listing, Page, list_page};
@@ -13,7 +14,7 @@ use crate::session::Session;
 use crate::stats::Stats;
 use crate::transports::unavailable;
 use crate::write::Existing;
-use crate::{link, many, rdma, read, write};
+use crate::{many, rdma, read, write};
 use openlake_arena::{Buffer, BufferMut, Gpu};
 use std::sync::Arc;
 
@@ -37,6 +38,18 @@ fn check_header(name: &str, value: &str) -> Result<()> {
         )));
     }
     Ok(())
+}
+
+fn check_headers(headers: &Pairs) -> Result<()> {
+    let is_in_name = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"!#$%&'*+-.^_`|~".contains(&byte);
+    headers
+        .iter()
+        .try_for_each(|(name, value)| match !name.is_empty() && name.bytes().all(is_in_name) {
+            true => check_header(name, value),
+            false => Err(Error::invalid(format!(
+                "the header name is {name:?}, expected lower-case ASCII letters, digits and punctuation such as '-'"
+            ))),
+        })
 }
 
 /// The buffers of one call may be on the host and on one GPU. Waits until the work that produced them has ended.
@@ -121,17 +134,21 @@ impl Client {
         self.run(call, location, |session| read::get_ranges(session, call, location, version, ranges))
     }
 
-    /// Stores the concatenation of `slices`.
-    pub fn put(&self, call: &Call<'_>, url: &str, slices: &[Buffer<'_>], existing: Existing) -> Result<ObjectInfo> {
+    /// Stores the concatenation of `slices`. `headers` describe the object, as `content-type` does.
+    pub fn put(&self, call: &Call<'_>, url: &str, slices: &[Buffer<'_>], existing: Existing, headers: &Pairs) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
+        check_headers(headers)?;
         await_gpu(slices.iter().map(Buffer::gpu))?;
-        self.run(call, location, |session| write::put(session, call, location, slices, existing))
+        self.run(call, location, |session| {
+            write::put(session, call, location, slices, existing, headers)
+        })
     }
 
     /// Begins a multipart upload whose length is not known yet, and returns its ID.
-    pub fn create_upload(&self, call: &Call<'_>, url: &str) -> Result<String> {
+    pub fn create_upload(&self, call: &Call<'_>, url: &str, headers: &Pairs) -> Result<String> {
         let location = Location::of_object(url)?;
-        self.run(call, location, |session| write::create(session, call, location))
+        check_headers(headers)?;
+        self.run(call, location, |session| write::create(session, call, location, headers))
     }
 
     pub fn upload_part(&self, call: &Call<'_>, (url, id): (&str, &str), number: u32, slices: &[Buffer<'_>]) -> Result<ObjectInfo> {
@@ -194,10 +211,24 @@ impl Client {
         self.run(call, prefix, |session| list_page(session, call, prefix, listing))
     }
 
-    /// One step of the operation with this subresource on a linked bucket. Returns the response's document.
-    pub fn link_step(&self, call: &Call<'_>, url_prefix: &str, subresource: &str, token: Option<&str>) -> Result<String> {
-        let prefix = Location::of_prefix(url_prefix)?;
-        self.run(call, prefix, |session| link::step(session, call, prefix, subresource, token))
+    /// To an object, a bucket, or with `s3://` the service. A status of 300 or more is an error.
+    pub fn request(&self, call: &Call<'_>, url: &str, request: &Custom<'_>) -> Result<Reply> {
+        let (bucket, key) = ("", "");
+        let location = if url == "s3://" {
+            Location { url, bucket, key }
+        } else {
+            Location::of_prefix(url)?
+        };
+        check_header("method", request.method)?;
+        check_headers(request.headers)?;
+        self.run(call, location, |session| custom::send(session, call, location, request))
+    }
+
+    /// Passes the object with this ETag to `write`, from one response. It makes one attempt.
+    pub fn read_whole(&self, call: &Call<'_>, url: &str, etag: &str, write: &mut dyn FnMut(&[u8]) -> Result<()>) -> Result<()> {
+        let location = Location::of_object(url)?;
+        check_header("etag", etag)?;
+        self.run(call, location, |session| custom::read_whole(session, call, (location, etag), write))
     }
 
     /// With `keep_errors`, an object that cannot be read fails only its own result.

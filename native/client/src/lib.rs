@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! client                         the public operations
-//!   link                         the steps of operations on linked buckets
+//!   custom                       requests that the caller composes
 //!   read, write, many, list      split an operation into requests
 //!     download, upload           move the bytes of one range or part: the place where a transport is chosen
 //!       direct                   reads and writes shards at their holders
@@ -28,12 +28,12 @@ mod client;
 mod cluster;
 mod config;
 mod connection;
+mod custom;
 mod direct;
 mod discovery;
 mod download;
 mod error;
 mod holders;
-mod link;
 mod list;
 mod many;
 mod nodes;
@@ -54,6 +54,7 @@ pub use call::Call;
 pub use client::Client;
 pub use cluster::{Cluster, ClusterIdentity};
 pub use config::{Config, Credentials, Endpoint, Transport};
+pub use custom::{Custom, Pairs, Reply};
 pub use error::{Error, Kind, Result};
 pub use list::{Listing, Page};
 pub use object::{Allocator, ObjectInfo};

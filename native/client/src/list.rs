@@ -48,6 +48,8 @@ fn parse_page(body: &[u8], bucket: &str) -> Result<Page> {
         let info = ObjectInfo {
             size: entry.size()?,
             etag: entry.etag().unwrap_or_default().to_owned(),
+            modified_ms: entry.last_modified_ms(),
+            storage_class: entry.storage_class().map(str::to_owned),
             ..ObjectInfo::default()
         };
         Ok((url_of(&entry.key), info))

@@ -68,6 +68,9 @@ pub struct ObjectInfo {
     pub crc64: Option<u64>,
     /// Whether the response was that of a write to a cache bucket.
     pub in_cache: bool,
+    /// Only listings set these.
+    pub modified_ms: Option<u64>,
+    pub storage_class: Option<String>,
 }
 
 impl ObjectInfo {
@@ -78,6 +81,7 @@ impl ObjectInfo {
             version_id: head.get("x-amz-version-id").map(str::to_owned),
             crc64: head.get(CRC64_HEADER).and_then(decode_crc64),
             in_cache: head.get(CACHE_WRITE_HEADER).is_some(),
+            ..ObjectInfo::default()
         }
     }
 

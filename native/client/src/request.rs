@@ -15,13 +15,13 @@ pub(crate) type OnContinue<'a> = &'a dyn Fn(&Head) -> Result<bool>;
 
 #[derive(Clone)]
 pub(crate) struct Request<'a> {
-    pub(crate) method: &'static str,
+    pub(crate) method: &'a str,
     /// Empty for a request to the service.
     pub(crate) bucket: &'a str,
     /// Empty for a request to the bucket.
     key: &'a str,
     query: Query,
-    headers: Vec<(&'static str, String)>,
+    headers: Vec<(&'a str, String)>,
     pub(crate) body: Vec<&'a [u8]>,
     /// `None` for object data, which a checksum protects at a fraction of the cost.
     body_sha256: Option<String>,
@@ -36,7 +36,7 @@ pub(crate) struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
-    pub(crate) fn for_bucket(method: &'static str, bucket: &'a str) -> Request<'a> {
+    pub(crate) fn for_bucket(method: &'a str, bucket: &'a str) -> Request<'a> {
         Request {
             method,
             bucket,
@@ -52,7 +52,7 @@ impl<'a> Request<'a> {
         }
     }
 
-    pub(crate) fn for_object(method: &'static str, location: Location<'a>) -> Request<'a> {
+    pub(crate) fn for_object(method: &'a str, location: Location<'a>) -> Request<'a> {
         Request {
             key: location.key,
             ..Request::for_bucket(method, location.bucket)
@@ -66,6 +66,12 @@ impl<'a> Request<'a> {
 
     pub(crate) fn header(mut self, name: &'static str, value: impl Into<String>) -> Request<'a> {
         self.headers.push((name, value.into()));
+        self
+    }
+
+    pub(crate) fn headers(mut self, headers: &'a [(String, String)]) -> Request<'a> {
+        self.headers
+            .extend(headers.iter().map(|(name, value)| (name.as_str(), value.clone())));
         self
     }
 

@@ -44,12 +44,18 @@ pub(crate) fn put(
     location: Location<'_>,
     slices: &[Buffer<'_>],
     existing: Existing,
+    headers: &[(String, String)],
 ) -> Result<ObjectInfo> {
     let size: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
     if size <= PIECE_BYTES {
-        return upload(session, call, existing.commit(Request::for_object("PUT", location)), slices);
+        return upload(
+            session,
+            call,
+            existing.commit(Request::for_object("PUT", location).headers(headers)),
+            slices,
+        );
     }
-    let upload_id = create(session, call, location)?;
+    let upload_id = create(session, call, location, headers)?;
     let part_bytes = size.div_ceil(MAX_PARTS).next_multiple_of(PIECE_BYTES);
     let part_bytes = part_bytes.max(direct::piece_bytes(session, size, slices.iter().all(|slice| slice.gpu().is_none())));
     let parts: Vec<(u32, Vec<Buffer<'_>>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
@@ -80,8 +86,8 @@ pub(crate) fn upload_part(
     upload(session, call, request.query("uploadId", upload_id), slices)
 }
 
-pub(crate) fn create(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<String> {
-    let mut request = Request::for_object("POST", location).query("uploads", "");
+pub(crate) fn create(session: &Session, call: &Call<'_>, location: Location<'_>, headers: &[(String, String)]) -> Result<String> {
+    let mut request = Request::for_object("POST", location).headers(headers).query("uploads", "");
     if session.config.upload_checksums {
         request = request.header("x-amz-checksum-algorithm", "CRC64NVME");
         request = request.header("x-amz-checksum-type", "FULL_OBJECT");

@@ -5,11 +5,12 @@ use crate::memory::{Memory, disjoint_groups};
 use crate::new_bytes::{BytesAllocator, NewBytes};
 use crate::operation::{exception, raise, run};
 use openlake_client::{
-    Buffer, CaBundle, Cluster, ClusterIdentity, Config, Credentials, Endpoint, Existing, Listing, ObjectInfo, RailStats, Transport,
+    Buffer, CaBundle, Cluster, ClusterIdentity, Config, Credentials, Custom, Endpoint, Error, Existing, Listing, ObjectInfo, RailStats,
+    Transport,
 };
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use pyo3::types::PyDict;
+use pyo3::types::{PyBytes, PyDict};
 use std::time::Duration;
 
 /// The attributes of `openlake._settings.Settings`.
@@ -29,8 +30,9 @@ pub(crate) struct Settings {
 
 /// Size, ETag and version ID.
 type Version = (u64, String, Option<String>);
-/// Objects with their URLs, the URLs of folders, and the continuation token.
-type Listed = (Vec<(String, Version)>, Vec<String>, Option<String>);
+type Pairs = Vec<(String, String)>;
+/// Objects with their URLs, times and storage classes, the URLs of folders, and the continuation token.
+type Listed = (Vec<(String, Version, Option<u64>, Option<String>)>, Vec<String>, Option<String>);
 /// Size, ETag and CRC.
 type Part = (u64, String, Option<u64>);
 /// The names and URLs of the nodes, the cluster's ID, and whether every node reports it.
@@ -165,20 +167,21 @@ impl Client {
         url: &str,
         buffers: Vec<Bound<'_, PyAny>>,
         is_exclusive: bool,
+        headers: Pairs,
     ) -> PyResult<(Version, bool)> {
         let sources = buffers.into_iter().map(|buffer| Memory::borrow(buffer, false));
         let sources = sources.collect::<PyResult<Vec<_>>>()?;
         let slices: Vec<Buffer<'_>> = sources.iter().map(Memory::as_source).collect();
         let total_bytes = slices.iter().map(|slice| slice.len()).sum();
         let info = run(py, &watch, total_bytes, |call| {
-            self.client.put(call, url, &slices, existing(is_exclusive))
+            self.client.put(call, url, &slices, existing(is_exclusive), &headers)
         })?;
         let in_cache = info.in_cache;
         Ok((version_of(info), in_cache))
     }
 
-    fn create_upload(&self, py: Python<'_>, watch: Py<PyAny>, url: &str) -> PyResult<String> {
-        run(py, &watch, 0, |call| self.client.create_upload(call, url))
+    fn create_upload(&self, py: Python<'_>, watch: Py<PyAny>, url: &str, headers: Pairs) -> PyResult<String> {
+        run(py, &watch, 0, |call| self.client.create_upload(call, url, &headers))
     }
 
     fn upload_part(
@@ -269,7 +272,10 @@ impl Client {
             max_keys,
         };
         let page = run(py, &watch, 0, |call| self.client.list_page(call, url_prefix, listing))?;
-        let objects = page.objects.into_iter().map(|(url, info)| (url, version_of(info)));
+        let objects = page.objects.into_iter().map(|(url, mut info)| {
+            let (modified_ms, storage_class) = (info.modified_ms, info.storage_class.take());
+            (url, version_of(info), modified_ms, storage_class)
+        });
         Ok((objects.collect(), page.folders, page.next))
     }
 
@@ -277,8 +283,39 @@ impl Client {
         run(py, &watch, 0, |call| self.client.delete(call, url))
     }
 
-    fn link_step(&self, py: Python<'_>, watch: Py<PyAny>, url_prefix: &str, subresource: &str, token: Option<&str>) -> PyResult<String> {
-        run(py, &watch, 0, |call| self.client.link_step(call, url_prefix, subresource, token))
+    fn request<'py>(
+        &self,
+        py: Python<'py>,
+        watch: Py<PyAny>,
+        url: &str,
+        request: (String, Pairs, Pairs, String),
+        allowance_ms: u64,
+        max_attempts: Option<u32>,
+    ) -> PyResult<(Pairs, Bound<'py, PyBytes>)> {
+        let (method, query, headers, document) = request;
+        let request = Custom {
+            method: &method,
+            query: &query,
+            headers: &headers,
+            document: &document,
+            allowance: Duration::from_millis(allowance_ms),
+            max_attempts,
+        };
+        let reply = run(py, &watch, 0, |call| self.client.request(call, url, &request))?;
+        Ok((reply.headers, PyBytes::new(py, &reply.document)))
+    }
+
+    fn read_whole(&self, py: Python<'_>, watch: Py<PyAny>, url: &str, etag: &str, write: Py<PyAny>) -> PyResult<()> {
+        let mut raised = None;
+        let result = run(py, &watch, 0, |call| {
+            self.client.read_whole(call, url, etag, &mut |chunk| {
+                let written = Python::try_attach(|py| write.call1(py, (PyBytes::new(py, chunk),)).map(drop));
+                written
+                    .and_then(|written| written.map_err(|error| raised = Some(error)).ok())
+                    .ok_or_else(Error::cancelled)
+            })
+        });
+        raised.map_or(result, Err)
     }
 
     fn probe(&self, py: Python<'_>, ordinal: Option<u32>) -> PyResult<()> {

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/operating/integrations.md as they stand, with the test's bucket."""
+"""Runs the examples of the Python pages of the manual as they stand, with the test's bucket."""
 
 import re
 
@@ -6,7 +6,8 @@ from local_cluster import ROOT
 
 
 def example(heading, language, bucket):
-    text = (ROOT / "docs/operating/integrations.md").read_text().partition(f"# {heading}\n")[2]
+    pages = [ROOT / f"docs/operating/{name}.md" for name in ("integrations", "files", "training", "copy", "python")]
+    text = "".join(page.read_text() for page in pages).partition(f"# {heading}\n")[2]
     code = re.search(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)[1]
     return re.sub(r"(s3|openlake)://(models|datasets|checkpoints)/", rf"\1://{bucket}/\2/", code)
 

@@ -276,4 +276,6 @@ def test_a_single_get_goes_to_another_node_if_the_endpoint_is_down(cluster, buck
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
             engine.settings = dataclasses.replace(engine.settings, endpoint_url=f"http://127.0.0.1:{closed.getsockname()[1]}")
-            assert [bytes(chunk) for chunk in _requests.read_whole(engine, info, MIB)] == [b"data"]
+            chunks = []
+            engine.native.read_whole(engine.start(), info.url, info.etag, chunks.append)
+            assert chunks == [b"data"]

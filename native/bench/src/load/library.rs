@@ -154,7 +154,7 @@ impl<'step> Streams<'step> {
     fn write(&self, meter: &mut Meter) -> Outcome {
         while let Some(number) = self.claim() {
             let (url, body) = (self.url(number), [Buffer::Host(&self.body)]);
-            self.timed(meter, |call| self.client.put(call, &url, &body, Existing::Replace))?;
+            self.timed(meter, |call| self.client.put(call, &url, &body, Existing::Replace, &[]))?;
             self.written.fetch_add(1, Ordering::Relaxed);
         }
         Ok(())

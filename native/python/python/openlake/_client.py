@@ -137,7 +137,7 @@ class Client:
         If a cache bucket declines the write, this raises OpenLakeError with the code `WriteDeclined`.
         """
         engine = self._engine()
-        version, in_cache = engine.native.put_from(engine.start(progress), url, export_all(buffer), False)
+        version, in_cache = engine.native.put_from(engine.start(progress), url, export_all(buffer), False, [])
         return ObjectInfo(url, *version, in_cache)
 
     @overload
@@ -204,7 +204,7 @@ class Client:
         while True:
             engine = self._engine()
             objects, folders, token = engine.native.list_page(engine.start(), url_prefix, token, has_folders, max_keys)
-            yield [ObjectInfo(url, *version) for url, version in objects], folders
+            yield [ObjectInfo(url, *version) for url, version, *_ in objects], folders
             if token is None:
                 return
 

@@ -2,13 +2,14 @@
 
 import math
 import numbers
+import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from xml.etree import ElementTree
 
 from ._engine import Engine, Progress
 from ._errors import OpenLakeError, failed, timed_out
-from ._requests import post
+from ._requests import send
 from ._verification import Difference, Verification
 
 # These need a person, whereas an unavailable remote may return. Diverged and Degraded do not hold up a flush.
@@ -41,11 +42,12 @@ def _flags(**flags: bool) -> list[str]:
     return [name for name, value in flags.items() if value]
 
 
-def _step(engine: Engine, watch: Progress, url: str, operation: str, flags: Sequence[str], token: str | None) -> str | bytes:
-    if not flags:
-        return engine.native.link_step(watch, url, f"remote-{operation}", token)
-    query = {f"remote-{operation}": "", **dict.fromkeys(flags, "true"), **({"continuation-token": token} if token else {})}
-    return post(engine, url, query, _STEP_SECONDS)
+def _step(engine: Engine, watch: Progress, url: str, operation: str, flags: Sequence[str], token: str | None) -> bytes:
+    if not isinstance(url, str) or not (place := re.fullmatch(r"(s3://[^/]+)/?(.*)", url, re.DOTALL)):
+        raise ValueError(f"url is {url!r}, expected s3://BUCKET or s3://BUCKET/PREFIX")
+    given = {"prefix": place[2], "continuation-token": token}
+    query = {f"remote-{operation}": "", **dict.fromkeys(flags, "true"), **{name: value for name, value in given.items() if value}}
+    return send(engine, "POST", place[1], query, extra_seconds=_STEP_SECONDS, watch=watch).body
 
 
 def _steps(
@@ -70,7 +72,7 @@ def _steps(
         except OpenLakeError as error:
             failing_since = min(failing_since, time.monotonic())
             # The extension module has already repeated a request whose connection failed.
-            is_transient = error.code in ("ServiceUnavailable", "SlowDown") or bool(flags and token) and error.code == "ConnectionFailed"
+            is_transient = error.code in ("ServiceUnavailable", "SlowDown")
             if is_transient and time.monotonic() - failing_since < _RETRY_SECONDS:
                 time.sleep(_PAUSE_SECONDS)
                 continue

@@ -17,7 +17,7 @@ from ._engine import Engine, Progress
 from ._errors import OpenLakeError, failed
 from ._object_info import ObjectInfo
 from ._reader import read_range
-from ._requests import find_link, read_whole
+from ._requests import find_link
 from ._threads import Workers, check_cancellation, result_of
 from ._writer import ObjectWriter
 
@@ -27,7 +27,7 @@ _CHUNK_BYTES = 4 << 20
 _CHUNKS = 3
 # A node fetches and checks an object of a linked bucket in one piece up to this size.
 _LINK_PART_BYTES = 16 << 20
-_PASSING_CODES = ("ConnectionFailed", "IncompleteBody", "ServiceUnavailable", "SlowDown")
+_PASSING_CODES = ("ConnectionClosed", "ConnectionFailed", "HttpError", "IncompleteBody", "ServiceUnavailable", "SlowDown", "Timeout")
 
 _Write = Callable[[memoryview | bytes], object]
 
@@ -125,19 +125,26 @@ def _read_verified(
     is_whole, reported = expected is None and _may_be_fetched(engine(), info), 0
 
     def attempt() -> None:
-        nonlocal reported
         crc64 = count = 0
-        chunks = read_whole(engine(), info, _CHUNK_BYTES) if is_whole else _chunks_of(engine, info)
-        with open_target() as write, contextlib.closing(chunks):
-            for chunk in chunks:
-                write(chunk)
-                check_cancellation()
-                # Other stores have no checksums for ranges.
-                crc64 = crc64 if expected is None else _native.crc64(chunk, crc64)
-                count += len(chunk)
-                if progress is not None and count > reported:
-                    progress(count - reported)
-                    reported = count
+
+        def take(chunk: memoryview | bytes) -> None:
+            nonlocal crc64, count, reported
+            write(chunk)
+            check_cancellation()
+            # Other stores have no checksums for ranges.
+            crc64 = crc64 if expected is None else _native.crc64(chunk, crc64)
+            count += len(chunk)
+            if progress is not None and count > reported:
+                progress(count - reported)
+                reported = count
+
+        with open_target() as write:
+            if is_whole:
+                engine().native.read_whole(engine().start(), url, info.etag, take)
+            else:
+                with contextlib.closing(_chunks_of(engine, info)) as chunks:
+                    for chunk in chunks:
+                        take(chunk)
             if expected not in (None, crc64):
                 raise failed(f"{url}: the bytes do not match the object's checksum", "ChecksumMismatch")
 

@@ -6,7 +6,7 @@ import logging
 import os
 import sys
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from types import TracebackType
 from typing import Any
@@ -42,7 +42,8 @@ class ObjectWriter(io.BufferedIOBase):
     # False in a transaction of fsspec, which calls `commit` later.
     autocommit = True
 
-    def __init__(self, engine: Callable[[], Engine], url: str, is_exclusive: bool = False) -> None:
+    def __init__(self, engine: Callable[[], Engine], url: str, is_exclusive: bool = False, headers: Mapping[str, str] | None = None) -> None:
+        self._headers = [(name.lower(), value) for name, value in (headers or {}).items()]
         self.info: ObjectInfo | None = None
         self.name, self._engine, self._is_exclusive, self._pid = url, engine, is_exclusive, os.getpid()
         self._workers = Workers(_PARTS_IN_FLIGHT)
@@ -94,7 +95,7 @@ class ObjectWriter(io.BufferedIOBase):
     def _send_part(self) -> None:
         if self._upload is None:
             engine = self._engine()
-            self._upload = (self.name, engine.native.create_upload(engine.start(), self.name))
+            self._upload = (self.name, engine.native.create_upload(engine.start(), self.name, self._headers))
         number = len(self._parts) + len(self._sending) + 1
         future = self._workers.submit(_upload_part, self._engine(), self._upload, number, self._buffer, self._filled)
         self._sending.append((future, self._buffer))
@@ -108,7 +109,7 @@ class ObjectWriter(io.BufferedIOBase):
     def _commit(self) -> ObjectInfo:
         engine = self._engine()
         if self._upload is None:
-            version, in_cache = engine.native.put_from(engine.start(), self.name, [self._buffer], self._is_exclusive)
+            version, in_cache = engine.native.put_from(engine.start(), self.name, [self._buffer], self._is_exclusive, self._headers)
             return ObjectInfo(self.name, *version, in_cache)
         self._send_part()
         while self._sending:

@@ -1,0 +1,107 @@
+//! Requests that the caller composes, such as CopyObject or a step of a linked bucket, and a download in one response.
+
+use crate::call::Call;
+use crate::cause::explain;
+use crate::connection::Wait;
+use crate::error::{Error, Kind, Result};
+use crate::object::{Location, ObjectInfo};
+use crate::request::Request;
+use crate::response::Response;
+use crate::session::Session;
+use crate::xml::read_error;
+use std::time::Duration;
+
+/// A node may have to fetch the first part from its remote before it responds.
+const FETCH_ALLOWANCE: Duration = Duration::from_secs(60);
+const CHUNK_BYTES: u64 = 4 << 20;
+
+/// Names and values. The names of headers are in lower case.
+pub type Pairs = [(String, String)];
+
+/// A request without object data.
+pub struct Custom<'a> {
+    pub method: &'a str,
+    pub query: &'a Pairs,
+    pub headers: &'a Pairs,
+    pub document: &'a str,
+    /// How long the server may work in silence, on top of the timeout.
+    pub allowance: Duration,
+    /// Replaces the configured number.
+    pub max_attempts: Option<u32>,
+}
+
+pub struct Reply {
+    pub headers: Vec<(String, String)>,
+    pub document: Vec<u8>,
+}
+
+fn send_patiently<T>(
+    session: &Session,
+    call: &Call<'_>,
+    (request, allowance): (&Request<'_>, Duration),
+    read: &mut dyn FnMut(&mut Response<'_>) -> Result<T>,
+) -> Result<T> {
+    session.retry(call, request, &mut |wait, target| {
+        let timeout = wait.timeout.saturating_add(allowance);
+        session.send_once(Wait { timeout, ..wait }, target, request, &mut *read)
+    })
+}
+
+pub(crate) fn send(session: &Session, call: &Call<'_>, location: Location<'_>, custom: &Custom<'_>) -> Result<Reply> {
+    let mut request = Request::for_object(custom.method, location).headers(custom.headers);
+    for (name, value) in custom.query {
+        request = request.query(name, value);
+    }
+    let is_read = matches!(custom.method, "GET" | "HEAD");
+    if !is_read && !location.key.is_empty() {
+        request = request.committing();
+    }
+    if !custom.document.is_empty() {
+        request = request.document(custom.document);
+    }
+    request.max_attempts = custom.max_attempts;
+    let reply = send_patiently(session, call, (&request, custom.allowance), &mut |response| {
+        let document = response.document()?;
+        // A copy reports a late failure with status 200.
+        if let Some(error) = read_error(200, &document).filter(|_| !is_read) {
+            return Err(error);
+        }
+        let headers = response.head.fields().map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let headers = headers.collect();
+        Ok(Reply { headers, document })
+    });
+    reply.map_err(|error| match custom.method == "HEAD" && !location.key.is_empty() {
+        true => explain(session, call, location, error),
+        false => error,
+    })
+}
+
+/// One attempt of one GET, which a node ends early if the bytes of a remote do not match their checksum.
+pub(crate) fn read_whole(
+    session: &Session,
+    call: &Call<'_>,
+    (location, etag): (Location<'_>, &str),
+    write: &mut dyn FnMut(&[u8]) -> Result<()>,
+) -> Result<()> {
+    let mut request = Request::for_object("GET", location).header("if-match", format!("\"{etag}\""));
+    request.max_attempts = Some(1);
+    send_patiently(session, call, (&request, FETCH_ALLOWANCE), &mut |response| {
+        let mut left_bytes = ObjectInfo::of_whole(&response.head)?.size;
+        let mut buffer = vec![0; left_bytes.min(CHUNK_BYTES) as usize];
+        while left_bytes > 0 {
+            let chunk = &mut buffer[..left_bytes.min(CHUNK_BYTES) as usize];
+            response.fill(chunk, &mut |_| {}).map_err(|error| match error.kind {
+                Kind::Disconnected => Error::new(
+                    Kind::Other,
+                    "IncompleteBody",
+                    "the response ended early, as it does if the remote's bytes are damaged",
+                ),
+                _ => error,
+            })?;
+            session.counters.received_over_http(chunk.len() as u64, false);
+            left_bytes -= chunk.len() as u64;
+            write(chunk)?;
+        }
+        Ok(())
+    })
+}
