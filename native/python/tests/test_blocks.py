@@ -121,6 +121,10 @@ def test_a_store_works_after_a_fork_and_a_pickle(blocks):
     assert blocks.exists(["parent", "child", "copy"]) == [True] * 3
 
 
+def test_the_class_is_found_where_a_pickle_of_version_0_3_0_names_it():
+    assert pickle.loads(b"copenlake._blocks\nBlockStore\n.") is BlockStore
+
+
 def completion(plugin, batch_id):
     wait_until("a completion", lambda: select.select([plugin.event_fd()], [], [], 1)[0])
     [(completed_id, is_ok, _, flags)] = plugin.drain_completions()

@@ -6,8 +6,8 @@ import subprocess
 import sys
 from types import SimpleNamespace
 
-from openlake._fingerprint import describe_files, describe_model
-from openlake._lora import LoraAdapters
+from openlake._kv.fingerprint import describe_files, describe_model
+from openlake._kv.lora import LoraAdapters
 
 
 def test_a_change_of_any_tensor_of_a_large_file_is_noticed(tmp_path):
@@ -66,6 +66,7 @@ def test_an_adapter_is_its_weights_until_they_change_under_an_engine(tmp_path, c
 
 
 def test_processes_agree():
-    program = "from openlake._fingerprint import fingerprint; print(fingerprint([set('abcdef'), dict.fromkeys(set('abcdef')), object()]))"
+    value = "[set('abcdef'), dict.fromkeys(set('abcdef')), object()]"
+    program = f"from openlake._kv.fingerprint import fingerprint; print(fingerprint({value}))"
     outputs = {subprocess.check_output([sys.executable, "-c", program], env={**os.environ, "PYTHONHASHSEED": seed}) for seed in "12"}
     assert len(outputs) == 1

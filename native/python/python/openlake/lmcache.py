@@ -11,11 +11,11 @@ from lmcache.inprocess.v1.storage_backend.connector.base_connector import Remote
 from lmcache.utils import CacheEngineKey
 from lmcache.v1.memory_management import MemoryObj
 
-from ._blocks import BlockStore, leading_hits
 from ._errors import failed
-from ._fingerprint import fingerprint
-from ._process_bound import ProcessBound
-from ._vllm_settings import calling_config, describe_worker
+from ._kv.blocks import BlockStore, leading_hits
+from ._kv.fingerprint import fingerprint
+from ._kv.process_bound import ProcessBound
+from ._kv.vllm_settings import calling_config, describe_worker
 
 __all__ = ["OpenLakeConnector"]
 

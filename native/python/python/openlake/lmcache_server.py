@@ -9,8 +9,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from ._blocks import BlockStore
-from ._process_bound import ProcessBound
+from ._kv.blocks import BlockStore
+from ._kv.process_bound import ProcessBound
 
 __all__ = ["OpenLakePlugin"]
 

@@ -5,9 +5,9 @@ from typing import Any
 
 from lmcache.integration.vllm.lmcache_mp_connector import LMCacheMPConnector
 
-from ._fingerprint import fingerprint
-from ._lora import LoraAdapters
-from ._vllm_settings import describe_worker
+from ._kv.fingerprint import fingerprint
+from ._kv.lora import LoraAdapters
+from ._kv.vllm_settings import describe_worker
 
 __all__ = ["OpenLakeMPConnector"]
 

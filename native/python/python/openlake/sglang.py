@@ -19,12 +19,12 @@ from sglang.srt.mem_cache.hicache_storage import (
 from sglang.srt.runtime_context import get_context, get_lora, get_model, get_server_args, get_spec
 from sglang.version import __version__ as sglang_version
 
-from ._blocks import BlockStore, leading_hits
 from ._buffers import Buffer
 from ._copy import is_url
 from ._errors import failed
-from ._fingerprint import describe_adapter, describe_files, describe_model, fields_of, fingerprint
-from ._process_bound import ProcessBound
+from ._kv.blocks import BlockStore, leading_hits
+from ._kv.fingerprint import describe_adapter, describe_files, describe_model, fields_of, fingerprint
+from ._kv.process_bound import ProcessBound
 
 __all__ = ["OpenLakeStorage"]
 

@@ -24,8 +24,9 @@ from vllm.v1.kv_offload import base, config
 from vllm.v1.kv_offload.base import LookupResult
 from vllm.v1.kv_offload.tiering.spec import TieringOffloadingSpec
 
-from openlake import BlockStore, _lora
-from openlake import _vllm_settings as settings
+from openlake import BlockStore
+from openlake._kv import lora as lora_adapters
+from openlake._kv import vllm_settings as settings
 
 TIER = {"type": "OpenLakeTier", "module_path": "openlake.vllm"}
 CHUNK_BYTES = 1 << 20
@@ -198,7 +199,7 @@ def test_vllm_has_the_settings_that_the_keys_cover():
         vllm.config.ParallelConfig: settings._PARALLEL_FIELDS + settings._FIELDS["parallel_config"],
         vllm.config.CacheConfig: settings._FIELDS["cache_config"],
         vllm.config.AttentionConfig: settings._FIELDS["attention_config"],
-        vllm.config.LoRAConfig: _lora._FIELDS,
+        vllm.config.LoRAConfig: lora_adapters._FIELDS,
         vllm.config.DeviceConfig: settings._FIELDS["device_config"],
         vllm.config.SpeculativeConfig: settings._FIELDS["speculative_config"],
     }

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ._fingerprint import describe_model, fields_of
+from .fingerprint import describe_model, fields_of
 
 # Some models choose their RoPE factors by `max_model_len`.
 _MODEL_FIELDS = (

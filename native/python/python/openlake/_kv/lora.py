@@ -4,7 +4,7 @@ import logging
 import uuid
 from typing import Any, NamedTuple
 
-from ._fingerprint import adapter_version, describe_adapter, fields_of, fingerprint
+from .fingerprint import adapter_version, describe_adapter, fields_of, fingerprint
 
 _log = logging.getLogger("openlake")
 
