@@ -29,8 +29,10 @@ pub const DIRECT_HEADER: &str = "x-openlake-direct";
 pub const LENGTH_HEADER: &str = "x-openlake-direct-length";
 /// On the 100 Continue of an UploadPart.
 pub const SHARD_MAP_HEADER: &str = "x-openlake-shard-map";
-/// On an upload: `CRC64` selects that ETag algorithm, whatever the bucket's is.
+/// On an upload: `CRC64` selects that ETag algorithm, unless the bucket is set to MD5.
 pub const ETAG_HEADER: &str = "x-openlake-etag";
+/// On a GET: the response to a longer read has only [`LENGTH_HEADER`], and an empty body.
+pub const MAX_LENGTH_HEADER: &str = "x-openlake-max-length";
 
 /// The path of all requests to holders.
 pub const SHARD_PATH: &str = "/-/shard";

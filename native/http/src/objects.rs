@@ -153,6 +153,10 @@ pub trait Objects: Clone + 'static {
     fn etag_of_new(&self, _bucket: &str, _wants_crc64: bool) -> impl Future<Output = Result<EtagAlgorithm, StoreError>> {
         async { Ok(EtagAlgorithm::Md5) }
     }
+    /// Whether the bucket's owner has chosen MD5, which a client cannot override.
+    fn requires_md5(&self, _bucket: &str) -> impl Future<Output = Result<bool, StoreError>> {
+        async { Ok(false) }
+    }
     /// Stores a body. `call`: the client may retry the request automatically.
     fn put(&self, target: PutTarget, call: Option<CallMark>, body: &mut dyn Body) -> impl Future<Output = Result<ObjectInfo, StoreError>>;
     /// Deletes a key. Where versions are kept, returns the id of the delete marker.
@@ -268,6 +272,9 @@ impl Objects for LinkedStore {
     }
     async fn etag_of_new(&self, bucket: &str, wants_crc64: bool) -> Result<EtagAlgorithm, StoreError> {
         Store::etag_of_new(self, bucket, wants_crc64).await
+    }
+    async fn requires_md5(&self, bucket: &str) -> Result<bool, StoreError> {
+        Store::requires_md5(self, bucket).await
     }
     async fn hold_memory(&self, bytes: u64) -> Result<Option<HeldMemory>, StoreError> {
         Store::hold_memory(self, bytes).await.map(Some)

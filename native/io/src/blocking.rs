@@ -33,6 +33,25 @@ pub fn random_u64() -> u64 {
     u64::from_le_bytes(bytes)
 }
 
+/// The soft limit of the process for file descriptors.
+pub fn open_files_limit() -> u64 {
+    let mut limit = libc::rlimit {
+        rlim_cur: 1024,
+        rlim_max: 0,
+    };
+    // SAFETY: `limit` is writable for the call's duration. After a failure it has the usual value.
+    unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) };
+    limit.rlim_cur
+}
+
+/// Whether this process or host is short of descriptors or memory, which says nothing about a peer.
+pub fn is_local_shortage(error: &io::Error) -> bool {
+    matches!(
+        error.raw_os_error(),
+        Some(libc::EMFILE | libc::ENFILE | libc::ENOBUFS | libc::ENOMEM)
+    )
+}
+
 /// Sleeps for `duration`, but at most one [`TICK`].
 pub fn sleep(duration: Duration) {
     thread::sleep(duration.min(TICK));
@@ -144,6 +163,14 @@ fn connect(host: &str, port: u16, timeout: Duration) -> io::Result<Stream> {
 pub struct Stream(TcpStream);
 
 impl Stream {
+    /// Whether nothing has arrived: neither bytes, nor the end of the connection. It does not block.
+    pub fn is_silent(&self) -> bool {
+        let mut byte = 0_u8;
+        // SAFETY: the descriptor is open, and `byte` is writable for the call's duration.
+        let count = unsafe { libc::recv(self.0.as_raw_fd(), (&raw mut byte).cast(), 1, libc::MSG_PEEK | libc::MSG_DONTWAIT) };
+        count < 0 && io::Error::last_os_error().kind() == io::ErrorKind::WouldBlock
+    }
+
     /// Ends the connection, even if a forked child still has its descriptor. Dropping the stream then resets it.
     pub fn shutdown(&self) {
         let linger = libc::linger { l_onoff: 1, l_linger: 0 };

@@ -1,4 +1,4 @@
-/** The ETag algorithm of a bucket, an extension of S3. The stored text is the line `CRC64`; MD5 is the default, and is not stored. */
+/** The ETag algorithm of a bucket, an extension of S3. The stored text is its name. Without one, it is MD5, unless an upload asks for CRC64. */
 
 import type { XmlElement } from '../../xml/reader.ts';
 import { invalidArgument, malformedXml } from '../errors.ts';
@@ -24,10 +24,9 @@ export const etag = bucketSetting('etagConfiguration', {
   DELETE: { name: 'DeleteBucketETagConfiguration', action: 's3:PutBucketETagConfiguration', handler: deleteSetting(SETTING) },
 });
 
-function toText(document: XmlElement): string | undefined {
+function toText(document: XmlElement): string {
   const algorithm = document.text('Algorithm')?.trim();
   if (algorithm === undefined) throw malformedXml('ETagConfiguration is empty, expected Algorithm.');
-  if (algorithm === 'MD5') return undefined;
-  if (algorithm === 'CRC64') return 'CRC64\n';
+  if (algorithm === 'MD5' || algorithm === 'CRC64') return `${algorithm}\n`;
   throw invalidArgument('Algorithm', algorithm, `Algorithm is '${algorithm}', expected MD5 or CRC64`);
 }

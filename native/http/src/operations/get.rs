@@ -6,7 +6,9 @@ use crate::message::reply::{Content, Reply};
 use crate::objects::{ObjectReader, Objects};
 use crate::operations::get_part::{get_part, head_part};
 use crate::operations::lifecycle_headers::with_expiration;
-use crate::operations::object_reply::{evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body, with_maps};
+use crate::operations::object_reply::{
+    evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body, with_length_only, with_maps,
+};
 use crate::request::Request;
 use crate::request::conditions::{self, Outcome};
 use crate::request::encryption;
@@ -59,6 +61,9 @@ pub(crate) async fn get_object_by<O: Objects>(
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
     let reply = object_head(request, bucket, &info, range.map(|_| (first, length)))?;
     let reply = with_expiration(state, request, &info, reply).await;
+    if length > request.max_length()? {
+        return Ok(with_length_only(reply, length));
+    }
     match reader.shard_maps(request.bearer(client)) {
         Some(maps) => Ok(with_maps(reply, &maps, length)),
         None => with_body(bucket, purpose, reply, reader, length).await,

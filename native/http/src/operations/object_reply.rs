@@ -58,12 +58,18 @@ pub(crate) fn map_lines(maps: &[ShardMap]) -> Bytes {
 }
 
 /// The reply with shard maps in place of `length` bytes.
-pub(crate) fn with_maps<R>(mut reply: Reply<R>, maps: &[ShardMap], length: u64) -> Reply<R> {
-    reply.number_header(openlake_direct::LENGTH_HEADER, length);
-    // The object's own Cache-Control must not apply to grants.
-    reply.header("cache-control", "no-store");
+pub(crate) fn with_maps<R>(reply: Reply<R>, maps: &[ShardMap], length: u64) -> Reply<R> {
+    let mut reply = with_length_only(reply, length);
     reply.moved_bytes = length;
     reply.with(Content::Bytes(map_lines(maps)))
+}
+
+/// The reply with nothing in place of `length` bytes.
+pub(crate) fn with_length_only<R>(mut reply: Reply<R>, length: u64) -> Reply<R> {
+    reply.number_header(openlake_direct::LENGTH_HEADER, length);
+    // The object's own Cache-Control must not apply to a reply without its bytes.
+    reply.header("cache-control", "no-store");
+    reply.with(Content::Bytes(Bytes::new()))
 }
 
 /// Evaluates conditional headers: returns a 304 reply, a 412 failure, or `None` if the object is to be sent.

@@ -35,7 +35,7 @@ pub(crate) async fn put_object<'c, O: Objects>(
     let (bucket, key) = request.object(&state.objects).await?;
     let name = request.address.bucket.as_deref().unwrap_or_default();
     payload.carry(object_lock::of_new(&state.objects, name, bucket, lock).await?);
-    let wants_crc64 = request.wants_crc64_etag()? || encryption.has_customer_key();
+    let wants_crc64 = request.wants_crc64_etag(&state.objects, name).await? || encryption.has_customer_key();
     payload.use_etag(state.objects.etag_of_new(name, wants_crc64).await?);
     payload.encrypt(authorized_encryption(state, request, bucket, &key, encryption).await?);
     let Some(condition) = condition else {

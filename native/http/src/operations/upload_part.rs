@@ -22,7 +22,7 @@ pub(crate) async fn upload_part<'c, O: Objects>(
     let mut payload = body.await?;
     let (bucket, key) = request.object(&state.objects).await?;
     let name = request.address.bucket.as_deref().unwrap_or_default();
-    let wants_crc64 = request.wants_crc64_etag()? || customer.is_some();
+    let wants_crc64 = request.wants_crc64_etag(&state.objects, name).await? || customer.is_some();
     payload.use_part_etag(state.objects.etag_of_new(name, wants_crc64).await?);
     if request.offers_direct() {
         payload.allow_direct(request.bearer(payload.client()));

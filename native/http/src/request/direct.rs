@@ -2,9 +2,10 @@
 
 use crate::auth::credential::signs_in_header;
 use crate::errors::Failure;
+use crate::objects::Objects;
 use crate::request::Request;
 use crate::transport::stream::Client;
-use openlake_direct::{DIRECT_HEADER, ETAG_HEADER};
+use openlake_direct::{DIRECT_HEADER, ETAG_HEADER, MAX_LENGTH_HEADER};
 use openlake_object::{Bearer, Purpose};
 
 impl Request<'_> {
@@ -40,11 +41,20 @@ impl Request<'_> {
         }
     }
 
-    /// Whether an upload asks for a CRC64 ETag.
-    pub(crate) fn wants_crc64_etag(&self) -> Result<bool, Failure> {
+    /// The longest body that the client of a GET wants.
+    pub(crate) fn max_length(&self) -> Result<u64, Failure> {
+        let Some(text) = self.signed_header(MAX_LENGTH_HEADER) else {
+            return Ok(u64::MAX);
+        };
+        let invalid = |_| Failure::argument(MAX_LENGTH_HEADER, text, format!("{MAX_LENGTH_HEADER} must be a number of bytes."));
+        text.parse().map_err(invalid)
+    }
+
+    /// Whether an upload asks for a CRC64 ETag, and its bucket allows that.
+    pub(crate) async fn wants_crc64_etag(&self, objects: &impl Objects, bucket: &str) -> Result<bool, Failure> {
         match self.signed_header(ETAG_HEADER) {
             None => Ok(false),
-            Some("CRC64") => Ok(true),
+            Some("CRC64") => Ok(!objects.requires_md5(bucket).await?),
             Some(other) => Err(Failure::argument(ETAG_HEADER, other, format!("{ETAG_HEADER} must be CRC64."))),
         }
     }

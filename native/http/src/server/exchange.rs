@@ -132,6 +132,7 @@ pub(super) async fn serve_request<O: Objects>(
             sent
         }
     };
+    response_bytes = response_bytes.saturating_sub(output.unsent_bytes.take());
     output.set_write_behind(false);
     if sent == Err(SendError::Content) {
         output.flush().await;

@@ -42,6 +42,8 @@ pub(crate) struct Output {
     timer: Rc<Timer>,
     /// How long the client took to read what was sent.
     pub sending: Cell<Duration>,
+    /// The bytes of the last streamed body that were not sent, because it broke off.
+    pub unsent_bytes: Cell<u64>,
 }
 
 impl Output {
@@ -51,6 +53,7 @@ impl Output {
             stream,
             timer,
             sending: Cell::default(),
+            unsent_bytes: Cell::default(),
         }
     }
 
@@ -118,8 +121,10 @@ impl Output {
             unsent.push(piece);
             Ok(())
         };
+        let note_unsent = |unsent: &Unsent, left: u64| self.unsent_bytes.set(length.min(left + unsent.length() as u64));
         add(&mut unsent, &mut left, first)?;
         loop {
+            note_unsent(&unsent, left);
             if length > SEND_BYTES as u64 {
                 self.runtime.bulk_turn().await;
             }
@@ -136,9 +141,11 @@ impl Output {
                 is_sent
             };
             if !is_sent {
+                note_unsent(&unsent, left);
                 left += self.wait_for_client(&mut unsent, &mut reader).await?;
             }
             if left == 0 && unsent.length() == 0 {
+                self.unsent_bytes.set(0);
                 return Ok(());
             }
         }

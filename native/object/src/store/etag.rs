@@ -4,13 +4,22 @@ use crate::error::Pending;
 use crate::metadata::etag::EtagAlgorithm;
 use crate::store::Store;
 
-/// The setting of a bucket whose new objects get CRC64 ETags.
+/// The setting of a bucket whose owner has chosen an algorithm.
 const SETTING: &str = "etag";
 const CRC64: &str = "CRC64";
+const MD5: &str = "MD5";
 /// Older nodes refuse to complete an upload whose parts have such ETags, and drop the suffix when they copy a version's shards.
 const CRC64_ETAGS_SINCE: u8 = 3;
 
 impl Store {
+    /// Whether the bucket is set to MD5, and does not merely have it by default.
+    pub fn requires_md5<'a>(&'a self, bucket: &'a str) -> Pending<'a, bool> {
+        Box::pin(async move {
+            let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;
+            Ok(text.is_some_and(|text| text.lines().next() == Some(MD5)))
+        })
+    }
+
     /// The ETag algorithm of an object or part that is about to be stored. Cache buckets always have CRC64. `wants_crc64`: it has
     /// SSE-C, or its client has asked for that.
     pub fn etag_of_new<'a>(&'a self, bucket: &'a str, wants_crc64: bool) -> Pending<'a, EtagAlgorithm> {
