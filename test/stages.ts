@@ -6,6 +6,7 @@ import { sdkClientFolder } from './provision/bench-client.mjs';
 import { cpuEngineFolder, cpuSglangFolder } from './provision/cpu-engine.mjs';
 import { enginesFolder } from './provision/inference-engines.mjs';
 import { isInstalled } from './provision/machine.mjs';
+import { proxiesFolder } from './provision/proxies.mjs';
 import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
 import { packageFolder, packagePython } from './provision/python-package.mjs';
 import { rustProgram, rustTestExecutable, rustTestModules, rustTestTargets } from './provision/rust-tests.mjs';
@@ -277,8 +278,14 @@ function pythonPackage(): readonly Defined[] {
     ),
     ...tests(
       withNodes('python', 'python package', 'libfabric'),
-      /^native\/python\/tests\/(?!engines\/|torch\/test_(frameworks|libraries))(\w+\/)?test_(?!with_)\w+\.py$/,
+      /^native\/python\/tests\/(?!engines\/|torch\/test_(frameworks|libraries))(\w+\/)?test_(?!with_|reverse_proxies\.)\w+\.py$/,
       [packageFolder],
+    ),
+    ...tests(
+      withNodes('python', 'python package', 'reverse proxies'),
+      /^native\/python\/tests\/test_reverse_proxies\.py$/,
+      [packageFolder],
+      `OPENLAKE_TEST_PROXIES=${proxiesFolder}`,
     ),
     ...tests(
       withNodes('python', 'python package', 'training frameworks', 'libfabric'),

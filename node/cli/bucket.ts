@@ -23,7 +23,8 @@ Creates and resizes cache buckets, which keep one copy of each object and evict 
   --max-bytes SIZE   set the size limit: 4096, 500GB, 2TiB, or none. The object limit is unchanged
   --max-objects N    set the object limit, or none. The size limit is unchanged
   --no-quota         remove both limits
-  --etag ALGORITHM   set the ETag algorithm of new objects: md5, or crc64, which takes less CPU. Existing objects keep theirs
+  --etag ALGORITHM   set the ETag algorithm of new objects: md5, or crc64, which takes less CPU. Existing objects keep theirs.
+                     default is md5, but lets an upload ask for crc64, as direct uploads do
   --namespace NS     let resources in this Kubernetes namespace manage the bucket; '' for none. A bucket that leaves a
                      namespace loses its policy and ACL, and the users of that namespace lose their permissions on it`;
 
@@ -161,7 +162,8 @@ function parseArguments(words: readonly string[]): Invocation {
   const sets = bytes !== undefined || objects !== undefined;
   if (name === undefined && (sets || removes)) throw new Error('changing a quota requires a bucket name');
   if (name === undefined && etag !== undefined) throw new Error('--etag requires a bucket name');
-  if (etag !== undefined && !/^(?:md5|crc64)$/i.test(etag)) throw new Error(`--etag is '${etag}': expected md5 or crc64`);
+  if (etag !== undefined && !/^(?:md5|crc64|default)$/i.test(etag))
+    throw new Error(`--etag is '${etag}': expected md5, crc64 or default`);
   if (name === undefined && namespace !== undefined) throw new Error('--namespace requires a bucket name');
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
@@ -203,8 +205,10 @@ async function run({ access, name, quota, cache, etag, namespace, json }: Invoca
   if (name !== undefined && cache !== undefined)
     await changeCache(access, { name, head: await send(access, { method: 'HEAD', path: `/${name}` }) }, cache);
   if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(access, name, quota);
-  if (name !== undefined && etag !== undefined)
-    await write(access, name, { query: ETAG_QUERY, body: `<ETagConfiguration><Algorithm>${etag}</Algorithm></ETagConfiguration>` });
+  if (name !== undefined && etag !== undefined) {
+    const body = etag === 'DEFAULT' ? '' : `<ETagConfiguration><Algorithm>${etag}</Algorithm></ETagConfiguration>`;
+    await write(access, name, { query: ETAG_QUERY, body });
+  }
   if (name !== undefined && namespace !== undefined) {
     const body = namespace === '' ? '' : `<BucketNamespace><Name>${namespace}</Name></BucketNamespace>`;
     await write(access, name, { query: 'namespace', body });

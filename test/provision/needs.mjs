@@ -53,6 +53,7 @@ export const NEEDS = {
   kubernetes: { whyNot: () => whyNoCommand('micromamba'), commands: [script('kubernetes.mjs')] },
   pytorch: { whyNot: () => whyNoCommand('micromamba'), after: ['python'], commands: [script('python-package.mjs environment')] },
   'python package': { ...withCargo(script('python-package.mjs')), after: ['pytorch'] },
+  'reverse proxies': { whyNot: () => whyNoCommand('micromamba'), packages: { haproxy: 'haproxy' }, commands: [script('proxies.mjs')] },
   'training frameworks': { after: ['pytorch'], commands: [script('training-frameworks.mjs')] },
   'inference engines': { after: ['pytorch'], commands: [script('inference-engines.mjs')] },
   'cpu engine': { after: ['pytorch'], commands: [script('cpu-engine.mjs')] },

@@ -2,7 +2,9 @@
 
 use crate::call::Call;
 use crate::config::Endpoint;
+use crate::descriptors::{Descriptor, Descriptors, Parked};
 use crate::error::{Error, Kind, Result};
+use openlake_codec::Head;
 use openlake_io::blocking::{self, Connecting, Stream};
 use openlake_tls::CaBundle;
 use rustls::ClientConnection;
@@ -46,6 +48,7 @@ impl Wait<'_> {
                         ));
                     }
                 }
+                Err(error) if blocking::is_local_shortage(&error) => return Err(Error::shortage(error.to_string())),
                 Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                     return Err(Error::new(Kind::Tls, "TlsError", error.to_string()));
                 }
@@ -61,6 +64,33 @@ enum Wire {
 }
 
 impl Wire {
+    /// Whether `read` has nothing to return or to process.
+    fn is_silent(&self) -> bool {
+        match self {
+            Wire::Plain(stream) => stream.is_silent(),
+            Wire::Tls(session, stream) => session.wants_read() && stream.buffer().is_empty() && stream.get_ref().is_silent(),
+        }
+    }
+
+    /// With TLS, the bytes are only encrypted, and `flush_some` sends them.
+    fn write(&mut self, slices: &[IoSlice<'_>]) -> io::Result<usize> {
+        match self {
+            Wire::Plain(stream) => stream.write_vectored(slices),
+            Wire::Tls(session, _) => session.writer().write_vectored(slices),
+        }
+    }
+
+    fn is_flushed(&self) -> bool {
+        !matches!(self, Wire::Tls(session, _) if session.wants_write())
+    }
+
+    fn flush_some(&mut self) -> io::Result<usize> {
+        match self {
+            Wire::Plain(_) => Ok(0),
+            Wire::Tls(session, stream) => session.write_tls(stream.get_mut()),
+        }
+    }
+
     fn read(&mut self, target: &mut [u8]) -> io::Result<usize> {
         match self {
             Wire::Plain(stream) => stream.read(target),
@@ -81,16 +111,28 @@ pub(crate) struct Connection {
     wire: Wire,
     buffer: Box<[u8]>,
     unread: Range<usize>,
+    _descriptor: Descriptor,
 }
 
 impl Connection {
     /// Connects to `address`. With `ca_bundle`, the certificate must be valid for `server_name`.
-    pub(crate) fn open(wait: Wait<'_>, address: &Endpoint, server_name: &str, ca_bundle: Option<&CaBundle>) -> Result<Connection> {
-        let unreachable = |reason: String| Error::new(Kind::Unreachable, "ConnectionFailed", format!("cannot connect: {reason}"));
-        let connecting = Connecting::start(&address.name, address.port, CONNECT_TIMEOUT).map_err(|error| unreachable(error.to_string()))?;
+    pub(crate) fn open(
+        wait: Wait<'_>,
+        descriptors: &'static Descriptors,
+        address: &Endpoint,
+        server_name: &str,
+        ca_bundle: Option<&CaBundle>,
+    ) -> Result<Connection> {
+        let descriptor = descriptors.open();
+        let connecting = Connecting::start(&address.name, address.port, CONNECT_TIMEOUT);
+        let connecting = connecting.map_err(|error| Error::shortage(format!("cannot start a thread: {error}")))?;
         let mut stream = wait.until(|| connecting.finish()).map_err(|error| match error.kind {
             Kind::Cancelled => error,
-            _ => unreachable(error.message),
+            _ if error.is_shortage() => {
+                descriptors.close_idle(0);
+                error.about("this process cannot open a connection")
+            }
+            _ => Error::new(Kind::Unreachable, "ConnectionFailed", format!("cannot connect: {}", error.message)),
         })?;
         let wire = match ca_bundle {
             None => Wire::Plain(stream),
@@ -108,6 +150,7 @@ impl Connection {
             wire,
             buffer: vec![0; BUFFER_BYTES].into_boxed_slice(),
             unread: 0..0,
+            _descriptor: descriptor,
         })
     }
 
@@ -116,19 +159,59 @@ impl Connection {
         let mut slices: Vec<IoSlice<'_>> = parts.map(|part| IoSlice::new(part)).collect();
         let mut left = slices.as_mut_slice();
         while !left.is_empty() {
-            let count = match &mut self.wire {
-                Wire::Plain(stream) => wait.until(|| stream.write_vectored(left))?,
-                Wire::Tls(session, stream) => {
-                    let count = wait.until(|| session.writer().write_vectored(left))?;
-                    while session.wants_write() {
-                        wait.until(|| session.write_tls(stream.get_mut()))?;
-                    }
-                    count
-                }
-            };
+            let count = wait.until(|| self.unless_answered(|wire| wire.write(left)))?;
+            while !self.wire.is_flushed() {
+                wait.until(|| self.unless_answered(Wire::flush_some))?;
+            }
             IoSlice::advance_slices(&mut left, count);
         }
         Ok(())
+    }
+
+    /// A server that has sent its final response may neither read the rest of the request nor close the connection.
+    fn unless_answered(&mut self, write: impl FnOnce(&mut Wire) -> io::Result<usize>) -> io::Result<usize> {
+        match write(&mut self.wire) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock && self.is_answered() => Err(io::ErrorKind::BrokenPipe.into()),
+            result => result,
+        }
+    }
+
+    /// Discards the interim responses that have arrived, and returns whether anything else has.
+    fn is_answered(&mut self) -> bool {
+        let is_open = self.receive_pending();
+        loop {
+            match Head::parse(&self.buffer[self.unread.clone()], "HEAD") {
+                Ok(Some(head)) if head.is_interim() => self.unread.start += head.length_bytes,
+                Ok(None) => return !is_open,
+                _ => return true,
+            }
+        }
+    }
+
+    /// Whether it is open, and no bytes have arrived that the next request would take for its response.
+    pub(crate) fn is_reusable(&mut self) -> bool {
+        self.unread.is_empty() && self.receive_pending() && self.unread.is_empty()
+    }
+
+    pub(crate) fn unpark(parked: Parked<Connection>) -> Option<Connection> {
+        let mut connection = parked.take()?;
+        connection.is_reusable().then_some(connection)
+    }
+
+    /// Buffers what has arrived, and returns whether more can.
+    fn receive_pending(&mut self) -> bool {
+        if self.wire.is_silent() {
+            return true;
+        }
+        self.buffer.copy_within(self.unread.clone(), 0);
+        self.unread = 0..self.unread.len();
+        match self.wire.read(&mut self.buffer[self.unread.end..]) {
+            Ok(count) => {
+                self.unread.end += count;
+                count > 0
+            }
+            Err(error) => matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted),
+        }
     }
 
     /// Reads at least one byte into a non-empty `target`, or 0 at the end of the connection.

@@ -4,11 +4,13 @@ use crate::call::Call;
 use crate::cause::explain;
 use crate::connection::Wait;
 use crate::error::{Error, Kind, Result};
-use crate::object::{Location, ObjectInfo};
+use crate::object::{Location, whole_length};
+use crate::read::current_version;
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
 use crate::xml::read_error;
+use openlake_codec::Framing;
 use std::time::Duration;
 
 /// A node may have to fetch the first part from its remote before it responds.
@@ -53,8 +55,12 @@ pub(crate) fn send(session: &Session, call: &Call<'_>, location: Location<'_>, c
         request = request.query(name, value);
     }
     let is_read = matches!(custom.method, "GET" | "HEAD");
-    if !is_read && !location.key.is_empty() {
-        request = request.committing();
+    if !is_read {
+        request = if location.key.is_empty() {
+            request.idempotent()
+        } else {
+            request.committing()
+        };
     }
     if !custom.document.is_empty() {
         request = request.document(custom.document);
@@ -85,23 +91,40 @@ pub(crate) fn read_whole(
 ) -> Result<()> {
     let mut request = Request::for_object("GET", location).header("if-match", format!("\"{etag}\""));
     request.max_attempts = Some(1);
-    send_patiently(session, call, (&request, FETCH_ALLOWANCE), &mut |response| {
-        let mut left_bytes = ObjectInfo::of_whole(&response.head)?.size;
-        let mut buffer = vec![0; left_bytes.min(CHUNK_BYTES) as usize];
-        while left_bytes > 0 {
-            let chunk = &mut buffer[..left_bytes.min(CHUNK_BYTES) as usize];
-            response.fill(chunk, &mut |_| {}).map_err(|error| match error.kind {
-                Kind::Disconnected => Error::new(
-                    Kind::Other,
-                    "IncompleteBody",
-                    "the response ended early, as it does if the remote's bytes are damaged",
-                ),
-                _ => error,
-            })?;
-            session.counters.received_over_http(chunk.len() as u64, false);
-            left_bytes -= chunk.len() as u64;
-            write(chunk)?;
+    let ended_early = |error: Error| match error.kind {
+        Kind::Disconnected => Error::new(
+            Kind::Other,
+            "IncompleteBody",
+            "the response ended early, as it does if the remote's bytes are damaged",
+        ),
+        _ => error,
+    };
+    let (received_bytes, framing) = send_patiently(session, call, (&request, FETCH_ALLOWANCE), &mut |response| {
+        let length = whole_length(&response.head)?;
+        let mut buffer = vec![0; length.unwrap_or(CHUNK_BYTES).clamp(1, CHUNK_BYTES) as usize];
+        let (mut received_bytes, mut filled) = (0, 0);
+        loop {
+            let count = response.read(&mut buffer[filled..]).map_err(ended_early)?;
+            filled += count;
+            if filled == buffer.len() || count == 0 && filled > 0 {
+                session.counters.received_over_http(filled as u64, false);
+                received_bytes += filled as u64;
+                write(&buffer[..std::mem::take(&mut filled)])?;
+            }
+            if count == 0 {
+                return Ok((received_bytes, response.head.framing));
+            }
         }
-        Ok(())
-    })
+    })?;
+    // A proxy that drops the length can make a body that broke off look complete.
+    if !matches!(framing, Framing::Length(_)) {
+        let current = current_version(session, call, location)?;
+        if current.etag != etag {
+            return Err(Error::changed());
+        }
+        if current.size != received_bytes {
+            return Err(ended_early(Error::closed()));
+        }
+    }
+    Ok(())
 }

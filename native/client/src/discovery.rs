@@ -3,6 +3,7 @@
 use crate::call::{Call, lock};
 use crate::cluster::{Cluster, NOT_OPENLAKE, description_request, read_description};
 use crate::connection::Wait;
+use crate::descriptors::Purpose;
 use crate::error::{Error, Kind, Result};
 use crate::session::{Features, Session};
 use openlake_io::{blocking, spawn_thread};
@@ -82,7 +83,7 @@ fn discover(session: &Session, call: &Call<'_>) -> Result<Features> {
     let needs_cluster = session.config.transport.needs_rdma();
     let (description, is_guess) = match describe(session, call) {
         Ok(description) => (description, false),
-        Err(error) if was_openlake || error.is_node_failure() || error.kind == Kind::Cancelled => return Err(error),
+        Err(error) if was_openlake || error.is_node_failure() || error.is_shortage() || error.kind == Kind::Cancelled => return Err(error),
         // Neither says what the server is, and this transport cannot go on as with another store.
         Err(error) if needs_cluster && matches!(error.kind, Kind::Denied | Kind::Transient) => return Err(error),
         Err(error) => (Value::Null, error.kind == Kind::Transient),
@@ -118,11 +119,12 @@ fn probe_nodes(session: &Arc<Session>) {
                 call: &call,
                 timeout: PROBE_TIMEOUT,
             };
-            let result = session.send_once(wait, &probed, &description_request(), &mut read_description);
+            let permit = session.descriptors.permit(&call, Purpose::Holders, 1);
+            let result = permit.and_then(|_permit| session.send_permitted(wait, &probed, &description_request(), &mut read_description));
             probed.finish_probe(result.as_ref().err());
         });
         if let Err(error) = started {
-            node.finish_probe(Some(&Error::new(Kind::Other, "OutOfResources", error.to_string())));
+            node.finish_probe(Some(&Error::shortage(error.to_string())));
         }
     }
 }

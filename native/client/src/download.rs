@@ -5,7 +5,8 @@ use crate::call::Call;
 use crate::direct::{self, download::DirectBody};
 use crate::discovery;
 use crate::error::{Error, Kind, Result};
-use crate::object::{Location, ObjectInfo, Verifier};
+use crate::holders::Direction;
+use crate::object::{Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
 use crate::pieces::{Piece, Segment};
 use crate::rdma;
 use crate::request::Request;
@@ -57,22 +58,20 @@ pub(crate) fn download(session: &Arc<Session>, call: &Call<'_>, source: Source<'
     let has_batches = discovery::features(session, call)?.batch;
     let mut reception = Reception {
         staging: stage(&session.transports, call, piece.gpu(), piece.length as usize)?,
-        offers_direct: direct::is_offered(session, Some(piece.length)),
+        offers_direct: false,
         piece,
     };
-    loop {
+    let is_offered = direct::is_offered_for(session, call, Direction::Read, reception.piece.length)?;
+    direct::with_fallback(session, Direction::Read, is_offered, |offers_direct| {
+        reception.offers_direct = offers_direct;
         // S3 has no checksum for a range, but a batch entry has one.
         let as_batch = (has_batches && !source.is_combined).then(|| download_as_batch(session, call, source, &mut reception));
-        let downloaded = as_batch.and_then(Result::transpose).unwrap_or_else(|| {
+        as_batch.and_then(Result::transpose).unwrap_or_else(|| {
             from_version(source, |version_id| {
                 download_as_get(session, call, source, version_id, &mut reception)
             })
-        });
-        match downloaded {
-            Err(error) if error.kind == Kind::Declined && reception.offers_direct => reception.offers_direct = false,
-            downloaded => return downloaded,
-        }
-    }
+        })
+    })
 }
 
 /// Reading by version ID needs s3:GetObjectVersion, so it is tried only after the version has been replaced.
@@ -169,6 +168,10 @@ fn download_as_get(
             }
         };
         reception.receive(length, &mut |slice| response.fill(slice, &mut digest))?;
+        // With status 200, the server has ignored the range.
+        if response.head.status == 206 || length == info.size {
+            response.expect_end()?;
+        }
         session
             .counters
             .received_over_http(length, verifier.finish()? || source.is_combined);
@@ -178,7 +181,7 @@ fn download_as_get(
 }
 
 fn checked_range(head: &Head, source: Source<'_>, piece: &Piece<'_>) -> Result<(u64, ObjectInfo)> {
-    let (length, info) = returned_range(head, piece)?;
+    let (length, info) = returned_range(head, source, piece)?;
     // Not every store evaluates If-Match.
     if is_other_version(source, &info) {
         return Err(Error::changed());
@@ -188,17 +191,18 @@ fn checked_range(head: &Head, source: Source<'_>, piece: &Piece<'_>) -> Result<(
 }
 
 /// The number of bytes of `piece` in a response, and their object.
-fn returned_range(head: &Head, piece: &Piece<'_>) -> Result<(u64, ObjectInfo)> {
+fn returned_range(head: &Head, source: Source<'_>, piece: &Piece<'_>) -> Result<(u64, ObjectInfo)> {
     if head.status == 200 && piece.start == 0 {
-        let info = ObjectInfo::of_whole(head)?;
-        return Ok((info.size.min(piece.length), info));
+        let size = whole_length(head)?.or(source.version.map(|version| version.size));
+        let size = size.ok_or_else(|| Error::malformed("the response has neither Content-Range nor Content-Length"))?;
+        return Ok((size.min(piece.length), ObjectInfo::new(head, size)));
     }
-    let text = head.get("content-range").unwrap_or_default();
-    let numbers = text.trim_start_matches("bytes").trim().split(['-', '/']);
-    match numbers.map_while(|number| number.parse().ok()).collect::<Vec<u64>>()[..] {
-        [first, last, size] if first == piece.start && first <= last && last < size => Ok((last - first + 1, ObjectInfo::new(head, size))),
+    check_representation(head, &[206, 200])?;
+    match content_range(head) {
+        Some([first, last, size]) if first == piece.start => Ok((last - first + 1, ObjectInfo::new(head, size))),
         _ => Err(Error::malformed(format!(
-            "Content-Range is '{text}', expected a range from byte {}",
+            "Content-Range is '{}', expected a range from byte {}",
+            head.get("content-range").unwrap_or_default(),
             piece.start
         ))),
     }

@@ -7,6 +7,8 @@ use std::fmt;
 pub type Result<T> = std::result::Result<T, Error>;
 
 const WRONG_CLUSTER: &str = "WrongCluster";
+const MALFORMED: &str = "MalformedResponse";
+const OUT_OF_RESOURCES: &str = "OutOfResources";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -69,7 +71,25 @@ impl Error {
     }
 
     pub(crate) fn malformed(message: impl Into<String>) -> Error {
-        Error::new(Kind::Other, "MalformedResponse", message)
+        Error::new(Kind::Other, MALFORMED, message)
+    }
+
+    pub(crate) fn is_malformed(&self) -> bool {
+        self.status == 0 && self.code == MALFORMED
+    }
+
+    /// This process lacks descriptors, threads or memory. No server is at fault.
+    pub(crate) fn shortage(message: impl Into<String>) -> Error {
+        Error::new(Kind::Transient, OUT_OF_RESOURCES, message)
+    }
+
+    pub(crate) fn is_shortage(&self) -> bool {
+        self.status == 0 && self.code == OUT_OF_RESOURCES
+    }
+
+    /// The wait for 100 Continue has timed out. A proxy may be waiting for the body, so it is not the node's failure.
+    pub(crate) fn no_continue(timeout: &Error) -> Error {
+        Error::new(Kind::Other, "NoContinue", format!("no 100 Continue: {}", timeout.message))
     }
 
     pub(crate) fn closed() -> Error {
@@ -115,11 +135,16 @@ impl Error {
         }
     }
 
-    /// Status 404 without an error document.
-    pub(crate) fn not_from_s3() -> Error {
-        let message = "HTTP status 404 without an S3 error document; check that endpoint_url leads to an S3 service";
+    /// A status on which callers would act, in a response that lacks what S3 sends with it.
+    pub(crate) fn not_from_s3(status: u16) -> Error {
+        let lack = if status == 404 {
+            "without an S3 error document"
+        } else {
+            "in a response that is not from S3"
+        };
+        let message = format!("HTTP status {status} {lack}; check that endpoint_url leads to an S3 service");
         Error {
-            status: 404,
+            status,
             ..Error::new(Kind::Other, "HttpError", message)
         }
     }
@@ -146,6 +171,11 @@ impl Error {
     /// Whether it is an S3 error document. A proxy that gave up on the node sends only a status, or its own page.
     pub(crate) fn is_from_s3(&self) -> bool {
         self.status != 0 && (self.status < 500 || self.code != "HttpError")
+    }
+
+    /// Whether a proxy reports that its server is down.
+    pub(crate) fn is_gateway_failure(&self) -> bool {
+        matches!(self.status, 502..=504) && !self.is_from_s3()
     }
 
     /// Whether the node or the path to it failed, so that another node may succeed.

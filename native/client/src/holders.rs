@@ -6,6 +6,7 @@ use crate::call::{Call, lock};
 use crate::cluster::{Cluster, ClusterIdentity};
 use crate::config::Endpoint;
 use crate::connection::{Connection, MAX_IDLE};
+use crate::descriptors::Parked;
 use crate::error::Result;
 use openlake_direct::{Holder, Pacer, Turn};
 use openlake_io::{Instant, blocking};
@@ -14,8 +15,25 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-/// For all drives together, well below the usual limit of 1,024 file descriptors.
+/// For all drives together.
 const MAX_IDLE_CONNECTIONS: usize = 384;
+const MAX_PAUSE: Duration = Duration::from_secs(300);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Read,
+    Write,
+}
+
+/// Why direct transfers in one direction are not offered.
+#[derive(Default)]
+struct Pause {
+    until: Instant,
+    /// Consecutive ones.
+    failures: u32,
+    /// The holders of the last shard map that could not be used, and how many of them it needs.
+    unusable_map: Option<(Vec<Holder>, usize)>,
+}
 
 #[derive(Default)]
 struct State {
@@ -23,13 +41,13 @@ struct State {
     /// By node ID.
     addresses: HashMap<u32, Endpoint>,
     /// Oldest first.
-    idle: VecDeque<(Holder, Instant, Connection)>,
+    idle: VecDeque<(Holder, Instant, Parked<Connection>)>,
     /// By node ID: consecutive failures, and the end of the pause after the last one.
     failed: HashMap<u32, (u32, Instant)>,
     /// The running mean of the time until a response begins.
     latency: Duration,
-    /// No direct transfers are offered before this time.
-    paused_until: Instant,
+    /// By direction.
+    pauses: [Pause; 2],
 }
 
 #[derive(Default)]
@@ -90,12 +108,33 @@ impl Holders {
         }
     }
 
-    pub(crate) fn pause(&self, duration: Duration) {
-        lock(&self.state).paused_until = blocking::now().after(duration);
+    /// The pause doubles with each consecutive failure. Failures of parallel transfers count once.
+    pub(crate) fn pause(&self, direction: Direction, first: Duration) {
+        let (pause, now) = (&mut lock(&self.state).pauses[direction as usize], blocking::now());
+        pause.failures += u32::from(pause.until <= now || pause.failures == 0);
+        pause.until = pause
+            .until
+            .max(now.after(MAX_PAUSE.min(first * (1 << (pause.failures - 1).min(8)))));
     }
 
-    pub(crate) fn is_paused(&self) -> bool {
-        blocking::now() < lock(&self.state).paused_until
+    pub(crate) fn is_paused(&self, direction: Direction) -> bool {
+        blocking::now() < lock(&self.state).pauses[direction as usize].until
+    }
+
+    /// A direct transfer has succeeded.
+    pub(crate) fn record_success(&self, direction: Direction) {
+        let pause = &mut lock(&self.state).pauses[direction as usize];
+        if pause.until <= blocking::now() {
+            *pause = Pause::default();
+        }
+    }
+
+    pub(crate) fn record_unusable_map(&self, direction: Direction, holders: Vec<Holder>, needed: usize) {
+        lock(&self.state).pauses[direction as usize].unusable_map = Some((holders, needed));
+    }
+
+    pub(crate) fn unusable_map(&self, direction: Direction) -> Option<(Vec<Holder>, usize)> {
+        lock(&self.state).pauses[direction as usize].unusable_map.clone()
     }
 
     /// A response began after this time, or was given up.
@@ -112,12 +151,16 @@ impl Holders {
         let (mut state, now) = (lock(&self.state), blocking::now());
         let expired = state.idle.partition_point(|(_, since, _)| now.since(*since) >= MAX_IDLE);
         state.idle.drain(..expired);
-        let index = state.idle.iter().rposition(|(other, ..)| *other == holder)?;
-        state.idle.remove(index).map(|(.., connection)| connection)
+        loop {
+            let index = state.idle.iter().rposition(|(other, ..)| *other == holder)?;
+            if let Some(connection) = Connection::unpark(state.idle.remove(index)?.2) {
+                return Some(connection);
+            }
+        }
     }
 
     /// Takes a connection whose last request has succeeded.
-    pub(crate) fn keep_connection(&self, holder: Holder, connection: Connection) {
+    pub(crate) fn keep_connection(&self, holder: Holder, connection: Parked<Connection>) {
         let mut state = lock(&self.state);
         state.failed.remove(&holder.node);
         if state.idle.len() == MAX_IDLE_CONNECTIONS {

@@ -13,15 +13,18 @@
 //!       cause                    finds the error that a failed HEAD stands for
 //!         session                signs a request, selects a node, and retries
 //!           nodes, holders       health and idle connections of nodes, and of drives
-//!           response             HTTP framing
+//!           exchange             a request, and the interim responses to it
+//!           response, body       HTTP framing
 //!           cluster              whether a server belongs to the endpoint's cluster
 //!           transports           the rails of `native/arena`, opened on first use
 //!             connection         TCP and TLS
+//!               descriptors      the limit of connections for the whole process
 //! ```
 
 #![forbid(unsafe_code)]
 
 mod batch;
+mod body;
 mod call;
 mod cause;
 mod client;
@@ -29,10 +32,12 @@ mod cluster;
 mod config;
 mod connection;
 mod custom;
+mod descriptors;
 mod direct;
 mod discovery;
 mod download;
 mod error;
+mod exchange;
 mod holders;
 mod list;
 mod many;

@@ -5,6 +5,7 @@ use crate::call::Call;
 use crate::cause::explain;
 use crate::direct::{self, download::DirectBody};
 use crate::error::{Error, Kind, Result};
+use crate::holders::Direction;
 use crate::object::{Allocator, Location};
 use crate::read;
 use crate::request::Request;
@@ -69,24 +70,15 @@ pub(crate) fn get_many<A: Allocator>(
     let share = locations.len().div_ceil(session.config.concurrency);
     let group_keys = if features.batch { share.clamp(1, MAX_BATCH_KEYS) } else { 1 };
     in_groups(session, call, locations, group_keys, |call, group| {
-        let mut entries = Vec::new();
+        let mut entries: Entries<A::Buffer> = group.iter().map(|_| None).collect();
         if group.len() > 1 {
-            let lines = key_lines(group);
-            let mut request = batch::request(group[0].bucket, &lines);
-            if direct::is_offered(session, None) {
-                request = request.offering_direct();
-            }
-            match session.send(call, &request, &mut |response| {
-                read_batch(session, call, response, group.len(), allocator)
-            }) {
-                Ok(received) => entries = received,
+            match get_batch(session, call, group, allocator, &mut entries) {
                 Err(error) if ends_operation(&error) => return Err(error),
-                Err(error) if error.code == "NoSuchBucket" => entries.resize_with(group.len(), || Some(Err(error.clone()))),
+                Err(error) if error.code == "NoSuchBucket" => entries.fill_with(|| Some(Err(error.clone()))),
                 // One unreadable object aborts the whole response. Single requests find out which one it is.
-                Err(_) => {}
+                _ => {}
             }
         }
-        entries.resize_with(group.len(), || None);
         let mut results = Vec::with_capacity(group.len());
         for (location, entry) in group.iter().zip(entries) {
             let result = entry.unwrap_or_else(|| read::get(session, call, *location, allocator));
@@ -102,17 +94,41 @@ pub(crate) fn get_many<A: Allocator>(
 /// `None`: the entry failed in a way that a retry may overcome.
 type Entries<Buffer> = Vec<Option<Result<Buffer>>>;
 
+/// A retry asks only for the entries that have not arrived.
+fn get_batch<A: Allocator>(
+    session: &Session,
+    call: &Call<'_>,
+    group: &[Location<'_>],
+    allocator: &A,
+    entries: &mut Entries<A::Buffer>,
+) -> Result<()> {
+    let bucket = group[0].bucket;
+    session.retry(call, &Request::for_bucket("POST", bucket), &mut |wait, target| {
+        let missing = group.iter().copied().enumerate().filter(|(index, _)| entries[*index].is_none());
+        let (indexes, locations): (Vec<usize>, Vec<Location<'_>>) = missing.unzip();
+        let lines = key_lines(&locations);
+        let mut request = batch::request(bucket, &lines);
+        if direct::is_offered(session, Direction::Read) {
+            request = request.offering_direct();
+        }
+        let mut staging = Staging::default();
+        let result = session.send_once(wait, target, &request, &mut |response| {
+            read_batch(session, call, response, allocator, (&indexes, entries), &mut staging)
+        });
+        staging.flush(allocator, entries).and(result)
+    })
+}
+
 fn read_batch<A: Allocator>(
     session: &Session,
     call: &Call<'_>,
     response: &mut Response<'_>,
-    count: usize,
     allocator: &A,
-) -> Result<Entries<A::Buffer>> {
-    let mut entries: Entries<A::Buffer> = (0..count).map(|_| None).collect();
-    let mut staging = Staging::default();
-    let (mut received_bytes, began) = (0, blocking::now());
-    for index in 0..count {
+    (indexes, entries): (&[usize], &mut Entries<A::Buffer>),
+    staging: &mut Staging,
+) -> Result<()> {
+    let began = blocking::now();
+    for &index in indexes {
         let length = match batch::read_entry(response)? {
             Entry::Found { length, maps: None, .. } => length,
             // The node signs all grants at the start.
@@ -131,24 +147,25 @@ fn read_batch<A: Allocator>(
                 continue;
             }
         };
-        let mut crc = Crc64::new();
+        let mut receive = |memory: &mut [u8]| {
+            let mut crc = Crc64::new();
+            response.fill(memory, &mut |bytes| crc.update(bytes))?;
+            batch::verify(response, &crc)
+        };
         if length < STAGING_BYTES as u64 {
-            response.fill(staging.reserve(index, length as usize), &mut |bytes| crc.update(bytes))?;
+            staging.add(index, length as usize, receive)?;
         } else {
             let mut buffer = allocator.allocate_one(length)?;
             prefer_huge_pages(buffer.as_mut());
-            response.fill(buffer.as_mut(), &mut |bytes| crc.update(bytes))?;
+            receive(buffer.as_mut())?;
             entries[index] = Some(Ok(buffer));
         }
-        batch::verify(response, &crc)?;
-        received_bytes += length;
+        session.counters.received_over_http(length, true);
         if staging.used_bytes >= STAGING_BYTES {
-            staging.flush(allocator, &mut entries)?;
+            staging.flush(allocator, entries)?;
         }
     }
-    staging.flush(allocator, &mut entries)?;
-    session.counters.received_over_http(received_bytes, true);
-    Ok(entries)
+    Ok(())
 }
 
 fn read_shards<A: Allocator>(session: &Session, call: &Call<'_>, maps: &[u8], length: u64, allocator: &A) -> Result<A::Buffer> {
@@ -169,15 +186,16 @@ struct Staging {
 }
 
 impl Staging {
-    fn reserve(&mut self, index: usize, size: usize) -> &mut [u8] {
-        let start = self.used_bytes;
-        self.used_bytes += size;
-        if self.memory.len() < self.used_bytes {
-            self.memory.resize(self.used_bytes, 0);
+    fn add(&mut self, index: usize, size: usize, receive: impl FnOnce(&mut [u8]) -> Result<()>) -> Result<()> {
+        let end = self.used_bytes + size;
+        if self.memory.len() < end {
+            self.memory.resize(end, 0);
         }
+        receive(&mut self.memory[self.used_bytes..end])?;
+        self.used_bytes = end;
         self.indexes.push(index);
         self.sizes.push(size);
-        &mut self.memory[start..self.used_bytes]
+        Ok(())
     }
 
     fn flush<A: Allocator>(&mut self, allocator: &A, entries: &mut [Option<Result<A::Buffer>>]) -> Result<()> {
@@ -185,7 +203,8 @@ impl Staging {
             return Ok(());
         }
         let mut rest = self.memory.as_slice();
-        for (index, mut buffer) in self.indexes.drain(..).zip(allocator.allocate(&self.sizes)?) {
+        let buffers = allocator.allocate(&self.sizes)?;
+        for (index, mut buffer) in self.indexes.drain(..).zip(buffers) {
             let (bytes, after) = rest.split_at(buffer.as_mut().len());
             buffer.as_mut().copy_from_slice(bytes);
             entries[index] = Some(Ok(buffer));

@@ -7,6 +7,7 @@ use crate::call::lock;
 use crate::cluster::{Cluster, ClusterIdentity};
 use crate::config::Endpoint;
 use crate::connection::{Connection, MAX_IDLE};
+use crate::descriptors::Parked;
 use crate::error::Error;
 use crate::holders::Holders;
 use crate::stats::{Counter, NodeStats};
@@ -19,11 +20,13 @@ use std::time::Duration;
 /// Bounds the connections and probes of a large job on a large cluster. Each client selects its own random subset.
 const MAX_NODES: usize = 64;
 const MAX_IDLE_CONNECTIONS: usize = 64;
+/// How long a transfer that could be direct waits for the first probe of a node to connect.
+const FIRST_CONNECT: Duration = Duration::from_millis(600);
 
 struct Idle {
     server_name: String,
     since: Instant,
-    connection: Connection,
+    connection: Parked<Connection>,
 }
 
 #[derive(Default)]
@@ -32,6 +35,7 @@ struct Health {
     failed_at: Option<Instant>,
     failures: u32,
     is_probing: bool,
+    probed_at: Instant,
     last_error: Option<String>,
 }
 
@@ -45,6 +49,8 @@ pub(crate) struct Target {
     pub(crate) cluster: ClusterIdentity,
     pub(crate) in_flight: AtomicUsize,
     pub(crate) requests: Counter,
+    /// A connection to it was opened at some time.
+    pub(crate) is_reached: AtomicBool,
     is_up: AtomicBool,
     health: Mutex<Health>,
     idle: Mutex<Vec<Idle>>,
@@ -55,14 +61,23 @@ impl Target {
         self.is_up.load(Ordering::Relaxed)
     }
 
+    /// Whether a probe has at least connected to it, and the last one has not failed.
+    fn is_reachable(&self) -> bool {
+        self.is_up() || self.is_reached.load(Ordering::Relaxed) && lock(&self.health).failures == 0
+    }
+
     pub(crate) fn take_connection(&self, server_name: &str) -> Option<Connection> {
         let (mut idle, now) = (lock(&self.idle), blocking::now());
         idle.retain(|entry| now.since(entry.since) < MAX_IDLE);
-        let index = idle.iter().rposition(|entry| entry.server_name == server_name)?;
-        Some(idle.remove(index).connection)
+        loop {
+            let index = idle.iter().rposition(|entry| entry.server_name == server_name)?;
+            if let Some(connection) = Connection::unpark(idle.remove(index).connection) {
+                return Some(connection);
+            }
+        }
     }
 
-    pub(crate) fn keep_connection(&self, server_name: &str, connection: Connection) {
+    pub(crate) fn keep_connection(&self, server_name: &str, connection: Parked<Connection>) {
         let mut idle = lock(&self.idle);
         if idle.len() == MAX_IDLE_CONNECTIONS {
             idle.remove(0);
@@ -92,11 +107,18 @@ impl Target {
         let mut health = lock(&self.health);
         let pause = Duration::from_secs(1 << health.failures.min(5));
         let is_due = !health.is_probing && health.failed_at.is_none_or(|at| blocking::now().since(at) >= pause);
-        health.is_probing |= is_due;
+        if is_due {
+            (health.is_probing, health.probed_at) = (true, blocking::now());
+        }
         is_due
     }
 
     pub(crate) fn finish_probe(&self, failure: Option<&Error>) {
+        if failure.is_some_and(Error::is_shortage) {
+            let mut health = lock(&self.health);
+            (health.is_probing, health.failed_at) = (false, Some(blocking::now()));
+            return;
+        }
         if let Some(error) = failure {
             self.record_failure(error);
         }
@@ -169,17 +191,30 @@ impl Nodes {
         lock(&self.nodes).iter().find(|node| node.is_up())?.address.clone()
     }
 
-    /// Whether a holder's address is known, and its node has neither failed recently nor is waiting for a probe.
+    /// Whether a holder's address is known, its node has not failed recently, and no probe is still trying to reach it.
     pub(crate) fn is_usable(&self, holder: Holder) -> bool {
         let Some(address) = self.holders.usable_address(holder) else {
             return false;
         };
-        let has_failed = |node: &Arc<Target>| !node.is_up() && node.address.as_ref() == Some(&address) && lock(&node.health).failures > 0;
-        !lock(&self.nodes).iter().any(has_failed)
+        let is_unreachable = |node: &Arc<Target>| !node.is_reachable() && node.address.as_ref() == Some(&address);
+        !lock(&self.nodes).iter().any(is_unreachable)
     }
 
-    pub(crate) fn is_any_up(&self) -> bool {
-        lock(&self.nodes).iter().any(|node| node.is_up())
+    /// How many nodes are not known to be reachable, and how many there are.
+    pub(crate) fn count_unreachable(&self) -> (usize, usize) {
+        let nodes = lock(&self.nodes);
+        (nodes.iter().filter(|node| !node.is_reachable()).count(), nodes.len())
+    }
+
+    /// Whether a first probe may be about to connect, as others have.
+    pub(crate) fn is_connecting(&self) -> bool {
+        let is_reached = |node: &Arc<Target>| node.is_reached.load(Ordering::Relaxed);
+        let is_connecting = |node: &Arc<Target>| {
+            let health = lock(&node.health);
+            health.is_probing && health.failures == 0 && blocking::now().since(health.probed_at) < FIRST_CONNECT
+        };
+        let nodes = lock(&self.nodes);
+        nodes.iter().any(is_reached) && nodes.iter().any(|node| !is_reached(node) && is_connecting(node))
     }
 
     pub(crate) fn is_probing(&self) -> bool {

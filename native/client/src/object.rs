@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Kind, Result};
 use openlake_checksum::{Crc64, Hasher, base64};
-use openlake_codec::{CACHE_WRITE_HEADER, Head};
+use openlake_codec::{CACHE_WRITE_HEADER, Framing, Head};
 
 pub(crate) const CRC64_HEADER: &str = "x-amz-checksum-crc64nvme";
 const MAX_KEY_BYTES: usize = 1024;
@@ -77,7 +77,12 @@ impl ObjectInfo {
     pub(crate) fn new(head: &Head, size: u64) -> ObjectInfo {
         ObjectInfo {
             size,
-            etag: head.get("etag").unwrap_or_default().trim_matches('"').to_owned(),
+            etag: head
+                .get("etag")
+                .unwrap_or_default()
+                .trim_start_matches("W/")
+                .trim_matches('"')
+                .to_owned(),
             version_id: head.get("x-amz-version-id").map(str::to_owned),
             crc64: head.get(CRC64_HEADER).and_then(decode_crc64),
             in_cache: head.get(CACHE_WRITE_HEADER).is_some(),
@@ -85,8 +90,24 @@ impl ObjectInfo {
         }
     }
 
-    /// From the response to an upload. A cache bucket also acknowledges a write that it has not stored.
+    /// From the response to a PutObject or UploadPart.
     pub(crate) fn of_write(head: &Head, size: u64) -> Result<ObjectInfo> {
+        ObjectInfo::unless_declined(head, size)?.with_etag(head)
+    }
+
+    /// Only the ETag shows that a store has acknowledged a write.
+    pub(crate) fn with_etag(self, head: &Head) -> Result<ObjectInfo> {
+        if self.etag.is_empty() {
+            return Err(Error::malformed(format!(
+                "the response to a write has status {}, but no ETag",
+                head.status
+            )));
+        }
+        Ok(self)
+    }
+
+    /// A cache bucket also acknowledges a write that it has not stored.
+    pub(crate) fn unless_declined(head: &Head, size: u64) -> Result<ObjectInfo> {
         if !head.is_write_declined() {
             return Ok(ObjectInfo::new(head, size));
         }
@@ -96,14 +117,42 @@ impl ObjectInfo {
             ..Error::new(Kind::Other, "WriteDeclined", message)
         })
     }
+}
 
-    /// From the response to a GET or HEAD without a range.
-    pub(crate) fn of_whole(head: &Head) -> Result<ObjectInfo> {
-        let size = head.get(openlake_direct::LENGTH_HEADER).or_else(|| head.get("content-length"));
-        let size = size.and_then(|text| text.parse().ok());
-        let size = size.ok_or_else(|| Error::malformed("the response has no Content-Length"))?;
-        Ok(ObjectInfo::new(head, size))
+/// Fails unless the response to a GET or HEAD has one of these statuses, and is about the stored bytes.
+pub(crate) fn check_representation(head: &Head, statuses: &[u16]) -> Result<()> {
+    if !statuses.contains(&head.status) {
+        return Err(Error::malformed(format!(
+            "the status of a read is {}, expected {}",
+            head.status, statuses[0]
+        )));
     }
+    // An object may be stored with a Content-Encoding, but S3 has no weak ETags.
+    match head.get("content-encoding") {
+        Some(coding) if head.get("etag").is_none_or(|etag| etag.starts_with("W/")) => Err(Error::malformed(format!(
+            "a proxy has applied the Content-Encoding '{coding}', expected identity"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// The size of the object in the response to a GET without a range. `None`: a proxy has dropped it.
+pub(crate) fn whole_length(head: &Head) -> Result<Option<u64>> {
+    check_representation(head, &[200])?;
+    Ok(head.number(openlake_direct::LENGTH_HEADER).or(match head.framing {
+        Framing::Length(bytes) => Some(bytes),
+        Framing::Chunked | Framing::UntilClose => None,
+    }))
+}
+
+/// The first and last byte in a response, and the size of their object.
+pub(crate) fn content_range(head: &Head) -> Option<[u64; 3]> {
+    let numbers = head.get("content-range")?.trim_start_matches("bytes").trim().split(['-', '/']);
+    let numbers: Vec<u64> = numbers.map_while(|number| number.parse().ok()).collect();
+    numbers
+        .try_into()
+        .ok()
+        .filter(|[first, last, size]: &[u64; 3]| first <= last && last < size)
 }
 
 /// Compares a whole object with the checksum in its response, in any algorithm.

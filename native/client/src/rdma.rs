@@ -176,10 +176,8 @@ pub(crate) fn put(session: &Arc<Session>, call: &Call<'_>, request: &Request<'_>
             request = request.header(CRC64_HEADER, encode_crc64(crc64));
         }
         let head = exchange(session, wait, target, lease, request, need.bytes)?;
-        session.counters.rdma_sent_bytes.add(need.bytes as u64);
-        Ok(ObjectInfo {
-            crc64,
-            ..ObjectInfo::of_write(&head, need.bytes as u64)?
-        })
+        let info = ObjectInfo::of_write(&head, need.bytes as u64)?;
+        session.counters.rdma_sent_bytes.add(info.size);
+        Ok(ObjectInfo { crc64, ..info })
     })
 }

@@ -1,27 +1,55 @@
 //! Reads of one object: all bytes come from one version, in parallel if they are many.
 
-use crate::call::Call;
+use crate::call::{Call, lock};
 use crate::cause::explain;
 use crate::direct::{self, download::DirectBody};
 use crate::download::{Source, download};
 use crate::error::{Error, Kind, Result};
-use crate::object::{Allocator, Location, ObjectInfo, Verifier};
+use crate::holders::Direction;
+use crate::object::{Allocator, Location, ObjectInfo, Verifier, check_representation, content_range, whole_length};
 use crate::pieces::{PIECE_BYTES, plan_reads};
 use crate::request::Request;
 use crate::response::Response;
 use crate::session::Session;
 use openlake_arena::BufferMut;
 use openlake_checksum::combine;
+use openlake_direct::MAX_LENGTH_HEADER;
 use openlake_io::blocking::prefer_huge_pages;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// How often a read starts before it reports that the object keeps changing, or keeps arriving corrupted.
 const MAX_STARTS: u32 = 5;
 
 /// `request` is a HEAD of `location`.
 pub(crate) fn stat(session: &Session, call: &Call<'_>, location: Location<'_>, request: &Request<'_>) -> Result<ObjectInfo> {
-    let result = session.send(call, request, &mut |response| ObjectInfo::of_whole(&response.head));
-    result.map_err(|error| explain(session, call, location, error))
+    let result = session.send(call, request, &mut |response| {
+        let head = &response.head;
+        check_representation(head, &[200])?;
+        Ok((ObjectInfo::new(head, 0), head.number("content-length")))
+    });
+    match result.map_err(|error| explain(session, call, location, error))? {
+        (info, Some(size)) => Ok(ObjectInfo { size, ..info }),
+        (info, None) => stat_by_range(session, call, location, info),
+    }
+}
+
+/// Completes the response to a HEAD from which a proxy has dropped the length.
+fn stat_by_range(session: &Session, call: &Call<'_>, location: Location<'_>, info: ObjectInfo) -> Result<ObjectInfo> {
+    let request = Request::for_object("GET", location).header("range", "bytes=0-0");
+    let result = session.send(call, &request, &mut |response| {
+        let size = match content_range(&response.head) {
+            Some([.., size]) => Some(size),
+            None => whole_length(&response.head)?,
+        };
+        let size = size.ok_or_else(|| Error::malformed("the response has neither Content-Range nor Content-Length"))?;
+        Ok(ObjectInfo::new(&response.head, size))
+    });
+    match result {
+        Ok(ranged) if ranged.etag == info.etag => Ok(ObjectInfo { size: ranged.size, ..info }),
+        Err(error) if error.status == 416 => Ok(info),
+        result => result,
+    }
 }
 
 pub(crate) fn current_version(session: &Session, call: &Call<'_>, location: Location<'_>) -> Result<ObjectInfo> {
@@ -38,41 +66,100 @@ fn with_restarts<T>(session: &Session, mut read: impl FnMut() -> Result<T>) -> R
     read()
 }
 
+/// What a GET without a range has returned.
+enum Whole<Buffer> {
+    Small(Buffer),
+    /// Its bytes are still to be read, in parallel.
+    Large(ObjectInfo),
+    /// A proxy has dropped the length. With the bytes of a small object, if nothing shows that they are complete.
+    Unsized(ObjectInfo, Option<Buffer>),
+}
+
 pub(crate) fn get<A: Allocator>(session: &Arc<Session>, call: &Call<'_>, location: Location<'_>, allocator: &A) -> Result<A::Buffer> {
-    let request = Request::for_object("GET", location).with_checksum_mode();
     with_restarts(session, || {
-        let mut read_small = |response: &mut Response<'_>| -> Result<(ObjectInfo, Option<A::Buffer>)> {
-            let info = ObjectInfo::of_whole(&response.head)?;
-            // Abandoning the response of a large object costs little, and saves every small one a HEAD request.
-            if info.size > PIECE_BYTES {
-                return Ok((info, None));
+        let info = match begin_get(session, call, location, allocator)? {
+            Whole::Small(buffer) => return Ok(buffer),
+            Whole::Large(info) => info,
+            Whole::Unsized(received, buffer) => {
+                let info = current_version(session, call, location)?;
+                if let Some(buffer) = buffer.filter(|_| (&received.etag, received.size) == (&info.etag, info.size)) {
+                    session.counters.received_over_http(info.size, false);
+                    return Ok(buffer);
+                }
+                info
             }
-            let mut buffer = allocator.allocate_one(info.size)?;
-            if let Some(maps) = response.shard_maps()? {
-                let mut body = DirectBody::new(session, call, &maps, info.size)?;
-                body.fill(buffer.as_mut())?;
-                body.finish(info.crc64)?;
-                return Ok((info, Some(buffer)));
-            }
-            let mut verifier = Verifier::new(&response.head, true);
-            response.fill(buffer.as_mut(), &mut |bytes| verifier.update(bytes))?;
-            session.counters.received_over_http(info.size, verifier.finish()?);
-            Ok((info, Some(buffer)))
         };
-        let offers_direct = direct::is_offered(session, None);
-        let offered = offers_direct.then(|| session.send(call, &request.clone().offering_direct(), &mut read_small));
-        let (info, small) = match offered.filter(|result| !result.as_ref().is_err_and(|error| error.kind == Kind::Declined)) {
-            Some(result) => result?,
-            None if session.config.transport.needs_rdma() => (current_version(session, call, location)?, None),
-            None => session.send(call, &request, &mut read_small)?,
-        };
-        if let Some(buffer) = small {
-            return Ok(buffer);
-        }
         let mut buffer = allocator.allocate_one(info.size)?;
         read_version(session, call, location, &info, &mut [(0, BufferMut::Host(buffer.as_mut()))])?;
         Ok(buffer)
     })
+}
+
+/// Starting with a GET saves every small object a HEAD request. A node withholds the body of a large one. Other servers send it in vain, so
+/// after that has happened, reads start with a HEAD until an object is small.
+fn begin_get<A: Allocator>(session: &Session, call: &Call<'_>, location: Location<'_>, allocator: &A) -> Result<Whole<A::Buffer>> {
+    let needs_rdma = session.config.transport.needs_rdma();
+    if needs_rdma || session.expects_large.load(Ordering::Relaxed) {
+        let info = current_version(session, call, location)?;
+        if needs_rdma || info.size > PIECE_BYTES {
+            return Ok(Whole::Large(info));
+        }
+        session.expects_large.store(false, Ordering::Relaxed);
+    }
+    let mut request = Request::for_object("GET", location).with_checksum_mode();
+    if lock(&session.features).is_some_and(|(features, _)| features.is_openlake) {
+        request = request.header(MAX_LENGTH_HEADER, PIECE_BYTES.to_string());
+    }
+    let read = &mut |response: &mut Response<'_>| read_small(session, call, response, allocator);
+    direct::with_fallback(
+        session,
+        Direction::Read,
+        direct::is_offered(session, Direction::Read),
+        |offers_direct| match offers_direct {
+            true => session.send(call, &request.clone().offering_direct(), read),
+            false => session.send(call, &request, read),
+        },
+    )
+}
+
+fn read_small<A: Allocator>(session: &Session, call: &Call<'_>, response: &mut Response<'_>, allocator: &A) -> Result<Whole<A::Buffer>> {
+    let Some(size) = whole_length(&response.head)? else {
+        return read_unsized(session, response, allocator);
+    };
+    let (info, maps) = (ObjectInfo::new(&response.head, size), response.shard_maps()?);
+    if size > PIECE_BYTES {
+        let is_withheld = maps.is_some_and(|maps| maps.is_empty());
+        session.expects_large.store(!is_withheld, Ordering::Relaxed);
+        return Ok(Whole::Large(info));
+    }
+    let mut buffer = allocator.allocate_one(size)?;
+    if let Some(maps) = maps {
+        let mut body = DirectBody::new(session, call, &maps, size)?;
+        body.fill(buffer.as_mut())?;
+        body.finish(info.crc64)?;
+        return Ok(Whole::Small(buffer));
+    }
+    let mut verifier = Verifier::new(&response.head, true);
+    response.fill(buffer.as_mut(), &mut |bytes| verifier.update(bytes))?;
+    session.counters.received_over_http(size, verifier.finish()?);
+    Ok(Whole::Small(buffer))
+}
+
+fn read_unsized<A: Allocator>(session: &Session, response: &mut Response<'_>, allocator: &A) -> Result<Whole<A::Buffer>> {
+    let Some(bytes) = response.up_to(PIECE_BYTES as usize)? else {
+        session.expects_large.store(true, Ordering::Relaxed);
+        return Ok(Whole::Unsized(ObjectInfo::default(), None));
+    };
+    let mut verifier = Verifier::new(&response.head, true);
+    verifier.update(&bytes);
+    let (is_verified, size) = (verifier.finish()?, bytes.len() as u64);
+    let mut buffer = allocator.allocate_one(size)?;
+    buffer.as_mut().copy_from_slice(&bytes);
+    if !is_verified {
+        return Ok(Whole::Unsized(ObjectInfo::new(&response.head, size), Some(buffer)));
+    }
+    session.counters.received_over_http(size, true);
+    Ok(Whole::Small(buffer))
 }
 
 /// Fills as much of `memory` as the object has from `offset` on, and returns the count.

@@ -3,12 +3,14 @@
 use crate::config::Credentials;
 use crate::error::Result;
 use crate::object::Location;
-use openlake_codec::Head;
 use openlake_codec::sign::{EMPTY_PAYLOAD, Signable, Signer, UNSIGNED_PAYLOAD, digest};
 use openlake_codec::uri::{Query, encode_key};
+use openlake_codec::{Framing, Head};
 use openlake_io::blocking;
 
 const USER_AGENT: &str = concat!("openlake-client/", env!("CARGO_PKG_VERSION"));
+const INVOCATION_HEADER: &str = "amz-sdk-invocation-id";
+pub(crate) const REQUEST_ID_HEADER: &str = "x-amz-request-id";
 
 /// Gets the head of 100 Continue, and returns whether the body is still to be sent.
 pub(crate) type OnContinue<'a> = &'a dyn Fn(&Head) -> Result<bool>;
@@ -115,7 +117,37 @@ impl<'a> Request<'a> {
 
     pub(crate) fn committing(mut self) -> Request<'a> {
         self.commits = true;
-        self
+        self.idempotent()
+    }
+
+    /// Gives all attempts one ID, so that the condition of a retry does not fail because of an earlier attempt (protocol.md, "Idempotent
+    /// retries").
+    pub(crate) fn idempotent(self) -> Request<'a> {
+        if self.has_header(INVOCATION_HEADER) {
+            return self;
+        }
+        let id = format!("{:016x}{:016x}", blocking::random_u64(), blocking::random_u64());
+        self.header(INVOCATION_HEADER, id)
+    }
+
+    fn has_header(&self, name: &str) -> bool {
+        self.headers.iter().any(|(other, _)| *other == name)
+    }
+
+    /// Whether a successful response is not one that S3 gives to this request, such as the login page of a proxy. Some proxies remove
+    /// request IDs, so their absence alone proves nothing. `expects_id`: earlier responses had one.
+    pub(crate) fn is_foreign(&self, head: &Head, expects_id: bool) -> bool {
+        if head.get(REQUEST_ID_HEADER).is_some() {
+            return false;
+        }
+        let is_page = head.get("content-type").is_some_and(|kind| kind.starts_with("text/html"));
+        let query = self.query.text();
+        let is_of_object = !self.key.is_empty() && (query.is_empty() || query.starts_with("versionId=") && !query.contains('&'));
+        match self.method {
+            "GET" | "HEAD" if is_of_object => head.get("etag").is_none() || is_page && expects_id,
+            "DELETE" => head.status != 204 && (is_page || head.framing != Framing::Length(0)),
+            _ => is_page && (expects_id || head.get("etag").is_none()),
+        }
     }
 
     /// The head for a server named `host`. Without `identity`, the request is anonymous.
@@ -143,6 +175,10 @@ impl<'a> Request<'a> {
             let signed = signer.sign(&signable, blocking::wall_ms());
             headers.push(("x-amz-content-sha256", content_sha256.to_owned()));
             headers.extend([("x-amz-date", signed.date), ("authorization", signed.authorization)]);
+        }
+        // Without it, a proxy may compress a response, or decompress an object that is stored compressed.
+        if !self.has_header("accept-encoding") {
+            headers.push(("accept-encoding", "identity".to_owned()));
         }
         if self.on_continue.is_some() {
             headers.extend([("transfer-encoding", "chunked".to_owned()), ("expect", "100-continue".to_owned())]);

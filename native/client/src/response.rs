@@ -1,77 +1,78 @@
 //! A response whose body is read from the connection as the caller asks for it.
 
+use crate::body::Body;
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Result};
 use crate::xml;
-use openlake_codec::chunks::{ChunkLines, Next};
-use openlake_codec::{Framing, Head};
+use openlake_codec::Head;
+use std::time::Duration;
 
 /// Received bytes are checksummed in slices that are still in the CPU's cache.
 const SLICE_BYTES: usize = 256 << 10;
 const MAX_DOCUMENT_BYTES: usize = 16 << 20;
-/// Reading more than this of an unwanted body costs more than a new connection.
-const MAX_DRAINED_BYTES: u64 = 16 << 10;
+/// 100 Continue may never come through a proxy, so a long timeout does not apply to it.
+const MAX_CONTINUE_WAIT: Duration = Duration::from_secs(10);
+
+fn read_head(connection: &mut Connection, wait: Wait<'_>, method: &str, is_wanted: impl Fn(&Head) -> bool) -> Result<Head> {
+    let mut text = Vec::with_capacity(1024);
+    loop {
+        while !connection.read_line(wait, &mut text)? {}
+        // Without a head, the line was an empty one before the status line.
+        match Head::parse(&text, method)? {
+            Some(head) if head.status < 200 && !head.is_interim() => {
+                return Err(Error::malformed(format!(
+                    "the status is {}, expected an HTTP/1.1 response",
+                    head.status
+                )));
+            }
+            Some(head) if is_wanted(&head) => return Ok(head),
+            _ => text.clear(),
+        }
+    }
+}
+
+/// Skips any number of interim responses (RFC 9110, section 15.2).
+pub(crate) fn read_final_head(connection: &mut Connection, wait: Wait<'_>, method: &str) -> Result<Head> {
+    read_head(connection, wait, method, |head| !head.is_interim())
+}
+
+/// The head of 100 Continue, or of the final response to a PUT.
+pub(crate) fn read_continue(connection: &mut Connection, wait: Wait<'_>) -> Result<Head> {
+    let timeout = wait.timeout.min(MAX_CONTINUE_WAIT);
+    read_head(connection, Wait { timeout, ..wait }, "PUT", |head| {
+        head.status == 100 || !head.is_interim()
+    })
+}
 
 pub(crate) struct Response<'a> {
     pub(crate) head: Head,
     connection: &'a mut Connection,
     wait: Wait<'a>,
-    /// Unread bytes of the body, or of its current chunk.
-    left_bytes: u64,
-    has_more_chunks: bool,
-    chunks: ChunkLines,
+    body: Body,
 }
 
 impl<'a> Response<'a> {
-    pub(crate) fn read_head(connection: &mut Connection, wait: Wait<'_>, method: &str) -> Result<Head> {
-        let mut text = Vec::with_capacity(1024);
-        while !connection.read_line(wait, &mut text)? {}
-        Head::parse(&text, method)?.ok_or_else(|| Error::malformed("the response has no status line"))
-    }
-
     pub(crate) fn new(head: Head, connection: &'a mut Connection, wait: Wait<'a>) -> Response<'a> {
-        let left_bytes = match head.framing {
-            Framing::Length(bytes) => bytes,
-            Framing::Chunked => 0,
-            Framing::UntilClose => u64::MAX,
-        };
+        let body = Body::new(&head);
         Response {
-            has_more_chunks: head.framing == Framing::Chunked,
-            chunks: ChunkLines::default(),
             head,
             connection,
             wait,
-            left_bytes,
+            body,
         }
-    }
-
-    /// Reads up to the next data, if the current chunk has ended.
-    fn next_chunk(&mut self) -> Result<()> {
-        while self.left_bytes == 0 && self.has_more_chunks {
-            let mut line = Vec::new();
-            self.connection.read_line(self.wait, &mut line)?;
-            match self.chunks.next(line)? {
-                Next::Data(size) => self.left_bytes = size,
-                Next::End => self.has_more_chunks = false,
-                Next::Input => {}
-            }
-        }
-        Ok(())
     }
 
     /// Reads at least one byte into a non-empty `target`, or 0 at the end of the body.
-    fn read(&mut self, target: &mut [u8]) -> Result<usize> {
-        self.next_chunk()?;
-        let wanted = self.left_bytes.min(target.len() as u64) as usize;
-        if wanted == 0 {
-            return Ok(0);
+    pub(crate) fn read(&mut self, target: &mut [u8]) -> Result<usize> {
+        self.body.read(self.connection, self.wait, target)
+    }
+
+    /// Fails if the body has more bytes, which shows that those before were not the expected ones.
+    pub(crate) fn expect_end(&mut self) -> Result<()> {
+        match self.read(&mut [0])? {
+            0 => Ok(()),
+            _ => Err(Error::malformed("the response body is longer than announced")),
         }
-        let count = self.connection.read(self.wait, &mut target[..wanted])?;
-        if count == 0 && self.head.framing != Framing::UntilClose {
-            return Err(Error::closed());
-        }
-        self.left_bytes -= count as u64;
-        Ok(count)
     }
 
     /// Fills `target`, and passes the same bytes to `digest`.
@@ -81,7 +82,7 @@ impl<'a> Response<'a> {
             let end = target.len().min(filled + SLICE_BYTES);
             let count = self.read(&mut target[filled..end])?;
             if count == 0 {
-                return Err(Error::malformed("the response body is shorter than announced"));
+                return Err(self.body.too_short());
             }
             digest(&target[filled..filled + count]);
             filled += count;
@@ -92,7 +93,8 @@ impl<'a> Response<'a> {
     /// A short line of the body, without its LF.
     pub(crate) fn line(&mut self) -> Result<String> {
         let (mut line, mut byte) = (String::with_capacity(96), [0]);
-        while line.len() < 1024 && self.read(&mut byte)? == 1 {
+        while line.len() < 1024 {
+            self.fill(&mut byte, &mut |_| {})?;
             if byte[0] == b'\n' {
                 return Ok(line);
             }
@@ -101,16 +103,22 @@ impl<'a> Response<'a> {
         Err(Error::malformed("the response body lacks an expected line"))
     }
 
-    /// The whole body, if it is not object data.
-    pub(crate) fn document(&mut self) -> Result<Vec<u8>> {
-        let (mut document, mut slice) = (Vec::new(), [0; 4096]);
-        while document.len() <= MAX_DOCUMENT_BYTES {
+    /// The whole body. `None`: it has more than `max_bytes`.
+    pub(crate) fn up_to(&mut self, max_bytes: usize) -> Result<Option<Vec<u8>>> {
+        let (mut bytes, mut slice) = (Vec::new(), [0; 4096]);
+        while bytes.len() <= max_bytes {
             match self.read(&mut slice)? {
-                0 => return Ok(document),
-                count => document.extend_from_slice(&slice[..count]),
+                0 => return Ok(Some(bytes)),
+                count => bytes.extend_from_slice(&slice[..count]),
             }
         }
-        Err(Error::malformed(format!("the response exceeds {MAX_DOCUMENT_BYTES} bytes")))
+        Ok(None)
+    }
+
+    /// The whole body, if it is not object data.
+    pub(crate) fn document(&mut self) -> Result<Vec<u8>> {
+        let too_long = || Error::malformed(format!("the response exceeds {MAX_DOCUMENT_BYTES} bytes"));
+        self.up_to(MAX_DOCUMENT_BYTES)?.ok_or_else(too_long)
     }
 
     /// The body, if it has shard maps in place of the object's bytes.
@@ -126,7 +134,7 @@ impl<'a> Response<'a> {
         let described = xml::read_error(status, document.as_deref().unwrap_or_default());
         // Callers act on a missing key, so the status does not suffice: an ingress without a route sends it too.
         if described.is_none() && status == 404 && method != "HEAD" {
-            return document.err().unwrap_or_else(Error::not_from_s3);
+            return document.err().unwrap_or_else(|| Error::not_from_s3(status));
         }
         let mut error = described.unwrap_or_else(|| Error::from_status(status, None, None));
         let region = self.head.get("x-amz-bucket-region").map(str::to_owned).or(error.region.take());
@@ -137,13 +145,7 @@ impl<'a> Response<'a> {
     }
 
     /// Discards a short rest of the body, and returns whether the connection can carry another request.
-    pub(crate) fn finish(mut self) -> bool {
-        if !self.head.keeps_alive || self.next_chunk().is_err() {
-            return false;
-        }
-        if self.has_more_chunks || self.left_bytes > MAX_DRAINED_BYTES {
-            return false;
-        }
-        self.left_bytes == 0 || self.document().is_ok()
+    pub(crate) fn finish(self) -> bool {
+        self.body.finish(self.connection, self.wait)
     }
 }

@@ -4,9 +4,11 @@ use crate::call::{Call, lock};
 use crate::cluster::{Cluster, ClusterIdentity, description_request, read_description};
 use crate::config::{Config, Credentials, Endpoint};
 use crate::connection::{Connection, Wait};
+use crate::descriptors::{Descriptors, Purpose};
 use crate::error::{Error, Kind, Result};
+use crate::exchange::exchange;
 use crate::nodes::{Nodes, Target};
-use crate::request::Request;
+use crate::request::{REQUEST_ID_HEADER, Request};
 use crate::response::Response;
 use crate::stats::Counters;
 use crate::transports::Transports;
@@ -14,7 +16,7 @@ use openlake_codec::Head;
 use openlake_codec::sign::Signer;
 use openlake_io::{Instant, blocking};
 use std::collections::HashMap;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -50,6 +52,10 @@ pub(crate) struct Session {
     pub(crate) counters: Counters,
     /// With the time at which they were last requested.
     pub(crate) features: Mutex<Option<(Features, Instant)>>,
+    pub(crate) descriptors: &'static Descriptors,
+    /// The last `get` has abandoned the body of a large object.
+    pub(crate) expects_large: AtomicBool,
+    has_seen_request_id: AtomicBool,
     identity: Mutex<Option<Identity>>,
     /// Buckets outside the configured region.
     regions: Mutex<HashMap<String, String>>,
@@ -63,6 +69,9 @@ impl Session {
             transports: Transports::new(),
             counters: Counters::default(),
             features: Mutex::default(),
+            descriptors: Descriptors::of_process(),
+            expects_large: AtomicBool::new(false),
+            has_seen_request_id: AtomicBool::new(false),
             identity: Mutex::default(),
             regions: Mutex::default(),
         }
@@ -102,7 +111,8 @@ impl Session {
                 is_redirected = true;
                 continue;
             }
-            if error.is_node_failure() {
+            // No response to a HEAD has a document that would tell a proxy's from a node's.
+            if error.is_node_failure() || error.is_gateway_failure() && target.address.is_some() && request.method != "HEAD" {
                 target.record_failure(&error);
             }
             // Nothing was sent, and this node is not selected again.
@@ -136,6 +146,12 @@ impl Session {
 
     /// One attempt on one node.
     pub(crate) fn send_once<T>(&self, wait: Wait<'_>, target: &Target, request: &Request<'_>, read: Reader<'_, T>) -> Result<T> {
+        let _permit = self.descriptors.permit(wait.call, Purpose::Request, 1)?;
+        self.send_permitted(wait, target, request, read)
+    }
+
+    /// As `send_once`, for a caller that has the permit for a connection.
+    pub(crate) fn send_permitted<T>(&self, wait: Wait<'_>, target: &Target, request: &Request<'_>, read: Reader<'_, T>) -> Result<T> {
         let region = self.region_of(request.bucket);
         let (server, is_virtual) = self.config.server_of(request.bucket, &region);
         let head = self.encode(request, &server.host(), is_virtual, region);
@@ -145,14 +161,10 @@ impl Session {
         let started = self.start(wait, target, &server, request, &head);
         let result = started.and_then(|(mut connection, head, is_sent)| {
             let mut response = Response::new(head, &mut connection, wait);
-            let result = if response.head.status < 300 {
-                read(&mut response)
-            } else {
-                Err(response.error(request.method))
-            };
+            let result = self.check_status(request, &mut response).and_then(|()| read(&mut response));
             let is_intact = is_sent && !result.as_ref().is_err_and(|error| error.status == 0);
             if is_intact && response.finish() {
-                target.keep_connection(&server.name, connection);
+                target.keep_connection(&server.name, self.descriptors.park(connection));
             } else {
                 connection.abort();
             }
@@ -166,6 +178,21 @@ impl Session {
                 error
             }
         })
+    }
+
+    fn check_status(&self, request: &Request<'_>, response: &mut Response<'_>) -> Result<()> {
+        if response.head.status >= 300 {
+            return Err(response.error(request.method));
+        }
+        let expects_id = self.has_seen_request_id.load(Ordering::Relaxed);
+        if !expects_id && response.head.get(REQUEST_ID_HEADER).is_some() {
+            self.has_seen_request_id.store(true, Ordering::Relaxed);
+        }
+        // `read_description` tells an OpenLake cluster from anything else.
+        if !request.bucket.is_empty() && request.is_foreign(&response.head, expects_id) {
+            return Err(Error::not_from_s3(response.head.status));
+        }
+        Ok(())
     }
 
     fn encode(&self, request: &Request<'_>, host: &str, is_virtual: bool, region: String) -> String {
@@ -196,6 +223,7 @@ impl Session {
             }
         }
         let connection = self.connect(wait, target.address.as_ref().unwrap_or(server), server)?;
+        target.is_reached.store(true, Ordering::Relaxed);
         let connection = match &target.address {
             Some(address) => self.identify(wait, (address, &target.cluster), connection)?,
             None => connection,
@@ -210,7 +238,7 @@ impl Session {
 
     fn connect(&self, wait: Wait<'_>, address: &Endpoint, server: &Endpoint) -> Result<Connection> {
         let ca_bundle = self.config.ca_bundle.as_ref().filter(|_| server.is_secure);
-        Connection::open(wait, address, &server.name, ca_bundle).inspect(|_| self.counters.connections.add(1))
+        Connection::open(wait, self.descriptors, address, &server.name, ca_bundle).inspect(|_| self.counters.connections.add(1))
     }
 
     /// Checks that a new connection to a node leads to the endpoint's cluster. An address can pass to another server at any time.
@@ -219,56 +247,24 @@ impl Session {
         let head = self.encode(&request, &self.config.endpoint.host(), false, self.region_of(request.bucket));
         let (mut connection, head, _) = exchange(wait, connection, &request, &head)?;
         let mut response = Response::new(head, &mut connection, wait);
-        let described = if response.head.status < 300 {
-            read_description(&mut response)
-        } else {
-            Err(response.error(request.method))
-        };
+        let described = self
+            .check_status(&request, &mut response)
+            .and_then(|()| read_description(&mut response));
         match described {
             Ok(description) => Cluster::of(&description).check(cluster, address)?,
             Err(error) if error.is_node_failure() || matches!(error.kind, Kind::Transient | Kind::Cancelled) => return Err(error),
             // If the credentials are at fault, the endpoint will say so.
             Err(error) => return Err(Error::wrong_cluster(&error.to_string())),
         }
-        if response.finish() { Ok(connection) } else { Err(Error::closed()) }
+        if response.finish() && connection.is_reusable() {
+            return Ok(connection);
+        }
+        // A proxy closes each connection after one response, so the check of the one just before must do.
+        drop(connection);
+        self.connect(wait, address, &self.config.endpoint)
     }
 
     fn region_of(&self, bucket: &str) -> String {
         lock(&self.regions).get(bucket).unwrap_or(&self.config.region).clone()
-    }
-}
-
-fn exchange(wait: Wait<'_>, mut connection: Connection, request: &Request<'_>, head: &str) -> Result<(Connection, Head, bool)> {
-    match converse(wait, &mut connection, request, head) {
-        Ok((head, is_sent)) => Ok((connection, head, is_sent)),
-        Err(error) => {
-            connection.abort();
-            Err(error)
-        }
-    }
-}
-
-/// Returns the head of the final response, and whether the whole request was sent.
-fn converse(wait: Wait<'_>, connection: &mut Connection, request: &Request<'_>, head: &str) -> Result<(Head, bool)> {
-    let sent = match request.on_continue {
-        None => connection.send(wait, head.as_bytes(), &request.body),
-        Some(on_continue) => {
-            connection.send(wait, head.as_bytes(), &[])?;
-            let interim = Response::read_head(connection, wait, request.method)?;
-            if interim.status != 100 {
-                return Ok((interim, false));
-            }
-            if on_continue(&interim)? {
-                let chunk = [&request.body[..], &[b"\r\n0\r\n\r\n"]].concat();
-                connection.send(wait, format!("{:x}\r\n", request.body_length()).as_bytes(), &chunk)
-            } else {
-                connection.send(wait, b"0\r\n\r\n", &[])
-            }
-        }
-    };
-    match sent {
-        Err(error) if error.kind != Kind::Disconnected => Err(error),
-        // A server that rejects an upload responds and closes the connection without reading the body.
-        _ => Ok((Response::read_head(connection, wait, request.method)?, sent.is_ok())),
     }
 }

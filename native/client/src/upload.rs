@@ -2,24 +2,19 @@
 
 use crate::call::Call;
 use crate::direct;
-use crate::discovery;
-use crate::error::{Kind, Result};
+use crate::error::Result;
+use crate::holders::Direction;
 use crate::object::{CRC64_HEADER, ObjectInfo, crc64_of, encode_crc64};
 use crate::rdma;
 use crate::request::Request;
 use crate::session::Session;
 use crate::transports::stage;
 use openlake_arena::Buffer;
-use openlake_direct::{ETAG_HEADER, MIN_BYTES};
 use std::sync::Arc;
 
 /// Uploads `sources` with a PutObject or UploadPart request. The result has their size and, if checksums are enabled, their CRC.
-pub(crate) fn upload(session: &Arc<Session>, call: &Call<'_>, mut request: Request<'_>, sources: &[Buffer<'_>]) -> Result<ObjectInfo> {
+pub(crate) fn upload(session: &Arc<Session>, call: &Call<'_>, request: Request<'_>, sources: &[Buffer<'_>]) -> Result<ObjectInfo> {
     let size: usize = sources.iter().map(Buffer::len).sum();
-    // MD5 would be the largest cost of the servers. Small objects keep it, because scripts compare their ETags with it.
-    if discovery::features(session, call)?.etag && size as u64 >= MIN_BYTES {
-        request = request.header(ETAG_HEADER, "CRC64");
-    }
     let info = match rdma::put(session, call, &request, sources)? {
         Some(info) => info,
         None => {
@@ -43,13 +38,14 @@ fn upload_as_body<'a>(session: &Session, call: &Call<'_>, mut request: Request<'
     }
     let request = request.data(slices);
     // A PutObject commits, and a part does not.
-    if !request.commits && direct::is_offered(session, Some(size)) {
-        match direct::upload::upload_part(session, call, request.clone(), size) {
-            Err(error) if error.kind == Kind::Declined => {}
-            result => return result.map(|info| ObjectInfo { crc64, ..info }),
+    let is_offered = !request.commits && direct::is_offered_for(session, call, Direction::Write, size)?;
+    let info = direct::with_fallback(session, Direction::Write, is_offered, |offers_direct| {
+        if offers_direct {
+            return direct::upload::upload_part(session, call, request.clone(), size);
         }
-    }
-    let info = session.send(call, &request, &mut |response| ObjectInfo::of_write(&response.head, size))?;
-    session.counters.http_sent_bytes.add(size);
+        let info = session.send(call, &request, &mut |response| ObjectInfo::of_write(&response.head, size))?;
+        session.counters.http_sent_bytes.add(size);
+        Ok(info)
+    })?;
     Ok(ObjectInfo { crc64, ..info })
 }

@@ -1,7 +1,7 @@
 //! Uploads: one PutObject, or a parallel multipart upload that is aborted if it fails.
 
 use crate::call::Call;
-use crate::direct;
+use crate::discovery;
 use crate::error::{Error, Result};
 use crate::object::{CRC64_HEADER, Location, ObjectInfo, encode_crc64};
 use crate::pieces::{PIECE_BYTES, plan_parts};
@@ -12,6 +12,7 @@ use crate::xml;
 use openlake_arena::Buffer;
 use openlake_checksum::combine;
 use openlake_codec::xml::{CompletedPart, completed_etag, completion, upload_id};
+use openlake_direct::{ETAG_HEADER, MIN_BYTES};
 use openlake_io::blocking;
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,8 +57,8 @@ pub(crate) fn put(
         );
     }
     let upload_id = create(session, call, location, headers)?;
+    // The ETag depends on the parts, so nothing but the size may decide on them.
     let part_bytes = size.div_ceil(MAX_PARTS).next_multiple_of(PIECE_BYTES);
-    let part_bytes = part_bytes.max(direct::piece_bytes(session, size, slices.iter().all(|slice| slice.gpu().is_none())));
     let parts: Vec<(u32, Vec<Buffer<'_>>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
     let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
         upload_part(session, call, (location, &upload_id), number, &part)
@@ -82,7 +83,12 @@ pub(crate) fn upload_part(
     number: u32,
     slices: &[Buffer<'_>],
 ) -> Result<ObjectInfo> {
-    let request = Request::for_object("PUT", location).query("partNumber", &number.to_string());
+    let mut request = Request::for_object("PUT", location).query("partNumber", &number.to_string());
+    // No node sees all bytes of a direct upload, and MD5 would be the largest cost of any other. The ETag of a multipart object is not its
+    // MD5 anyway, unlike that of a PutObject, on which tools such as rclone rely.
+    if discovery::features(session, call)?.etag && slices.iter().map(Buffer::len).sum::<usize>() as u64 >= MIN_BYTES {
+        request = request.header(ETAG_HEADER, "CRC64");
+    }
     upload(session, call, request.query("uploadId", upload_id), slices)
 }
 
@@ -117,11 +123,8 @@ pub(crate) fn complete(
     }
     session.send(call, &existing.commit(request.document(&document)), &mut |response| {
         let etag = xml::read_document(&response.document()?, completed_etag)?;
-        Ok(ObjectInfo {
-            etag,
-            crc64,
-            ..ObjectInfo::of_write(&response.head, size)?
-        })
+        let info = ObjectInfo::unless_declined(&response.head, size)?;
+        ObjectInfo { etag, crc64, ..info }.with_etag(&response.head)
     })
 }
 
@@ -131,5 +134,9 @@ pub(crate) fn abort(session: &Session, location: Location<'_>, upload_id: &str) 
     let is_in_time = |_: u64| blocking::now().since(began) < ABORT_TIMEOUT;
     let mut request = Request::for_object("DELETE", location).query("uploadId", upload_id);
     request.max_attempts = Some(4);
-    session.send(&Call::new(Some(&is_in_time)), &request, &mut |_| Ok(()))
+    match session.send(&Call::new(Some(&is_in_time)), &request, &mut |_| Ok(())) {
+        // An earlier attempt may have aborted it.
+        Err(error) if error.code == "NoSuchUpload" => Ok(()),
+        result => result,
+    }
 }

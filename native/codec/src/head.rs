@@ -111,6 +111,11 @@ impl Head {
         }
     }
 
+    /// Whether another response to the same request follows (RFC 9110, section 15.2). After 101, another protocol does.
+    pub fn is_interim(&self) -> bool {
+        matches!(self.status, 100 | 102..200)
+    }
+
     /// `name` is in lower case.
     pub fn get(&self, name: &str) -> Option<&str> {
         let field = self.fields[self.position(name)?];

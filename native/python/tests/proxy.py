@@ -1,5 +1,6 @@
 """An HTTP proxy in front of a real cluster, which records requests and injects faults."""
 
+import contextlib
 import http.client
 import json
 import threading
@@ -18,6 +19,11 @@ class Exchange:
     reply: bytes = b""
     reply_headers: dict = field(default_factory=dict)
     truncated: bool = False
+    # Statuses that precede the reply, and bytes that follow it.
+    interim: tuple = ()
+    excess: bytes = b""
+    # Or "chunked", "close" (with a length), "until-close" and "HTTP/1.0".
+    framing: str = "length"
 
 
 def flip_middle_bit(data):
@@ -29,7 +35,11 @@ def flip_middle_bit(data):
 def forward(address, exchange):
     upstream = http.client.HTTPConnection(address)
     try:
-        upstream.request(exchange.method, exchange.path, exchange.body or None, exchange.headers)
+        is_chunked = "transfer-encoding" in exchange.headers
+        body = [exchange.body] if is_chunked else exchange.body or None
+        # A node may refuse a request without reading its body.
+        with contextlib.suppress(ConnectionError):
+            upstream.request(exchange.method, exchange.path, body, exchange.headers, encode_chunked=is_chunked)
         response = upstream.getresponse()
         exchange.status, exchange.reply = response.status, response.read()
         exchange.reply_headers = {name.lower(): value for name, value in response.getheaders()}
@@ -41,7 +51,8 @@ class Proxy(ThreadingHTTPServer):
     """As "s3" it hides OpenLake's extensions. As "openlake" it lists only `nodes`, so that requests keep passing through it.
 
     `before` may change an exchange, or answer it by setting its status. `after` may change the reply. `description` replaces
-    fields of the cluster's description.
+    fields of the cluster's description. `reframe` may change how any reply is sent, including that one. `expectation` is the status for
+    `Expect: 100-continue`, or None to wait for the body in silence.
     """
 
     request_queue_size = 128
@@ -55,7 +66,9 @@ class Proxy(ThreadingHTTPServer):
         self.description = {}
         self.exchanges = []
         self.discovery_status = 200
-        self.before = self.after = lambda exchange: None
+        self.expectation = 100
+        self.expectations = 0
+        self.before = self.after = self.reframe = lambda exchange: None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def handle_error(self, request, client_address):
@@ -69,9 +82,25 @@ class Handler(BaseHTTPRequestHandler):
     def log_message(self, *args):
         pass
 
+    def handle_expect_100(self):
+        self.server.expectations += 1
+        if self.server.expectation == 100:
+            return super().handle_expect_100()
+        if self.server.expectation is not None:
+            self.send_error(self.server.expectation)
+        return self.server.expectation is None
+
+    def read_body(self):
+        if "transfer-encoding" not in self.headers:
+            return self.rfile.read(int(self.headers.get("content-length", 0)))
+        chunks = []
+        while size := int(self.rfile.readline(), 16):
+            chunks.append(self.rfile.read(size + 2)[:-2])
+        self.rfile.readline()
+        return b"".join(chunks)
+
     def serve(self):
-        proxy = self.server
-        body = self.rfile.read(int(self.headers.get("content-length", 0)))
+        proxy, body = self.server, self.read_body()
         exchange = Exchange(self.command, self.path, {name.lower(): value for name, value in self.headers.items()}, body)
         if not self.path.startswith("/?openlake"):
             proxy.exchanges.append(exchange)
@@ -87,15 +116,32 @@ class Handler(BaseHTTPRequestHandler):
                 exchange.reply = json.dumps({**json.loads(exchange.reply), "nodes": proxy.nodes, **proxy.description}).encode()
         else:
             exchange.status, exchange.reply = 200, b"<ListAllMyBucketsResult/>"
-        headers = exchange.reply_headers
+        proxy.reframe(exchange)
+        self.send_reply(exchange)
+
+    def send_reply(self, exchange):
+        headers, body, framing = exchange.reply_headers, exchange.reply, exchange.framing
         headers.pop("transfer-encoding", None)
-        if self.command != "HEAD":
-            headers["content-length"] = len(exchange.reply)
+        if framing not in ("length", "close"):
+            headers.pop("content-length", None)
+        elif self.command != "HEAD":
+            headers["content-length"] = len(body)
+        if framing == "chunked" and self.command != "HEAD" and exchange.status not in (204, 304):
+            headers["transfer-encoding"] = "chunked"
+            chunks = (body[start : start + 70_001] for start in range(0, len(body), 70_001))
+            body = b"".join(b"%x;note\r\n%b\r\n" % (len(chunk), chunk) for chunk in chunks) + b"0\r\nserver-timing: total\r\n\r\n"
+        if framing in ("close", "until-close"):
+            headers["connection"] = "close"
+        if framing == "HTTP/1.0":
+            self.protocol_version, self.close_connection = framing, True
+        for status in exchange.interim:
+            self.send_response_only(status)
+            self.end_headers()
         self.send_response_only(exchange.status)
         for name, value in headers.items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(exchange.reply[: len(exchange.reply) // 2] if exchange.truncated else exchange.reply)
+        self.wfile.write(body[: len(body) // 2] if exchange.truncated else body + exchange.excess)
         self.close_connection |= exchange.truncated
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve

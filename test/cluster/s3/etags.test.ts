@@ -87,6 +87,26 @@ test('a change of the algorithm applies to new objects at once, and existing one
   );
 });
 
+test('an upload can ask for CRC64, unless the bucket is set to MD5', async () => {
+  const Bucket = await createBucket('asked');
+  const ask = async (): Promise<string | undefined> => {
+    const command = new PutObjectCommand({ Bucket, Key: 'key', Body: DIGITS });
+    command.middlewareStack.add(
+      (next) => (input) => {
+        Object.assign((input.request as { headers: object }).headers, { 'x-openlake-etag': 'CRC64' });
+        return next(input);
+      },
+      { step: 'build' },
+    );
+    return (await writer.send(command)).ETag;
+  };
+  assert.equal(await ask(), ETAG_OF_DIGITS);
+  await setEtag(Bucket, 'md5');
+  assert.equal(await ask(), `"${md5(DIGITS)}"`);
+  await setEtag(Bucket, 'default');
+  assert.equal(await ask(), ETAG_OF_DIGITS);
+});
+
 test('reads, listings and copies report the ETag of the upload, also after tagging and for a noncurrent version', async () => {
   const Bucket = await createBucket('versioned', 'crc64');
   await writer.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }));

@@ -139,7 +139,7 @@ for (const [words, reason] of [
   [['photos', '--max-objects', '1.5'], /--max-objects is '1.5': expected a whole number/],
   [['--max-objects', '5'], /changing a quota requires a bucket name/],
   [['photos', '--no-quota', '--max-objects', '5'], /--no-quota cannot be combined/],
-  [['photos', '--etag', 'sha1'], /--etag is 'sha1': expected md5 or crc64/],
+  [['photos', '--etag', 'sha1'], /--etag is 'sha1': expected md5, crc64 or default/],
   [['--etag', 'crc64'], /--etag requires a bucket name/],
   [['Photos'], /'Photos' is not a valid bucket name/],
   [['photos'], /no endpoint: expected --endpoint URL or AWS_ENDPOINT_URL/],

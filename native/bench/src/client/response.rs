@@ -36,9 +36,10 @@ pub async fn receive(connection: &Connection, method: &str) -> io::Result<Reply>
         buffer: None,
     };
     let head = loop {
-        input.receive().await?;
-        if let Some(head) = Head::parse(&input.received, method)? {
-            break head;
+        match Head::parse(&input.received, method)? {
+            Some(head) if head.is_interim() => drop(input.received.drain(..head.length_bytes)),
+            Some(head) => break head,
+            None => input.receive().await?,
         }
     };
     let body = match head.framing {

@@ -166,7 +166,7 @@ impl<'step> Streams<'step> {
             return Ok(());
         }
         let (call, url, body) = (Call::new(None), self.url(u64::from(stream)), [Buffer::Host(&self.body)]);
-        let id = self.client.create_upload(&call, &url).map_err(|error| error.to_string())?;
+        let id = self.client.create_upload(&call, &url, &[]).map_err(|error| error.to_string())?;
         let mut parts = Vec::new();
         while parts.is_empty() || (parts.len() < MAX_PARTS && self.claim().is_some()) {
             let number = parts.len() as u32 + 1;

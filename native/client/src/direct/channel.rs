@@ -1,11 +1,12 @@
 //! A connection to the holder of one shard, with at most one request in flight.
 
+use crate::body::Body;
 use crate::call::Call;
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Kind, Result};
-use crate::response::Response;
+use crate::response::{Response, read_continue, read_final_head};
 use crate::session::Session;
-use openlake_codec::{Framing, Head};
+use openlake_codec::Head;
 use openlake_direct::{BLOCKS_HEADER, GRANT_HEADER, Holder, SHARD_PATH, ShardMap};
 use std::ops::Range;
 use std::time::Duration;
@@ -22,7 +23,8 @@ pub(super) struct Channel<'a> {
     connection: Option<Connection>,
     /// The head of the request in flight, if the server may have closed the connection before it.
     repeatable: Option<String>,
-    closes: bool,
+    /// Of the last final response.
+    body: Option<Body>,
 }
 
 impl<'a> Channel<'a> {
@@ -37,7 +39,7 @@ impl<'a> Channel<'a> {
             holder,
             connection: session.nodes.holders.take_connection(holder),
             repeatable: None,
-            closes: false,
+            body: None,
         })
     }
 
@@ -49,7 +51,7 @@ impl<'a> Channel<'a> {
     /// Sends the head of a request. With `length` it is a PUT, whose body must wait for 100 Continue.
     pub(super) fn request(&mut self, map: &ShardMap, stripes: &Range<u64>, length: Option<u64>) -> Result<()> {
         let (method, framing) = match length {
-            None => ("GET", String::new()),
+            None => ("GET", "accept-encoding: identity\r\n".to_owned()),
             Some(length) => ("PUT", format!("content-length: {length}\r\nexpect: 100-continue\r\n")),
         };
         let (host, blocks) = (
@@ -60,9 +62,7 @@ impl<'a> Channel<'a> {
         let head = format!(
             "{method} {SHARD_PATH} HTTP/1.1\r\nhost: {host}\r\n{GRANT_HEADER}: {grant}\r\n{BLOCKS_HEADER}: {blocks}\r\n{framing}\r\n"
         );
-        if std::mem::take(&mut self.closes) {
-            self.connection = None;
-        }
+        self.finish_response();
         self.repeatable = None;
         if let Some(connection) = &mut self.connection
             && connection.send(self.wait, head.as_bytes(), &[]).is_ok()
@@ -73,7 +73,17 @@ impl<'a> Channel<'a> {
         self.send_on_new_connection(&head)
     }
 
+    /// Closes the connection unless it can carry another request.
+    fn finish_response(&mut self) {
+        if let (Some(body), Some(connection)) = (self.body.take(), &mut self.connection)
+            && !body.finish(connection, self.wait)
+        {
+            self.connection = None;
+        }
+    }
+
     fn send_on_new_connection(&mut self, head: &str) -> Result<()> {
+        self.connection = None;
         let unknown = || Error::wrong_cluster("its address is unknown");
         let (address, cluster) = self.session.nodes.holders.address(self.holder).ok_or_else(unknown)?;
         // A handshake and the check of the cluster take several round trips.
@@ -90,16 +100,21 @@ impl<'a> Channel<'a> {
             ..self.wait
         };
         let connection = self.connection.as_mut().ok_or_else(Error::closed)?;
-        let head = match (Response::read_head(connection, wait, "GET"), self.repeatable.take()) {
+        let head = match status {
+            100 => read_continue(connection, wait),
+            _ => read_final_head(connection, wait, "GET"),
+        };
+        let head = match (head, self.repeatable.take()) {
             // A server may close an idle connection at any time, which is not a failure.
             (Err(error), Some(request)) if error.kind == Kind::Disconnected => {
                 self.send_on_new_connection(&request)?;
                 return self.response(status);
             }
+            (Err(error), _) if error.kind == Kind::TimedOut && status == 100 => return Err(self.blame(Error::no_continue(&error))),
             (head, _) => head.map_err(|error| self.blame(error))?,
         };
-        self.closes = !head.keeps_alive;
-        if head.status == status && matches!(head.framing, Framing::Length(_)) {
+        if head.status == status {
+            self.body = (!head.is_interim()).then(|| Body::new(&head));
             return Ok(head);
         }
         self.with_connection(|connection, wait| Err(Response::new(head, connection, wait).error("GET")))
@@ -111,20 +126,25 @@ impl<'a> Channel<'a> {
 
     /// Fills `target` from the body of the response.
     pub(super) fn fill(&mut self, mut target: &mut [u8]) -> Result<()> {
+        let mut body = self.body.take().ok_or_else(Error::closed)?;
         self.with_connection(|connection, wait| {
             while !target.is_empty() {
-                match connection.read(wait, target)? {
-                    0 => return Err(Error::closed()),
+                match body.read(connection, wait, target)? {
+                    0 => return Err(body.too_short()),
                     count => target = &mut std::mem::take(&mut target)[count..],
                 }
             }
             Ok(())
-        })
+        })?;
+        self.body = Some(body);
+        Ok(())
     }
 
     /// The response was read to its end.
     pub(super) fn release(mut self) {
-        if let Some(connection) = self.connection.take().filter(|_| !self.closes) {
+        self.finish_response();
+        if let Some(connection) = self.connection.take() {
+            let connection = self.session.descriptors.park(connection);
             self.session.nodes.holders.keep_connection(self.holder, connection);
         }
     }
@@ -135,7 +155,10 @@ impl<'a> Channel<'a> {
     }
 
     fn blame(&self, error: Error) -> Error {
-        if error.is_node_failure() {
+        if error.is_shortage() {
+            return error;
+        }
+        if error.is_node_failure() || error.is_gateway_failure() {
             self.session.nodes.holders.record_failure(self.holder);
         }
         error.about(&format!("drive {} of node-{}", self.holder.drive, self.holder.node))

@@ -1,10 +1,11 @@
 //! Reads the bytes that shard maps stand for from their holders, stripe by stripe. A holder that fails is replaced by another one.
 
 use super::channel::Channel;
-use super::declined;
+use super::{declined, note_if_unusable, permit};
 use crate::call::Call;
+use crate::descriptors::Permit;
 use crate::error::{Error, Kind, Result};
-use crate::holders::Paced;
+use crate::holders::{Direction, Paced};
 use crate::session::Session;
 use openlake_checksum::{combine, crc64};
 use openlake_codec::Framing;
@@ -25,6 +26,7 @@ struct Round<'a> {
     /// With the CRCs of the blocks that are still to come.
     channels: Vec<(Channel<'a>, VecDeque<u64>)>,
     paced: Paced<'a>,
+    _permit: Permit,
 }
 
 /// The shard whose holder has failed, unless the failure has another cause.
@@ -57,7 +59,7 @@ impl<'a> DirectBody<'a> {
         let began = blocking::now();
         let maps: Option<VecDeque<ShardMap>> = String::from_utf8_lossy(lines).lines().map(ShardMap::parse).collect();
         let maps = maps.filter(|maps| maps.iter().map(|map| map.span.length()).sum::<u64>() == length);
-        let maps = maps.ok_or_else(|| declined(session, began, Error::malformed("the shard maps are malformed")))?;
+        let maps = maps.ok_or_else(|| declined(session, Direction::Read, began, Error::malformed("the shard maps are malformed")))?;
         Ok(DirectBody {
             session,
             call,
@@ -105,8 +107,9 @@ impl<'a> DirectBody<'a> {
     /// Counts the bytes, all of which were read, and returns their CRC-64/NVME. `expected`: that CRC, if the object has it.
     pub(crate) fn finish(self, expected: Option<u64>) -> Result<u64> {
         if expected.is_some_and(|expected| expected != self.crc64) {
-            return Err(declined(self.session, self.began, Error::corrupt()));
+            return Err(declined(self.session, Direction::Read, self.began, Error::corrupt()));
         }
+        self.session.nodes.holders.record_success(Direction::Read);
         self.session.counters.direct_received_bytes.add(self.length);
         Ok(self.crc64)
     }
@@ -115,11 +118,11 @@ impl<'a> DirectBody<'a> {
         let checksum = loop {
             match self.try_stripe(target) {
                 Ok(checksum) => break checksum,
-                Err((Some(shard), error)) if !matches!(error.kind, Kind::Cancelled | Kind::Denied) => {
+                Err((Some(shard), error)) if !matches!(error.kind, Kind::Cancelled | Kind::Denied) && !error.is_shortage() => {
                     self.session.counters.retries.add(1);
                     (self.failed, self.last_error) = (self.failed | 1 << shard, Some(error));
                 }
-                Err((_, error)) => return Err(declined(self.session, self.began, error)),
+                Err((_, error)) => return Err(declined(self.session, Direction::Read, self.began, error)),
             }
         };
         self.crc64 = combine(self.crc64, checksum, target.len() as u64);
@@ -176,11 +179,13 @@ impl<'a> DirectBody<'a> {
         let Some(shards) =
             choose_shards(span, &stripes, usable & !self.suspect, turn).or_else(|| choose_shards(span, &stripes, usable, turn))
         else {
+            note_if_unusable(session, Direction::Read, map, span.geometry.data());
             let avoided = || Error::new(Kind::Unreachable, "ConnectionFailed", "too many drives have failed recently");
             return Err((None, self.last_error.take().unwrap_or_else(avoided)));
         };
         let lengths = (0..span.geometry.slots()).map(|shard| (shard, span.shard_bytes(shard, stripes.clone())));
         let lengths: Vec<(usize, u64)> = lengths.filter(|(shard, length)| shards >> shard & 1 == 1 && *length > 0).collect();
+        let permit = permit(session, call, lengths.len()).map_err(|error| (None, error))?;
         let paced = holders
             .pace(call, lengths.iter().map(|(_, length)| length).sum())
             .map_err(|error| (None, error))?;
@@ -205,6 +210,7 @@ impl<'a> DirectBody<'a> {
             shards,
             channels,
             paced,
+            _permit: permit,
         })
     }
 }
@@ -218,6 +224,8 @@ fn checksums_of(channel: &mut Channel<'_>, map: &ShardMap, stripes: &Range<u64>)
     let length = lengths.get(..digits.len().max(1)).map(|sent| Framing::Length(sent.iter().sum()));
     let checksums = digits.map(|digits| u64::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok());
     let checksums: Option<VecDeque<u64>> = checksums.collect();
-    let checksums = checksums.filter(|checksums| !checksums.is_empty() && length == Some(head.framing));
+    // A proxy may have dropped the length. The checksums do not depend on it.
+    let is_plausible = length.is_some_and(|length| length == head.framing || !matches!(head.framing, Framing::Length(_)));
+    let checksums = checksums.filter(|checksums| !checksums.is_empty() && is_plausible);
     checksums.ok_or_else(|| Error::malformed("the checksums or the length of a holder's response do not match its request"))
 }

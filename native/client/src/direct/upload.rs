@@ -1,9 +1,10 @@
 //! Uploads a part as shards, if the node answers its offer with a shard map, and otherwise as a body.
 
 use super::channel::Channel;
-use super::{declined, note_relayed};
+use super::{declined, note_if_unusable, note_relayed, permit};
 use crate::call::Call;
 use crate::error::{Error, Kind, Result};
+use crate::holders::Direction;
 use crate::object::ObjectInfo;
 use crate::request::Request;
 use crate::session::Session;
@@ -18,9 +19,10 @@ const REQUEST_BYTES: u64 = 2 << 20;
 /// `request` is an UploadPart whose body has `size` bytes.
 pub(crate) fn upload_part(session: &Session, call: &Call<'_>, request: Request<'_>, size: u64) -> Result<ObjectInfo> {
     let (slices, is_direct) = (request.body.clone(), Cell::new(false));
-    let began = blocking::now();
     let on_continue = |head: &Head| {
         is_direct.set(false);
+        let began = blocking::now();
+        // This may also be a proxy's own 100. A node that has sent a map then refuses the body, and stores nothing.
         let Some(line) = head.get(SHARD_MAP_HEADER) else { return Ok(true) };
         let map = ShardMap::parse(line).filter(|map| map.span.bytes == (0..size) && map.span.geometry.parameters().3 == size);
         let sent = map.map_or_else(
@@ -28,16 +30,15 @@ pub(crate) fn upload_part(session: &Session, call: &Call<'_>, request: Request<'
             |map| send_shards(session, call, &map, &slices),
         );
         is_direct.set(sent.is_ok());
-        sent.map(|()| false).map_err(|error| declined(session, began, error))
+        sent.map(|()| false)
+            .map_err(|error| declined(session, Direction::Write, began, error))
     };
     let mut request = request.offering_direct().continued_by(&on_continue);
     // The retries are left to the ordinary request.
     request.max_attempts = Some(1);
-    let info = match session.send(call, &request, &mut |response| ObjectInfo::of_write(&response.head, size)) {
-        Err(error) if error.kind == Kind::Transient || error.is_node_failure() => return Err(declined(session, began, error)),
-        result => result?,
-    };
+    let info = session.send(call, &request, &mut |response| ObjectInfo::of_write(&response.head, size))?;
     if is_direct.get() {
+        session.nodes.holders.record_success(Direction::Write);
         session.counters.direct_sent_bytes.add(size);
     } else {
         session.counters.http_sent_bytes.add(size);
@@ -50,8 +51,10 @@ pub(crate) fn upload_part(session: &Session, call: &Call<'_>, request: Request<'
 fn send_shards(session: &Session, call: &Call<'_>, map: &ShardMap, slices: &[&[u8]]) -> Result<()> {
     let geometry = map.span.geometry;
     if map.shards_where(|holder| session.nodes.is_usable(holder)).count_ones() as usize != geometry.slots() {
+        note_if_unusable(session, Direction::Write, map, geometry.slots());
         return Err(Error::new(Kind::Unreachable, "ConnectionFailed", "a drive has failed recently"));
     }
+    let _permit = permit(session, call, geometry.slots())?;
     let open = |shard| Channel::new(session, call, map, shard).map(|channel| (channel, false));
     let mut channels: Vec<(Channel<'_>, bool)> = (0..geometry.slots()).map(open).collect::<Result<_>>()?;
     let (mut encoder, count) = (Encoder::new(geometry), (REQUEST_BYTES / geometry.block()).max(1));
