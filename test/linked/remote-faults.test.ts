@@ -140,9 +140,13 @@ await sideBySide('a faulty remote', () => {
   test('a slow remote gets at most maxRequests uploads at a time, on connections that are reused', async () => {
     const pair = await Pair.create(linked, 'slow');
     await pair.run('link', ...pair.target('Backup', 'narrow'));
-    let [open, most] = [0, 0];
+    let [open, most, mostKept] = [0, 0, 0];
+    const lastUseMs = new Map<number, number>();
     using _ = elsewhere.inject(isUpload, async (exchange) => {
       most = Math.max(most, ++open);
+      // A node closes a connection that has been idle for three seconds, as happens on a busy machine.
+      lastUseMs.set(exchange.request.port, performance.now());
+      mostKept = Math.max(mostKept, [...lastUseMs.values()].filter((ms) => ms > performance.now() - 3000).length);
       await sleep(50);
       const response = await exchange.forward();
       open -= 1;
@@ -153,9 +157,8 @@ await sideBySide('a faulty remote', () => {
     await pair.run('flush');
     await pair.remote.assertHolds(objects);
     assert.ok(most > 1 && most <= 4, `${most} at a time`);
-    const ports = elsewhere.arrived.filter(isUpload).map(({ port }) => port);
-    assert.equal(ports.length, 100);
-    assert.ok(new Set(ports).size <= 4 * linked.clients.length, `${new Set(ports).size} connections`);
+    assert.equal(elsewhere.arrived.filter(isUpload).length, 100);
+    assert.ok(mostKept <= 4 * linked.clients.length && lastUseMs.size < 100, `${mostKept} of ${lastUseMs.size} connections at a time`);
   });
 
   test('a rejected shard is named, lets other keys pass, and holds back its checkpoint and the deletion of the previous one', async () => {

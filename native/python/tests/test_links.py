@@ -14,7 +14,7 @@ import pytest
 from local_cluster import ROOT, options_of
 from proxy import flip_middle_bit
 
-from openlake import AsyncClient, Client, Difference, OpenLakeError, Verification, _copy, _links, _requests
+from openlake import AsyncClient, Client, Difference, OpenLakeError, Verification, _copy, _links
 
 MIB = 1 << 20
 
