@@ -4,7 +4,7 @@
 //! their own: a transfer takes them all at once while it has that of its request, and never the other way round.
 
 use crate::call::{Call, lock};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use openlake_io::{Instant, blocking};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,8 +13,11 @@ use std::time::Duration;
 
 /// More would not be faster, and they count against `limits.max_connections` of the nodes.
 const MAX_HOLDER_CONNECTIONS: usize = 1024;
-/// A callback of a request may wait for another request. So if no permit is taken or returned for this long, one more is granted.
-const STALL: Duration = Duration::from_secs(1);
+/// A callback of a request may wait for another request. So if no permit is taken or returned for this long, one more is granted. Each
+/// further one takes longer, because the cause may also be a server that hangs.
+const REQUEST_STALL: Duration = Duration::from_secs(1);
+/// A direct transfer gives up instead, and is relayed.
+const HOLDERS_STALL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
@@ -132,30 +135,45 @@ impl Descriptors {
     /// Waits until `count` more connections may be in use.
     pub(crate) fn permit(&'static self, call: &Call<'_>, purpose: Purpose, count: usize) -> Result<Permit> {
         let pair = &self.queues[purpose as usize];
-        let fits = |queue: &Queue| queue.taken == 0 || queue.taken + count <= self.capacity(purpose);
         let mut queue = lock(&pair.0);
-        if !queue.waiting.is_empty() || !fits(&queue) {
+        if !queue.waiting.is_empty() || !self.fits(&queue, purpose, count) {
             if queue.waiting.is_empty() {
                 queue.moved_at = blocking::now();
             }
             queue.tickets += 1;
             let ticket = queue.tickets;
             queue.waiting.push_back(ticket);
-            let mut checked = Ok(());
-            let is_stalled = |queue: &Queue| matches!(purpose, Purpose::Request) && blocking::now().since(queue.moved_at) >= STALL;
-            while checked.is_ok() && !(queue.waiting[0] == ticket && fits(&queue) || is_stalled(&queue)) {
-                drop(pair.1.wait_timeout(queue, blocking::TICK).unwrap_or_else(PoisonError::into_inner));
+            let outcome = loop {
+                if queue.waiting[0] == ticket && self.fits(&queue, purpose, count) {
+                    break Ok(());
+                }
+                let (stall, excess) = (
+                    blocking::now().since(queue.moved_at),
+                    queue.taken.saturating_sub(self.capacity(purpose)),
+                );
+                match purpose {
+                    Purpose::Request if stall >= REQUEST_STALL * (1 + excess as u32) => break Ok(()),
+                    Purpose::Holders if stall >= HOLDERS_STALL => break Err(Error::shortage("all connections for shards are in use")),
+                    _ => drop(pair.1.wait_timeout(queue, blocking::TICK).unwrap_or_else(PoisonError::into_inner)),
+                }
                 // Without the lock, because it may run the caller's code.
-                checked = call.check();
+                let checked = call.check();
                 queue = lock(&pair.0);
-            }
+                if checked.is_err() {
+                    break checked;
+                }
+            };
             queue.waiting.retain(|other| *other != ticket);
-            queue.moved_at = blocking::now();
             pair.1.notify_all();
-            checked?;
+            outcome?;
+            queue.moved_at = blocking::now();
         }
         queue.taken += count;
         Ok(Permit { queue: pair, count })
+    }
+
+    fn fits(&self, queue: &Queue, purpose: Purpose, count: usize) -> bool {
+        queue.taken == 0 || queue.taken + count <= self.capacity(purpose)
     }
 
     /// Makes room for a new connection.

@@ -1,9 +1,12 @@
 """Direct transfers: which bytes take them, and that a failure only costs the fallback."""
 
+import hashlib
 import json
 import random
+import subprocess
 
 import pytest
+from local_cluster import OPENLAKE
 
 from openlake import Client
 
@@ -78,3 +81,18 @@ def test_another_store_gets_ordinary_requests(proxy, bucket_url):
         assert client.get(client.put_from(f"{bucket_url}/object", DATA).url) == DATA
         assert counts(client) == (0, 0) and "not an OpenLake cluster" in client.stats()["unavailable"]["direct"]
     assert not any(name.startswith("x-openlake-") for exchange in proxy.exchanges for name in exchange.headers)
+
+
+def test_the_etag_depends_only_on_the_bytes(cluster, transports, bucket_url):
+    etags = set()
+    for transport in transports:
+        with Client(transport, concurrency=1) as client:
+            assert client.put_from(f"{bucket_url}/single", DATA[: 12 * MIB]).etag == hashlib.md5(DATA[: 12 * MIB]).hexdigest()
+            etags.add(client.put_from(f"{bucket_url}/parts", DATA).etag)
+    assert len(etags) == 1
+
+
+def test_a_bucket_that_is_set_to_md5_has_the_etags_of_s3(direct, cluster, bucket):
+    subprocess.run([*OPENLAKE, "bucket", bucket, "--etag", "md5"], check=True, capture_output=True)
+    digests = [hashlib.md5(DATA[start : start + 12 * MIB]).digest() for start in range(0, len(DATA), 12 * MIB)]
+    assert direct.put_from(f"s3://{bucket}/object", DATA).etag == f"{hashlib.md5(b''.join(digests)).hexdigest()}-3"
