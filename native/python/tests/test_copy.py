@@ -69,7 +69,7 @@ def test_no_key_leads_out_of_the_target(bucket_url, tmp_path):
 
 
 @pytest.mark.parametrize("proxy", ["s3"], indirect=True)
-@pytest.mark.parametrize("sent", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize("sent", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_leaves_no_partial_file(proxy, bucket_url, tmp_path, sent):
     for name in ("first", "second"):
         Client().put_from(f"{bucket_url}/{name}", FILES["a b/deep/large"])

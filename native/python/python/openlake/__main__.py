@@ -3,7 +3,7 @@
 import argparse
 import sys
 
-from . import _check, _copy
+from . import _copy_command
 
 
 def main() -> int:
@@ -11,11 +11,16 @@ def main() -> int:
     commands = parser.add_subparsers(dest="command", required=True)
     check = commands.add_parser("check", help="test each transport, and each GPU")
     copy = commands.add_parser("cp", help="copy files and folders to, from and between buckets")
-    _check.add_arguments(check)
-    _copy.add_arguments(copy)
-    arguments = parser.parse_args()
+    _copy_command.add_arguments(copy)
     try:
-        return _check.run(check, arguments) if arguments.command == "check" else _copy.run(copy, arguments)
+        if sys.argv[1:2] == ["cp"]:
+            return _copy_command.run(copy, parser.parse_args())
+        # A script may run `cp` for each of many files, so that imports nothing else.
+        from . import _check
+
+        _check.add_arguments(check)
+        arguments = parser.parse_args()
+        return _check.run(check, arguments) if arguments.command == "check" else _copy_command.run(copy, arguments)
     except KeyboardInterrupt:
         return 130
 

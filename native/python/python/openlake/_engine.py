@@ -1,6 +1,5 @@
 """The part of a client that belongs to one process: its connections and its credentials."""
 
-import multiprocessing.util
 import os
 import threading
 from collections.abc import Callable
@@ -8,11 +7,9 @@ from concurrent.futures import CancelledError
 from contextvars import ContextVar
 from dataclasses import dataclass
 
-from botocore.credentials import ReadOnlyCredentials
-from botocore.exceptions import BotoCoreError, ClientError
-
 from . import _native
-from ._errors import denied, failed
+from ._aws_session import Credentials
+from ._errors import denied
 from ._settings import Options, open_session, resolve
 from ._transports import prepare_environment
 
@@ -35,21 +32,20 @@ class KnownNodes:
 class Engine:
     def __init__(self, options: Options, known: KnownNodes | None = None) -> None:
         self.pid = os.getpid()
-        try:
-            self._session = open_session(options)
-            self.settings = resolve(options, self._session)
-        except BotoCoreError as error:
-            raise ValueError(f"the AWS configuration is invalid: {error}") from error
+        self._session = open_session(options)
+        self.settings = resolve(options, self._session)
         self.native = _native.Client(self.settings)
         # The environment of this process may name another store.
         if known is not None and known.endpoint_url == self.settings.endpoint_url:
             self.native.inherit_nodes(known.nodes, known.cluster_id, known.is_id_on_every_node)
         if self.settings.transport not in ("http", "direct"):
+            import multiprocessing.util
+
             prepare_environment()
             # An open endpoint would leave its file in /dev/shm. Unlike atexit, this also runs in a worker process, and only for its own.
             multiprocessing.util.Finalize(self, self.native.close, exitpriority=0)
         self._anonymous = options.anonymous
-        self._applied: ReadOnlyCredentials | None = None
+        self._applied: Credentials | None = None
         # Reentrant, because a signal handler may use the client.
         self._lock = threading.RLock()
 
@@ -70,7 +66,7 @@ class Engine:
 
         return watch
 
-    def credentials(self) -> ReadOnlyCredentials | None:
+    def credentials(self) -> Credentials | None:
         """None for an anonymous client."""
         self._refresh_credentials()
         return self._applied
@@ -79,18 +75,7 @@ class Engine:
         if self._anonymous:
             return
         with self._lock:
-            try:
-                credentials = self._session.get_credentials()
-                frozen = None if credentials is None else credentials.get_frozen_credentials()
-            except ClientError as error:
-                code = error.response.get("Error", {}).get("Code", "CredentialsError")
-                is_refusal = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode") in (400, 401, 403)
-                message = f"cannot get credentials: {error}"
-                raise (denied(message, code) if is_refusal else failed(message, code)) from error
-            except (BotoCoreError, OSError, RuntimeError) as error:
-                # A missing token file must not look like a missing object.
-                raise failed(f"cannot get credentials: {error}", "CredentialsError") from error
-            if frozen is None or frozen.access_key is None or frozen.secret_key is None:
+            if (frozen := self._session.credentials()) is None:
                 raise denied("no AWS credentials were found; configure them, or pass anonymous=True", "NoCredentials")
             if frozen != self._applied:
                 self.native.set_credentials(frozen.access_key, frozen.secret_key, frozen.token or None)

@@ -12,6 +12,7 @@ import time
 from collections.abc import Collection
 
 from ._client import Client, ObjectInfo
+from ._local_files import LinkFinder
 from ._requests import Link, find_link, is_replicated, may_ignore_deletes, replication_status
 from ._threads import check_cancellation, in_parallel
 from ._weight_names import has_save_id
@@ -86,7 +87,13 @@ def invalidate_unseen(client: Client, link: Link | None, urls: Collection[str]) 
 
 
 def invalidate(
-    client: Client, replaced: Collection[str], added: Collection[str] = (), superseded: Collection[str] = (), unseen: Collection[str] = ()
+    client: Client,
+    replaced: Collection[str],
+    added: Collection[str] = (),
+    superseded: Collection[str] = (),
+    unseen: Collection[str] = (),
+    *,
+    link_of: LinkFinder = find_link,
 ) -> str | None:
     """Takes the URLs that a save is about to write and to delete. Returns a warning for after the save if the remote may get a mixture.
 
@@ -96,11 +103,11 @@ def invalidate(
     unseen = {url for url in unseen if not has_save_id(url)}
     if not superseded and (not replaced or len(urls) < 2):
         if len(unseen) > 1:
-            invalidate_unseen(client, find_link(engine, min(unseen)), unseen)
+            invalidate_unseen(client, link_of(engine, min(unseen)), unseen)
         return None
     if not is_replicated(engine, min(replaced or superseded)):
         return None
-    if unseen - urls and _hides_remote(find_link(engine, min(unseen))):
+    if unseen - urls and _hides_remote(link_of(engine, min(unseen))):
         urls |= unseen
     try:
         _overwrite(client, sorted(urls), time.monotonic() + _WAIT_SECONDS)

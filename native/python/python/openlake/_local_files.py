@@ -1,46 +1,53 @@
 """Transfers between objects and local files, and compares them."""
 
 import contextlib
-import hashlib
 import itertools
+import mmap
 import os
-import re
+import select
 import time
-import uuid
 from collections import deque
 from collections.abc import Callable, Generator, Iterator
-from contextlib import AbstractContextManager
 from typing import Protocol
 
 from . import _native
 from ._engine import Engine, Progress
 from ._errors import OpenLakeError, failed
+from ._local_io import Output, local_path, open_output, open_source, replacing, wait_until_ready
 from ._object_info import ObjectInfo
 from ._reader import read_range
-from ._requests import find_link
+from ._requests import Link, find_link
 from ._threads import Workers, check_cancellation, result_of
 from ._writer import ObjectWriter
 
-PARTIAL_NAME = re.compile(r"\.openlake-[0-9a-f]{32}\.partial")
+__all__ = ["local_path", "replacing"]
+
 _STEP_BYTES = 4 << 20
-_CHUNK_BYTES = 4 << 20
+# What the extension module reads with one request.
+_CHUNK_BYTES = 12 << 20
 _CHUNKS = 3
 # A node fetches and checks an object of a linked bucket in one piece up to this size.
 _LINK_PART_BYTES = 16 << 20
 _PASSING_CODES = ("ConnectionClosed", "ConnectionFailed", "HttpError", "IncompleteBody", "ServiceUnavailable", "SlowDown", "Timeout")
 
-_Write = Callable[[memoryview | bytes], object]
+# `find_link`, or a function that remembers its results.
+LinkFinder = Callable[[Engine, str], Link | None]
 
 
 class _Source(Protocol):
     def readinto(self, buffer: bytearray, /) -> int | None: ...
+    def fileno(self) -> int: ...
 
 
 def steps_of(source: _Source, size: int, progress: Progress | None = None) -> Iterator[memoryview]:
     """The rest of a file of about `size` bytes. Each view is valid until the next."""
     buffer = bytearray(min(size, _STEP_BYTES) or _STEP_BYTES // 64)
-    while count := source.readinto(buffer):
+    while (count := source.readinto(buffer)) != 0:
         check_cancellation()
+        if count is None:
+            # A non-blocking pipe is empty, but has not ended.
+            wait_until_ready(source.fileno(), select.POLLIN)
+            continue
         yield memoryview(buffer)[:count]
         if progress is not None:
             progress(count)
@@ -52,55 +59,29 @@ def stat_with_checksum(engine: Engine, url: str) -> tuple[ObjectInfo, int | None
 
 
 def upload_file(engine: Callable[[], Engine], path: str, url: str, progress: Progress | None) -> ObjectInfo:
-    with open(path, "rb", buffering=0) as source, ObjectWriter(engine, url) as target:
+    with open(path, "rb", buffering=0, opener=open_source) as source, ObjectWriter(engine, url) as target:
         for step in steps_of(source, os.fstat(source.fileno()).st_size, progress):
             target.write(step)
     assert target.info is not None
     return target.info
 
 
-def local_path(folder: str, name: str) -> str:
-    """Creates the folders of a name that came from a key, none of which may lead out of `folder`."""
-    parts = name.split("/")
-    if "\0" in name or {"", ".", ".."}.intersection(parts):
-        raise failed(f"the name {name!r} is not a path below {folder}", "UnsafeKey")
-    os.makedirs(folder, exist_ok=True)
-    path, root = folder, os.path.realpath(folder)
-    for part in parts[:-1]:
-        path = os.path.join(path, part)
-        if os.path.islink(path) and os.path.commonpath([root, os.path.realpath(path)]) != root:
-            raise failed(f"{path} is a link that leads out of {folder}", "UnsafeKey")
-        os.makedirs(path, exist_ok=True)
-    return os.path.join(path, parts[-1])
-
-
-@contextlib.contextmanager
-def replacing(path: str) -> Iterator[_Write]:
-    """Yields a function that writes a new file, which takes the place of `path` if the block succeeds."""
-    if os.path.isdir(path):
-        raise IsADirectoryError(f"{path} is a directory, expected the path of a file")
-    partial = os.path.join(os.path.dirname(path), f".openlake-{uuid.uuid4().hex}.partial")
-    try:
-        with open(partial, "xb") as file:
-            yield file.write
-        os.replace(partial, path)
-    except BaseException:
-        with contextlib.suppress(OSError):
-            os.unlink(partial)
-        raise
-
-
-def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo) -> Generator[memoryview, None, None]:
-    """Each view is valid until the next. A few buffers take turns, because new memory costs more than its transfer."""
+def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo, file: Output | None) -> Generator[memoryview, None, None]:
+    """Each view is valid until the next, and is in `file` already. Buffers take turns, because new memory costs more than its transfer."""
 
     def read(start: int, buffer: memoryview) -> memoryview:
-        read_range(engine(), info, start, buffer[: info.size - start])
-        return buffer[: info.size - start]
+        read_range(engine(), info, start, chunk := buffer[: info.size - start])
+        if file is not None:
+            file.write(chunk, start)
+        return chunk
+
+    def allocate(start: int) -> memoryview:
+        # Unlike a bytearray it is untouched, so the extension module can ask for huge pages.
+        return memoryview(mmap.mmap(-1, min(_CHUNK_BYTES, info.size - start), mmap.MAP_PRIVATE))
 
     starts, workers = iter(range(0, info.size, _CHUNK_BYTES)), Workers(_CHUNKS)
     try:
-        first = itertools.islice(starts, _CHUNKS)
-        pending = deque(workers.submit(read, start, memoryview(bytearray(min(_CHUNK_BYTES, info.size - start)))) for start in first)
+        pending = deque(workers.submit(read, start, allocate(start)) for start in itertools.islice(starts, _CHUNKS))
         while pending:
             yield (chunk := result_of(pending.popleft()))
             check_cancellation()
@@ -110,77 +91,133 @@ def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo) -> Generator[memo
         workers.cancel()
 
 
-def _may_be_fetched(engine: Engine, info: ObjectInfo) -> bool:
+def _may_be_fetched(engine: Engine, info: ObjectInfo, link_of: LinkFinder) -> bool:
     """Whether a node may have to fetch the object in parts, which it can check only together."""
     if info.size <= _LINK_PART_BYTES:
         return False
-    link = find_link(engine, info.url)
+    link = link_of(engine, info.url)
     return link is None or link.mode in ("ReadOnly", "WriteBack")
 
 
-def _read_verified(
-    engine: Callable[[], Engine], url: str, open_target: Callable[[], AbstractContextManager[_Write]], progress: Progress | None
-) -> ObjectInfo:
-    info, expected = stat_with_checksum(engine(), url)
-    is_whole, reported = expected is None and _may_be_fetched(engine(), info), 0
+def _crc64_of(source: _Source, size: int) -> int:
+    crc64 = 0
+    for step in steps_of(source, size):
+        crc64 = _native.crc64(step, crc64)
+    return crc64
 
-    def attempt() -> None:
+
+class _Read:
+    """A verified read of an object's current version."""
+
+    def __init__(self, engine: Callable[[], Engine], url: str, link_of: LinkFinder, progress: Progress | None = None) -> None:
+        self._engine, self._progress, self._reported = engine, progress, 0
+        self.info, self._expected = stat_with_checksum(engine(), url)
+        self.may_be_fetched = _may_be_fetched(engine(), self.info, link_of)
+
+    def _require(self, crc64: int, expected: int | None) -> None:
+        if expected not in (None, crc64):
+            raise failed(f"{self.info.url}: the bytes do not match the object's checksum", "ChecksumMismatch")
+
+    def _report(self, count: int) -> None:
+        if self._progress is not None and count > self._reported:
+            self._progress(count - self._reported)
+            self._reported = count
+
+    def into(self, output: Output | None) -> int | None:
+        """Returns the object's CRC-64/NVME if it had to compute that, as it does without an output."""
+        if self._expected is None and self.may_be_fetched:
+            return self._read_whole(output)
+        before = self._engine().native.stats()
+        is_file = output is not None and not output.is_stream
+        # OpenLake has a checksum for each range of what it stores. Other stores have none.
+        is_verified = is_file and (self._expected is None or before["server"] == "openlake" and not self.may_be_fetched)
         crc64 = count = 0
+        with contextlib.closing(_chunks_of(self._engine, self.info, output if is_file else None)) as chunks:
+            for chunk in chunks:
+                count += len(chunk)
+                if not is_verified:
+                    crc64 = _native.crc64(chunk, crc64)
+                    # A stream cannot take bytes back, but its reader can notice that the end is missing.
+                    self._require(crc64, self._expected if count == self.info.size else None)
+                if output is not None and output.is_stream:
+                    output.write(chunk)
+                self._report(count)
+        if not is_verified:
+            return crc64
+        if output and self._expected is not None and self._engine().native.stats()["unverified_bytes"] != before["unverified_bytes"]:
+            # A range has come without its checksum after all, as through a proxy that refuses batches.
+            with open(output.descriptor, "rb", buffering=0, closefd=False) as file:
+                self._require(_crc64_of(file, count), self._expected)
+        return None
 
-        def take(chunk: memoryview | bytes) -> None:
-            nonlocal crc64, count, reported
-            write(chunk)
+    def _read_whole(self, output: Output | None) -> int:
+        """With one GET, which the node ends with an error if the bytes are wrong. The extension module does not repeat it."""
+        crc64 = count = streamed = streamed_crc64 = 0
+
+        def take(data: bytes) -> None:
+            nonlocal crc64, count, streamed, streamed_crc64
             check_cancellation()
-            # Other stores have no checksums for ranges.
-            crc64 = crc64 if expected is None else _native.crc64(chunk, crc64)
-            count += len(chunk)
-            if progress is not None and count > reported:
-                progress(count - reported)
-                reported = count
+            chunk = memoryview(data)
+            if count < streamed:
+                # An earlier attempt has put these bytes into the stream, and may have failed because they were wrong.
+                repeated, chunk = chunk[: streamed - count], chunk[streamed - count :]
+                crc64, count = _native.crc64(repeated, crc64), count + len(repeated)
+                self._require(crc64, streamed_crc64 if count == streamed else None)
+            if output is not None:
+                output.write(chunk, None if output.is_stream else count)
+            crc64, count = _native.crc64(chunk, crc64), count + len(chunk)
+            if output is not None and output.is_stream and count > streamed:
+                streamed, streamed_crc64 = count, crc64
+            self._report(count)
 
-        with open_target() as write:
-            if is_whole:
-                engine().native.read_whole(engine().start(), url, info.etag, take)
-            else:
-                with contextlib.closing(_chunks_of(engine, info)) as chunks:
-                    for chunk in chunks:
-                        take(chunk)
-            if expected not in (None, crc64):
-                raise failed(f"{url}: the bytes do not match the object's checksum", "ChecksumMismatch")
-
-    # The extension module repeats its own requests.
-    for number in range(engine().settings.max_attempts - 1 if is_whole else 0):
-        try:
-            attempt()
-        except OpenLakeError as error:
-            if error.code not in _PASSING_CODES:
-                raise
-            time.sleep(min(0.1 * 2**number, 4))
-        else:
-            return info
-    attempt()
-    return info
+        for number in itertools.count(1):
+            engine, crc64, count = self._engine(), 0, 0
+            try:
+                engine.native.read_whole(engine.start(), self.info.url, self.info.etag, take)
+                break
+            except OpenLakeError as error:
+                if error.code not in _PASSING_CODES or number >= engine.settings.max_attempts:
+                    raise
+            time.sleep(min(0.05 * 2**number, 4))
+        return crc64
 
 
-def require_readable(engine: Callable[[], Engine], info: ObjectInfo) -> None:
+def read_crc64(engine: Callable[[], Engine], url: str, link_of: LinkFinder = find_link) -> int | None:
+    """Reads the whole object for it."""
+    return _Read(engine, url, link_of).into(None)
+
+
+def require_readable(engine: Callable[[], Engine], url: str, link_of: LinkFinder = find_link) -> None:
     """A HEAD succeeds for an archived object too, and the damage of a remote may be in any part."""
-    if _may_be_fetched(engine(), info):
-        _read_verified(engine, info.url, lambda: contextlib.nullcontext(len), None)
-    elif info.size > 0:
-        read_range(engine(), info, 0, memoryview(bytearray(1)))
+    read = _Read(engine, url, link_of)
+    if read.may_be_fetched:
+        read.into(None)
+    elif read.info.size > 0:
+        read_range(engine(), read.info, 0, memoryview(bytearray(1)))
+
+
+def download(
+    engine: Callable[[], Engine],
+    url: str,
+    output: contextlib.AbstractContextManager[Output],
+    progress: Progress | None,
+    link_of: LinkFinder = find_link,
+) -> ObjectInfo:
+    """It enters `output` only if the object exists."""
+    read = _Read(engine, url, link_of, progress)
+    with output as opened:
+        read.into(opened)
+    return read.info
 
 
 def download_file(engine: Callable[[], Engine], url: str, path: str, progress: Progress | None) -> ObjectInfo:
-    return _read_verified(engine, url, lambda: replacing(path), progress)
+    return download(engine, url, open_output(path), progress)
 
 
 def copy_object(engine: Callable[[], Engine], source: str, target: str, progress: Progress | None = None) -> None:
-    @contextlib.contextmanager
-    def open_target() -> Iterator[_Write]:
-        with ObjectWriter(engine, target) as file:
-            yield file.write
+    from ._server_copy import copy_on_server
 
-    _read_verified(engine, source, open_target, progress)
+    copy_on_server(engine(), stat_with_checksum(engine(), source)[0], target, None, progress)
 
 
 def has_same_content(engine: Engine, url: str, path: str) -> bool:
@@ -188,11 +225,12 @@ def has_same_content(engine: Engine, url: str, path: str) -> bool:
     info, expected = stat_with_checksum(engine, url)
     if info.size != os.path.getsize(path) or expected is None and len(info.etag) != 32:
         return False
-    crc64, md5 = 0, hashlib.md5(usedforsecurity=False)
     with open(path, "rb", buffering=0) as file:
+        if expected is not None:
+            return _crc64_of(file, info.size) == expected
+        import hashlib
+
+        md5 = hashlib.md5(usedforsecurity=False)
         for step in steps_of(file, info.size):
-            if expected is None:
-                md5.update(step)
-            else:
-                crc64 = _native.crc64(step, crc64)
-    return md5.hexdigest() == info.etag if expected is None else crc64 == expected
+            md5.update(step)
+    return md5.hexdigest() == info.etag

@@ -22,7 +22,7 @@ def _terminal_size() -> tuple[int, int]:
 
 
 @contextlib.contextmanager
-def progress_bar(verb: str, url: str, total_bytes: int, enabled: bool) -> Iterator[Progress | None]:
+def progress_bar(verb: str, url: str, total_bytes: int | None, enabled: bool) -> Iterator[Progress | None]:
     """Yields a thread-safe callback for byte increments, or None unless standard error is a terminal."""
     if not (enabled and sys.stderr is not None and sys.stderr.isatty()):
         yield None
@@ -38,6 +38,6 @@ def progress_bar(verb: str, url: str, total_bytes: int, enabled: bool) -> Iterat
         def advance(count: int) -> None:
             with lock:
                 # A checkpoint's total omits all but tensors, and tqdm drops the bar beyond its total.
-                bar.update(min(count, total_bytes - bar.n))
+                bar.update(count if total_bytes is None else min(count, total_bytes - bar.n))
 
         yield advance

@@ -1,15 +1,9 @@
 """The arguments of a client, and the settings that they yield together with the AWS environment and configuration files."""
 
 import os
-import ssl
 from dataclasses import dataclass, field
-from pathlib import Path
 
-import botocore
-import botocore.config
-import botocore.httpsession
-import botocore.session
-
+from ._aws_session import AwsSession, Credentials
 from ._transports import choose
 
 TRANSPORTS = ("auto", "http", "direct", "verbs", "tcp", "shm")
@@ -75,23 +69,23 @@ class Settings:
     max_attempts: int
 
 
-def open_session(options: Options) -> botocore.session.Session:
-    session = botocore.session.Session(profile=options.profile)
-    # Set on the session, these also apply to its STS requests. The AWS CLI reads AWS_REGION, but botocore does not.
+def open_session(options: Options) -> AwsSession:
+    overrides, keys = {}, None
+    # The AWS CLI reads AWS_REGION, but botocore does not.
     if region := options.region or os.environ.get("AWS_REGION"):
-        session.set_config_variable("region", region)
+        overrides["region"] = region
     if options.ca_bundle is not None:
-        session.set_config_variable("ca_bundle", options.ca_bundle)
+        overrides["ca_bundle"] = options.ca_bundle
     if options.aws_access_key_id is not None and options.aws_secret_access_key is not None:
-        session.set_credentials(options.aws_access_key_id, options.aws_secret_access_key, options.aws_session_token)
-    return session
+        keys = Credentials(options.aws_access_key_id, options.aws_secret_access_key, options.aws_session_token)
+    return AwsSession(options.profile, overrides, keys, options.anonymous)
 
 
-def resolve(options: Options, session: botocore.session.Session) -> Settings:
-    region = session.get_config_variable("region") or "us-east-1"
-    endpoint_url = options.endpoint_url or _configured_endpoint(session, region)
-    addressing_style = (session.get_config_variable("s3") or {}).get("addressing_style")
-    max_attempts = options.max_attempts or session.get_config_variable("max_attempts") or 10
+def resolve(options: Options, session: AwsSession) -> Settings:
+    region = session.variable("region") or "us-east-1"
+    endpoint_url = options.endpoint_url or session.endpoint_url(region)
+    addressing_style = (session.variable("s3") or {}).get("addressing_style")
+    max_attempts = options.max_attempts or session.variable("max_attempts") or 10
     _check_count("max_attempts", max_attempts, _MAX_ATTEMPTS)
     transport, unavailable_transports = choose(options.transport, endpoint_url, options.anonymous)
     return Settings(
@@ -100,32 +94,29 @@ def resolve(options: Options, session: botocore.session.Session) -> Settings:
         rdma_devices=options.rdma_devices,
         endpoint_url=endpoint_url,
         region=region,
-        ca_pem=_read_ca_bundle(session.get_config_variable("ca_bundle")) if endpoint_url.startswith("https:") else None,
+        ca_pem=_read_ca_bundle(session.variable("ca_bundle")) if endpoint_url.startswith("https:") else None,
         virtual_host={"virtual": True, "path": False}.get(str(addressing_style)),
-        upload_checksums=str(session.get_config_variable("request_checksum_calculation")).lower() != "when_required",
+        upload_checksums=str(session.variable("request_checksum_calculation")).lower() != "when_required",
         concurrency=options.concurrency or min(32, max(8, 2 * (os.cpu_count() or 1))),
         timeout_ms=max(1, round(options.timeout_seconds * 1000)),
         max_attempts=max_attempts,
     )
 
 
-def _configured_endpoint(session: botocore.session.Session, region: str) -> str:
-    # These variables take precedence in botocore too. Creating a client to ask it loads the whole S3 model.
-    url = os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL")
-    if url and not session.get_config_variable("ignore_configured_endpoint_urls"):
-        return url
-    client = session.create_client("s3", region_name=region, config=botocore.config.Config(signature_version=botocore.UNSIGNED))
-    return str(client.meta.endpoint_url)
+def _default_ca_path() -> str:
+    import ssl
+
+    if path := ssl.get_default_verify_paths().cafile:
+        return path
+    from ._botocore_session import bundled_ca_path
+
+    return bundled_ca_path()
 
 
 def _read_ca_bundle(configured: str | None) -> str:
-    path = (
-        configured
-        or os.environ.get("REQUESTS_CA_BUNDLE")
-        or ssl.get_default_verify_paths().cafile
-        or str(botocore.httpsession.get_cert_path(True))
-    )
+    path = configured or os.environ.get("REQUESTS_CA_BUNDLE") or _default_ca_path()
     try:
-        return Path(path).read_text(encoding="utf-8", errors="replace")
+        with open(path, encoding="utf-8", errors="replace") as file:
+            return file.read()
     except OSError as error:
         raise ValueError(f"ca_bundle is {path!r}, expected a readable PEM file ({error.strerror})") from error

@@ -2,15 +2,18 @@
 
 import contextlib
 import os
-from pathlib import Path
 
-_DEVICES = Path("/sys/class/infiniband")
+_DEVICES = "/sys/class/infiniband"
 _NOT_AUTOMATIC = "auto does not select it, because the CPU copies its data"
 
 
 def _has_rdma_nic() -> bool:
+    if not os.path.isdir(_DEVICES):
+        return False
+    from pathlib import Path
+
     # Other link layers, such as that of EFA, have no reliable connections.
-    for path in _DEVICES.glob("*/ports/*/link_layer"):
+    for path in Path(_DEVICES).glob("*/ports/*/link_layer"):
         with contextlib.suppress(OSError):
             if path.read_text().strip() in ("InfiniBand", "Ethernet"):
                 return True

@@ -42,7 +42,9 @@ class ObjectWriter(io.BufferedIOBase):
     # False in a transaction of fsspec, which calls `commit` later.
     autocommit = True
 
-    def __init__(self, engine: Callable[[], Engine], url: str, is_exclusive: bool = False, headers: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self, engine: Callable[[], Engine], url: str, is_exclusive: bool = False, headers: Mapping[str, str] | None = None
+    ) -> None:
         self._headers = [(name.lower(), value) for name, value in (headers or {}).items()]
         self.info: ObjectInfo | None = None
         self.name, self._engine, self._is_exclusive, self._pid = url, engine, is_exclusive, os.getpid()

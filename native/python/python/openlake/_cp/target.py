@@ -4,40 +4,41 @@ import contextlib
 import json
 import os
 import posixpath
-import sys
-from collections.abc import Collection
-from dataclasses import dataclass
+import threading
+from collections.abc import Callable, Collection
 
-from ._client import Client
-from ._errors import failed
-from ._invalidation import exists, invalid_content
-from ._local_files import local_path, replacing
-from ._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
-from ._requests import is_replicated, may_ignore_deletes
-from ._threads import in_parallel
-from ._weight_names import SHARD, index_name, listing_stems, rivals, saved_models, superseded, whole_name
+from .._client import Client
+from .._engine import Engine
+from .._errors import failed
+from .._invalidation import exists, invalid_content
+from .._local_io import path_below, replacing
+from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, parse_config
+from .._requests import Link, find_link, is_replicated
+from .._threads import in_parallel
+from .._weight_names import SHARD, index_name, listing_stems, rivals, saved_models, superseded, whole_name
+from .source import is_url, say
 
-_CONFIGS = (CONFIG_NAME, "adapter_config.json")
+CONFIGS = (CONFIG_NAME, "adapter_config.json")
 _MAIN_MODELS = ("model.safetensors", "pytorch_model.bin")
 
 
-def say(warning: str) -> None:
-    print(f"warning: {warning}", file=sys.stderr)
-
-
-@dataclass(frozen=True)
 class Target:
     """A prefix or a local folder. Names are below it."""
 
-    client: Client
-    root: str
+    def __init__(self, client: Client, root: str) -> None:
+        self.client, self.root, self.is_bucket = client, root, is_url(root)
+        self._links: dict[str, Link | None] = {}
+        self._lock = threading.Lock()
 
-    @property
-    def is_bucket(self) -> bool:
-        return self.root.startswith("s3://")
+    def link_of(self, engine: Engine, url: str) -> Link | None:
+        """As `find_link`, but asks once in a copy for each bucket."""
+        with self._lock:
+            if (bucket := url.split("/")[2]) not in self._links:
+                self._links[bucket] = find_link(engine, url)
+            return self._links[bucket]
 
     def place(self, name: str) -> str:
-        return f"{self.root.removesuffix('/')}/{name}" if self.is_bucket else local_path(self.root, name)
+        return f"{self.root.removesuffix('/')}/{name}" if self.is_bucket else path_below(self.root, name)
 
     def _list(self, stem: str) -> list[str]:
         if self.is_bucket:
@@ -48,6 +49,12 @@ class Target:
         except (OSError, ValueError):
             # The copy into this folder reports it.
             return []
+
+    def names_in(self, folder: str) -> set[str]:
+        """Empty without the permission to list."""
+        with contextlib.suppress(PermissionError):
+            return set(self._list(posixpath.join(folder, "" if self.is_bucket else "any")))
+        return set()
 
     def find(self, wholes: Collection[str]) -> set[str]:
         """At least the files of these weights. Without the permission to list, only those that readers open first."""
@@ -80,8 +87,10 @@ class Target:
 class OlderWeights:
     """The superseded files at a target. They are deleted once the new weights are there, and the configurations follow."""
 
-    def __init__(self, target: Target, copied: set[str], sources: Collection[str], written: Collection[str]) -> None:
-        """`copied`: the names that count as new weights, among all that are `written`."""
+    def __init__(
+        self, target: Target, copied: set[str], sources: Collection[str], written: Collection[str], is_wanted: Callable[[str], bool]
+    ) -> None:
+        """`copied`: the names that count as new weights, among all that are `written`. It changes only files that are wanted."""
         self._target, self._copied = target, copied
         self._present = target.find(rivals(copied)) if rivals(copied) else set()
         self.names = [name for name in superseded(copied, self._present) if name not in written and target.place(name) not in sources]
@@ -97,10 +106,12 @@ class OlderWeights:
                     del config[WEIGHTS_FIELD]
                     self._unbound[name] = (json.dumps(config, indent=2, sort_keys=True) + "\n").encode()
                     self.names.insert(0, bound)
-        self.configs = copied & {posixpath.join(posixpath.dirname(name), config) for name in self.names for config in _CONFIGS}
-
-    def place(self, name: str) -> str:
-        return self._target.place(name)
+        # The index and the shards of older weights stay or go together.
+        protected = {posixpath.dirname(name) for name in (*self.names, *self._unbound) if not is_wanted(name)}
+        self._kept = [name for name in self.names if posixpath.dirname(name) in protected]
+        self.names = [name for name in self.names if name not in self._kept]
+        self._unbound = {name: content for name, content in self._unbound.items() if posixpath.dirname(name) not in protected}
+        self.configs = copied & {posixpath.join(posixpath.dirname(name), config) for name in self.names for config in CONFIGS}
 
     def entries(self) -> list[str]:
         """The places of those that readers open first."""
@@ -109,6 +120,13 @@ class OlderWeights:
     def block(self, config: str) -> None:
         """Makes the folder fail to load until this configuration is copied."""
         self._target.write(config, invalid_content(config))
+
+    def announce(self) -> None:
+        """Prints what `delete` would do."""
+        for name in self.names:
+            print(f"(dryrun) delete: {self._target.place(name)}")
+        for name in self._unbound:
+            print(f"(dryrun) remove {WEIGHTS_FIELD}: {self._target.place(name)}")
 
     def delete(self) -> None:
         for name in self.names:
@@ -126,6 +144,9 @@ class OlderWeights:
     def report(self) -> None:
         """What stays, and may still be loaded."""
         target, others = self._target, rivals(self._copied) - saved_models(self._copied)
+        if self._kept:
+            names = ", ".join(map(target.place, self._kept))
+            say(f"the filters keep older weights, which readers may load in place of the copied ones: {names}")
         for name in sorted(self._present - self._copied):
             if (whole := whole_name(name)) in others and str(whole).endswith(".bin") and not SHARD.fullmatch(name):
                 say(f"{target.place(name)} has older weights, which readers load if they do not use safetensors")
@@ -134,7 +155,7 @@ class OlderWeights:
         kept = sorted({*self.entries(), *map(target.place, hidden)})
         if kept and target.is_bucket:
             engine, url = target.client._engine(), target.place(min(self._copied))
-            if is_replicated(engine, url) and may_ignore_deletes(engine, url):
+            if is_replicated(engine, url) and ((link := target.link_of(engine, url)) is None or not link.sends_deletes):
                 say(f"if the link ignores deletes, its remote may fail to load until you delete these there: {', '.join(kept)}")
 
 

@@ -5,10 +5,10 @@ import posixpath
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from ._invalidation import invalid_content
-from ._model_files import files_in_index
-from ._threads import in_parallel
-from ._weight_names import INDEX, saved_models, whole_name
+from .._invalidation import invalid_content
+from .._model_files import files_in_index
+from .._threads import in_parallel
+from .._weight_names import INDEX, saved_models, whole_name
 
 
 class Defects(NamedTuple):
@@ -18,6 +18,8 @@ class Defects(NamedTuple):
     leftovers: set[str]
     # Invalidated files of a save that has not ended.
     unfinished: set[str]
+    # The files that each index names.
+    shards: dict[str, set[str]]
 
 
 def find_defects(sizes: Mapping[str, int], read: Callable[[str], bytes]) -> Defects:
@@ -39,4 +41,4 @@ def find_defects(sizes: Mapping[str, int], read: Callable[[str], bytes]) -> Defe
     incomplete = {name for name, files in shards.items() if not files or not files <= valid}
     models = saved_models(valid - incomplete)
     leftovers = {name for name in invalid if whole_name(name) in models}
-    return Defects(incomplete, leftovers, invalid - leftovers)
+    return Defects(incomplete, leftovers, invalid - leftovers, shards)

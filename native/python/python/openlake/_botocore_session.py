@@ -1,0 +1,62 @@
+"""Settings and credentials from botocore. Only a client that needs more than arguments and environment variables imports this."""
+
+import contextlib
+from collections.abc import Iterator
+from typing import Any
+
+import botocore
+import botocore.config
+import botocore.httpsession
+import botocore.session
+from botocore.exceptions import BotoCoreError, ClientError
+
+from ._errors import denied, failed
+
+
+@contextlib.contextmanager
+def _reading_configuration() -> Iterator[None]:
+    try:
+        yield
+    except BotoCoreError as error:
+        raise ValueError(f"the AWS configuration is invalid: {error}") from error
+
+
+def bundled_ca_path() -> str:
+    return str(botocore.httpsession.get_cert_path(True))
+
+
+class BotocoreSession:
+    def __init__(self, profile: str | None, overrides: dict[str, str]) -> None:
+        with _reading_configuration():
+            self._session = botocore.session.Session(profile=profile)
+        # Set on the session, these also apply to its STS requests.
+        for name, value in overrides.items():
+            self._session.set_config_variable(name, value)
+
+    def set_credentials(self, access_key: str, secret_key: str, token: str | None) -> None:
+        self._session.set_credentials(access_key, secret_key, token)
+
+    def variable(self, name: str) -> Any:
+        with _reading_configuration():
+            return self._session.get_config_variable(name)
+
+    def endpoint_url(self, region: str) -> str:
+        with _reading_configuration():
+            config = botocore.config.Config(signature_version=botocore.UNSIGNED)
+            return str(self._session.create_client("s3", region_name=region, config=config).meta.endpoint_url)
+
+    def credentials(self) -> tuple[str, str, str | None] | None:
+        try:
+            credentials = self._session.get_credentials()
+            frozen = None if credentials is None else credentials.get_frozen_credentials()
+        except ClientError as error:
+            code = error.response.get("Error", {}).get("Code", "CredentialsError")
+            is_refusal = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode") in (400, 401, 403)
+            message = f"cannot get credentials: {error}"
+            raise (denied(message, code) if is_refusal else failed(message, code)) from error
+        except (BotoCoreError, OSError, RuntimeError) as error:
+            # A missing token file must not look like a missing object.
+            raise failed(f"cannot get credentials: {error}", "CredentialsError") from error
+        if frozen is None or frozen.access_key is None or frozen.secret_key is None:
+            return None
+        return frozen.access_key, frozen.secret_key, frozen.token

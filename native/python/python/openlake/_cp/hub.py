@@ -1,0 +1,203 @@
+"""The files of a repository on the Hugging Face Hub, as verified streams. Nothing is stored in the cache of huggingface_hub."""
+
+import contextlib
+import hashlib
+import posixpath
+import re
+import time
+from collections.abc import Callable, Generator, Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any, TypeVar
+from urllib.parse import unquote
+
+from .._errors import denied, failed, not_found
+from .._threads import check_cancellation
+
+T = TypeVar("T")
+
+_URL = re.compile(
+    r"hf://(?:(?P<type>model|dataset|space)s/)?(?P<repository>[^/@]+(?:/[^/@]+)?)"
+    r"(?:@(?P<revision>refs/(?:pr|convert)/[^/]+|[^/]+))?(?:/(?P<path>.*))?",
+    re.DOTALL,
+)
+# huggingface_hub refuses to download more than 50 GB with one request.
+_REQUEST_BYTES = 8 << 30
+_STEP_BYTES = 1 << 20
+# In a row, and without any new byte.
+_MAX_ATTEMPTS = 6
+_FIRST_PAUSE_SECONDS = 0.25
+_MAX_PAUSE_SECONDS = 300
+
+
+def _library() -> Any:
+    try:
+        import huggingface_hub.utils
+    except ImportError as error:
+        raise ValueError(f"hf:// needs the package huggingface_hub, which the extra openlake-client[hub] installs: {error}") from error
+    return huggingface_hub
+
+
+def _pause_or_raise(error: Exception, subject: str, failures: int) -> None:
+    """The HTTP library, and so the classes of its errors, differ between the releases of huggingface_hub."""
+    response = getattr(error, "response", None)
+    status, lines = getattr(response, "status_code", None), str(error).split("\n")
+    message = f"{subject}: {' '.join(filter(None, lines)) or type(error).__name__}"
+    if status in (401, 403):
+        raise denied(f"{message} For a private or gated repository, set HF_TOKEN", "AccessDenied") from error
+    if status == 404:
+        raise not_found(message, "NoSuchKey") from error
+    if isinstance(error, ValueError) and status is None:
+        raise ValueError(message) from error
+    is_refusal = status is not None and status < 500 and status not in (408, 429) or type(error).__name__ == "OfflineModeIsEnabled"
+    if is_refusal or failures >= _MAX_ATTEMPTS:
+        raise failed(message, "HubError") from error
+    headers = getattr(response, "headers", {})
+    asked = re.search(r"^(\d+)$|\bt=(\d+)", headers.get("retry-after") or status == 429 and headers.get("ratelimit") or "")
+    end = time.monotonic() + min(int(asked[1] or asked[2]) if asked else _FIRST_PAUSE_SECONDS * 2 ** (failures - 1), _MAX_PAUSE_SECONDS)
+    while time.monotonic() < end:
+        check_cancellation()
+        time.sleep(0.05)
+
+
+def _with_retries(request: Callable[[], T], subject: str) -> T:
+    failures = 0
+    while True:
+        try:
+            return request()
+        except Exception as error:
+            _pause_or_raise(error, subject, failures := failures + 1)
+
+
+@contextlib.contextmanager
+def _get(url: str, headers: dict[str, str]) -> Iterator[tuple[Any, Iterable[bytes]]]:
+    """Through the session of huggingface_hub, with its token, proxies and timeout. A redirect to another host gets no token."""
+    hub = _library()
+    session, headers = hub.get_session(), {**hub.utils.build_hf_headers(), "Accept-Encoding": "identity", **headers}
+    options = {"headers": headers, "timeout": hub.constants.HF_HUB_DOWNLOAD_TIMEOUT}
+    # Before release 1.0, it is a session of `requests`.
+    is_httpx = callable(session.stream)
+    with session.stream("GET", url, follow_redirects=True, **options) if is_httpx else session.get(url, stream=True, **options) as response:
+        if is_httpx and response.status_code >= 400:
+            response.read()
+        hub.utils.hf_raise_for_status(response)
+        yield response, response.iter_bytes() if is_httpx else response.iter_content(_STEP_BYTES)
+
+
+@dataclass(frozen=True)
+class HubFile:
+    # With the commit.
+    url: str
+    # In the repository.
+    path: str
+    download_url: str
+    size: int
+    # The Hub knows the SHA-256 of a file in large file storage, and the Git blob ID of any other.
+    is_lfs: bool
+    digest: str
+
+    @property
+    def digest_header(self) -> str:
+        """The metadata in which an object records the digest that its bytes were verified against."""
+        return "x-amz-meta-hub-sha256" if self.is_lfs else "x-amz-meta-hub-blob-id"
+
+    def _new_hash(self) -> "hashlib._Hash":
+        return hashlib.sha256() if self.is_lfs else hashlib.sha1(b"blob %d\0" % self.size, usedforsecurity=False)
+
+    def matches(self, steps: Iterable[memoryview | bytes]) -> bool:
+        digest = self._new_hash()
+        for step in steps:
+            digest.update(step)
+        return digest.hexdigest() == self.digest
+
+    def _request(self, start: int, end: int) -> Generator[bytes, None, None]:
+        with _get(self.download_url, {} if end - start == self.size else {"Range": f"bytes={start}-{end - 1}"}) as (response, chunks):
+            # A mirror may ignore the range.
+            first = re.match(r"bytes (\d+)-", response.headers.get("content-range", "")) if response.status_code == 206 else None
+            position = int(first[1]) if first else 0
+            if position > start:
+                raise ConnectionError(f"the response starts at byte {position}, expected {start}")
+            for chunk in chunks:
+                yield chunk[max(start - position, 0) :]
+                position += len(chunk)
+        if position < end:
+            raise ConnectionError(f"the response ends at byte {position}, expected {end}")
+
+    def _received(self, end: int) -> Generator[bytes, None, None]:
+        """At least the bytes before `end`. After a failure it continues at the first byte that is missing."""
+        count = failures = 0
+        while count < end:
+            with contextlib.closing(self._request(count, min(count + _REQUEST_BYTES, end))) as chunks:
+                while True:
+                    check_cancellation()
+                    try:
+                        chunk = next(chunks, None)
+                    except Exception as error:
+                        if count < end:
+                            _pause_or_raise(error, self.url, failures := failures + 1)
+                        break
+                    if chunk is None:
+                        break
+                    if chunk:
+                        count, failures = count + len(chunk), 0
+                        yield chunk
+
+    def chunks(self) -> Generator[bytes, None, None]:
+        """The last one comes only if the whole file matches its digest."""
+        digest, count, held = self._new_hash(), 0, b""
+        with contextlib.closing(self._received(self.size)) as received:
+            for chunk in received:
+                if held:
+                    yield held
+                digest.update(held := chunk)
+                if (count := count + len(chunk)) > self.size:
+                    break
+        if digest.hexdigest() != self.digest:
+            kind = "SHA-256" if self.is_lfs else "Git blob ID"
+            raise failed(f"the {kind} of the received bytes is {digest.hexdigest()}, expected {self.digest}", "ChecksumMismatch")
+        yield held
+
+    def require_readable(self) -> None:
+        """Anyone can list a gated repository."""
+        with contextlib.closing(self._received(min(self.size, 1))) as received:
+            next(received, None)
+
+
+def list_files(url: str, revision: str | None) -> tuple[str, list[HubFile]]:
+    """The path that `url` has in its repository, and the files at or below it, all of one commit."""
+    parts = _URL.fullmatch(url)
+    if parts is None or parts["repository"].partition("/")[0] in ("buckets", "datasets", "models", "spaces"):
+        raise ValueError(f"source is {url!r}, expected hf://[datasets/]OWNER/NAME[@REVISION][/PATH]")
+    repository, kind, path = parts["repository"], parts["type"] or "model", (parts["path"] or "").strip("/")
+    named = parts["revision"] and unquote(parts["revision"])
+    if revision == "" or named and revision not in (None, named):
+        raise ValueError(f"--revision is {revision!r}, expected {f'{named!r} as in the source' if named else 'a branch, tag or commit'}")
+    hub = _library()
+    api = hub.HfApi()
+    commit = _with_retries(lambda: api.repo_info(repository, revision=named or revision, repo_type=kind).sha, url)
+    if not commit:
+        raise failed(f"{url}: the Hub names no commit for the revision", "HubError")
+
+    def list_tree(folder: str, is_recursive: bool) -> list[Any]:
+        options = {"recursive": is_recursive, "revision": commit, "repo_type": kind}
+        entries = _with_retries(lambda: list(api.list_repo_tree(repository, folder or None, **options)), url)
+        return [entry for entry in entries if hasattr(entry, "blob_id")]
+
+    entries = []
+    with contextlib.suppress(FileNotFoundError):
+        entries = [entry for entry in list_tree(path, True) if not path or entry.path.startswith(f"{path}/")]
+    if not entries and path and not url.endswith("/"):
+        entries = [entry for entry in list_tree(posixpath.dirname(path), False) if entry.path == path]
+    if not entries:
+        raise not_found(f"{url} is no file, and has none below it in commit {commit}", "NoSuchKey")
+    root = f"hf://{'' if kind == 'model' else f'{kind}s/'}{repository}@{commit}"
+    return path, [
+        HubFile(
+            url=f"{root}/{entry.path}",
+            path=entry.path,
+            download_url=hub.hf_hub_url(repository, entry.path, repo_type=kind, revision=commit),
+            size=entry.size,
+            is_lfs=entry.lfs is not None,
+            digest=entry.blob_id if entry.lfs is None else entry.lfs.sha256,
+        )
+        for entry in entries
+    ]

@@ -1,0 +1,61 @@
+"""Decides which files a copy takes: those that its filters select, unless they would pass for a model or checkpoint that they are not."""
+
+import posixpath
+from collections.abc import Callable
+from typing import NamedTuple
+
+from .._errors import failed
+from .defects import find_defects
+from .order import folder_of, is_model_file
+from .source import File, read, say
+from .target import Target
+
+
+class Selection(NamedTuple):
+    files: list[File]
+    # The names of those that may supersede weights.
+    weights: set[str]
+    refused: list[tuple[File, Exception]]
+
+
+def _first_absent(target: Target, names: list[str]) -> str | None:
+    """An earlier copy with other filters may have brought them."""
+    listed: dict[str, set[str]] = {}
+    for name in sorted(names):
+        if (folder := posixpath.dirname(name)) not in listed:
+            listed[folder] = target.names_in(folder)
+        if name not in listed[folder]:
+            return name
+    return None
+
+
+def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) -> Selection:
+    files = [file for file in found if is_wanted(str(file.name))]
+    excluded = {str(file.name) for file in found} - {str(file.name) for file in files}
+    # An excluded file can show that a selected one belongs to an unfinished save.
+    folders = {folder_of(file) for file in files if is_model_file(file)}
+    models = {str(file.name): file for file in found if is_model_file(file) and (file.name not in excluded or folder_of(file) in folders)}
+    defects = find_defects({name: file.size for name, file in models.items()}, lambda name: read(target.client, models[name]))
+    unfinished = set(map(posixpath.dirname, defects.unfinished))
+    selection = Selection([], set(), [])
+    for file in files:
+        name, folder = str(file.name), posixpath.join(folder_of(file), "")
+        parts = [*defects.shards.get(name, set()) & excluded]
+        if name.endswith((".metadata", "_SUCCESS")):
+            parts = [part for part in excluded if part.startswith(folder) and (name.endswith("_SUCCESS") or part.endswith(".distcp"))]
+        absent = _first_absent(target, parts)
+        if name in models and folder_of(file) in unfinished:
+            selection.refused.append((file, failed("a save is replacing the model in its folder, or was interrupted", "InvalidatedSource")))
+        elif name in defects.leftovers:
+            say(f"skipped {file.source}, which a later save has invalidated")
+        elif absent and name.endswith(".metadata"):
+            # A restore would choose this checkpoint, and fail.
+            problem = f"it would complete a folder that lacks {absent}, which a filter excludes"
+            selection.refused.append((file, failed(problem, "IncompleteFolder")))
+        else:
+            if absent:
+                say(f"{name} tells readers that its folder is complete, but a filter excludes {absent}")
+            selection.files.append(file)
+            if name not in defects.incomplete and defects.shards.get(name, set()).isdisjoint(excluded):
+                selection.weights.add(name)
+    return selection

@@ -1,0 +1,150 @@
+"""Finds the files of a copy's source, and selects them by filters."""
+
+import fnmatch
+import os
+import posixpath
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from .._client import Client
+from .._errors import not_found
+from .._local_io import is_stream
+from .._partial_files import PARTIAL_NAME
+from .._threads import in_parallel
+
+if TYPE_CHECKING:
+    from .hub import HubFile
+
+T = TypeVar("T")
+
+# Up to this size, one GET reads and verifies an object.
+SMALL_BYTES = 4 << 20
+# Each large file has parallel requests of its own, and up to 100 MiB of buffers.
+_LARGE_AT_ONCE = 4
+_SMALL_AT_ONCE = 32
+# The Hub limits the rate of requests.
+_SMALL_AT_ONCE_FROM_HUB = 8
+_FILES_PER_ROUND = 4096
+# The small files of a round may be in memory together.
+_SMALL_BYTES_PER_ROUND = 128 << 20
+
+
+class File(NamedTuple):
+    source: str
+    size: int
+    # Below the target. `None`: the target names the file itself.
+    name: str | None
+    hub: "HubFile | None" = None
+    is_stream: bool = False
+
+
+class Filter(NamedTuple):
+    is_include: bool
+    pattern: str
+
+
+def say(warning: str) -> None:
+    print(f"warning: {warning}", file=sys.stderr)
+
+
+def is_url(place: object) -> bool:
+    return isinstance(place, str) and place.startswith("s3://")
+
+
+def is_selected(filters: Sequence[Filter], name: str, local_root: str | None = None) -> bool:
+    """As in the AWS CLI: the last filter that matches decides, `*` matches slashes too, and a pattern for local files may be absolute."""
+    for is_include, pattern in reversed(filters):
+        if fnmatch.fnmatchcase(os.path.join(local_root, name) if local_root and pattern.startswith("/") else name, pattern):
+            return is_include
+    return True
+
+
+def _walk(folder: str, is_wanted: Callable[[str], bool], ancestors: frozenset[str] = frozenset()) -> Iterator[tuple[str, int]]:
+    """Follows symbolic links, of which a snapshot of Hugging Face consists."""
+    real = os.path.realpath(folder)
+    if real in ancestors:
+        return
+    with os.scandir(folder) as entries:
+        listed = sorted(entries, key=lambda entry: entry.name)
+    for entry in listed:
+        if entry.is_dir():
+            yield from _walk(entry.path, is_wanted, ancestors | {real})
+        elif entry.is_file():
+            if not PARTIAL_NAME.fullmatch(entry.name):
+                yield entry.path, entry.stat().st_size
+        elif not os.path.exists(entry.path):
+            # A broken link fails when it is read.
+            yield entry.path, 0
+        elif is_wanted(entry.path):
+            say(f"skipped {entry.path}, which is a pipe, a socket or a device")
+
+
+def _find_objects(client: Client, source: str, name: str | None, prefers_prefix: bool) -> tuple[list[File], bool]:
+    prefix = source.removesuffix("/") + "/"
+
+    def below() -> list[File]:
+        # Consoles create an empty object for each folder.
+        listed = [info for info in client.list(prefix) if info.size > 0 or not info.url.endswith("/")]
+        return [File(info.url, info.size, info.url[len(prefix) :]) for info in listed]
+
+    if prefers_prefix and (files := below()):
+        return files, False
+    if not source.endswith("/") and source.count("/") > 2:
+        try:
+            return [File(source, client.stat(source).size, name)], True
+        except FileNotFoundError:
+            pass
+    if not prefers_prefix and (files := below()):
+        return files, False
+    raise not_found(f"{source} is no object, and has none below it", "NoSuchKey")
+
+
+def find_files(
+    client: Client, source: str, target: str, revision: str | None, prefers_prefix: bool, is_wanted: Callable[[str], bool]
+) -> tuple[list[File], bool]:
+    """All files, whether selected or not, and whether `source` names a single one."""
+    is_into_folder = target.endswith("/") or (target.count("/") == 2 if is_url(target) else os.path.isdir(target))
+    name = os.path.basename(source) if is_into_folder else None
+    if is_url(source):
+        return _find_objects(client, source, name, prefers_prefix)
+    if source.startswith("hf://"):
+        from .hub import list_files
+
+        path, listed = list_files(source, revision)
+        if listed[0].path == path:
+            return [File(listed[0].url, listed[0].size, name, listed[0])], True
+        return [File(each.url, each.size, each.path.removeprefix(posixpath.join(path, "")), each) for each in listed], False
+    if os.path.isdir(source):
+        walked = _walk(source, lambda path: is_wanted(os.path.relpath(path, source)))
+        return [File(path, size, os.path.relpath(path, source)) for path, size in walked], False
+    return [File(source, 0, name, is_stream=True) if is_stream(source) else File(source, os.path.getsize(source), name)], True
+
+
+def read(client: Client, file: File) -> bytes:
+    if file.hub is not None:
+        return b"".join(file.hub.chunks())
+    if is_url(file.source):
+        return client.get(file.source)
+    with open(file.source, "rb") as opened:
+        return opened.read()
+
+
+def for_each(function: Callable[[File], T], files: list[File], prepare: Callable[[list[File]], object] = len) -> list[T]:
+    """In parallel, and the small files first. `prepare` gets these before `function` does, in rounds."""
+    rounds, size = list[list[File]](), 0
+    for file in files:
+        if file.size <= SMALL_BYTES:
+            if not rounds or len(rounds[-1]) == _FILES_PER_ROUND or size + file.size > _SMALL_BYTES_PER_ROUND:
+                rounds.append([])
+                size = 0
+            rounds[-1].append(file)
+            size += file.size
+    results = []
+    for small in rounds:
+        prepare(small)
+        results += in_parallel(function, small, _SMALL_AT_ONCE if small[0].hub is None else _SMALL_AT_ONCE_FROM_HUB)
+    large = [file for file in files if file.size > SMALL_BYTES]
+    for first in range(0, len(large), _FILES_PER_ROUND):
+        results += in_parallel(function, large[first : first + _FILES_PER_ROUND], _LARGE_AT_ONCE)
+    return results

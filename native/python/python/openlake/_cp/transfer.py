@@ -1,0 +1,135 @@
+"""Compares and moves one file of a copy."""
+
+import contextlib
+import dataclasses
+import os
+from collections.abc import Callable
+
+from .._client import Client
+from .._engine import Progress
+from .._local_files import LinkFinder, download, has_same_content, read_crc64, require_readable, stat_with_checksum, steps_of
+from .._local_io import Output
+from .._object_info import ObjectInfo
+from .._requests import send
+from .._writer import ObjectWriter
+from .source import SMALL_BYTES, File, is_url
+
+_MD5_DIGITS = 32
+
+
+def are_equal_objects(client: Client, source: ObjectInfo, expected: int | None, target: str) -> bool:
+    """`expected`: the CRC-64/NVME of the source."""
+    copy, found = stat_with_checksum(client._engine(), target)
+    if source.size != copy.size or source.etag == copy.etag:
+        return source.size == copy.size
+    if None in (expected, found) and len(source.etag) == len(copy.etag) == _MD5_DIGITS:
+        return False
+    # The copy of a multipart object has another ETag, and other clients store no CRC-64. To read costs less than to invalidate and write.
+    with contextlib.suppress(OSError):
+        expected = read_crc64(client._engine, source.url) if expected is None else expected
+        return expected == (read_crc64(client._engine, target) if found is None else found)
+    return False
+
+
+def _current(client: Client, url: str) -> ObjectInfo:
+    """The ETag pins the content. A request that names the version would need s3:GetObjectVersion."""
+    return dataclasses.replace(client.stat(url), version_id=None)
+
+
+def has_same_headers(client: Client, source: str, target: str) -> bool:
+    """Whether an object with the right bytes also has the content headers, metadata and tags of its source."""
+    from .._server_copy import inherited_headers
+
+    if source == target:
+        return True
+    try:
+        original, copy = (inherited_headers(client._engine(), _current(client, url)) for url in (source, target))
+    except PermissionError:
+        return True
+    for headers in (original, copy):
+        headers["x-amz-tagging"] = "&".join(sorted(headers.get("x-amz-tagging", "").split("&")))
+    return all(copy.get(name) == value for name, value in original.items() if value)
+
+
+def has_hub_file(client: Client, file: File, url: str) -> bool:
+    assert file.hub is not None
+    info = client.stat(url)
+    if info.size != file.size:
+        return False
+    recorded = send(client._engine(), "HEAD", url).headers.get(file.hub.digest_header)
+    if recorded is not None:
+        return recorded == file.hub.digest
+    # Another tool has written it.
+    with contextlib.suppress(OSError), client.open(info) as stored:
+        return file.hub.matches(steps_of(stored, info.size))
+    return False
+
+
+def has_local_copy(client: Client, file: File, path: str) -> bool | None:
+    """None if there is no file at `path`."""
+    if not os.path.isfile(path):
+        return None
+    if os.path.getsize(path) != file.size:
+        return False
+    if file.hub is None:
+        return has_same_content(client._engine(), file.source, path)
+    with open(path, "rb", buffering=0) as stored:
+        return file.hub.matches(steps_of(stored, file.size))
+
+
+def require_source(client: Client, file: File, link_of: LinkFinder | None) -> None:
+    """Raises unless the file can be read. With `link_of`, it also reads all of an object that may be damaged at a remote."""
+    if file.hub is not None:
+        file.hub.require_readable()
+    elif not is_url(file.source):
+        open(file.source, "rb").close()
+    elif link_of is not None:
+        require_readable(client._engine, file.source, link_of)
+    else:
+        client.get_into(file.source, bytearray(1))
+
+
+def _write_hub_file(file: File, write: Callable[[bytes], object], advance: Progress) -> None:
+    assert file.hub is not None
+    with contextlib.closing(file.hub.chunks()) as chunks:
+        for chunk in chunks:
+            write(chunk)
+            advance(len(chunk))
+
+
+def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
+    if file.hub is not None:
+        with ObjectWriter(client._engine, url, headers={file.hub.digest_header: file.hub.digest}) as writer:
+            _write_hub_file(file, writer.write, advance)
+    elif is_url(file.source):
+        from .._server_copy import copy_on_server
+
+        info, engine = _current(client, file.source), client._engine()
+        # The next run compares this checksum. Other stores may not know it.
+        headers = {"x-amz-checksum-algorithm": "CRC64NVME"} if engine.native.stats()["server"] == "openlake" else {}
+        copy_on_server(engine, info, url, headers, advance)
+    else:
+        client.upload_file(file.source, url, progress=advance)
+
+
+def to_local(
+    client: Client,
+    file: File,
+    output: contextlib.AbstractContextManager[Output],
+    advance: Progress,
+    link_of: LinkFinder,
+    fetched: bytes | OSError | None,
+) -> None:
+    """`fetched`: the result of `get_many` for this file."""
+    if isinstance(fetched, OSError):
+        raise fetched
+    if file.hub is not None:
+        with output as opened:
+            _write_hub_file(file, opened.write, advance)
+    elif file.size > SMALL_BYTES:
+        download(client._engine, file.source, output, advance, link_of)
+    else:
+        content = client.get(file.source) if fetched is None else fetched
+        with output as opened:
+            opened.write(content)
+        advance(file.size)
