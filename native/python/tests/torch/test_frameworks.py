@@ -1,14 +1,19 @@
 """The datasets under Lightning, Accelerate and the Trainer of transformers. One launch of two ranks runs all cases."""
 
+import importlib.metadata
 import json
 import os
 import subprocess
 import sys
+import warnings
 from pathlib import Path
 
 import pytest
+import torch
+from local_cluster import ROOT
 
 from openlake import Client
+from openlake.torch import IterableDataset, _frameworks
 
 # Five batches for each rank, which two workers cannot divide evenly.
 COUNT = 40
@@ -76,11 +81,34 @@ def test_a_single_replica_gets_all_samples(ranks, case):
 
 
 def test_what_accelerate_gets_wrong_is_a_warning(ranks):
-    [first], [second], [third] = ranks[0]["accelerate warnings"]
+    [first], [second], [third], [fourth] = ranks[0]["accelerate warnings"]
     assert "divides the samples again" in first
     assert "repeats the order" in second
     assert "call set_epoch after a resume" in third
+    assert "remainder is 'drop'" in fourth
 
 
 def test_the_trainer_predicts_each_sample_once(ranks):
     assert ranks[0]["trainer predictions"] == list(range(37))
+
+
+def test_the_tested_releases_are_those_that_are_installed_and_in_the_manual():
+    manual = (ROOT / "docs/operating/training.md").read_text()
+    for package, releases in _frameworks.TESTED_RELEASES.items():
+        distribution = "lightning" if "lightning" in package else package
+        assert releases == (importlib.metadata.version(distribution).rpartition(".")[0],)
+        assert f"| `{distribution}` | {releases[0]} |" in manual
+
+
+@pytest.mark.parametrize(("suffix", "count"), [(".99", 0), ("0.0", 1)])
+def test_an_untested_release_on_the_call_stack_is_one_warning(monkeypatch, suffix, count):
+    import accelerate
+
+    version = _frameworks.TESTED_RELEASES["accelerate"][0] + suffix
+    loader = accelerate.data_loader.prepare_data_loader(torch.utils.data.DataLoader(IterableDataset(["s3://bucket/key"])), None, 1, 0)
+    monkeypatch.setattr(accelerate, "__version__", version)
+    monkeypatch.setattr(_frameworks, "_checked", set())
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        assert len(loader) == len(loader) == 1
+    assert [f"not {version}" in str(each.message) for each in caught if each.category is RuntimeWarning] == [True] * count

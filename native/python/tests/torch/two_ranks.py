@@ -191,6 +191,7 @@ def with_accelerate(prefix):
         lambda: len(prepared(dataset(rank=0, world_size=4), {})),
         lambda: [next(iter(stopped)) for _ in range(EPOCHS)],
         lambda: rest(prepared(dataset(), {})),
+        lambda: len(prepared(dataset(remainder="drop"), {})),
     ]
     yield "accelerate warnings", [warnings_of(run) for run in wrong]
 

@@ -17,12 +17,15 @@ import torch.utils.data
 
 from .. import Client, ObjectInfo
 from .._engine import cancellation
+from .._threads import in_parallel
 from ._loop import Loop, find_loop, is_counted_by_trainer, is_epoch_set_by_accelerate, is_iterated_by_accelerate
 from ._process import client_or_default, warn
 from ._tensors import batches
 from ._worker_state import WorkerState
 
 _BATCHES_IN_FLIGHT = 3
+# A batch request cannot name versions.
+_VERSION_THREADS = 8
 # The entries of one batch request.
 _MAX_BATCH_SAMPLES = 1000
 # Of an object that was named instead of listed. It counts as the largest of the recent samples, and as at least 1 MiB.
@@ -32,20 +35,30 @@ _LEAST_ASSUMED_BYTES = 1 << 20
 
 
 class Sample(NamedTuple):
+    """One object of a dataset.
+
+    Attributes:
+        url: Its URL.
+        data: Its content.
+    """
+
     url: str
     data: bytes
 
 
-def _url_and_size(entry: object) -> tuple[str, int]:
+def _described(entry: object) -> ObjectInfo:
     if isinstance(entry, ObjectInfo):
-        return entry.url, entry.size
+        return entry
     if not isinstance(entry, str):
         raise TypeError(f"source has {entry!r}: expected URLs, or results of Client.list")
-    return entry, _UNKNOWN_SIZE
+    return ObjectInfo(entry, _UNKNOWN_SIZE, "")
 
 
 class _Objects:
     """URLs and sizes in flat arrays. With a list of strings, reference counting would copy every page into every forked worker."""
+
+    # By position, the objects that were given with a version ID. A pickle of release 0.3.0 has none.
+    _versions: dict[int, ObjectInfo] = {}
 
     def __init__(
         self,
@@ -56,11 +69,12 @@ class _Objects:
     ) -> None:
         self._client, self._transform = client, transform
         self._urls, self._offsets, self.sizes = bytearray(), array("Q", [0]), array("Q")
-        entries: Iterable[tuple[str, int]]
+        self._versions = {}
+        entries: Iterable[ObjectInfo]
         if isinstance(source, str):
             # Consoles and file system gateways create an empty object for each folder.
             listed = client_or_default(client).list(source)
-            entries = ((entry.url, entry.size) for entry in listed if entry.size > 0 or not entry.url.endswith("/"))
+            entries = (entry for entry in listed if entry.size > 0 or not entry.url.endswith("/"))
             is_cache = None
             # The listing reports what is wrong.
             with contextlib.suppress(OSError):
@@ -69,14 +83,16 @@ class _Objects:
                 warn(f"{source} is in a cache bucket, so the dataset lacks evicted objects, and can differ between ranks")
         elif isinstance(source, set | frozenset):
             # The order of a set of strings differs between processes.
-            entries = sorted(map(_url_and_size, source))
+            entries = sorted(map(_described, source), key=lambda entry: (entry.url, entry.size, entry.version_id or ""))
         else:
-            entries = map(_url_and_size, source)
-        for url, size in entries:
-            if select is None or select(url):
-                self._urls += url.encode()
+            entries = map(_described, source)
+        for entry in entries:
+            if select is None or select(entry.url):
+                if entry.version_id is not None:
+                    self._versions[len(self.sizes)] = entry
+                self._urls += entry.url.encode()
                 self._offsets.append(len(self._urls))
-                self.sizes.append(size)
+                self.sizes.append(entry.size)
         if not self.sizes:
             where = source if isinstance(source, str) else "the list of URLs"
             raise FileNotFoundError(f"{where} has no objects{'' if select is None else ' that select accepts'}")
@@ -92,8 +108,18 @@ class _Objects:
         return self._urls[self._offsets[position] : self._offsets[position + 1]].decode()
 
     def fetch(self, indices: Iterable[int]) -> list[Sample]:
-        urls = [self._url(int(index)) for index in indices]
-        return [Sample(url, data) for url, data in zip(urls, client_or_default(self._client).get_many(urls), strict=True)]
+        client = client_or_default(self._client)
+        wanted = [(self._url(index), self._versions.get(index % len(self))) for index in map(int, indices)]
+
+        def read_version(version: ObjectInfo) -> bytes:
+            data = bytearray(version.size)
+            if data:
+                client.get_ranges_into(version, [(0, data)])
+            return bytes(data)
+
+        current = iter(client.get_many([url for url, version in wanted if version is None]))
+        versions = iter(in_parallel(read_version, [version for _, version in wanted if version is not None], _VERSION_THREADS))
+        return [Sample(url, next(current if version is None else versions)) for url, version in wanted]
 
     def transformed(self, samples: list[Sample]) -> Iterator[Any]:
         """A generator, unlike `map`, turns a StopIteration of the transform into an error instead of omitting samples."""
@@ -108,7 +134,7 @@ class MapDataset(torch.utils.data.Dataset[Any]):
     """Random access to objects, for use with a sampler. A DataLoader fetches each batch with one `get_many`.
 
     Args:
-        source: A prefix, which is listed once, or the URLs or `ObjectInfo` of the objects.
+        source: A prefix, which is listed once, or the URLs or `ObjectInfo` of the objects. One with a version ID is read in that version.
         transform: Turns a `Sample` into what the dataset returns.
         select: A predicate on URLs.
         client: By default, a client that is configured by the environment.
@@ -147,7 +173,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
     The ranks are determined at each use. Under Accelerate and the Trainer of transformers, which divide the samples, it yields all.
 
     Args:
-        source: A prefix, which is listed once, or the URLs or `ObjectInfo` of the objects. All ranks must see the same objects.
+        source: As for `MapDataset`. All ranks must see the same objects.
         transform: Turns a `Sample` into what the dataset yields.
         select: A predicate on URLs.
         shuffle: Whether to permute all objects, by `seed` and the epoch: that of `set_epoch`, or else of Lightning or Accelerate.
@@ -211,7 +237,11 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
                 self.set_epoch(epoch)
 
     def set_epoch(self, epoch: int) -> None:
-        """Selects the permutation of the next iteration. Call it on every rank before each epoch, unless a framework counts them."""
+        """Selects the permutation of the next iteration. Call it on every rank before each epoch, unless a framework counts them.
+
+        Args:
+            epoch: The number of the epoch.
+        """
         self._worker_state.set_epoch(epoch, is_explicit=not is_epoch_set_by_accelerate(), is_counted=is_iterated_by_accelerate())
 
     def state_dict(self) -> dict[str, Any]:
@@ -219,7 +249,11 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         return dict(self._loaded or self._position or {})
 
     def load_state_dict(self, state: dict[str, Any]) -> None:
-        """Makes the next iteration continue at that position, in its epoch, without reading the earlier samples."""
+        """Makes the next iteration continue at that position, in its epoch, without reading the earlier samples.
+
+        Args:
+            state: A result of `state_dict`.
+        """
         self._loaded = dict(state) or None
 
     def _begin(self, share: dict[str, int], epoch: Callable[[], int]) -> dict[str, Any]:
@@ -238,6 +272,8 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
     def _rank_and_world_size(self, loop: Loop) -> tuple[int, int]:
         of_job = self._worker_state.ranks()
         if loop.expects_all and self._ranks in (None, of_job):
+            if self._remainder != "pad" and of_job is not None and of_job[1] > 1:
+                warn(f"remainder is {self._remainder!r}, but has no effect where Accelerate divides the samples: use drop_last instead")
             return 0, 1
         if self._ranks is not None:
             if loop.expects_all and self._ranks[1] > 1:

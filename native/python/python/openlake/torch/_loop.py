@@ -12,9 +12,11 @@ from typing import Any
 
 from torch.utils.data import DataLoader
 
+from ._frameworks import TESTED_RELEASES, warn_if_untested
 from ._lightning import is_restored, lightning_epoch, lightning_loaders, lightning_ranks, lightning_resume
 
-_PACKAGES = {"accelerate", "lightning", "lightning_fabric", "pytorch_lightning", "torch", "torchdata", "transformers"}
+# Of PyTorch and torchdata, only the public attributes of a DataLoader are read.
+_PACKAGES = {*TESTED_RELEASES, "torch", "torchdata"}
 _ACCELERATE_LOADERS = {"DataLoaderDispatcher", "DataLoaderShard"}
 
 
@@ -49,7 +51,9 @@ def _callers() -> Iterator[tuple[Any, set[str], FrameType]]:
     """The running methods of the frameworks, innermost first: the object, the names of its classes, and the frame."""
     frame = inspect.currentframe()
     while frame is not None:
-        if str(frame.f_globals.get("__name__")).partition(".")[0] in _PACKAGES and (caller := frame.f_locals.get("self")) is not None:
+        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        if package in _PACKAGES and (caller := frame.f_locals.get("self")) is not None:
+            warn_if_untested(package)
             yield caller, _class_names(caller), frame
         frame = frame.f_back
 
