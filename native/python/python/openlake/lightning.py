@@ -1,52 +1,124 @@
-"""A CheckpointIO for Lightning that streams checkpoints to and from a bucket."""
+"""Checkpoints of Lightning in a bucket."""
 
+import contextlib
+import os
+import re
 import sys
 from typing import Any
 
+import fsspec
 import torch
 
 from ._client import Client
 from ._default_client import client_or_default
-from .torch._process import warn_if_cache
+from ._threads import in_parallel
+from .torch._frameworks import warn_if_untested
+from .torch._process import warn, warn_if_cache
 
 # The Trainer of each of the two distributions accepts only its own classes.
 if "pytorch_lightning" in sys.modules and "lightning" not in sys.modules:
+    from pytorch_lightning.callbacks import ModelCheckpoint as _ModelCheckpoint
     from pytorch_lightning.plugins.io import TorchCheckpointIO
 else:
+    from lightning.pytorch.callbacks import ModelCheckpoint as _ModelCheckpoint
     from lightning.pytorch.plugins.io import TorchCheckpointIO
+
+__all__ = ["CheckpointIO", "ModelCheckpoint"]
 
 
 def _url_of(path: object) -> str | None:
     scheme, separator, rest = str(path).partition("://")
-    return f"s3://{rest}" if separator and scheme in ("openlake", "s3") else None
+    return f"s3://{rest}" if separator and scheme in ("openlake", "s3", "s3a") else None
+
+
+def _folder_of(url: str) -> str:
+    return url.rpartition("/")[0] + "/"
 
 
 class CheckpointIO(TorchCheckpointIO):
-    """For paths that begin with `openlake://` or `s3://`. Others are left to Lightning. An interrupted save changes nothing."""
+    """A plugin that streams checkpoints whose paths begin with `openlake://` or `s3://`. An interrupted save changes nothing.
+
+    Other paths are left to Lightning. As there, `storage_options` raises TypeError.
+
+    Args:
+        client: By default, a client that is configured by the environment.
+    """
+
+    _loaded_folder: str | None = None
+    _saved_folders: frozenset[str] = frozenset()
 
     def __init__(self, client: Client | None = None) -> None:
         super().__init__()
         self._client = client
 
     def save_checkpoint(self, checkpoint: dict[str, Any], path: Any, storage_options: Any = None) -> None:
-        if (url := _url_of(path)) is None or storage_options is not None:
+        url = _url_of(path)
+        if url is None and re.search(r"(^|/)(openlake|s3a?):/", str(path)):
+            raise ValueError(f"path is {str(path)!r}, which is on the local disk: expected the URL as a string, not as a Path")
+        if url is None or storage_options is not None:
             super().save_checkpoint(checkpoint, path, storage_options)
-            return
-        client = client_or_default(self._client)
-        with client.open(url, "wb") as file:
-            torch.save(checkpoint, file)  # type: ignore[arg-type, unused-ignore]
-        assert file.info is not None
-        warn_if_cache(client, url, file.info)
+        else:
+            client = client_or_default(self._client)
+            with client.open(url, "wb") as file:
+                torch.save(checkpoint, file)  # type: ignore[arg-type, unused-ignore]
+            assert file.info is not None
+            warn_if_cache(client, url, file.info)
+        self._saved_folders |= {_folder_of(url or str(path))}
 
-    def load_checkpoint(self, path: Any, map_location: Any = lambda storage, _: storage, **options: Any) -> dict[str, Any]:
+    def load_checkpoint(
+        self, path: Any, map_location: Any = lambda storage, _: storage, weights_only: bool | None = None, **options: Any
+    ) -> dict[str, Any]:
+        # Earlier releases of Lightning lack the argument.
+        if weights_only is not None:
+            options["weights_only"] = weights_only
         if (url := _url_of(path)) is None:
             return dict(super().load_checkpoint(path, map_location, **options))
         with client_or_default(self._client).open(url) as file:
             checkpoint: dict[str, Any] = torch.load(file, map_location=map_location, **options)
+        self._loaded_folder = _folder_of(url)
         return checkpoint
 
     def remove_checkpoint(self, path: Any) -> None:
         if (url := _url_of(path)) is None:
             super().remove_checkpoint(path)
-        else:
-            client_or_default(self._client).delete(url)
+            return
+        # Lightning's own ModelCheckpoint asks for this after a resume into a new folder.
+        if self._saved_folders and _folder_of(url) == self._loaded_folder and self._loaded_folder not in self._saved_folders:
+            warn(f"{path} is not deleted, because it belongs to the run that this one resumed: use openlake.lightning.ModelCheckpoint")
+            return
+        client, shards = client_or_default(self._client), []
+        # A sharded checkpoint is a folder. A job that saves single files needs no permission to list.
+        with contextlib.suppress(PermissionError):
+            shards = [info.url for info in client.list(f"{url.rstrip('/')}/")]
+        in_parallel(client.delete, [url, *shards], 16)
+
+
+# The name is part of the key under which a checkpoint has the callback's state, so each of the two classes resumes from the other.
+class ModelCheckpoint(_ModelCheckpoint):
+    """Lightning's callback, with its arguments. It treats a folder in a bucket as Lightning treats a local one.
+
+    `ckpt_path="last"` finds the checkpoint of `save_last`. Neither the checkpoint that a run has resumed from, nor one outside `dirpath`,
+    is deleted.
+    """
+
+    def setup(self, trainer: Any, pl_module: Any, stage: str) -> None:
+        warn_if_untested(_ModelCheckpoint.__module__.partition(".")[0])
+        super().setup(trainer, pl_module, stage)
+
+    def _find_last_checkpoints(self, trainer: Any) -> set[str]:
+        """Lightning returns the names of a listing, which have no scheme, and then looks for them on the local disk."""
+        folder = str(self.dirpath or self._ModelCheckpoint__resolve_ckpt_dir(trainer))
+        if _url_of(folder) is None:
+            return set(super()._find_last_checkpoints(trainer))
+        # Without `dirpath`, it is the local file system until `setup`. s3fs caches listings, and does not see what CheckpointIO writes.
+        self._fs = fsspec.core.url_to_fs(folder)[0]
+        self._fs.invalidate_cache()
+        return {os.path.join(folder, os.path.basename(name)) for name in super()._find_last_checkpoints(trainer)}
+
+    def _should_remove_checkpoint(self, trainer: Any, previous: str, current: str) -> bool:
+        """Lightning makes these two exceptions only for local paths."""
+        if (url := _url_of(previous)) is None:
+            return bool(super()._should_remove_checkpoint(trainer, previous, current))
+        folder = _url_of(self.dirpath)
+        is_own = folder is not None and url.startswith(f"{folder.rstrip('/')}/")
+        return is_own and url not in (_url_of(current), _url_of(trainer.ckpt_path))

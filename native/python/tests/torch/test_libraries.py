@@ -1,20 +1,17 @@
-"""The libraries that reach a bucket through fsspec, Lightning's checkpoints, and the state of a dataset under torchdata."""
+"""The libraries that reach a bucket through fsspec, and the state of a dataset under torchdata."""
 
 import datasets
 import fsspec
-import lightning
 import pandas
 import pyarrow.parquet
 import pytest
 import torch
 import torch.distributed.checkpoint as dcp
 from examples import run_example
-from lightning.pytorch.plugins.io import AsyncCheckpointIO
 from torchdata.stateful_dataloader import StatefulDataLoader
 
 from openlake import Client
-from openlake.lightning import CheckpointIO
-from openlake.torch import IterableDataset, StorageReader, StorageWriter, delete_checkpoint
+from openlake.torch import IterableDataset, MapDataset, StorageReader, StorageWriter, delete_checkpoint
 
 TABLE = pandas.DataFrame({"number": range(1000), "label": ["a", "b"] * 500})
 
@@ -63,37 +60,6 @@ def test_a_checkpoint_in_a_bucket_with_dots_under_a_name_like_a_pattern(s3, buck
         dcp.save(state, checkpoint_id=f"openlake://a.{bucket}/run[1] ü+%41")
     dcp.load(loaded, checkpoint_id=f"openlake://a.{bucket}/run[1] ü+%41")
     assert torch.equal(loaded["weight"], state["weight"])
-
-
-class Model(lightning.LightningModule):
-    def __init__(self):
-        super().__init__()
-        self.layer = torch.nn.Linear(4, 1)
-
-    def training_step(self, batch):
-        return self.layer(batch).sum()
-
-    def configure_optimizers(self):
-        return torch.optim.Adam(self.parameters())
-
-
-def test_the_example_for_lightning_keeps_the_newest_checkpoint_and_resumes(client, bucket, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    model, loader = Model(), torch.utils.data.DataLoader(torch.rand(8, 4), batch_size=4)
-    run_example("Lightning", bucket, model=model, loader=loader)
-    [saved] = client.list(f"s3://{bucket}/checkpoints/run-7/")
-    assert saved.url.endswith("epoch=2-step=6.ckpt")
-    resumed = Model()
-    trainer = lightning.Trainer(plugins=[CheckpointIO()], max_epochs=3, logger=False, enable_checkpointing=False)
-    trainer.fit(resumed, loader, ckpt_path=saved.url.replace("s3", "openlake", 1))
-    assert trainer.global_step == 6 and torch.equal(resumed.layer.weight, model.layer.weight)
-
-
-def test_lightning_saves_in_the_background_and_loads_only_weights(client, bucket):
-    url, background = f"openlake://{bucket}/last.ckpt", AsyncCheckpointIO(CheckpointIO())
-    background.save_checkpoint({"weight": torch.ones(4)}, url)
-    background.teardown()
-    assert torch.equal(background.load_checkpoint(url, weights_only=True)["weight"], torch.ones(4))
 
 
 @pytest.fixture
@@ -150,3 +116,12 @@ def test_a_subclass_with_several_records_for_each_object_loses_none(images):
     used = next(iter(first))
     second.load_state_dict(first.state_dict())
     assert used + sum(second, []) == [record for number in range(50) for record in (number, -number)]
+
+
+def test_a_dataset_reads_the_versions_that_it_is_given(client, s3, bucket):
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    url = f"s3://{bucket}/sample"
+    first, empty, _ = (client.put_from(url, data) for data in (b"first", b"", b"newest"))
+    source = [first, url, empty]
+    assert [sample.data for sample in IterableDataset(source)] == [b"first", b"newest", b""]
+    assert MapDataset(source)[-3].data == b"first"

@@ -1,0 +1,247 @@
+"""Checkpoints of the Trainer of transformers in a bucket. The Trainer itself writes and reads only local folders."""
+
+import json
+import os
+import re
+import uuid
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, NamedTuple, TypeVar
+
+import torch.distributed as dist
+from transformers import TrainerCallback, TrainerControl, TrainerState, TrainingArguments
+
+from ._client import Client
+from ._default_client import client_or_default
+from ._errors import OpenLakeError
+from ._local_files import local_path
+from ._threads import in_parallel
+from .torch._process import warn, warn_if_cache
+
+__all__ = ["BucketCheckpoints"]
+
+T = TypeVar("T")
+
+# A link uploads this name after the ordinary files, but not after config.json or an index. So it lists the files that it completes.
+_MARKER = "_SUCCESS"
+_STATE = "trainer_state.json"
+_FOLDER = re.compile(r"checkpoint-([1-9]\d*|0)")
+
+
+class _Stored(NamedTuple):
+    """A checkpoint's folder in the bucket: the names of its objects, and those that its marker lists."""
+
+    names: set[str]
+    listed: list[str]
+
+    @property
+    def is_complete(self) -> bool:
+        return _STATE in self.listed and self.names.issuperset(self.listed)
+
+
+def _on_ranks(args: TrainingArguments, function: Callable[[], T]) -> list[T]:
+    """The results of all ranks. A failure is raised on all of them, because the others would wait for the rank that has left."""
+    if args.world_size == 1:
+        return [function()]
+    result, failure = None, None
+    try:
+        result = function()
+    except Exception as error:
+        failure = error
+    outcomes: list[Any] = [None] * args.world_size
+    dist.all_gather_object(outcomes, (result, failure and repr(failure)))
+    if failure is not None:
+        raise failure
+    for rank, (_, problem) in enumerate(outcomes):
+        if problem:
+            raise OpenLakeError(f"rank {rank} failed with {problem}", "RankFailed")
+    return [each for each, _ in outcomes]
+
+
+def _on_first_rank(args: TrainingArguments, function: Callable[[], T]) -> T:
+    results: list[Any] = _on_ranks(args, lambda: function() if args.process_index == 0 else None)
+    first: T = results[0]
+    return first
+
+
+def _output_dir(args: TrainingArguments) -> Path:
+    # A Path has only one of the two slashes.
+    if re.match(r"[a-z][a-z0-9]+:/", os.fspath(args.output_dir)):
+        raise ValueError(f"output_dir is {args.output_dir!r}, expected a local folder: give the URL only to BucketCheckpoints")
+    return Path(args.output_dir)
+
+
+def _file_times(folder: Path) -> dict[Path, int]:
+    return {path: path.stat().st_mtime_ns for path in folder.rglob("*") if path.is_file()}
+
+
+def _best_step(folder: Path) -> int | None:
+    match = _FOLDER.fullmatch(Path(json.loads((folder / _STATE).read_text()).get("best_model_checkpoint") or "").name)
+    return int(match[1]) if match else None
+
+
+def _is_first_on_disk(args: TrainingArguments, folder: Path) -> bool:
+    """Whether no lower rank shares `folder`. Nodes may or may not share a file system."""
+    stem = _on_first_rank(args, lambda: f".openlake-{uuid.uuid4().hex}")
+    own = folder / f"{stem}-{args.process_index}"
+    try:
+        _on_ranks(args, lambda: folder.mkdir(parents=True, exist_ok=True))
+        _on_ranks(args, own.touch)
+        are_first = _on_ranks(args, lambda: not any((folder / f"{stem}-{rank}").exists() for rank in range(args.process_index)))
+        return bool(are_first[args.process_index])
+    finally:
+        own.unlink(missing_ok=True)
+
+
+class BucketCheckpoints(TrainerCallback):
+    """A callback that uploads each checkpoint of a `Trainer`, and then applies `save_total_limit` to the bucket. Every rank needs it.
+
+    Training waits for the upload, and ends with its exception if it fails. `train` raises FileExistsError if the bucket has a later
+    checkpoint than the one that it starts from.
+
+    Args:
+        url: The prefix of this run's folders `checkpoint-STEP`.
+        client: By default, a client that is configured by the environment.
+    """
+
+    def __init__(self, url: str, *, client: Client | None = None) -> None:
+        if not (isinstance(url, str) and re.match(r"(s3|openlake)://[^/]", url)):
+            raise ValueError(f"url is {url!r}, expected s3://BUCKET/PREFIX")
+        self._prefix, self._client = f"s3://{url.partition('://')[2].rstrip('/')}/", client
+        # What earlier runs left on this disk. Another node may now write the file of the same name.
+        self._old_files: dict[Path, int] = {}
+
+    def download(self, args: TrainingArguments) -> str | None:
+        """Downloads the newest complete checkpoint, and the best one that it names, once to each disk. Call it on every rank.
+
+        Args:
+            args: Those of the Trainer. The checkpoints replace the folders of the same names in `output_dir`.
+
+        Returns:
+            The value for `resume_from_checkpoint`: the local folder, or None if no upload has completed yet.
+
+        Raises:
+            FileNotFoundError: The bucket does not exist, or each completed checkpoint has lost a file.
+        """
+        output_dir, stored = _output_dir(args), _on_first_rank(args, self._stored)
+        newest = max((step for step, each in stored.items() if each.is_complete), default=-1)
+        for step in sorted(step for step in stored if step > newest):
+            missing = min(set(stored[step].listed) - stored[step].names, default=_MARKER)
+            if newest < 0 and _MARKER in stored[step].names:
+                raise FileNotFoundError(f"{self._url(step, missing)} is missing or invalid: restore it, or delete its folder to start over")
+            warn(f"{self._url(step)} is not resumed from, because {missing} is missing or invalid")
+        if newest < 0:
+            return None
+        is_first = _is_first_on_disk(args, output_dir)
+        _on_ranks(args, lambda: self._download_with_best(output_dir, newest, stored) if is_first else None)
+        return str(output_dir / f"checkpoint-{newest}")
+
+    def on_init_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
+        _output_dir(args)
+
+    def on_train_begin(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
+        output_dir = _output_dir(args)
+        if state.is_hyper_param_search:
+            raise ValueError("hyperparameter_search has a folder for each trial, expected one run for each BucketCheckpoints")
+        stored = _on_first_rank(args, self._stored)
+        if (newest := max((step for step, each in stored.items() if each.is_complete), default=0)) > state.global_step:
+            remedy = "pass resume_from_checkpoint=download(args), or use another URL"
+            raise FileExistsError(f"{self._url(newest)} exists, but training starts at step {state.global_step}: {remedy}")
+        self._old_files = {path: time for folder in output_dir.glob("checkpoint-*") for path, time in _file_times(folder).items()}
+
+    def on_save(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
+        self._save(args, state.global_step)
+
+    def on_train_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
+        def unsaved_step() -> int | None:
+            """`enable_jit_checkpoint` saves without calling `on_save`."""
+            states = [path for path in _output_dir(args).glob(f"checkpoint-*/{_STATE}") if self._is_new(path)]
+            step = max((int(match[1]) for path in states if (match := _FOLDER.fullmatch(path.parent.name))), default=None)
+            return None if step is None or any(each.is_complete and other >= step for other, each in self._stored().items()) else step
+
+        if (step := _on_first_rank(args, unsaved_step)) is not None:
+            self._save(args, step)
+
+    def _url(self, step: int, name: str = "") -> str:
+        return f"{self._prefix}checkpoint-{step}/{name}"
+
+    def _is_new(self, path: Path) -> bool:
+        return self._old_files.get(path) != path.stat().st_mtime_ns
+
+    def _stored(self) -> dict[int, _Stored]:
+        client, stored = client_or_default(self._client), dict[int, _Stored]()
+        for info in client.list(f"{self._prefix}checkpoint-"):
+            folder, _, name = info.url[len(self._prefix) :].partition("/")
+            if name and (match := _FOLDER.fullmatch(folder)):
+                stored.setdefault(int(match[1]), _Stored(set(), [])).names.add(name)
+        marked = [step for step, each in stored.items() if _MARKER in each.names]
+        for step, marker in zip(marked, client.get_many([self._url(step, _MARKER) for step in marked]), strict=True):
+            stored[step].listed.extend(marker.decode(errors="replace").splitlines())
+        return stored
+
+    def _download_with_best(self, output_dir: Path, step: int, stored: dict[int, _Stored]) -> None:
+        client = client_or_default(self._client)
+
+        def download(step: int) -> Path:
+            folder = output_dir / f"checkpoint-{step}"
+            paths = {name: local_path(str(folder), name) for name in stored[step].listed}
+            in_parallel(lambda name: client.download_file(self._url(step, name), paths[name]), list(paths))
+            # The Trainer would prefer a leftover model.safetensors to the shards of this checkpoint.
+            for leftover in _file_times(folder).keys() - set(map(Path, paths.values())):
+                leftover.unlink()
+            return folder
+
+        folder = download(step)
+        if (best := _best_step(folder)) is None:
+            return
+        state = json.loads((folder / _STATE).read_text())
+        if best in stored and stored[best].is_complete:
+            # The state has the path of the machine that saved it.
+            state["best_model_checkpoint"] = str(folder if best == step else download(best))
+        else:
+            warn(f"the best checkpoint, {self._url(best)}, is missing or incomplete, so load_best_model_at_end cannot load it")
+            state["best_model_checkpoint"] = None
+        (folder / _STATE).write_text(json.dumps(state, indent=2))
+
+    def _save(self, args: TrainingArguments, step: int) -> None:
+        output_dir = _output_dir(args)
+        # The collectives also wait until each rank has written its files.
+        stored = _on_first_rank(args, self._stored)
+        best = _on_first_rank(args, lambda: _best_step(output_dir / f"checkpoint-{step}"))
+        # A run that continues another under a new URL.
+        if best is not None and best != step and not (best in stored and stored[best].is_complete):
+            self._upload(args, best, stored.get(best), Path.is_file)
+        self._upload(args, step, stored.get(step), self._is_new)
+        if (args.save_total_limit or 0) > 0:
+            _on_first_rank(args, lambda: self._delete_old(step, best, args.save_total_limit))
+
+    def _upload(self, args: TrainingArguments, step: int, before: _Stored | None, is_wanted: Callable[[Path], bool]) -> None:
+        client, folder = client_or_default(self._client), _output_dir(args) / f"checkpoint-{step}"
+        seen = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path in _file_times(folder) if is_wanted(path)} - {_MARKER})
+        names = sorted(set[str]().union(*seen))
+        if _STATE not in names:
+            raise FileNotFoundError(f"{folder / _STATE} is missing, expected a checkpoint of this run")
+        # The Trainer can save one step twice. Any mixture of those two is valid, but none with the files of an earlier attempt.
+        if before is not None and not before.is_complete:
+            _on_first_rank(args, lambda: self._delete(step, before.names - {*names}))
+        own = []
+        for number, name in enumerate(names):
+            ranks = [rank for rank, of_rank in enumerate(seen) if name in of_rank]
+            if ranks[number % len(ranks)] == args.process_index:
+                own.append(name)
+        _on_ranks(args, lambda: len(in_parallel(lambda name: client.upload_file(folder / name, self._url(step, name)), own)))
+        marker = "".join(f"{name}\n" for name in names).encode()
+        _on_first_rank(args, lambda: warn_if_cache(client, self._prefix, client.put_from(self._url(step, _MARKER), marker)))
+
+    def _delete_old(self, step: int, best: int | None, limit: int) -> None:
+        """As the Trainer does on the disk. A folder that was never completed by this class may be the only copy of something else."""
+        older = {other: each for other, each in self._stored().items() if other < step and other != best and _STATE in each.listed}
+        room = max(limit - len({step, best} - {None}), 0)
+        kept = sorted((other for other, each in older.items() if each.is_complete), reverse=True)[:room]
+        for other in sorted(older.keys() - kept):
+            self._delete(other, older[other].names)
+
+    def _delete(self, step: int, names: set[str]) -> None:
+        """The marker goes last, so that the next save finishes an interrupted deletion."""
+        for group in (names - {_MARKER}, names & {_MARKER}):
+            in_parallel(client_or_default(self._client).delete, [self._url(step, name) for name in sorted(group)], 16)
