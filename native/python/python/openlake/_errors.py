@@ -7,7 +7,12 @@ _Error = TypeVar("_Error", bound=OSError)
 
 
 class OpenLakeError(OSError):
-    """A failed request. `code` is the S3 error code, or the name of a failure of the client."""
+    """A failed request.
+
+    Args:
+        message: What has failed.
+        code: The S3 error code, or the name of a failure of the client. It is also an attribute.
+    """
 
     # A DataLoader re-raises a worker's exception with the message as the only argument.
     def __init__(self, message: str, code: str = "") -> None:

@@ -6,7 +6,15 @@ from dataclasses import dataclass, field, fields
 
 @dataclass(frozen=True, slots=True)
 class ObjectInfo:
-    """One version of an object. The ETag has no quotes. Only `put_from` sets `in_cache`, if it has written to a cache bucket."""
+    """One version of an object.
+
+    Attributes:
+        url: `s3://BUCKET/KEY`.
+        size: In bytes.
+        etag: Without quotes.
+        version_id: None in a listing, and in a bucket without versioning.
+        in_cache: Only `put_from` sets it, if it has written to a cache bucket.
+    """
 
     url: str
     size: int

@@ -8,7 +8,14 @@ _INFORMATIONAL_KINDS = ("Archived", "RemoteOnly")
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """`kind` is Missing, Different, Unlisted, Unreadable, Archived or RemoteOnly."""
+    """A key that differs between a linked bucket and its remote.
+
+    Attributes:
+        key: The object's key.
+        kind: Missing, Different, Unlisted, Unreadable, Archived or RemoteOnly.
+        reason: A description of the difference.
+        repaired: Whether the object was uploaded again.
+    """
 
     key: str
     kind: str
@@ -18,7 +25,13 @@ class Difference:
 
 @dataclass(frozen=True, slots=True)
 class Verification:
-    """`objects` and `bytes` count what was compared."""
+    """The result of `Client.verify`.
+
+    Attributes:
+        objects: The number of compared objects.
+        bytes: Their size.
+        differences: The keys that differ.
+    """
 
     objects: int
     bytes: int

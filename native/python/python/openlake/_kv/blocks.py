@@ -70,7 +70,12 @@ class BlockStore:
     can be pickled.
 
     A block is a list of buffers, stored back to back. Batches return a flag for each key, and a failed request or a declined write is
-    False, not an exception. The constructor raises if the bucket cannot be used. `client_options` are arguments of Client.
+    False, not an exception. The constructor raises if the bucket cannot be used.
+
+    Args:
+        url: `s3://BUCKET` or `s3://BUCKET/PREFIX`.
+        threads: The number of simultaneous loads, and that of simultaneous stores.
+        **client_options: Arguments of `Client`.
     """
 
     def __init__(self, url: str, *, threads: int = 16, **client_options: Any) -> None:
@@ -114,7 +119,11 @@ class BlockStore:
         self.client.close()
 
     def exists(self, keys: Sequence[str]) -> list[bool]:
-        """Looks up all keys at once."""
+        """Looks up all keys at once.
+
+        Args:
+            keys: The names of the blocks below `url`.
+        """
         urls = [self._prefix + key for key in _checked(keys)]
         if not self._is_available():
             return [False] * len(keys)
@@ -128,11 +137,21 @@ class BlockStore:
         return [is_hit and key not in self._mismatched for key, is_hit in zip(keys, found, strict=True)]
 
     def load(self, keys: Sequence[str], blocks: Sequence[Sequence[Buffer]]) -> list[bool]:
-        """Fills the blocks in parallel. An object of another size is a miss. After a miss, the content of a block is undefined."""
+        """Fills the blocks in parallel. An object of another size is a miss. After a miss, the content of a block is undefined.
+
+        Args:
+            keys: The names of the blocks below `url`.
+            blocks: For each key, the buffers to fill.
+        """
         return self._parallel(self._state().readers, self._load, zip(_checked(keys), blocks, strict=True))
 
     def store(self, keys: Sequence[str], blocks: Sequence[Sequence[Buffer]]) -> list[bool]:
-        """Uploads in parallel those blocks that the bucket lacks. Engines that share a prompt would otherwise each write it."""
+        """Uploads in parallel those blocks that the bucket lacks. Engines that share a prompt would otherwise each write it.
+
+        Args:
+            keys: The names of the blocks below `url`.
+            blocks: For each key, the buffers to store.
+        """
         pairs = list(zip(_checked(keys), blocks, strict=True))
         # The bucket counts each lookup, so repeating the engine's would double the misses in its hit ratio.
         unknown = [key for key in keys if key not in self._missed]
@@ -141,11 +160,19 @@ class BlockStore:
         return [key in found or next(stored) for key in keys]
 
     def delete(self, keys: Sequence[str]) -> list[bool]:
-        """Deletes in parallel. A missing key counts as deleted."""
+        """Deletes in parallel. A missing key counts as deleted.
+
+        Args:
+            keys: The names of the blocks below `url`.
+        """
         return self._parallel(self._state().writers, self._delete, ((key,) for key in _checked(keys)))
 
     def keys(self, prefix: str = "") -> list[str]:
-        """Lists the keys that start with `prefix`. Unlike a batch, this raises the exceptions of Client."""
+        """Lists the keys that start with `prefix`. Unlike a batch, this raises the exceptions of Client.
+
+        Args:
+            prefix: Relative to `url`.
+        """
         return [info.url[len(self._prefix) :] for info in self.client.list(self._prefix + prefix)]
 
     def _load(self, key: str, block: Sequence[Buffer]) -> bool:

@@ -145,7 +145,15 @@ class StorageWriter(storage.StorageWriter):
 
 
 def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
-    """Deletes the data that interrupted saves left at a checkpoint's URL, and returns its URLs. No save to it may be in progress."""
+    """Deletes the data that interrupted saves left at a checkpoint's URL, and returns its URLs. No save to it may be in progress.
+
+    Args:
+        url: The checkpoint's prefix.
+        client: By default, a client that is configured by the environment.
+
+    Raises:
+        ValueError: Its metadata is not from `StorageWriter`, so any data may be in use.
+    """
     client, prefix = client_or_default(client), prefix_of(url)
     names = set(filter(DATA_NAME.fullmatch, (entry.url[len(prefix) :] for entry in client.list(prefix))))
     try:
@@ -164,7 +172,12 @@ def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
 
 
 def delete_checkpoint(url: str, *, client: Client | None = None) -> list[str]:
-    """Deletes a checkpoint and what interrupted saves left, and returns the URLs. Other objects stay. No save may be in progress."""
+    """Deletes a checkpoint and what interrupted saves left, and returns the URLs. Other objects stay. No save may be in progress.
+
+    Args:
+        url: The checkpoint's prefix.
+        client: By default, a client that is configured by the environment.
+    """
     client, prefix = client_or_default(client), prefix_of(url)
     names = [info.url[len(prefix) :] for info in client.list_folder(prefix)[0]]
     # First, so that no reader finds a checkpoint that lacks data.

@@ -6,7 +6,13 @@ from types import EllipsisType
 
 @dataclass(frozen=True)
 class Chunk:
-    """Part `index` of `count` along `dim`, divided as by torch.chunk and DTensor. The last parts can be shorter or empty."""
+    """Part `index` of `count` along `dim`, divided as by torch.chunk and DTensor. The last parts can be shorter or empty.
+
+    Attributes:
+        dim: The dimension that is divided.
+        index: The part, from 0.
+        count: The number of parts.
+    """
 
     dim: int
     index: int
