@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import gc
 import gzip
 import io
 import os
@@ -94,23 +95,68 @@ def test_an_exception_aborts_the_upload_also_through_a_wrapper(client, s3, bucke
     assert (client.get(url), open_uploads(s3, bucket)) == (b"before", [])
 
 
-def test_closing_in_a_later_handler_never_returns_without_storing(client, url):
-    closed, committed = client.open(url, "wb"), client.open(url, "wb")
-    closed.write(b"closed")
-    committed.write(b"committed")
-    try:
+def test_the_with_statement_of_a_wrapper_aborts_and_an_exit_stack_knows_what_was_suppressed(client, url):
+    with pytest.raises(KeyError), io.TextIOWrapper(io.BufferedWriter(client.open(url, "wb"))) as file:
+        file.write("half")
         raise KeyError
-    except KeyError:
-        with pytest.raises(KeyError):
-            closed.close()
-        assert client.exists([url]) == [False]
-        committed.commit()
-    assert client.get(url) == b"committed"
+    with pytest.raises(KeyError), contextlib.ExitStack() as stack:
+        stack.enter_context(io.TextIOWrapper(client.open(url, "wb"))).write("half")
+        raise KeyError
+    assert client.exists([url]) == [False]
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(io.TextIOWrapper(client.open(url, "wb"))).write("whole")
+        stack.enter_context(contextlib.suppress(KeyError))
+        raise KeyError
+    assert client.get(url) == b"whole"
+
+
+def test_a_plain_close_stores_in_any_handler(client, url):
+    class Report:
+        def __enter__(self):
+            pass
+
+        def __exit__(self, *exception):
+            with io.TextIOWrapper(client.open(f"{url}/exit", "wb")) as file:
+                file.write("exit")
+
+    handled, final = client.open(f"{url}/except", "wb"), io.TextIOWrapper(client.open(f"{url}/finally", "wb"))
+    with pytest.raises(KeyError), Report():
+        try:
+            raise KeyError
+        except KeyError:
+            handled.write(b"except")
+            handled.close()
+            raise
+        finally:
+            final.write("finally")
+            final.close()
+    assert client.get_many(f"{url}/{name}" for name in ("except", "finally", "exit")) == [b"except", b"finally", b"exit"]
+
+
+@pytest.mark.parametrize("wrap", [lambda file: file, io.TextIOWrapper])
+@pytest.mark.parametrize("silent", [GeneratorExit(), SystemExit(0)])
+def test_an_abort_by_a_silent_exception_raises(client, url, wrap, silent):
+    raw = client.open(url, "wb")
+    with pytest.raises(OpenLakeError, match="was not stored"), wrap(raw):
+        raise silent
+    with pytest.raises(OpenLakeError, match="aborted"):
+        raw.commit()
+    assert client.exists([url]) == [False]
+
+
+def test_an_async_progress_function_is_refused(client, url):
+    with pytest.raises(ValueError, match="progress is"):
+        client.put_from(url, b"data", progress=asyncio.sleep)
 
 
 def test_a_file_that_is_dropped_stores_nothing_and_one_in_a_handler_does(client, s3, bucket, url):
-    client.open(url, "wb").write(DATA)
-    io.TextIOWrapper(client.open(url, "wb")).write("half")
+    with pytest.warns(RuntimeWarning, match="was not closed") as warned:
+        client.open(url, "wb").write(DATA)
+        client.open(url, "wb")
+        io.TextIOWrapper(client.open(url, "wb")).write("half")
+        gzip.open(client.open(url, "wb"), "wb").close()
+        gc.collect()
+    assert len(warned) == 4
     assert (client.exists([url]), open_uploads(s3, bucket)) == ([False], [])
     try:
         raise KeyError
@@ -131,7 +177,7 @@ def test_a_failed_part_keeps_its_cause_and_prevents_the_commit(proxied, proxy, s
         with contextlib.suppress(OSError):
             file.write(DATA)
     with pytest.raises(PermissionError):
-        file.close()
+        io.TextIOWrapper(file).close()
     assert (proxied.exists([url]), open_uploads(s3, bucket)) == ([False], [])
 
 

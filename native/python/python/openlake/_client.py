@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import inspect
 import io
 import operator
 import os
@@ -32,6 +33,13 @@ def _byte_count(name: str, value: int) -> int:
     return count
 
 
+def _checked(progress: Progress | None) -> Progress | None:
+    # Nothing would await a coroutine.
+    if progress is not None and (not callable(progress) or inspect.iscoroutinefunction(progress)):
+        raise ValueError(f"progress is {progress!r}, expected a function that is not async")
+    return progress
+
+
 def _urls(urls: Iterable[str]) -> list[str]:
     if isinstance(urls, str):
         raise ValueError(f"urls is the string {urls!r}, expected a list of URLs")
@@ -43,6 +51,21 @@ class Client:
 
     An argument that is None comes from the AWS environment variables and configuration files. URLs are `s3://bucket/key`. Operations raise
     FileNotFoundError, PermissionError, ValueError or OpenLakeError, and never touch a buffer after they have returned or raised.
+
+    Args:
+        transport: "auto", "http", "direct", "verbs", "tcp" or "shm".
+        endpoint_url: The URL of the store.
+        region: The region that requests are signed for.
+        ca_bundle: A PEM file with the certificates to trust.
+        profile: A profile of the AWS configuration files.
+        aws_access_key_id: With `aws_secret_access_key`, replaces the configured credentials.
+        aws_secret_access_key: The secret of that key.
+        aws_session_token: The token of a temporary key.
+        anonymous: Whether to send requests unsigned.
+        concurrency: The number of parallel requests.
+        timeout_seconds: How long a request may make no progress.
+        max_attempts: How often a request is tried.
+        rdma_devices: The devices that RDMA may use, such as `["mlx5_0"]`.
     """
 
     def __init__(
@@ -108,12 +131,22 @@ class Client:
             self._last_engine.native.close()
 
     def get(self, url: str) -> bytes:
-        """Returns the whole object."""
+        """Returns the whole object.
+
+        Args:
+            url: The object.
+        """
         engine = self._engine()
         return engine.native.get(engine.start(), url)
 
     def get_into(self, url: str, buffer: Buffer, offset: int = 0) -> int:
-        """Fills as much of `buffer` as the object has from `offset` on, and returns the number of bytes."""
+        """Fills as much of `buffer` as the object has from `offset` on, and returns the number of bytes.
+
+        Args:
+            url: The object.
+            buffer: Writable and contiguous, in host or GPU memory.
+            offset: The position in the object.
+        """
         engine = self._engine()
         return engine.native.get_into(engine.start(), url, _byte_count("offset", offset), export(buffer))
 
@@ -124,20 +157,30 @@ class Client:
 
         Returns that version; for a URL without ranges, None. `progress` is called on the calling thread with the number of newly
         completed bytes.
+
+        Args:
+            obj: A URL or a version.
+            ranges: Pairs of a position in the object and a buffer.
+            progress: Called with each number of newly completed bytes.
         """
         url, version = (obj.url, (_byte_count("size", obj.size), obj.etag, obj.version_id)) if isinstance(obj, ObjectInfo) else (obj, None)
         exported = [(_byte_count("offset", offset), export(buffer)) for offset, buffer in ranges]
         engine = self._engine()
-        read = engine.native.get_ranges_into(engine.start(progress), url, version, exported)
+        read = engine.native.get_ranges_into(engine.start(_checked(progress)), url, version, exported)
         return None if read is None else ObjectInfo(url, *read)
 
     def put_from(self, url: str, buffer: Buffer | Sequence[Buffer], *, progress: Progress | None = None) -> ObjectInfo:
         """Stores a buffer, or the concatenation of several. They must not change during the call.
 
         If a cache bucket declines the write, this raises OpenLakeError with the code `WriteDeclined`.
+
+        Args:
+            url: The object.
+            buffer: A contiguous buffer in host or GPU memory, or a list of them.
+            progress: Called with each number of newly completed bytes.
         """
         engine = self._engine()
-        version, in_cache = engine.native.put_from(engine.start(progress), url, export_all(buffer), False, [])
+        version, in_cache = engine.native.put_from(engine.start(_checked(progress)), url, export_all(buffer), False, [])
         return ObjectInfo(url, *version, in_cache)
 
     @overload
@@ -147,7 +190,13 @@ class Client:
     def open(
         self, obj: str | ObjectInfo, mode: str = "rb", *, read_ahead_bytes: int = READ_AHEAD_BYTES
     ) -> io.BufferedReader | ObjectWriter:
-        """With "rb", a seekable file of one version. With "wb", an upload that `close` commits; "xb" fails then if the key exists."""
+        """With "rb", a seekable file of one version. With "wb", an upload that `close` commits; "xb" fails then if the key exists.
+
+        Args:
+            obj: A URL, or for reading also a version.
+            mode: "rb", "wb" or "xb".
+            read_ahead_bytes: The most that sequential reads request ahead.
+        """
         if mode == "rb":
             info = obj if isinstance(obj, ObjectInfo) else self.stat(obj)
             return open_reader(self._engine, info, _byte_count("read_ahead_bytes", read_ahead_bytes))
@@ -156,44 +205,81 @@ class Client:
         return ObjectWriter(self._engine, obj.url if isinstance(obj, ObjectInfo) else obj, is_exclusive=mode == "xb")
 
     def upload_file(self, path: str | os.PathLike[str], url: str, *, progress: Progress | None = None) -> ObjectInfo:
-        """Stores a local file."""
-        return upload_file(self._engine, os.fspath(path), url, progress)
+        """Stores a local file.
+
+        Args:
+            path: The local file.
+            url: The object.
+            progress: Called with each number of newly completed bytes.
+        """
+        return upload_file(self._engine, os.fspath(path), url, _checked(progress))
 
     def download_file(self, url: str, path: str | os.PathLike[str], *, progress: Progress | None = None) -> ObjectInfo:
-        """Replaces a local file, which gets its name only when it is complete and verified."""
-        return download_file(self._engine, url, os.fspath(path), progress)
+        """Replaces a local file, which gets its name only when it is complete and verified.
+
+        Args:
+            url: The object.
+            path: The local file.
+            progress: Called with each number of newly completed bytes.
+        """
+        return download_file(self._engine, url, os.fspath(path), _checked(progress))
 
     @overload
     def get_many(self, urls: Iterable[str], *, return_exceptions: Literal[False] = False) -> builtins.list[bytes]: ...
     @overload
     def get_many(self, urls: Iterable[str], *, return_exceptions: bool) -> builtins.list[bytes | OSError]: ...
     def get_many(self, urls: Iterable[str], *, return_exceptions: bool = False) -> builtins.list[Any]:
-        """Returns the objects in order. With `return_exceptions`, the exception of an unreadable object takes its place."""
+        """Returns the objects in order. With `return_exceptions`, the exception of an unreadable object takes its place.
+
+        Args:
+            urls: The objects.
+            return_exceptions: Whether to return errors instead of raising the first.
+        """
         engine, checked = self._engine(), _urls(urls)
         return engine.native.get_many(engine.start(), checked, bool(return_exceptions)) if checked else []
 
     def exists(self, urls: Iterable[str]) -> builtins.list[bool]:
-        """Returns for each URL whether its object exists. A missing bucket raises FileNotFoundError."""
+        """Returns for each URL whether its object exists. A missing bucket raises FileNotFoundError.
+
+        Args:
+            urls: The objects.
+        """
         engine, checked = self._engine(), _urls(urls)
         return engine.native.exists(engine.start(), checked) if checked else []
 
     def stat(self, url: str) -> ObjectInfo:
-        """Describes the current version of an object."""
+        """Describes the current version of an object.
+
+        Args:
+            url: The object.
+        """
         engine = self._engine()
         return ObjectInfo(url, *engine.native.stat(engine.start(), url))
 
     def is_cache(self, url: str) -> bool | None:
-        """Whether the bucket of `url` is a cache bucket, which may evict any object. None if the caller may not list the bucket."""
+        """Whether the bucket of `url` is a cache bucket, which may evict any object. None if the caller may not list the bucket.
+
+        Args:
+            url: The bucket, or any URL in it.
+        """
         engine = self._engine()
         return engine.native.is_cache(engine.start(), url)
 
     def list(self, url_prefix: str) -> Iterator[ObjectInfo]:
-        """Yields every object whose URL starts with `url_prefix`, in key order and without version IDs."""
+        """Yields every object whose URL starts with `url_prefix`, in key order and without version IDs.
+
+        Args:
+            url_prefix: `s3://BUCKET/`, and the start of the keys.
+        """
         for objects, _ in self._pages(url_prefix):
             yield from objects
 
     def list_folder(self, url_prefix: str) -> tuple[builtins.list[ObjectInfo], builtins.list[str]]:
-        """The objects directly below a prefix, and the URLs of the folders there, which end in `/`."""
+        """The objects directly below a prefix, and the URLs of the folders there, which end in `/`.
+
+        Args:
+            url_prefix: `s3://BUCKET/`, and the start of the keys.
+        """
         pages = [*self._pages(url_prefix, has_folders=True)]
         return [info for objects, _ in pages for info in objects], [url for _, folders in pages for url in folders]
 
@@ -209,7 +295,11 @@ class Client:
                 return
 
     def delete(self, url: str) -> None:
-        """Deletes an object. It is not an error if there is none."""
+        """Deletes an object. It is not an error if there is none.
+
+        Args:
+            url: The object.
+        """
         engine = self._engine()
         engine.native.delete(engine.start(), url)
 
@@ -218,17 +308,31 @@ class Client:
 
         Raises TimeoutError after `timeout` seconds, and OpenLakeError if the link stays stuck, denied or suspended. Uploads continue in
         both cases. `progress` is called with each decrease of the pending bytes.
+
+        Args:
+            url: The bucket, or any URL in it.
+            timeout: In seconds. None waits without a limit.
+            progress: Called with numbers of bytes.
         """
-        _links.flush(self._engine, url, timeout, progress)
+        _links.flush(self._engine, url, timeout, _checked(progress))
 
     def warm(self, url: str, progress: Progress | None = None) -> None:
-        """Fetches the objects of a linked bucket whose URLs start with `url` from its remote. `progress` is called with byte increments."""
-        _links.warm(self._engine, url, progress)
+        """Fetches the objects of a linked bucket whose URLs start with `url` from its remote. `progress` is called with byte increments.
+
+        Args:
+            url: A bucket or prefix.
+            progress: Called with numbers of bytes.
+        """
+        _links.warm(self._engine, url, _checked(progress))
 
     def sync(self, url: str, *, force: bool = False) -> None:
         """Imports the remote's listing of the keys of a linked bucket whose URLs start with `url`.
 
         An import that would delete or replace many objects with local data raises OpenLakeError instead, unless `force` is true.
+
+        Args:
+            url: A bucket or prefix.
+            force: Whether to accept many deletions and replacements.
         """
         _links.sync(self._engine, url, force)
 
@@ -237,8 +341,14 @@ class Client:
 
         `repair` uploads again what the remote lacks or has in another version, and waits for it. `download` also compares the bytes.
         `progress` is called with increments of the compared bytes.
+
+        Args:
+            url: A bucket or prefix.
+            repair: Whether to correct the remote.
+            download: Whether to read the remote's objects.
+            progress: Called with numbers of bytes.
         """
-        return _links.verify(self._engine, url, repair, download, progress)
+        return _links.verify(self._engine, url, repair, download, _checked(progress))
 
     def stats(self) -> dict[str, Any]:
         """The counters of this process: bytes by transport, why other transports are unavailable, and requests by node."""

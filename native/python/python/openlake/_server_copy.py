@@ -1,25 +1,32 @@
 """Copies that the store makes itself, so that no byte passes through the client."""
 
+import base64
 import contextlib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from html import escape
 from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
-from xml.sax.saxutils import escape
 
-from ._engine import Engine, Progress, cancellation
+from ._engine import Engine, Progress
+from ._errors import failed
 from ._object_info import ObjectInfo
-from ._requests import send
+from ._requests import Response, send
 from ._threads import in_parallel
 
 # The limit of CopyObject.
 _SINGLE_BYTES = 5 << 30
 _PART_BYTES = 512 << 20
-_MAX_PARTS = 10_000
+# Half of the limit, which leaves room for appending.
+_MAX_PARTS = 5000
+_PARTS_IN_FLIGHT = 8
+_COMPLETION_SECONDS = 120
 # A store may be silent until it has copied everything.
 _SLOWEST_BYTES_PER_SECOND = 4 << 20
 _CONTENT_HEADERS = ("cache-control", "content-disposition", "content-encoding", "content-language", "content-type", "expires")
 _CONDITIONS = ("if-match", "if-none-match")
-_OF_EVERY_REQUEST = ("x-amz-request-payer", "x-amz-expected-bucket-owner")
+
+# The size, the ETag and the CRC-64/NVME.
+Part = tuple[int, str, int | None]
 
 
 def is_content_header(name: str) -> bool:
@@ -43,6 +50,12 @@ def inherited_headers(engine: Engine, source: ObjectInfo, has_tags: bool = True)
     if has_tags and received.get("x-amz-tagging-count", "0") != "0":
         headers["x-amz-tagging"] = urlencode(read_tags(engine, source.url, source.version_id), quote_via=quote)
     return headers
+
+
+def require_stored(url: str, response: Response) -> None:
+    """A cache bucket declines a write with a status of success."""
+    if response.headers.get("x-openlake-cache-write") == "declined":
+        raise failed(f"{url}: the cache bucket declined the write; check its size, the free space and the daily write limit", "WriteDeclined")
 
 
 def _source_headers(source: ObjectInfo) -> dict[str, str]:
@@ -75,38 +88,52 @@ def copy_on_server(
         given["x-amz-metadata-directive"] = "REPLACE"
     if not inherits_tags:
         given["x-amz-tagging-directive"] = "REPLACE"
-    send(engine, "PUT", target_url, headers=_source_headers(source) | given, extra_seconds=source.size / _SLOWEST_BYTES_PER_SECOND)
+    allowance = source.size / _SLOWEST_BYTES_PER_SECOND
+    require_stored(target_url, send(engine, "PUT", target_url, headers=_source_headers(source) | given, extra_seconds=allowance))
     if progress is not None and source.size:
         progress(source.size)
 
 
+def copy_part(engine: Engine, source: ObjectInfo, span: range, upload: tuple[str, str], number: int) -> Part:
+    fields = {**_source_headers(source), "x-amz-copy-source-range": f"bytes={span.start}-{span.stop - 1}"}
+    query, allowance = {"uploadId": upload[1], "partNumber": str(number)}, len(span) / _SLOWEST_BYTES_PER_SECOND
+    require_stored(upload[0], response := send(engine, "PUT", upload[0], query, headers=fields, extra_seconds=allowance))
+    result = ElementTree.fromstring(response.body)
+    crc64 = result.findtext("{*}ChecksumCRC64NVME")
+    return len(span), result.findtext("{*}ETag", "").strip('"'), int.from_bytes(base64.b64decode(crc64), "big") if crc64 else None
+
+
+def spans_of(size: int) -> list[range]:
+    """Of about equal length, so that none is too short for another part to follow it."""
+    count = min(-(-size // _PART_BYTES), _MAX_PARTS)
+    return [range(size * index // count, size * (index + 1) // count) for index in range(count)]
+
+
+def complete_if(engine: Engine, upload: tuple[str, str], parts: Sequence[Part], headers: Mapping[str, str]) -> tuple[str, str | None]:
+    """CompleteMultipartUpload with conditions. Returns the ETag and the version ID."""
+
+    def element(number: int, etag: str, crc64: int | None) -> str:
+        checksum = "" if crc64 is None else f"<ChecksumCRC64NVME>{base64.b64encode(crc64.to_bytes(8, 'big')).decode()}</ChecksumCRC64NVME>"
+        return f'<Part><PartNumber>{number}</PartNumber><ETag>"{escape(etag)}"</ETag>{checksum}</Part>'
+
+    document = f"<CompleteMultipartUpload>{''.join(element(number, *part[1:]) for number, part in enumerate(parts, 1))}</CompleteMultipartUpload>"
+    response = send(engine, "POST", upload[0], {"uploadId": upload[1]}, headers=headers, body=document, extra_seconds=_COMPLETION_SECONDS)
+    require_stored(upload[0], response)
+    return ElementTree.fromstring(response.body).findtext("{*}ETag", "").strip('"'), response.headers.get("x-amz-version-id")
+
+
 def _copy_in_parts(engine: Engine, source: ObjectInfo, url: str, headers: dict[str, str], progress: Progress | None) -> None:
     conditions = {name: headers.pop(name) for name in _CONDITIONS if name in headers}
-    of_source = {name: headers.pop(name) for name in list(headers) if name.startswith("x-amz-copy-source-")}
-    common = {name: headers[name] for name in _OF_EVERY_REQUEST if name in headers}
-    created = ElementTree.fromstring(send(engine, "POST", url, {"uploads": ""}, headers=headers).body)
-    upload = {"uploadId": created.findtext("{*}UploadId", "")}
-    part_bytes = max(_PART_BYTES, -(-source.size // _MAX_PARTS))
-    allowance = part_bytes / _SLOWEST_BYTES_PER_SECOND
-
-    def copy_part(start: int) -> str:
-        number, last = start // part_bytes + 1, min(start + part_bytes, source.size) - 1
-        fields = _source_headers(source) | of_source | common | {"x-amz-copy-source-range": f"bytes={start}-{last}"}
-        body = send(engine, "PUT", url, {**upload, "partNumber": str(number)}, headers=fields, extra_seconds=allowance).body
-        return f"<Part><PartNumber>{number}</PartNumber><ETag>{escape(ElementTree.fromstring(body).findtext('{*}ETag', ''))}</ETag></Part>"
-
+    upload = (url, engine.native.create_upload(engine.start(), url, list(headers.items())))
     try:
-        parts, starts = list[str](), range(0, source.size, part_bytes)
-        for index in range(0, len(starts), 8):
-            parts += in_parallel(copy_part, batch := starts[index : index + 8], 8)
+        parts, spans = list[Part](), list(enumerate(spans_of(source.size), 1))
+        for index in range(0, len(spans), _PARTS_IN_FLIGHT):
+            batch = spans[index : index + _PARTS_IN_FLIGHT]
+            parts += in_parallel(lambda each: copy_part(engine, source, each[1], upload, each[0]), batch, _PARTS_IN_FLIGHT)
             if progress is not None:
-                progress(min(batch[-1] + part_bytes, source.size) - batch[0])
-        document = f"<CompleteMultipartUpload>{''.join(parts)}</CompleteMultipartUpload>"
-        send(engine, "POST", url, upload, headers=conditions | common, body=document, extra_seconds=allowance)
+                progress(sum(len(span) for _, span in batch))
+        complete_if(engine, upload, parts, conditions)
     except BaseException:
-        # A cancelled copy must remove its parts too.
-        token = cancellation.set(None)
         with contextlib.suppress(OSError):
-            engine.native.abort_upload((url, upload["uploadId"]))
-        cancellation.reset(token)
+            engine.native.abort_upload(upload)
         raise

@@ -1,182 +1,166 @@
 """An upload as a file. Only `close` commits it, so the key has its previous object or all of the new one."""
 
-import errno
 import io
 import logging
 import os
 import sys
-from collections import deque
-from collections.abc import Callable, Mapping
-from concurrent.futures import Future
+from collections.abc import Callable, Collection, Mapping
 from types import TracebackType
 from typing import Any
 
 from ._engine import Engine
-from ._errors import OpenLakeError
+from ._errors import failed
 from ._object_info import ObjectInfo
-from ._threads import Workers, result_of
+from ._unclosed import report, watch
+from ._upload import Upload
+from ._with_blocks import ends_silently, exits_in_progress, failure_of_block
 
 _log = logging.getLogger("openlake")
 
-# It doubles after each 1,000 parts, so that the 10,000 parts of S3 hold its largest object.
-_PART_BYTES = 24 << 20
-_MAX_DOUBLINGS = 7
-_PARTS_IN_FLIGHT = 4
-
-Part = tuple[int, str, int | None]
-
-
-def _upload_part(engine: Engine, upload: tuple[str, str], number: int, buffer: bytearray, length: int) -> Part:
-    """Not a method, so that its thread does not keep a dropped file alive."""
-    with memoryview(buffer) as whole, whole[:length] as part:
-        return engine.native.upload_part(engine.start(), upload, number, part)
-
 
 class ObjectWriter(io.BufferedIOBase):
-    """An exception in its `with` block aborts the upload, as do `abort`, a failed write, and dropping it unclosed.
+    """The file that `Client.open` returns for writing. `close` stores it or raises, and then `info` describes the object.
 
-    After `close`, `info` describes the object.
+    The key keeps its previous object after `abort`, after a failed write, and after an exception in the `with` block of this file or of a
+    wrapper that closes it. It also does if the file is never closed, which causes a RuntimeWarning.
+
+    Args:
+        engine: Returns the engine of the client.
+        url: The object, as `s3://BUCKET/KEY`.
+        is_exclusive: Whether closing raises FileExistsError if the key exists.
+        headers: Headers of PutObject, such as `content-type`.
     """
 
     mode = "wb"
-    # False in a transaction of fsspec, which calls `commit` later.
+    # If false, `close` leaves it to `commit` to store the object.
     autocommit = True
+    # The packages whose `__exit__` and `close` methods count as wrappers. None stands for all.
+    _wrapper_packages: Collection[str] | None = None
+    # Committed or aborted, or not yet constructed.
+    _is_finished = True
+    _is_dropped = False
 
     def __init__(
         self, engine: Callable[[], Engine], url: str, is_exclusive: bool = False, headers: Mapping[str, str] | None = None
     ) -> None:
-        self._headers = [(name.lower(), value) for name, value in (headers or {}).items()]
-        self.info: ObjectInfo | None = None
-        self.name, self._engine, self._is_exclusive, self._pid = url, engine, is_exclusive, os.getpid()
-        self._workers = Workers(_PARTS_IN_FLIGHT)
-        self._upload: tuple[str, str] | None = None
-        self._parts: list[Part] = []
-        self._sending: deque[tuple[Future[Part], bytearray]] = deque()
-        self._buffer, self._filled, self._position = bytearray(), 0, 0
-        self._failure: BaseException | None = None
-        self._handled = sys.exc_info()[1]
         if not isinstance(url, str) or not url.startswith("s3://") or not url.removeprefix("s3://").partition("/")[2]:
             raise ValueError(f"url is {url!r}, expected s3://BUCKET/KEY")
+        self.info: ObjectInfo | None = None
+        self.name, self._upload = url, Upload(engine, url, is_exclusive, headers or {})
+        self._earlier_exits = exits_in_progress()
+        self._is_finished = False
+        watch(self)
+
+    @property
+    def _is_inherited(self) -> bool:
+        return self._upload.pid != os.getpid()
 
     def writable(self) -> bool:
+        """Returns True."""
         return True
 
     def tell(self) -> int:
-        return self._position
-
-    def _check_usable(self) -> None:
-        if self._failure is not None:
-            raise self._failure
-        if self.closed:
-            raise ValueError(f"{self.name} is closed")
-        if self._pid != os.getpid():
-            raise RuntimeError(f"{self.name} was opened before a fork: only the parent can write it")
+        """Returns the number of bytes in the file."""
+        return self._upload.size
 
     def write(self, data: Any, /) -> int:
-        self._check_usable()
-        rest = memoryview(data)
-        rest = rest.cast("B") if rest.nbytes else memoryview(b"")
-        count = len(rest)
-        try:
-            while rest:
-                part_bytes = _PART_BYTES << min((len(self._parts) + len(self._sending)) // 1000, _MAX_DOUBLINGS)
-                if self._filled == part_bytes:
-                    self._send_part()
-                    continue
-                step = min(len(rest), part_bytes - self._filled)
-                self._buffer[self._filled : self._filled + step] = rest[:step]
-                self._filled, rest = self._filled + step, rest[step:]
-        except BaseException as error:
-            # A caller that goes on must not commit an object with a gap.
-            self._failure = error
-            self.abort()
-            raise
-        self._position += count
-        return count
+        """Adds bytes to the file, and returns their number. After a failure, each later `write` and `close` raises it again.
 
-    def _send_part(self) -> None:
-        if self._upload is None:
-            engine = self._engine()
-            self._upload = (self.name, engine.native.create_upload(engine.start(), self.name, self._headers))
-        number = len(self._parts) + len(self._sending) + 1
-        future = self._workers.submit(_upload_part, self._engine(), self._upload, number, self._buffer, self._filled)
-        self._sending.append((future, self._buffer))
-        self._buffer, self._filled = self._await_part() if len(self._sending) >= _PARTS_IN_FLIGHT else bytearray(), 0
+        Args:
+            data: A contiguous buffer.
+        """
+        if self.closed:
+            raise ValueError(f"{self.name} is closed")
+        if self._is_dropped and self._is_inherited:
+            return len(data)
+        return self._write(data)
 
-    def _await_part(self) -> bytearray:
-        future, buffer = self._sending.popleft()
-        self._parts.append(result_of(future))
-        return buffer
-
-    def _commit(self) -> ObjectInfo:
-        engine = self._engine()
-        if self._upload is None:
-            version, in_cache = engine.native.put_from(engine.start(), self.name, [self._buffer], self._is_exclusive, self._headers)
-            return ObjectInfo(self.name, *version, in_cache)
-        self._send_part()
-        while self._sending:
-            self._await_part()
-        version, in_cache = engine.native.complete_upload(engine.start(), self._upload, self._parts, self._is_exclusive)
-        self._upload = None
-        return ObjectInfo(self.name, *version, in_cache)
+    def _write(self, data: Any) -> int:
+        return self._upload.write(data)
 
     def close(self) -> None:
-        """Commits the object, unless an exception is being handled that was not when the file was opened. It raises that again."""
-        # TextIOWrapper, compressors and fsspec close their file without passing on the exception of their block.
-        if not self.closed and (error := sys.exc_info()[1]) is not None and error is not self._handled:
-            _log.warning("%s is closed after %r, so its upload is aborted", self.name, error)
-            self._failure = None
-            self.abort()
-            self._report_abort(error)
-        elif self.autocommit:
-            self.commit()
+        """Stores the object, also in an `except` or `finally` clause.
 
-    def _report_abort(self, handled: BaseException) -> None:
-        """A wrapper was about to raise it anyway, and a caller that has handled it learns that nothing was stored."""
-        raise handled
+        If the `with` statement of a wrapper calls it after an exception in its block, it aborts the upload and raises that exception.
+
+        Raises:
+            FileExistsError: The mode is "xb", and the key exists.
+            OSError: The object was not stored.
+        """
+        if self.closed:
+            return
+        if self._is_dropped:
+            self._finish_dropped()
+        elif (error := failure_of_block(sys._getframe().f_back, self._earlier_exits, self._wrapper_packages)) is not None:
+            self._leave_block(error, is_wrapped=True)
+        else:
+            self._close()
+
+    def _close(self) -> None:
+        if self.autocommit:
+            self.commit()
+        else:
+            io.BufferedIOBase.close(self)
+            self._upload.check_usable()
 
     def commit(self) -> None:
-        """Closes the file and commits the object. After a failed write, it raises that failure again."""
-        if self.closed and self._failure is None:
+        """Closes the file and stores the object. It does nothing if the object is stored already.
+
+        Raises:
+            OSError: The object was not stored, for example because the upload was aborted.
+        """
+        if self.info is not None:
             return
+        self._check_not_aborted()
         try:
-            self._check_usable()
             self.info = self._commit()
-        except OpenLakeError as error:
-            if self._is_exclusive and error.code == "PreconditionFailed":
-                raise FileExistsError(errno.EEXIST, f"{self.name} exists") from error
-            raise
         finally:
-            self._failure = None
             self.abort()
+
+    def _check_not_aborted(self) -> None:
+        if self._is_finished:
+            raise failed(f"{self.name} cannot be stored, because its upload was aborted", "UploadAborted") from self._upload.failure
+
+    def _commit(self) -> ObjectInfo:
+        return self._upload.commit()
 
     def abort(self) -> None:
         """Closes the file without changing the key, and deletes the parts that were uploaded."""
-        upload, self._upload = self._upload, None
+        self._is_finished = True
         io.BufferedIOBase.close(self)
-        try:
-            self._workers.cancel()
-        finally:
-            self._buffer, self._sending = bytearray(), deque()
-            if upload is not None and self._pid == os.getpid():
-                try:
-                    self._engine().native.abort_upload(upload)
-                except OSError as error:
-                    _log.warning("Cannot abort multipart upload %s, whose parts remain: %s", upload[1], error)
+        self._upload.release()
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        if kind is not None:
-            self._failure = None
-            self.abort()
-        elif self.autocommit:
-            self.commit()
+        if self.closed:
+            return
+        if kind is None:
+            self._close()
+        else:
+            self._leave_block(error or kind(), is_wrapped=False)
+
+    def _leave_block(self, error: BaseException, is_wrapped: bool) -> None:
+        self.abort()
+        if not self._is_inherited:
+            if ends_silently(error):
+                raise failed(f"{self.name} was not stored, because {error!r} has ended its with block", "UploadAborted") from error
+            if is_wrapped or isinstance(error, SystemExit):
+                _log.warning("%s was not stored, because %r has ended its with block", self.name, error)
+        if is_wrapped:
+            # The wrapper might suppress it, and its caller would take the file for stored.
+            raise error
 
     def _dealloc_warn(self, wrapper: object) -> None:
-        """The wrappers of `io` call this when they are dropped unclosed, before they close their file."""
-        self.__del__()
+        """The wrappers of `io` call this when they are dropped unclosed, before they flush and close their file."""
+        self._is_dropped = True
+
+    def _finish_dropped(self) -> None:
+        if not self._is_finished:
+            self.abort()
+            if not self._is_inherited:
+                report(f"{self.name} was not stored, because it was not {'closed' if self.autocommit else 'committed'}")
+
+    def _finish_at_exit(self) -> None:
+        self._finish_dropped()
 
     def __del__(self) -> None:
-        if not self.closed:
-            if self._position and self._pid == os.getpid():
-                _log.warning("%s was not closed, so its upload is aborted", self.name)
-            self.abort()
+        self._finish_dropped()

@@ -1,0 +1,137 @@
+"""Makes and removes directories and buckets, and removes files."""
+
+import contextlib
+import errno
+import os
+from typing import Any
+
+from .._requests import send
+from .._threads import in_parallel
+from .listing import Listing
+from .options import headers_of, refuse_others
+
+THREADS = 16
+
+
+class Folders(Listing):
+    def _forget_parents(self, name: str) -> None:
+        """From now on they exist as long as they have objects."""
+        while "/" in (name := name.rpartition("/")[0]):
+            self._empty_folders.discard(name)
+
+    def _has_bucket(self, bucket: str) -> bool | None:
+        """None if the caller may not ask."""
+        try:
+            send(self.client._engine(), "HEAD", f"s3://{bucket}")
+        except FileNotFoundError:
+            return False
+        except PermissionError:
+            return None
+        return True
+
+    def mkdir(self, path: Any, create_parents: bool = True, **options: Any) -> None:
+        """Creates a bucket, or a directory in an existing one. Only this process sees a directory until it has a file.
+
+        Args:
+            path: The bucket or directory.
+            create_parents: A hint. A key needs no parents, and a bucket is never created as one.
+            **options: For a bucket, `acl` and `region_name`.
+
+        Raises:
+            FileExistsError: The bucket exists.
+            FileNotFoundError: The bucket of the directory does not exist.
+        """
+        if "/" in (name := self._target(path)):
+            refuse_others("mkdir of a directory", options, ("exist_ok",))
+            self.makedirs(name, exist_ok=True)
+            return
+        engine, may_exist = self.client._engine(), options.pop("exist_ok", False)
+        region = options.pop("region_name", None) or engine.settings.region
+        headers = headers_of("mkdir", options, {"acl": "x-amz-acl", "ACL": "x-amz-acl"})
+        if not self._has_bucket(name):
+            location = f"<CreateBucketConfiguration><LocationConstraint>{region}</LocationConstraint></CreateBucketConfiguration>"
+            send(engine, "PUT", f"s3://{name}", headers=headers, body="" if region == "us-east-1" else location)
+        elif not may_exist:
+            raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), name)
+
+    def makedirs(self, path: Any, exist_ok: bool = False) -> None:
+        """As `mkdir`.
+
+        Args:
+            path: The bucket or directory.
+            exist_ok: Whether a bucket must exist instead of being created. `fsspec.open` passes this, and a misspelled URL must not
+                create a bucket. A directory may always exist.
+        """
+        bucket, _, key = (name := self._target(path)).partition("/")
+        if not key and not exist_ok:
+            self.mkdir(bucket)
+        elif self._has_bucket(bucket) is False:
+            raise FileNotFoundError(errno.ENOENT, f"the bucket {bucket} does not exist: create it with mkdir")
+        elif key:
+            self._empty_folders.add(name)
+
+    def rmdir(self, path: Any) -> None:
+        """Removes an empty directory or bucket. A directory that has vanished with its last file is no error.
+
+        Args:
+            path: The directory or bucket.
+
+        Raises:
+            OSError: It is not empty, or is a file.
+        """
+        if "/" not in (name := self._target(path)):
+            send(self.client._engine(), "DELETE", f"s3://{name}")
+            return
+        if self.isfile(name):
+            raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR), name)
+        if self._children(name, versions=False):
+            raise OSError(errno.ENOTEMPTY, os.strerror(errno.ENOTEMPTY), name)
+        self._remove_folders([name])
+
+    def _remove_folders(self, names: list[str]) -> None:
+        self._empty_folders.difference_update(names)
+        # Consoles create an empty object for each folder.
+        markers = [f"s3://{name}/" for name in names]
+        in_parallel(
+            self.client.delete, [url for url, is_there in zip(markers, self.client.exists(markers), strict=True) if is_there], THREADS
+        )
+
+    def rm_file(self, path: Any, version_id: str | None = None) -> None:
+        """Deletes a file. It is not an error if there is none.
+
+        Args:
+            path: The file.
+            version_id: A version to delete permanently.
+        """
+        name, version_id = self._locate(path, version_id)
+        if version_id is None or "/" not in name:
+            self.client.delete(f"s3://{name}")
+        else:
+            send(self.client._engine(), "DELETE", f"s3://{name}", {"versionId": version_id})
+
+    def _refuse_directory(self, path: Any) -> None:
+        # Deleting a file does not need the permission to list.
+        with contextlib.suppress(PermissionError):
+            if isinstance(path, str | os.PathLike) and self._has_children(name := self._name(path)) and not self.isfile(name):
+                raise IsADirectoryError(errno.EISDIR, f"{name} is a directory, expected recursive=True")
+
+    def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any) -> None:
+        """Deletes files. It never deletes a bucket.
+
+        Args:
+            path: A path or pattern, or a list of them.
+            recursive: Whether to delete everything below directories.
+            maxdepth: The number of levels to delete.
+            **options: Hints.
+
+        Raises:
+            IsADirectoryError: `path` is a directory with files, and `recursive` is false.
+        """
+        refuse_others("rm", options)
+        if not recursive:
+            self._refuse_directory(path)
+        names = [name for name in map(self._name, self.expand_path(path, recursive=recursive, maxdepth=maxdepth)) if "/" in name]
+        in_parallel(self.rm_file, names, THREADS)
+        if recursive and maxdepth is None:
+            self._remove_folders(names)
+        self._empty_folders.difference_update(names)

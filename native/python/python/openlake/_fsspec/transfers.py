@@ -1,0 +1,225 @@
+"""Reads, downloads, copies and moves whole files."""
+
+import glob
+import os
+from collections.abc import Callable
+from typing import Any
+
+from fsspec.callbacks import DEFAULT_CALLBACK
+from fsspec.utils import isfilelike
+
+from .._local_files import replacing, steps_of
+from .._server_copy import copy_on_server, is_content_header
+from .._threads import in_parallel
+from .entries import head
+from .folders import THREADS
+from .opening import Opening, overlay
+from .options import COPY_HEADERS, headers_of, refuse_others, require_choice
+
+
+class Transfers(Opening):
+    def cat_file(self, path: Any, start: int | None = None, end: int | None = None, version_id: str | None = None, **options: Any) -> bytes:
+        """Returns the bytes of a file.
+
+        Args:
+            path: The file.
+            start: The first offset, as in a slice.
+            end: The offset after the last, as in a slice.
+            version_id: A version of the file.
+            **options: Hints.
+        """
+        refuse_others("cat_file", options)
+        name, version_id = self._locate(path, version_id)
+        if start is None and end is None and version_id is None:
+            return self.client.get(f"s3://{name}")
+        info = head(self.client._engine(), name, version_id).info
+        wanted = range(info.size)[start:end]
+        data = bytearray(len(wanted))
+        if data:
+            self.client.get_ranges_into(info, [(wanted.start, data)])
+        return bytes(data)
+
+    def cat(self, path: Any, recursive: bool = False, on_error: str = "raise", maxdepth: int | None = None, **options: Any) -> Any:
+        """Returns the bytes of a file, or for a list or pattern a dict of them by name.
+
+        Args:
+            path: A path or pattern, or a list of them.
+            recursive: Whether to include everything below directories.
+            on_error: For a file of a dict that cannot be read: "raise", "omit", or "return" for the exception as its value.
+            maxdepth: The number of levels.
+            **options: Those of `cat_file`.
+        """
+        refuse_others("cat", options, ("start", "end", "version_id"))
+        require_choice("on_error", on_error, "raise", "omit", "return")
+        names = self.expand_path(path, recursive, maxdepth)
+        if not isinstance(path, list) and names == [self._strip_protocol(path)]:
+            return self.cat_file(names[0], **options)
+        if options or self.version_aware or recursive:
+            bodies = self._each(lambda name: self.cat_file(name, **options), names, on_error)
+        else:
+            bodies = self.client.get_many([f"s3://{self._name(name)}" for name in names], return_exceptions=on_error != "raise")
+        return {name: body for name, body in zip(names, bodies, strict=True) if on_error == "return" or isinstance(body, bytes)}
+
+    def _each(self, read: Callable[[Any], bytes], items: list[Any], on_error: str) -> list[Any]:
+        def attempt(item: Any) -> bytes | Exception:
+            try:
+                return read(item)
+            except (OSError, ValueError) as error:
+                if on_error == "raise":
+                    raise
+                return error
+
+        return in_parallel(attempt, items, THREADS)
+
+    def cat_ranges(self, paths: list[Any], starts: Any, ends: Any, max_gap: None = None, on_error: str = "return", **options: Any) -> Any:
+        """Returns a range of each file, read concurrently.
+
+        Args:
+            paths: The files.
+            starts: An offset for all, or a list with one for each.
+            ends: The same for the ends.
+            max_gap: A hint.
+            on_error: "raise", or "return" for an exception in the place of its range.
+            **options: Those of `cat_file`.
+        """
+        refuse_others("cat_ranges", options, ("version_id",))
+        require_choice("on_error", on_error, "raise", "return")
+        if not isinstance(paths, list):
+            raise TypeError(f"paths is {paths!r}, expected a list")
+        starts, ends = (offsets if isinstance(offsets, list | tuple) else [offsets] * len(paths) for offsets in (starts, ends))
+        if not len(starts) == len(ends) == len(paths):
+            raise ValueError(f"starts and ends have {len(starts)} and {len(ends)} items, expected {len(paths)} as paths has")
+        return self._each(lambda each: self.cat_file(*each, **options), list(zip(paths, starts, ends, strict=True)), on_error)
+
+    def _with_literal_source(
+        self, source: Any, target: Any, is_directory: Callable[[Any], bool], version_id: str | None
+    ) -> tuple[Any, Any]:
+        """The base class takes the target for a directory if the source looks like a pattern, but not if both are lists."""
+        if not (isinstance(source, str) and isinstance(target, str | os.PathLike)):
+            return source, target
+        name, version_id = self._locate(source, version_id)
+        if version_id is None and not (glob.has_magic(source) and self.isfile(source)):
+            return source, target
+        is_into = os.fspath(target).endswith("/") or is_directory(target)
+        return [source], [os.path.join(target, os.path.basename(name)) if is_into else os.fspath(target)]
+
+    def get(self, rpath: Any, lpath: Any, *arguments: Any, **options: Any) -> None:
+        """Downloads files.
+
+        Args:
+            rpath: A path or pattern, or a list of them.
+            lpath: The local file or directory, or a list.
+            *arguments: `recursive`, `callback` and `maxdepth`, as in fsspec.
+            **options: These by name, and those of `get_file`.
+        """
+        super().get(*self._with_literal_source(rpath, lpath, os.path.isdir, options.get("version_id")), *arguments, **options)
+
+    def get_file(
+        self,
+        rpath: Any,
+        lpath: Any = None,
+        callback: Any = DEFAULT_CALLBACK,
+        outfile: Any = None,
+        version_id: str | None = None,
+        **options: Any,
+    ) -> None:
+        """Downloads a file, which gets its name only when it is complete.
+
+        Args:
+            rpath: The file.
+            lpath: The local path, or an open file.
+            callback: Receives the progress in bytes.
+            outfile: An open file, instead of `lpath`.
+            version_id: A version of the file.
+            **options: Hints.
+        """
+        refuse_others("get_file", options)
+        name, version_id = self._locate(rpath, version_id)
+        if outfile is not None or isfilelike(lpath) or (entry := self.info(name, version_id))["type"] == "directory":
+            super().get_file(name, lpath, callback, outfile, version_id=version_id)
+            return
+        os.makedirs(os.path.dirname(os.path.abspath(lpath)), exist_ok=True)
+        callback.set_size(entry["size"])
+        if version_id is None:
+            self.client.download_file(f"s3://{name}", lpath, progress=callback.relative_update)
+            return
+        with self.open(name, version_id=version_id) as source, replacing(os.fspath(lpath)) as write:
+            for step in steps_of(source, source.size, callback.relative_update):
+                write(step)
+
+    def copy(
+        self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, on_error: str | None = None, **options: Any
+    ) -> None:
+        """Copies files within the store, with their content headers, metadata and tags.
+
+        Args:
+            path1: A path or pattern, or a list of them.
+            path2: The file or directory to write, or a list.
+            recursive: Whether to copy everything below directories.
+            maxdepth: The number of levels.
+            on_error: "ignore" skips what is not found.
+            **options: Those of `cp_file`.
+        """
+        require_choice("on_error", on_error, None, "raise", "ignore")
+        source, target = self._with_literal_source(path1, path2, self.isdir, options.get("version_id"))
+        # For directories, the default of the base class would also ignore a missing target bucket.
+        super().copy(source, target, recursive, maxdepth, on_error or "raise", **options)
+
+    def cp_file(self, path1: Any, path2: Any, copied: dict[str, str] | None = None, version_id: str | None = None, **options: Any) -> None:
+        """Copies one file within the store.
+
+        Args:
+            path1: The file.
+            path2: The file to write.
+            copied: Receives the name of the copy under that of its source.
+            version_id: A version of the source.
+            **options: Parameters of PutObject, as for `open`, which replace those of the source. Also `MetadataDirective` and
+                `TaggingDirective`.
+        """
+        given, engine = headers_of("cp_file", options, COPY_HEADERS), self.client._engine()
+        (source, version_id), target = self._locate(path1, version_id), self._target(path2)
+        try:
+            found = head(engine, source, version_id) if "/" in source else None
+        except FileNotFoundError:
+            found = None
+        if found is None and self.info(source, version_id)["type"] == "directory":
+            # A console's folder has an object of its own, which would keep a moved directory in existence.
+            if "/" not in source or "/" not in target or not self.client.exists([f"s3://{source}/"])[0]:
+                return
+            source, target = f"{source}/", f"{target}/"
+        found = found or head(engine, source, version_id)
+        if "/" not in target:
+            raise ValueError(f"path2 is {path2!r}, expected BUCKET/KEY")
+        if source != target or given or version_id:
+            defaults = {name: value for name, value in self._default_headers.items() if not is_content_header(name)}
+            defaults.pop("x-amz-tagging", None)
+            headers = overlay(overlay(found.storage_headers, defaults) if source == target else defaults, given)
+            copy_on_server(engine, found.info if version_id else found.current, f"s3://{target}", headers)
+            self._forget_parents(target)
+        if copied is not None:
+            copied[source] = target
+
+    def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any) -> None:
+        """Copies files, and then deletes exactly those. The base class would list the source again, which may hold the copies.
+
+        Args:
+            path1: A path or pattern, or a list of them.
+            path2: The file or directory to write, or a list.
+            recursive: Whether to move everything below directories.
+            maxdepth: The number of levels.
+            **options: Those of `cp_file`, except for a version.
+
+        Raises:
+            IsADirectoryError: `path1` is a directory with files, and `recursive` is false.
+        """
+        headers_of("mv", options, COPY_HEADERS)
+        sources = [self._target(each) for each in ([path1] if isinstance(path1, str | os.PathLike) else path1)]
+        if not recursive:
+            self._refuse_directory(path1)
+        if path1 == path2 and not options:
+            return
+        copied: dict[str, str] = {}
+        self.copy(path1, path2, recursive=recursive, maxdepth=maxdepth, copied=copied, **options)
+        in_parallel(self.client.delete, [f"s3://{name}" for name in sorted(copied.keys() - set(copied.values()))], THREADS)
+        if recursive:
+            self._empty_folders.difference_update(folder for source in sources for folder in self._empty_below(source))

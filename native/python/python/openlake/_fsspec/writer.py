@@ -1,0 +1,223 @@
+"""Files for writing, which are stored unless their caller sees an exception, and the transactions that commit them together."""
+
+import contextlib
+import gc
+import io
+import logging
+import sys
+import threading
+from collections import deque
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from fsspec.transaction import Transaction
+
+from .._object_info import ObjectInfo
+from .._unclosed import after_collection, close_wrappers, outside_workers, report
+from .._upload import Upload
+from .._with_blocks import ends_silently
+from .._writer import ObjectWriter
+
+_log = logging.getLogger("openlake")
+
+# By the identity of their file. From here, the garbage collector cannot close one before the text file above it has flushed.
+_compressors: dict[int, Any] = {}
+
+
+class _Sink(io.RawIOBase):
+    """What a compressor writes to. It does not refer to the file, which can therefore be dropped."""
+
+    mode = "wb"
+    is_discarding = False
+
+    def __init__(self, upload: Upload) -> None:
+        self._upload = upload
+
+    def writable(self) -> bool:
+        return True
+
+    def tell(self) -> int:
+        return self._upload.size
+
+    def write(self, data: Any, /) -> int:
+        return len(data) if self.is_discarding else self._upload.write(data)
+
+
+class Writer(ObjectWriter):
+    # These never suppress the exception of a block, so it reaches the caller.
+    _wrapper_packages = frozenset({*sys.stdlib_module_names, "fsspec", "pandas", "pyarrow"})
+    _sink: _Sink | None = None
+    _entered_by: threading.Thread | None = None
+    # Its caller has seen why, so a transaction goes on without it.
+    is_abandoned = False
+
+    def __init__(self, fs: Any, path: str, is_exclusive: bool, autocommit: bool, headers: Mapping[str, str]) -> None:
+        self.fs, self.path, self.autocommit, self.blocksize = fs, path, autocommit, fs.blocksize
+        self._start: ObjectInfo | None = None
+        super().__init__(fs.client._engine, f"s3://{path}", is_exclusive, headers)
+
+    @property
+    def version_id(self) -> str | None:
+        return None if self.info is None else self.info.version_id
+
+    @property
+    def full_name(self) -> str:
+        return str(self.fs.unstrip_protocol(self.path))
+
+    def start_with(self, source: ObjectInfo, may_keep: bool) -> None:
+        """With `may_keep`, the object stays as it is if nothing is added."""
+        self._upload.write_object(source)
+        self._start = source if may_keep else None
+
+    def compress(self, open_compressor: Callable[..., Any], mode: str) -> None:
+        """Compressors do not close their file. Inside of it, one `close` ends both, and can raise."""
+        self._sink = _Sink(self._upload)
+        _compressors[id(self)] = open_compressor(self._sink, mode=mode)
+
+    def _write(self, data: Any) -> int:
+        if self._sink is None:
+            return self._upload.write(data)
+        self._upload.check_usable()
+        _compressors[id(self)].write(data)
+        return memoryview(data).nbytes
+
+    def tell(self) -> int:
+        return int(_compressors.get(id(self), super()).tell())
+
+    def _close_compressor(self) -> None:
+        if (compressor := _compressors.pop(id(self), None)) is not None:
+            try:
+                compressor.close()
+            except BaseException as error:
+                self._upload.failure = self._upload.failure or error
+                raise
+
+    def _close(self) -> None:
+        try:
+            self._close_compressor()
+        except BaseException:
+            self.abort()
+            raise
+        super()._close()
+
+    def prepare(self) -> None:
+        if self.info is None:
+            self._check_not_aborted()
+            self._upload.prepare()
+
+    def _commit(self) -> ObjectInfo:
+        self._close_compressor()
+        self._upload.check_usable()
+        return self._start if self._start is not None and self._start.size == self._upload.size else super()._commit()
+
+    def abort(self) -> None:
+        if self._sink is not None:
+            self._sink.is_discarding = True
+            with contextlib.suppress(Exception):
+                _compressors.pop(id(self)).close()
+        if not self._is_finished:
+            self.fs._forget_parents(self.path)
+        super().abort()
+
+    def discard(self) -> None:
+        self.abort()
+
+    def abandon(self) -> None:
+        self.is_abandoned = self._upload.failure is None
+        self.abort()
+
+    def __enter__(self) -> "Writer":
+        self._entered_by = threading.current_thread()
+        return super().__enter__()
+
+    def _leave_block(self, error: BaseException, is_wrapped: bool) -> None:
+        """It does not raise the exception again, because `open_files` would then leave its other files to be stored when dropped."""
+        if self._is_inherited:
+            self.abort()
+        elif ends_silently(error):
+            self._close()
+        else:
+            self.abandon()
+            _log.warning("%s was not stored, because %r has ended its with block", self.name, error)
+
+    def _store_dropped(self) -> None:
+        try:
+            self._close()
+        except Exception as error:
+            report(f"{self.name} was not closed, and cannot be stored: {error}")
+
+    def _finish_dropped(self) -> None:
+        if self._is_finished or self._is_inherited:
+            super()._finish_dropped()
+        else:
+            outside_workers(self._store_dropped)
+
+    def _finish_at_exit(self) -> None:
+        # A daemon thread may be in the middle of its block.
+        is_in_use = self._entered_by is not None and self._entered_by.daemon and self._entered_by.is_alive()
+        if self._is_finished or self._is_inherited or is_in_use or not self.autocommit:
+            super()._finish_dropped()
+            return
+        try:
+            close_wrappers([self])
+        except Exception as error:
+            self.abort()
+            report(f"{self.name} was not closed, and cannot be stored: {error}")
+        else:
+            self._store_dropped()
+
+    def __del__(self) -> None:
+        if self._is_finished or not self.autocommit:
+            super()._finish_dropped()
+        # Only the garbage collector sets this mark before it calls a finalizer.
+        elif gc.is_finalized(self):
+            after_collection(self._finish_dropped)
+        else:
+            self._finish_dropped()
+
+
+class CheckedTransaction(Transaction):  # type: ignore[misc]
+    """It commits no file before all are complete and acceptable to the store. A nested one is part of the outer one."""
+
+    def __init__(self, fs: Any, **options: Any) -> None:
+        super().__init__(fs, **options)
+        self.files: deque[Writer] = deque()
+        # For each open block, the number of files before it.
+        self._starts: list[int] = []
+
+    def __enter__(self) -> "CheckedTransaction":
+        if not self.fs._intrans:
+            self.start()
+            self._starts.clear()
+        else:
+            self._starts.append(len(self.files))
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: object) -> None:
+        count, start = len(self.files), self._starts[-1] if self._starts else 0
+        if not self._starts:
+            super().__exit__(kind, error, traceback)
+        else:
+            self._starts.pop()
+            while kind is not None and len(self.files) > start:
+                self.files.pop().discard()
+        if error is not None and ends_silently(error) and count > start:
+            report(f"A transaction was discarded, because {error!r} has ended its with block")
+
+    def complete(self, commit: bool = True) -> None:
+        self.files = deque(file for file in self.files if not file.is_abandoned)
+        try:
+            if commit:
+                self._prepare()
+        except BaseException:
+            super().complete(commit=False)
+            raise
+        super().complete(commit)
+
+    def _prepare(self) -> None:
+        close_wrappers([file for file in self.files if not file.closed])
+        for file in self.files:
+            if not file.closed:
+                file._close()
+            if len(self.files) > 1:
+                file.prepare()

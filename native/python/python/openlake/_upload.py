@@ -1,0 +1,176 @@
+"""A stream of bytes that becomes an object: in one request if it is short, or else in parts that threads send meanwhile."""
+
+import errno
+import logging
+import os
+from collections import deque
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future
+from typing import Any
+
+from ._engine import Engine
+from ._errors import OpenLakeError
+from ._object_info import ObjectInfo
+from ._reader import read_range
+from ._server_copy import Part, complete_if, copy_part, spans_of
+from ._threads import Workers, result_of
+
+_log = logging.getLogger("openlake")
+
+# It doubles after each 1,000 parts, so that the 10,000 parts of S3 hold its largest object.
+_PART_BYTES = 24 << 20
+_LEAST_PART_BYTES = 5 << 20
+_MAX_DOUBLINGS = 7
+_PARTS_IN_FLIGHT = 4
+
+
+def _upload_part(engine: Engine, upload: tuple[str, str], number: int, buffer: bytearray, length: int) -> Part:
+    with memoryview(buffer) as whole, whole[:length] as part:
+        return engine.native.upload_part(engine.start(), upload, number, part)
+
+
+class Upload:
+    """The key changes only in `commit`. Its owner must call `release` in any case."""
+
+    def __init__(self, engine: Callable[[], Engine], url: str, is_exclusive: bool, headers: Mapping[str, str]) -> None:
+        self.url, self.size, self.pid = url, 0, os.getpid()
+        # After it, the bytes have a gap.
+        self.failure: BaseException | None = None
+        self._engine, self._is_exclusive = engine, is_exclusive
+        self._headers = {name.lower(): value for name, value in headers.items()}
+        self._condition = {"if-match": self._headers.pop("if-match")} if "if-match" in self._headers else {}
+        self._workers = Workers(_PARTS_IN_FLIGHT)
+        self._id: tuple[str, str] | None = None
+        self._parts: list[Part] = []
+        self._sending: deque[tuple[Future[Part], bytearray]] = deque()
+        self._buffer, self._filled = bytearray(), 0
+
+    def check_usable(self) -> None:
+        if self.failure is not None:
+            raise self.failure
+        if self.pid != os.getpid():
+            raise RuntimeError(f"{self.url} was opened before a fork: only the parent can write it")
+
+    def write(self, data: Any) -> int:
+        self.check_usable()
+        rest = memoryview(data)
+        rest = rest.cast("B") if rest.nbytes else memoryview(b"")
+        count = len(rest)
+        try:
+            while rest:
+                part_bytes = _PART_BYTES << min((len(self._parts) + len(self._sending)) // 1000, _MAX_DOUBLINGS)
+                if self._filled == part_bytes:
+                    self._start_part()
+                    continue
+                step = min(len(rest), part_bytes - self._filled)
+                self._buffer[self._filled : self._filled + step] = rest[:step]
+                self._filled, rest = self._filled + step, rest[step:]
+        except BaseException as error:
+            self.failure = error
+            self.release()
+            raise
+        self.size += count
+        return count
+
+    def write_object(self, source: ObjectInfo) -> None:
+        """Adds the bytes of an object. The store copies them, if they can be parts of their own."""
+        if source.size >= _LEAST_PART_BYTES and not self._filled and not self._sending:
+            for span in spans_of(source.size):
+                self._parts.append(copy_part(self._engine(), source, span, self._begin(), len(self._parts) + 1))
+            self.size += source.size
+            return
+        for start in range(0, source.size, _PART_BYTES):
+            data = memoryview(bytearray(min(source.size - start, _PART_BYTES)))
+            read_range(self._engine(), source, start, data)
+            self.write(data)
+
+    def _begin(self) -> tuple[str, str]:
+        if self._id is None:
+            engine = self._engine()
+            self._id = (self.url, engine.native.create_upload(engine.start(), self.url, list(self._headers.items())))
+        return self._id
+
+    def _next_part(self) -> tuple[Engine, tuple[str, str], int, bytearray, int]:
+        return self._engine(), self._begin(), len(self._parts) + len(self._sending) + 1, self._buffer, self._filled
+
+    def _start_part(self) -> None:
+        part = self._next_part()
+        try:
+            self._sending.append((self._workers.submit(_upload_part, *part), self._buffer))
+        except RuntimeError:
+            # No thread takes work once the interpreter has begun to exit.
+            self._finish_parts()
+        else:
+            self._buffer, self._filled = self._await_part() if len(self._sending) >= _PARTS_IN_FLIGHT else bytearray(), 0
+
+    def _await_part(self) -> bytearray:
+        future, buffer = self._sending.popleft()
+        self._parts.append(result_of(future))
+        return buffer
+
+    def _finish_parts(self) -> None:
+        last = [_upload_part(*self._next_part())] if self._filled else []
+        while self._sending:
+            self._await_part()
+        self._parts += last
+        self._filled = 0
+
+    def prepare(self) -> None:
+        """Raises what `commit` would, as far as that is known without changing the key. No write may follow."""
+        self.check_usable()
+        if self._id is not None:
+            self._finish_parts()
+        else:
+            # The store checks the bucket, the permission and the headers. An upload in parts would not get an MD5 as its ETag.
+            self._begin()
+            self._abort_parts()
+        if self._is_exclusive or self._condition:
+            engine = self._engine()
+            try:
+                etag = engine.native.stat(engine.start(), self.url)[1]
+            except FileNotFoundError:
+                etag = None
+            except PermissionError:
+                return
+            if self._is_exclusive and etag is not None:
+                raise FileExistsError(errno.EEXIST, f"{self.url} exists")
+            if self._condition and self._condition["if-match"].strip('"') not in (etag, etag and "*"):
+                raise OpenLakeError(f"{self.url} has changed (PreconditionFailed)", "PreconditionFailed")
+
+    def commit(self) -> ObjectInfo:
+        self.check_usable()
+        try:
+            return self._commit(self._engine())
+        except OpenLakeError as error:
+            if self._is_exclusive and error.code == "PreconditionFailed":
+                raise FileExistsError(errno.EEXIST, f"{self.url} exists") from error
+            raise
+
+    def _commit(self, engine: Engine) -> ObjectInfo:
+        if self._id is None:
+            headers = list((self._headers | self._condition).items())
+            version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], self._is_exclusive, headers)
+        else:
+            self._finish_parts()
+            if self._condition:
+                version, in_cache = (self.size, *complete_if(engine, self._id, self._parts, self._condition)), False
+            else:
+                version, in_cache = engine.native.complete_upload(engine.start(), self._id, self._parts, self._is_exclusive)
+            self._id = None
+        return ObjectInfo(self.url, self.size, *version[1:], in_cache)
+
+    def release(self) -> None:
+        """Frees the buffers, and deletes the parts that were not committed."""
+        try:
+            self._workers.cancel()
+        finally:
+            self._buffer, self._filled, self._sending = bytearray(), 0, deque()
+            self._abort_parts()
+
+    def _abort_parts(self) -> None:
+        upload, self._id = self._id, None
+        if upload is not None and self.pid == os.getpid():
+            try:
+                self._engine().native.abort_upload(upload)
+            except OSError as error:
+                _log.warning("Cannot abort multipart upload %s, whose parts remain: %s", upload[1], error)
