@@ -65,7 +65,9 @@ def test_a_file_is_stored_however_it_ends(fs, bucket, codec):
 
 AT_EXIT = """
 import atexit, gzip, os, sys, zipfile
-atexit.register(lambda: (text.write(" late"), large.write(bytes(25 << 20))))
+late = lambda: (text.write(fs.read_text(f"{bucket}-other/late")), large.write(bytes(25 << 20)))
+atexit.register(lambda: os.getpid() == parent and late())
+parent = os.getpid()
 import fsspec, openlake
 fs, bucket = fsspec.filesystem("openlake"), sys.argv[1]
 text, large = fs.open(f"{bucket}/text", "w"), fs.open(f"{bucket}/large", "wb")
@@ -80,6 +82,8 @@ assert fs.ls(bucket) == []
 
 
 def test_open_files_are_stored_at_exit_but_not_by_a_forked_child(fs, bucket):
+    fs.mkdir(f"{bucket}-other")
+    fs.pipe(f"{bucket}-other/late", b" late")
     done = subprocess.run([sys.executable, "-c", AT_EXIT, bucket], capture_output=True, text=True)
     assert done.returncode == 0 and "strict was not stored, because it was not closed" in done.stderr, done.stderr
     assert fs.cat(f"{bucket}/text") == b"early late" and fs.size(f"{bucket}/large") == 25 * MIB + 1, done.stderr
@@ -201,7 +205,7 @@ def test_the_caches_of_fsspec(bucket, tmp_path, cache):
             assert file.seek(start) and file.read(100) == DATA[start : start + 100]
 
 
-def test_a_directory_exists_from_mkdir_to_rmdir_and_only_mkdir_creates_a_bucket(fs, bucket):
+def test_a_directory_exists_from_makedirs_to_rmdir_and_a_url_creates_no_bucket(fs, bucket):
     with pytest.raises(FileNotFoundError):
         fsspec.open(f"openlake://{bucket}-new/key", "wb")
     fs.mkdir(f"{bucket}-new")
@@ -211,5 +215,9 @@ def test_a_directory_exists_from_mkdir_to_rmdir_and_only_mkdir_creates_a_bucket(
         fs.rmdir(f"{bucket}-new/a")
     fs.rmdir(f"{bucket}-new/a/b")
     assert fs.ls(f"{bucket}-new") == []
+    fs.pipe(f"{bucket}/source/key", b"")
+    fs.makedirs(f"{bucket}/target")
+    fs.copy(f"{bucket}/source", f"{bucket}/target", recursive=True)
+    assert fs.find(f"{bucket}/target") == [f"{bucket}/target/key"]
     fs.rmdir(f"{bucket}-new")
     assert bucket in fs.ls("", detail=False) and not fs.exists(f"{bucket}-new")

@@ -1,5 +1,6 @@
 """An object as a seekable file. Sequential reads start a read-ahead, which grows with what they have read."""
 
+import contextlib
 import errno
 import io
 import operator
@@ -68,11 +69,14 @@ class ObjectReader(io.RawIOBase):
         if not target:
             return 0
         self._drop_passed()
-        if not self._chunks and len(target) >= self._read_ahead_bytes // 2:
+        if self._chunks or len(target) < self._read_ahead_bytes // 2:
+            # No thread takes work once the interpreter has begun to exit.
+            with contextlib.suppress(RuntimeError):
+                self._request(self._position + len(target))
+        if not self._chunks:
             read_range(self._engine(), self.info, self._position, target)
             count = len(target)
         else:
-            self._request(self._position + len(target))
             start, end, filled = self._chunks[0]
             try:
                 data = result_of(filled)

@@ -55,7 +55,9 @@ def inherited_headers(engine: Engine, source: ObjectInfo, has_tags: bool = True)
 def require_stored(url: str, response: Response) -> None:
     """A cache bucket declines a write with a status of success."""
     if response.headers.get("x-openlake-cache-write") == "declined":
-        raise failed(f"{url}: the cache bucket declined the write; check its size, the free space and the daily write limit", "WriteDeclined")
+        raise failed(
+            f"{url}: the cache bucket declined the write; check its size, the free space and the daily write limit", "WriteDeclined"
+        )
 
 
 def _source_headers(source: ObjectInfo) -> dict[str, str]:
@@ -116,7 +118,9 @@ def complete_if(engine: Engine, upload: tuple[str, str], parts: Sequence[Part], 
         checksum = "" if crc64 is None else f"<ChecksumCRC64NVME>{base64.b64encode(crc64.to_bytes(8, 'big')).decode()}</ChecksumCRC64NVME>"
         return f'<Part><PartNumber>{number}</PartNumber><ETag>"{escape(etag)}"</ETag>{checksum}</Part>'
 
-    document = f"<CompleteMultipartUpload>{''.join(element(number, *part[1:]) for number, part in enumerate(parts, 1))}</CompleteMultipartUpload>"
+    document = (
+        f"<CompleteMultipartUpload>{''.join(element(number, *part[1:]) for number, part in enumerate(parts, 1))}</CompleteMultipartUpload>"
+    )
     response = send(engine, "POST", upload[0], {"uploadId": upload[1]}, headers=headers, body=document, extra_seconds=_COMPLETION_SECONDS)
     require_stored(upload[0], response)
     return ElementTree.fromstring(response.body).findtext("{*}ETag", "").strip('"'), response.headers.get("x-amz-version-id")

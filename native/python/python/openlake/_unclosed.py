@@ -42,7 +42,8 @@ class _LastAtExit:
         self.is_exiting = True
 
     def __del__(self) -> None:
-        if self.is_exiting:
+        # One that is registered by another function of atexit is never called.
+        if self.is_exiting or not threading.main_thread().is_alive():
             _finish_all()
 
 

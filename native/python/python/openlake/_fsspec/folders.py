@@ -29,8 +29,12 @@ class Folders(Listing):
             return None
         return True
 
+    def _require_bucket(self, name: str) -> None:
+        if self._has_bucket(bucket := name.partition("/")[0]) is False:
+            raise FileNotFoundError(errno.ENOENT, f"the bucket {bucket} does not exist: create it with mkdir")
+
     def mkdir(self, path: Any, create_parents: bool = True, **options: Any) -> None:
-        """Creates a bucket, or a directory in an existing one. Only this process sees a directory until it has a file.
+        """Creates a bucket. For a directory it only checks the bucket, as fsspec expects of object stores: see `makedirs`.
 
         Args:
             path: The bucket or directory.
@@ -43,7 +47,7 @@ class Folders(Listing):
         """
         if "/" in (name := self._target(path)):
             refuse_others("mkdir of a directory", options, ("exist_ok",))
-            self.makedirs(name, exist_ok=True)
+            self._require_bucket(name)
             return
         engine, may_exist = self.client._engine(), options.pop("exist_ok", False)
         region = options.pop("region_name", None) or engine.settings.region
@@ -55,7 +59,7 @@ class Folders(Listing):
             raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), name)
 
     def makedirs(self, path: Any, exist_ok: bool = False) -> None:
-        """As `mkdir`.
+        """Creates a bucket or a directory. Only this process sees a directory until it has a file, and it vanishes with its last one.
 
         Args:
             path: The bucket or directory.
@@ -65,9 +69,9 @@ class Folders(Listing):
         bucket, _, key = (name := self._target(path)).partition("/")
         if not key and not exist_ok:
             self.mkdir(bucket)
-        elif self._has_bucket(bucket) is False:
-            raise FileNotFoundError(errno.ENOENT, f"the bucket {bucket} does not exist: create it with mkdir")
-        elif key:
+            return
+        self._require_bucket(bucket)
+        if key:
             self._empty_folders.add(name)
 
     def rmdir(self, path: Any) -> None:

@@ -1,14 +1,16 @@
 """Reads, downloads, copies and moves whole files."""
 
+import contextlib
 import glob
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.utils import isfilelike
 
-from .._local_files import replacing, steps_of
+from .._local_files import steps_of
+from .._local_io import replacing
 from .._server_copy import copy_on_server, is_content_header
 from .._threads import in_parallel
 from .entries import head
@@ -161,9 +163,33 @@ class Transfers(Opening):
             **options: Those of `cp_file`.
         """
         require_choice("on_error", on_error, None, "raise", "ignore")
-        source, target = self._with_literal_source(path1, path2, self.isdir, options.get("version_id"))
-        # For directories, the default of the base class would also ignore a missing target bucket.
-        super().copy(source, target, recursive, maxdepth, on_error or "raise", **options)
+        with self._as_in_the_store(path2):
+            source, target = self._with_literal_source(path1, path2, self.isdir, options.get("version_id"))
+            # For directories, the default of the base class would also ignore a missing target bucket.
+            super().copy(source, target, recursive, maxdepth, on_error or "raise", **options)
+
+    @contextlib.contextmanager
+    def _as_in_the_store(self, target: Any) -> Iterator[None]:
+        """As with s3fs, an earlier `makedirs` does not turn a copy to a name into a copy below it."""
+        name = self._strip_protocol(target).lstrip("/") if isinstance(target, str) else ""
+        hidden = self._empty_below(name) if "/" in name else []
+        self._empty_folders.difference_update(hidden)
+        try:
+            yield
+        finally:
+            self._empty_folders.update(folder for folder in hidden if folder != name)
+
+    def put(self, lpath: Any, rpath: Any, *arguments: Any, **options: Any) -> None:
+        """Uploads files.
+
+        Args:
+            lpath: A local path or pattern, or a list of them.
+            rpath: The file or directory to write, or a list.
+            *arguments: `recursive`, `callback` and `maxdepth`, as in fsspec.
+            **options: These by name, and those of `put_file`.
+        """
+        with self._as_in_the_store(rpath):
+            super().put(lpath, rpath, *arguments, **options)
 
     def cp_file(self, path1: Any, path2: Any, copied: dict[str, str] | None = None, version_id: str | None = None, **options: Any) -> None:
         """Copies one file within the store.
