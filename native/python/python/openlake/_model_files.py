@@ -1,22 +1,11 @@
-"""The files of a model other than its weights. Frameworks read its configuration and tokenizer only from a local folder."""
+"""The configuration and the indexes of a model, and which weights belong to them."""
 
-import hashlib
 import json
 import os
 import re
 from typing import Any
 
-from ._client import Client, ObjectInfo
-from ._errors import not_found
-from ._local_files import local_path
-from ._threads import in_parallel
-
 LOAD_FORMAT = "openlake"
-_WEIGHTS = re.compile(r".*\.(bin|ckpt|distcp|gguf|h5|msgpack|onnx|onnx_data|ot|pt|pth|safetensors|tensors|tflite)", re.DOTALL)
-# Those of transformers and of sentence-transformers. Others, such as checkpoints, can be large.
-_SUBFOLDER = re.compile(r"(additional_chat_templates|\d+_\w+|\w*tokenizer\w*)/")
-_MAX_BYTES = 256 << 20
-
 CONFIG_NAME = "config.json"
 # With this field, transformers loads only the weights that it names.
 WEIGHTS_FIELD = "transformers_weights"
@@ -28,37 +17,6 @@ def model_prefix(url: str) -> str:
     if not isinstance(url, str) or not re.match("s3://[^/]", url):
         raise ValueError(f"url is {url!r}: expected a string s3://BUCKET/PREFIX")
     return url.removesuffix("/") + "/"
-
-
-def list_model(client: Client, prefix: str) -> dict[str, ObjectInfo]:
-    """By name below the prefix."""
-    objects, folders = client.list_folder(prefix)
-    for folder in folders:
-        if _SUBFOLDER.fullmatch(folder[len(prefix) :]):
-            objects += client.list_folder(folder)[0]
-    if not objects:
-        raise not_found(f"{prefix} has no objects", "NoSuchKey")
-    return {info.url[len(prefix) :]: info for info in objects if not info.url.endswith("/")}
-
-
-def download_small_files(client: Client, files: dict[str, ObjectInfo], folder: str) -> None:
-    names = [name for name, info in files.items() if not _WEIGHTS.fullmatch(name) and info.size <= _MAX_BYTES]
-    in_parallel(lambda name: client.download_file(files[name].url, local_path(folder, name)), names, 8)
-
-
-def mirror_model(client: Client, prefix: str, cache_folder: str) -> str:
-    """The folder is named after the versions of its files, so a replaced model gets another, and engines can share one."""
-    files = list_model(client, prefix)
-    stems = {name.partition(".")[0].partition("-")[0] for name in files if name.endswith(".safetensors")}
-    if stems == {"consolidated"} and "config.json" in files:
-        raise ValueError(f"{prefix} has only Mistral's consolidated weights, which do not fit its config.json: use a local folder")
-    versions = repr((client.stats()["endpoint_url"], prefix, sorted((name, info.etag) for name, info in files.items())))
-    # Engines recognize some models by their path, for example to choose a chat template.
-    name = re.sub(r"[^\w.-]+", "_", prefix.removeprefix("s3://")).strip("_")[-60:].lstrip(".")
-    folder = os.path.join(cache_folder, "openlake", hashlib.sha256(versions.encode()).hexdigest()[:32], name)
-    os.makedirs(folder, exist_ok=True)
-    download_small_files(client, {name: info for name, info in files.items() if not os.path.exists(os.path.join(folder, name))}, folder)
-    return folder
 
 
 def parse_config(text: bytes | None) -> dict[str, Any]:
@@ -79,13 +37,17 @@ def bound_index(config: dict[str, Any]) -> re.Match[str] | None:
     return BOUND_INDEX.fullmatch(str(config.get(WEIGHTS_FIELD)))
 
 
+def read_local(folder: str, name: str) -> bytes | None:
+    try:
+        with open(os.path.join(folder, name), "rb") as file:
+            return file.read()
+    except FileNotFoundError:
+        return None
+
+
 def weights_url(prefix: str, folder: str) -> str:
     """The weights that belong to the configuration in a local copy of a prefix's small files."""
-    try:
-        with open(os.path.join(folder, CONFIG_NAME), "rb") as file:
-            index = bound_index(parse_config(file.read()))
-    except FileNotFoundError:
-        return prefix
+    index = bound_index(parse_config(read_local(folder, CONFIG_NAME)))
     return prefix if index is None else prefix + index[0]
 
 

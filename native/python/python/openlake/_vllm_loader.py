@@ -17,16 +17,13 @@ from vllm.model_executor.models.utils import is_pp_missing_parameter
 
 from ._client import Client
 from ._copy import is_url
-from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options, weights_url
-from .torch import iter_tensors
+from ._engine_weights import stream_weights
+from ._model_files import LOAD_FORMAT, model_prefix, take_stream_options
+from ._model_mirror import mirror_model
 
 # In `model_loader_extra_config`, which reaches the workers: the prefix that each local folder stands for.
 _PREFIXES = "prefixes"
 _LAYER = re.compile(r"\.\d+\.")
-
-
-def _mirror(client: Client, url: str) -> str:
-    return mirror_model(client, model_prefix(url), envs.VLLM_CACHE_ROOT)
 
 
 def _with_local_folders(create_model_config: Callable[..., Any]) -> Callable[..., Any]:
@@ -38,12 +35,12 @@ def _with_local_folders(create_model_config: Callable[..., Any]) -> Callable[...
             extra = dict(arguments.model_loader_extra_config or {})
             with Client("http") as client:
                 if is_url(url := arguments.model):
-                    arguments.model = _mirror(client, url)
+                    arguments.model = mirror_model(client, model_prefix(url), envs.VLLM_CACHE_ROOT)
                     arguments.served_model_name = arguments.served_model_name or url
                     arguments.model_loader_extra_config = {**extra, _PREFIXES: {arguments.model: model_prefix(url)}}
                 for name in ("tokenizer", "hf_config_path"):
                     if is_url(url := getattr(arguments, name, "")):
-                        setattr(arguments, name, _mirror(client, url))
+                        setattr(arguments, name, mirror_model(client, model_prefix(url), envs.VLLM_CACHE_ROOT, with_pickled=False))
         return create_model_config(arguments, *more, **options)
 
     return create
@@ -78,19 +75,25 @@ class OpenLakeModelLoader(DefaultModelLoader):
         return not (mapped and all(_LAYER.search(each) and is_pp_missing_parameter(each, self._model) for each in mapped))
 
     def _get_weights_iterator(self, source: Any) -> Iterator[tuple[str, torch.Tensor]]:
-        if source.model_or_path not in self._prefixes:
+        folder, patterns = source.model_or_path, source.allow_patterns_overrides
+        is_unused = getattr(source, "is_unused_weight", None) or (lambda _: False)
+
+        def choose() -> Any:
+            return self._prepare_weights(folder, source.subfolder, source.revision, source.fall_back_to_pt, patterns)[1]
+
+        def is_needed(name: str) -> bool:
+            return not is_unused(name) and self._is_needed(source.prefix + name)
+
+        tensors = None
+        if folder in self._prefixes:
+            options = {**self._options, "progress": self.load_config.use_tqdm_on_load}
+            tensors = stream_weights(self._prefixes[folder], folder, choose, not (patterns or source.subfolder), is_needed, options)
+        if tensors is None:
             yield from super()._get_weights_iterator(source)
             return
-        if patterns := getattr(source, "allow_patterns_overrides", None):
-            raise ValueError(f"the model reads weights from {patterns}, which --load-format openlake cannot select: use a local folder")
         self.counter_before_loading_weights: float = self.counter_before_loading_weights or time.perf_counter()
-        prefix, options = self._prefixes[source.model_or_path], dict(self._options)
-        subfolder = getattr(source, "subfolder", None)
-        url = model_prefix(prefix + subfolder) if subfolder else weights_url(prefix, source.model_or_path)
-        with Client(options.pop("transport", "auto")) as client:
-            options.update(client=client, progress=self.load_config.use_tqdm_on_load)
-            for name, tensor in iter_tensors(url, names=lambda name: self._is_needed(source.prefix + name), **options):
-                yield source.prefix + name, tensor
+        for name, tensor in tensors:
+            yield source.prefix + name, tensor
 
 
 @functools.cache

@@ -3,38 +3,50 @@
 import json
 import logging
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 from ._client import Client
 from ._copy import is_url
-from ._model_files import LOAD_FORMAT, mirror_model, model_prefix, take_stream_options, weights_url
+from ._model_files import LOAD_FORMAT, model_prefix, take_stream_options
+from ._model_mirror import mirror_model
 
 # Workers inherit it: the prefix that each local folder stands for, and the options of the stream. Without it, the loader has no hook.
 _VARIABLE = "OPENLAKE_SGLANG_MODELS"
 _WEIGHTS_ITERATOR = "sglang.srt.model_loader.loader.DefaultModelLoader._get_weights_iterator"
 
 
-def _streamed(prefix: str, source: Any, options: dict[str, Any], is_needed: Callable[[str], bool]) -> Iterator[tuple[str, Any]]:
-    from .torch import iter_tensors
+def _chosen_files(loader: Any, source: Any) -> Any:
+    """As SGLang selects them in a local folder. Releases differ in the fields of a source."""
+    from sglang.srt.model_loader import weight_utils
 
-    if source.allow_patterns_overrides:
-        patterns = source.allow_patterns_overrides
-        raise ValueError(f"the model reads weights from {patterns}, which --load-format openlake cannot select: use a local folder")
-    with Client(options.pop("transport", "auto")) as client:
-        yield from iter_tensors(weights_url(prefix, source.model_or_path), names=is_needed, client=client, **options)
+    more = [getattr(source, name) for name in ("allow_patterns_overrides", "safetensors_index_file") if hasattr(source, name)]
+    folder, files, use_safetensors = loader._prepare_weights(source.model_or_path, source.revision, source.fall_back_to_pt, *more)
+    config, add_mtp = getattr(source, "model_config", None), getattr(weight_utils, "maybe_add_mtp_safetensors", None)
+    if use_safetensors and config is not None and add_mtp is not None:
+        return add_mtp(files, folder, "model.safetensors.index.json", config.hf_config)
+    return files
 
 
 def _weights(original: Callable[..., Any], loader: Any, source: Any, **arguments: Any) -> Any:
+    from ._engine_weights import stream_weights
+
     models = json.loads(os.environ[_VARIABLE])
     if (prefix := models["prefixes"].get(source.model_or_path)) is None:
         return original(loader, source, **arguments)
-    if loader.load_config.load_format == "mistral":
-        raise ValueError(f"SGLang reads {prefix} in Mistral's own format, which --load-format openlake cannot stream: use a local folder")
     draft_index = loader.load_config.draft_model_idx
     # The rule is about the names in the checkpoint, which a prefix or a draft layer changes.
-    is_unused = None if source.prefix or draft_index is not None else source.is_unused_weight
-    tensors = _streamed(prefix, source, models["options"], lambda name: is_unused is None or not is_unused(name))
+    is_unused = None if source.prefix or draft_index is not None else getattr(source, "is_unused_weight", None)
+    tensors = stream_weights(
+        prefix,
+        source.model_or_path,
+        lambda: _chosen_files(loader, source),
+        not getattr(source, "allow_patterns_overrides", None) and loader.load_config.load_format != "mistral",
+        lambda name: is_unused is None or not is_unused(name),
+        models["options"],
+    )
+    if tensors is None:
+        return original(loader, source, **arguments)
     if draft_index is not None:
         return loader._filter_mtp_weights(tensors, source.prefix, draft_index)
     return ((source.prefix + name, tensor) for name, tensor in tensors)
@@ -61,7 +73,7 @@ def _use_local_folders(server_args: Any, previous: Callable[[Any], None]) -> Non
         places = {name: getattr(given, name) for name in names}
         urls = {name: model_prefix(place) for name, place in places.items() if is_url(place)}
         with Client("http") as client:
-            folders = {name: mirror_model(client, prefix, cache_folder) for name, prefix in urls.items()}
+            folders = {name: mirror_model(client, prefix, cache_folder, name != "tokenizer_path") for name, prefix in urls.items()}
         earlier = json.loads(os.environ.get(_VARIABLE, "{}")).get("prefixes", {})
         os.environ[_VARIABLE] = json.dumps({"prefixes": earlier | {folders[name]: urls[name] for name in urls}, "options": options})
         settings = {**formats, "model_loader_extra_config": json.dumps(extra)}
@@ -70,6 +82,7 @@ def _use_local_folders(server_args: Any, previous: Callable[[Any], None]) -> Non
 
 
 def register() -> None:
+    """The entry point of the plug-in. With a release of SGLang that lacks its hooks, it only logs a warning."""
     try:
         from sglang.srt.arg_groups.choices import add_load_format_choices
         from sglang.srt.arg_groups.resolution_hooks import register_resolution_hook

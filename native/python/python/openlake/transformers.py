@@ -1,102 +1,163 @@
-"""`from_pretrained` and `save_pretrained` of transformers for a prefix. Weights never touch a disk."""
+"""`from_pretrained` and `save_pretrained` of transformers and PEFT for a prefix. Importing it lets their own loaders take a URL."""
 
 import contextlib
 import importlib
 import json
-import mmap
-import multiprocessing.util
 import os
-import shutil
 import tempfile
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from ._client import Client, ObjectInfo
+import torch
+
+from . import _pretrained_hooks
+from ._client import Client
 from ._default_client import client_or_default
 from ._errors import not_found
-from ._local_files import local_path
-from ._model_files import download_small_files, list_model, model_prefix, weights_url
-from ._threads import in_parallel
+from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
+from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_folder
+from ._pretrained_hooks import is_bucket_url, takes_model_first
 from ._weight_names import SHARD
 from .torch._header import serialize
 from .torch._process import progress_bar, warn_if_cache
-from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME, find_tensors
+from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME
 from .torch._store import store_files, store_model
 from .torch._weight_files import Parts, new_save_id, total_bytes, with_save_id
 
 _INTERCEPTION = threading.RLock()
+# The client with which each prefix was last loaded, or None for the default. A library that passes the URL back has no other.
+_CLIENTS: dict[str, Client | None] = {}
+_BASE_FIELD = "base_model_name_or_path"
+_NAME_FIELDS = ("name_or_path", "_name_or_path", _BASE_FIELD)
+# transformers accepts any keyword, and would ignore these. So it would the capitalized parameters of S3.
+_NOT_FOR_BUCKETS = ("revision", "version_id", "storage_options")
+_NOT_FOR_SAVES = ("subfolder", "repo_id", "commit_message", "commit_description", "private", "create_pr")
 
 
-def _weight_files(client: Client, prefix: str, files: dict[str, ObjectInfo], folder: str, options: dict[str, Any]) -> list[ObjectInfo]:
-    """Those that transformers would open, in its order of preference."""
-    variant = f".{options['variant']}" if options.get("variant") else ""
-    stems = {True: [("model", "safetensors")], False: [("pytorch_model", "bin")]}
-    use_safetensors = options.get("use_safetensors")
-    adapters = [info for name, info in files.items() if name in ("adapter_model.safetensors", "adapter_model.bin")]
-    if (bound := weights_url(prefix, folder)) != prefix:
-        return [*{header.source for header in find_tensors(client, bound, lambda _: True).values()}, *adapters]
-    for stem, suffix in stems[True] + stems[False] if use_safetensors is None else stems[bool(use_safetensors)]:
-        if (single := f"{stem}{variant}.{suffix}") in files:
-            return [files[single], *adapters]
-        if (index := f"{stem}.{suffix}.index{variant}.json") not in files:
-            continue
-        if index == INDEX_NAME:
-            # This also refuses the shards of an interrupted save.
-            return [*{header.source for header in find_tensors(client, prefix + index, lambda _: True).values()}, *adapters]
-        return [*(client.stat(prefix + name) for name in set(json.loads(client.get(prefix + index))["weight_map"].values())), *adapters]
-    if not adapters:
-        raise not_found(f"{prefix} has no model{variant}.safetensors, pytorch_model{variant}.bin or index of their shards", "NoSuchKey")
-    return adapters
+def _refuse(options: Mapping[str, Any], names: tuple[str, ...]) -> None:
+    for name, value in options.items():
+        # A prefix has one revision, which programs for the Hub call "main".
+        if (name in names or name[:1].isupper()) and value not in (None, False, "") and (name, value) != ("revision", "main"):
+            # The options of a store can hold its keys.
+            shown = "set" if isinstance(value, Mapping) or name[:1].isupper() else repr(value)
+            raise ValueError(f"{name} is {shown}: expected none, because the URL and the client alone select the files in a bucket")
 
 
-@contextlib.contextmanager
-def _in_memory(client: Client, prefix: str, weights: list[ObjectInfo], folder: str, progress: bool) -> Iterator[None]:
-    """Links the name of each file to anonymous memory, which transformers maps as it would the page cache."""
-    with contextlib.ExitStack() as stack:
-        targets = []
-        for info in weights:
-            path = local_path(folder, info.url[len(prefix) :])
-            if hasattr(os, "memfd_create"):
-                descriptor = os.memfd_create("openlake-weights")
-                os.symlink(f"/proc/{os.getpid()}/fd/{descriptor}", path)
-            else:
-                descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL)
-            stack.callback(os.close, descriptor)
-            stack.callback(os.unlink, path)
-            os.ftruncate(descriptor, info.size)
-            targets.append((info, descriptor))
-        with progress_bar("Loading", prefix, sum(info.size for info in weights), progress) as advance:
-
-            def read(target: tuple[ObjectInfo, int]) -> None:
-                with mmap.mmap(target[1], target[0].size) as memory:
-                    client.get_ranges_into(target[0], [(0, memory)], progress=advance)
-
-            in_parallel(read, [target for target in targets if target[0].size > 0])
-        yield
+def _rename(loaded: Any, urls: Mapping[str, str], seen: set[int]) -> None:
+    """Puts URLs in place of local folders, in a model, its parts, their configurations, and the parts of a processor."""
+    if id(loaded) in seen:
+        return
+    seen.add(id(loaded))
+    if isinstance(loaded, tuple):
+        _rename(loaded[0], urls, seen)
+    elif isinstance(loaded, torch.nn.Module) or hasattr(type(loaded), "save_pretrained"):
+        fields = vars(loaded)
+        for each in (fields, fields.get("init_kwargs") or {}):
+            each.update({name: urls[each[name]] for name in _NAME_FIELDS if isinstance(each.get(name), str) and each[name] in urls})
+        nested = [value for name in ("_modules", "peft_config") if isinstance(fields.get(name), dict) for value in fields[name].values()]
+        for part in (*fields.values(), *nested):
+            if not isinstance(part, tuple):
+                _rename(part, urls, seen)
 
 
-def from_pretrained(cls: Any, url: str, *arguments: Any, client: Client | None = None, progress: bool = True, **options: Any) -> Any:
-    """`cls.from_pretrained` for the folder at `url`. `cls` is a class of models, tokenizers, processors or configurations."""
-    client, prefix = client_or_default(client), model_prefix(url)
-    if subfolder := options.pop("subfolder", None):
-        prefix = model_prefix(prefix + subfolder)
-    files, folder = list_model(client, prefix), tempfile.mkdtemp(prefix="openlake-")
-    # A tokenizer copies its files from there when it is saved, so the folder stays until this process ends.
-    remove = multiprocessing.util.Finalize(None, shutil.rmtree, (folder, True), exitpriority=0)
-    try:
-        download_small_files(client, files, folder)
-        has_weights = hasattr(cls, "_model_mapping") or hasattr(cls, "state_dict")
-        with _in_memory(client, prefix, _weight_files(client, prefix, files, folder, options) if has_weights else [], folder, progress):
-            loaded = cls.from_pretrained(folder, *arguments, **options)
-    except BaseException:
-        remove()
-        raise
-    first = loaded[0] if isinstance(loaded, tuple) else loaded
-    for each in (first, getattr(first, "config", None)):
-        if getattr(each, "name_or_path", None) == folder:
-            each.name_or_path = url  # type: ignore[union-attr]
+def _is_offloaded(loaded: Any) -> bool:
+    model = loaded[0] if isinstance(loaded, tuple) else loaded
+    return isinstance(model, torch.nn.Module) and "disk" in (getattr(model, "hf_device_map", None) or {}).values()
+
+
+def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
+    """`kind` says which weights `load` reads: those of a "model", an "adapter", an "adapter and base", or "none"."""
+    prefix = model_prefix(url)
+    _refuse(options, _NOT_FOR_BUCKETS)
+    client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
+    _CLIENTS[prefix] = given
+    if kind == "none" and not options.get("gguf_file") and (cached := cached_folder(client, url, subfolder, options.get("cache_dir"))):
+        _rename(loaded := load(cached), {cached: url}, set())
+        return loaded
+    with contextlib.ExitStack() as on_failure, contextlib.ExitStack() as held:
+
+        def create(url: str, subfolder: str | None) -> PretrainedFolder:
+            folder = PretrainedFolder(client, url, subfolder, options, progress)
+            on_failure.callback(folder.remove)
+            urls[folder.path] = url
+            folder.download_small_files()
+            return folder
+
+        own = create(url, subfolder)
+        model, adapter = own if kind == "model" else None, parse_config(read_local(own.path, ADAPTER_CONFIG_NAME))
+        if adapter and (kind == "adapter and base" or kind == "model" and not own.has(CONFIG_NAME)):
+            model = create(base, None) if is_bucket_url(base := adapter.get(_BASE_FIELD, "")) else None
+            if model is not None:
+                _CLIENTS[model_prefix(base)] = given
+                with open(os.path.join(own.path, ADAPTER_CONFIG_NAME), "w") as file:
+                    json.dump({**adapter, _BASE_FIELD: model.path}, file)
+        if kind == "none":
+            held.enter_context(own.holding(own.gguf_files()))
+        elif model is not own:
+            if not (weights := own.adapter_files()):
+                raise not_found(f"{url} has no adapter_model.safetensors or adapter_model.bin", "NoSuchKey")
+            held.enter_context(own.holding(weights))
+        if model is not None:
+            model.download_side_weights(weights := model.model_files())
+            held.enter_context(model.holding(weights))
+        loaded = load(own.path)
+        if model is not None and _is_offloaded(loaded):
+            model.keep_weights()
+        # An adapter is read completely, and a server may load thousands.
+        if kind != "adapter":
+            on_failure.pop_all()
+    _rename(loaded, urls, set())
     return loaded
+
+
+def from_pretrained(cls: Any, url: Any, *arguments: Any, client: Client | None = None, progress: bool = True, **options: Any) -> Any:
+    """`cls.from_pretrained` for the folder at `url`. The result has `url` as its `name_or_path`.
+
+    Args:
+        cls: A class of models, adapters, tokenizers, processors or configurations.
+        url: The prefix of the files. For `PeftModel`, the base model comes before or after it.
+        *arguments: For `cls.from_pretrained`.
+        client: By default, a client that is configured by the environment. It also reads an adapter's base model.
+        progress: Whether to show a progress bar if standard error is a terminal.
+        **options: For `cls.from_pretrained`, such as `dtype`, `device_map`, `variant` or `subfolder`.
+
+    Raises:
+        FileNotFoundError: The prefix has no objects, or not the weights that `cls` needs.
+        ValueError: An option cannot apply to a bucket, such as `revision`.
+    """
+    if takes_model_first(cls):
+        if arguments and not isinstance(url, str):
+            url, arguments = arguments[0], (url, *arguments[1:])
+        if not arguments and "model" not in options:
+            raise TypeError(f"model is missing: expected the base model, as in from_pretrained({cls.__name__}, model, url)")
+        model, *rest = (options.pop("model"), *arguments) if "model" in options else arguments
+        return _load(lambda folder: cls.from_pretrained(model, folder, *rest, **options), "adapter", url, client, progress, options)
+    has_weights = hasattr(cls, "_model_mapping") or hasattr(cls, "state_dict")
+    kind = "adapter and base" if hasattr(cls, "_target_peft_class") else "model" if has_weights else "none"
+    return _load(lambda folder: cls.from_pretrained(folder, *arguments, **options), kind, url, client, progress, options)
+
+
+def load_adapter(model: Any, url: str, *arguments: Any, client: Client | None = None, progress: bool = True, **options: Any) -> Any:
+    """`model.load_adapter` for the folder at `url`.
+
+    Args:
+        model: A model of transformers or of PEFT.
+        url: The prefix of the adapter's files.
+        *arguments: For `model.load_adapter`, such as the adapter's name.
+        client: By default, a client that is configured by the environment.
+        progress: Whether to show a progress bar if standard error is a terminal.
+        **options: For `model.load_adapter`.
+
+    Raises:
+        FileNotFoundError: The prefix has no adapter.
+        ValueError: An option cannot apply to a bucket, such as `revision`.
+    """
+    # transformers takes the arguments of the Hub in this dict, and PEFT as keywords.
+    if hub := dict(options.get("adapter_kwargs") or {}):
+        _refuse(hub, _NOT_FOR_BUCKETS)
+        options.update(subfolder=hub.pop("subfolder", options.get("subfolder")), adapter_kwargs=hub)
+    return _load(lambda folder: model.load_adapter(folder, *arguments, **options), "adapter", url, client, progress, options)
 
 
 @contextlib.contextmanager
@@ -120,8 +181,23 @@ def _intercepting(folder: str, weights: dict[str, Any]) -> Iterator[None]:
 
 
 def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progress: bool = True, **options: Any) -> None:
-    """`obj.save_pretrained` to the folder at `url`. It replaces the model there, as `openlake.torch.save_model` does."""
+    """`obj.save_pretrained` to the folder at `url`. It replaces the model there, as `openlake.torch.save_model` does.
+
+    Args:
+        obj: A model, an adapter, a tokenizer, a processor, a configuration or a pipeline.
+        url: The prefix of the files.
+        client: By default, a client that is configured by the environment.
+        progress: Whether to show a progress bar if standard error is a terminal.
+        **options: For `obj.save_pretrained`, such as `max_shard_size` or `variant`.
+
+    Raises:
+        FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
+        ValueError: An option cannot apply to a bucket, such as `push_to_hub`.
+    """
     client, prefix = client_or_default(client), model_prefix(url)
+    _refuse(options, _NOT_FOR_BUCKETS + _NOT_FOR_SAVES)
+    if options.get("distributed_checkpoint"):
+        raise ValueError("distributed_checkpoint is True: expected False, because ranks share no folder. Use openlake.torch.StorageWriter")
     if options.get("push_to_hub"):
         raise ValueError("push_to_hub is True: expected False, because the weights are in no local folder")
     weights: dict[str, Any] = {}
@@ -142,3 +218,32 @@ def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progres
         with progress_bar("Saving", url, total_bytes(files), progress) as advance:
             written = store(client, prefix, files, advance)
         warn_if_cache(client, url, written)
+
+
+def _with_last_client(function: Callable[..., Any]) -> Callable[..., Any]:
+    def call(owner: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
+        return function(owner, url, *arguments, **{"client": _CLIENTS.get(model_prefix(url)), **options})
+
+    return call
+
+
+def _has_file(url: str, name: str) -> bool | None:
+    """None if the object is gone, for which PEFT warns. Other failures are raised: PEFT would go on and save no embeddings."""
+    client = client_or_default(_CLIENTS.get(prefix := model_prefix(url)))
+    try:
+        client.stat(prefix + name)
+    except FileNotFoundError:
+        return None
+    return True
+
+
+def _find_adapter_config(url: str) -> str | None:
+    """For `pipeline`, which then loads the base model that it names. A folder with a `config.json` has its own."""
+    client = client_or_default(_CLIENTS.get(prefix := model_prefix(url)))
+    if _has_file(url, CONFIG_NAME) or not _has_file(url, ADAPTER_CONFIG_NAME):
+        return None
+    folder = cached_folder(client, prefix)
+    return folder and os.path.join(folder, ADAPTER_CONFIG_NAME)
+
+
+_pretrained_hooks.install(_with_last_client(from_pretrained), _with_last_client(load_adapter), _has_file, _find_adapter_config)

@@ -4,6 +4,7 @@ import logging
 
 
 def register() -> None:
+    """The entry point of the plug-in. With a release of vLLM that lacks its classes, it only logs a warning."""
     try:
         from ._vllm_loader import install
     except ImportError as error:

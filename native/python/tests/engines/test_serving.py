@@ -21,6 +21,7 @@ from examples import example
 from local_cluster import OPENLAKE, wait_until
 from manual import commands, examples
 from safetensors.torch import save_file
+from tiny_models import embedding_model, gptq_model
 
 import openlake
 
@@ -236,6 +237,36 @@ def test_a_model_from_a_bucket_generates_the_same_tokens_as_from_its_folder(buck
         assert complete(model=words[2]) == expected and "violet walrus" in expected[0]
 
 
+OUTPUTS_OF_MODELS = """
+import json, sys
+from vllm import LLM, SamplingParams
+if __name__ == "__main__":
+    small = {"enforce_eager": True, "max_model_len": 64, "max_num_seqs": 2, "kv_cache_memory_bytes": 16 << 20}
+    for kind, model in json.loads(sys.argv[1]):
+        options = {"load_format": "openlake" if model.startswith("s3://") else "auto", "gpu_memory_utilization": 0.05, **small}
+        if kind == "embedding":
+            output = LLM(model, runner="pooling", dtype="float32", **options).embed("w5 w9 w33")[0].outputs.embedding
+        else:
+            [choice] = LLM(model, **options).generate("w5 w9 w33", SamplingParams(temperature=0, ignore_eos=True, logprobs=1))[0].outputs
+            output = [*choice.token_ids, choice.cumulative_logprob]
+        print("\\noutput=" + json.dumps(output), flush=True)
+"""
+
+
+def test_a_dense_layer_and_quantized_weights_give_the_outputs_of_their_folders(s3, bucket, variables, tmp_path):
+    folders, models = {"embedding": embedding_model(tmp_path / "embedding"), "gptq": gptq_model(tmp_path / "gptq")}, []
+    for kind, folder in folders.items():
+        for path in filter(Path.is_file, folder.rglob("*")):
+            s3.put_object(Bucket=bucket, Key=str(path.relative_to(tmp_path)), Body=path.read_bytes())
+        models += [(kind, f"s3://{bucket}/{kind}"), (kind, str(folder))]
+    # One process for all, because importing vLLM takes longer than running these models.
+    (tmp_path / "outputs.py").write_text(OUTPUTS_OF_MODELS)
+    text = subprocess.check_output(["env", "python", tmp_path / "outputs.py", json.dumps(models)], env=variables, text=True)
+    vector, local_vector, tokens, local_tokens = (json.loads(line[7:]) for line in text.splitlines() if line.startswith("output="))
+    assert vector == local_vector and all(vector[:2]) and not any(vector[2:])
+    assert tokens == local_tokens
+
+
 def test_sglang_serves_a_model_from_a_bucket(bucket, variables, tmp_path):
     words, folder = shlex.split(example("SGLang", "sh", bucket)), os.environ["OPENLAKE_TEST_CPU_SGLANG"]
     upload_model(words[3])
@@ -246,4 +277,4 @@ def test_sglang_serves_a_model_from_a_bucket(bucket, variables, tmp_path):
     words += ["--disable-overlap-schedule", "--dtype", "float32", "--max-total-tokens", "1024", "--mem-fraction-static", "0.9"]
     with running(["env", *words], ENGINE_PORT, variables):
         assert "violet walrus" in complete(model=words[3])[0]
-    assert not list(tmp_path.rglob("*.safetensors"))
+    assert [path.stat().st_size < 1 << 20 for path in tmp_path.rglob("*.safetensors")] == [True]

@@ -1,12 +1,16 @@
 """Fixtures of the PyTorch tests. This folder must have no __init__.py, or it would hide the package torch."""
 
 import os
+import tempfile
 import uuid
 
 import pytest
 
 # Idle OpenMP threads spin, on CPUs that the nodes need.
 os.environ.update(HF_HUB_OFFLINE="1", HF_HUB_DISABLE_TELEMETRY="1", OMP_NUM_THREADS="1")
+# Tokenizers from a bucket are cached there.
+_assets = tempfile.TemporaryDirectory(prefix="assets-")
+os.environ["HF_ASSETS_CACHE"] = _assets.name
 
 
 @pytest.fixture

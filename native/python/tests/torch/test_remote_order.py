@@ -15,7 +15,8 @@ import torch
 import transformers
 
 from openlake import _copy
-from openlake._model_files import mirror_model, weights_url
+from openlake._model_files import weights_url
+from openlake._model_mirror import mirror_model
 from openlake.torch import iter_tensors, load_file, save_file, save_model
 from openlake.transformers import from_pretrained, save_pretrained
 

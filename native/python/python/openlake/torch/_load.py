@@ -1,5 +1,6 @@
 """Loads safetensors files into new tensors, or into the parameters of a model."""
 
+import functools
 import math
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
@@ -9,11 +10,11 @@ from typing import NamedTuple
 import torch
 
 from .. import Client
-from .._threads import Workers, result_of
+from .._threads import Workers, in_parallel, result_of
 from ._header import read_header
 from ._pretrained import unverified_buffers
 from ._process import client_or_default, progress_bar, warn
-from ._shards import find_tensors
+from ._shards import find_files, find_tensors
 from ._slices import Selection, block_of
 from ._tensors import allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups
 from ._transfer import Read, Stored, read_tensors
@@ -22,6 +23,7 @@ from ._transfer import Read, Stored, read_tensors
 _COMPARED_ELEMENTS = 1 << 16
 # The read-ahead of `iter_tensors` is divided into this many reads.
 _GROUPS = 4
+_READ_AHEAD_BYTES = 512 << 20
 
 _Names = Iterable[str] | Callable[[str], bool] | None
 _Slices = Mapping[str, Selection] | Callable[[str, tuple[int, ...]], Selection] | None
@@ -46,7 +48,7 @@ def load_file(
     client: Client | None = None,
     progress: bool = True,
 ) -> dict[str, torch.Tensor]:
-    """Loads tensors, like `safetensors.torch.load_file`.
+    """Loads tensors, like `safetensors.torch.load_file`. Of a sharded model, also those that its index omits.
 
     Args:
         url: A file, the `*.index.json` of a sharded model, or the prefix of its files.
@@ -67,21 +69,23 @@ def load_file(
 def _select(client: Client, url: str, names: _Names, slices: _Slices) -> list[_Selected]:
     if isinstance(names, str):
         raise TypeError(f"names is {names!r}: expected a collection of names, or a function")
-    required: set[str] = set()
-    if names is None:
-        headers = find_tensors(client, url, lambda _: True)
-        if isinstance(slices, Mapping):
-            required.update(slices)
-    elif callable(names):
-        headers = find_tensors(client, url, names)
+    if not (slices is None or callable(slices) or isinstance(slices, Mapping)):
+        raise TypeError(f"slices is {slices!r}: expected a dict by name, or a function of name and shape")
+    # A misspelled name in `slices` would load its tensor whole, so it must exist even if `names` does not select it.
+    required = set(slices) if isinstance(slices, Mapping) else set()
+    is_selected: Callable[[str], bool]
+    if names is None or callable(names):
+        is_selected = functools.cache(names) if callable(names) else lambda _: True
+        headers = find_tensors(client, url, lambda name: name in required or is_selected(name))
     else:
-        required.update(names)
-        headers = find_tensors(client, url, required.__contains__)
+        listed = set(names)
+        is_selected, required = listed.__contains__, required | listed
+        headers = find_tensors(client, url, required)
     if missing := sorted(required - headers.keys()):
         raise KeyError(f"{url} has no tensor named {', '.join(missing)}")
     selected = []
-    for name, header in headers.items():
-        stored = header.stored(name)
+    for name in filter(is_selected, headers):
+        stored = headers[name].stored(name)
         selection = slices(name, stored.shape) if callable(slices) else (slices or {}).get(name)
         selected.append(_Selected(name, stored, *block_of(name, stored.shape, selection)))
     return selected
@@ -101,19 +105,48 @@ def iter_tensors(
     *,
     names: _Names = None,
     slices: _Slices = None,
-    read_ahead_bytes: int = 512 << 20,
+    read_ahead_bytes: int = _READ_AHEAD_BYTES,
     client: Client | None = None,
     progress: bool = True,
 ) -> Generator[tuple[str, torch.Tensor], None, None]:
     """Yields what `load_file` returns, in the order of the files. The caller owns each tensor.
 
-    The tensors that it holds or is reading have at most `read_ahead_bytes`, unless that is a single one.
+    Args:
+        url: A file, the `*.index.json` of a sharded model, or the prefix of its files.
+        device: Where the tensors are allocated.
+        names: The tensors to load, or a predicate on their names. By default, all.
+        slices: The part to load of each tensor, by name or as a function of name and shape. Other tensors are loaded whole.
+        read_ahead_bytes: The most that the tensors which it holds or is reading may have, unless that is a single one.
+        client: By default, a client that is configured by the environment.
+        progress: Whether to show a progress bar if standard error is a terminal.
+
+    Raises:
+        SafetensorsError: A header or the index is invalid.
+        KeyError: `names` or `slices` has a name that the model lacks.
     """
-    if read_ahead_bytes < 1:
-        raise ValueError(f"read_ahead_bytes is {read_ahead_bytes}: expected a positive number")
+    _check_read_ahead(read_ahead_bytes)
     client, device = client_or_default(client), torch.device(device)
     selected = sorted(_select(client, url, names, slices), key=lambda each: (getattr(each.stored.source, "url", ""), each.stored.offset))
     return _stream(client, selected, device, url, read_ahead_bytes, progress)
+
+
+def _check_read_ahead(read_ahead_bytes: int) -> None:
+    if read_ahead_bytes < 1:
+        raise ValueError(f"read_ahead_bytes is {read_ahead_bytes}: expected a positive number")
+
+
+def iter_as_engines(
+    client: Client, urls: Sequence[str], is_needed: Callable[[str], bool], progress: bool = True, read_ahead_bytes: int = _READ_AHEAD_BYTES
+) -> Generator[tuple[str, torch.Tensor], None, None]:
+    """The tensors of several files or indexes. The loaders of engines read every shard whole, so the last tensor of a name prevails."""
+    _check_read_ahead(read_ahead_bytes)
+    selected: dict[str, _Selected] = {}
+    for header in [header for found in in_parallel(lambda url: find_files(client, url), urls) for header in found]:
+        for name in filter(is_needed, header.entries):
+            stored = header.stored(name)
+            selected.pop(name, None)
+            selected[name] = _Selected(name, stored, *block_of(name, stored.shape, None))
+    return _stream(client, list(selected.values()), torch.device("cpu"), urls[0], read_ahead_bytes, progress)
 
 
 def _stream(
@@ -160,6 +193,17 @@ def load_model(
 
     A weight that is tied to a loaded one is not missing. Dtypes are converted to the model's. Names and shapes are checked before the
     model changes. Hooks of `load_state_dict` do not run. It warns of buffers that no file holds and that may be uninitialized.
+
+    Args:
+        model: A module whose parameters and buffers have storage.
+        url: A file, the `*.index.json` of a sharded model, or the prefix of its files.
+        strict: Whether missing or unexpected names are an error.
+        client: By default, a client that is configured by the environment.
+        progress: Whether to show a progress bar if standard error is a terminal.
+
+    Raises:
+        RuntimeError: A shape differs, or with `strict` a name.
+        SafetensorsError: A header or the index is invalid.
     """
     client = client_or_default(client)
     state = model.state_dict(keep_vars=True)
@@ -196,5 +240,13 @@ def load_model(
 
 
 def read_metadata(url: str, *, client: Client | None = None) -> dict[str, str]:
-    """The metadata of one safetensors file, which is empty if the file has none. Reads only the header."""
+    """The metadata of one safetensors file, which is empty if the file has none. Reads only the header.
+
+    Args:
+        url: A safetensors file.
+        client: By default, a client that is configured by the environment.
+
+    Raises:
+        SafetensorsError: The header is invalid.
+    """
     return read_header(client_or_default(client), url).metadata

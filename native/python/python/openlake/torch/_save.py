@@ -48,6 +48,8 @@ def _write(
     prefix, _, file = url.rpartition("/")
     files: dict[str, Parts]
     if file:
+        if shard_bytes != _SHARD_BYTES and len(list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))) > 1:
+            raise ValueError(f"max_shard_bytes is {shard_bytes}, which needs several files, but url is {url!r}: expected a final '/'")
         files = {file: serialize(tensors, metadata)}
     else:
         save_id, shards = new_save_id(), list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))
@@ -84,7 +86,7 @@ def save_file(
         progress: Whether to show a progress bar if standard error is a terminal.
 
     Raises:
-        ValueError: A tensor is sparse or not contiguous, or the format lacks its dtype.
+        ValueError: A tensor is sparse or not contiguous, or the format lacks its dtype. Or one file cannot meet `max_shard_bytes`.
         RuntimeError: Tensors share memory, which the format cannot express.
         FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
     """
@@ -106,7 +108,21 @@ def save_model(
     client: Client | None = None,
     progress: bool = True,
 ) -> None:
-    """Saves a model's state like `save_file`. A tied weight is stored under the name that transformers keeps, or else under its first."""
+    """Saves a model's state like `save_file`. A tied weight is stored under the name that transformers keeps, or else under its first.
+
+    Args:
+        model: A module whose state has storage. It must not change until the call returns.
+        url: A file, or a prefix that ends in `/` for shards and a `model.safetensors.index.json`.
+        metadata: Strings to store in the header of each file.
+        max_shard_bytes: With a prefix, the tensor bytes in one shard. A larger tensor gets its own shard.
+        client: By default, a client that is configured by the environment.
+        progress: Whether to show a progress bar if standard error is a terminal.
+
+    Raises:
+        ValueError: A tensor is sparse, or the format lacks its dtype. Or one file cannot meet `max_shard_bytes`.
+        RuntimeError: Tensors share memory, and none contains the others.
+        FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
+    """
     tensors = dict(model.state_dict())
     _check(tensors, metadata)
     aliases: dict[str, str] = {}

@@ -1,7 +1,7 @@
 """Finds the safetensors files of a model from the URL of a file, of an index, or of a prefix, and checks that they belong together."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -118,21 +118,36 @@ def _resolve_prefix(client: Client, prefix: str) -> _Index | list[str]:
     return urls
 
 
-def find_tensors(client: Client, url: str, is_wanted: Callable[[str], bool]) -> dict[str, Header]:
-    """The header that describes each wanted tensor. With an index, only the files that have wanted tensors are opened."""
+def _resolve(client: Client, url: str, use: Callable[[_Index | list[str]], T]) -> T:
     check_url(url)
     if url.endswith("/") or url.count("/") == 2:
-        return _find_in(client, url, _resolve_prefix(client, url.removesuffix("/") + "/"), is_wanted)
+        return use(_resolve_prefix(client, url.removesuffix("/") + "/"))
     if url.endswith(INDEX_SUFFIX):
-        return _find_in(client, url, _read_index(client, url), is_wanted)
+        return use(_read_index(client, url))
     try:
-        return _find_in(client, url, [url], is_wanted)
+        return use([url])
     except (FileNotFoundError, PermissionError):
         # The name of a model's folder is often written without the slash.
         found = None if url.endswith(".safetensors") else if_visible(lambda: _resolve_prefix(client, url + "/"))
         if found is None:
             raise
-    return _find_in(client, url, found, is_wanted)
+    return use(found)
+
+
+def find_tensors(client: Client, url: str, wanted: Callable[[str], bool] | Collection[str]) -> dict[str, Header]:
+    """The header that describes each wanted tensor. If an index lists all names of a collection, only their files are opened."""
+    return _resolve(client, url, lambda found: _find_in(client, url, found, wanted))
+
+
+def find_files(client: Client, url: str) -> list[Header]:
+    """The files of one save, in the order in which transformers reads them. As there, an index only names the files."""
+
+    def read(found: _Index | list[str]) -> list[Header]:
+        headers = _read_headers(client, _files_of(url, found) if isinstance(found, _Index) else set(found))
+        _check_one_save(url, headers)
+        return list(headers.values())
+
+    return _resolve(client, url, read)
 
 
 def _read_headers(client: Client, files: set[str]) -> dict[str, Header]:
@@ -149,34 +164,53 @@ def _check_one_save(url: str, headers: dict[str, Header]) -> None:
         raise _mixed(url)
 
 
-def _find_by_index(client: Client, url: str, index: _Index, is_wanted: Callable[[str], bool]) -> dict[str, Header]:
+def _files_of(url: str, index: _Index) -> set[str]:
     files = set(index.files.values())
     if any(file.endswith("/" + UNFINISHED_NAME) for file in files):
         raise _mixed(url)
-    wanted = {name: file for name, file in index.files.items() if is_wanted(name)}
-    headers = _read_headers(client, set(wanted.values()))
+    return files
+
+
+def _other_headers(client: Client, urls: list[str]) -> dict[str, Header]:
+    """A process may have only the shards that it needs, or be allowed to read only those."""
+    headers = dict(zip(urls, in_parallel(lambda file: if_visible(lambda: read_header(client, file)), urls), strict=True))
+    if unread := [file for file, header in headers.items() if header is None]:
+        warn(f"cannot read {', '.join(unread)}: any tensors there that the index omits are not loaded")
+    return {file: header for file, header in headers.items() if header is not None}
+
+
+def _find_by_index(client: Client, url: str, index: _Index, wanted: Callable[[str], bool] | Collection[str]) -> dict[str, Header]:
+    files, is_wanted = _files_of(url, index), wanted if callable(wanted) else wanted.__contains__
+    listed = {name: file for name, file in index.files.items() if is_wanted(name)}
+    headers = _read_headers(client, set(listed.values()))
     # Other processes load other shards, so these must also match the ones that this call does not need.
     if any(header.metadata.get(SAVE_ID_KEY) != index.save_id for header in headers.values()):
         headers.update(_read_headers(client, files - headers.keys()))
+    if callable(wanted) or len(listed) < len(wanted):
+        headers.update(_other_headers(client, sorted(files - headers.keys())))
     _check_one_save(url, headers)
-    for name, file in wanted.items():
+    for name, file in listed.items():
         if name not in headers[file].entries:
             raise SafetensorsError(f"{file} has no tensor {name!r}, which the index assigns to it")
-    return {name: headers[file] for name, file in wanted.items()}
+    last = {name: file for file in sorted(headers) for name in headers[file].entries if is_wanted(name)}
+    if disputed := [name for name, file in listed.items() if last[name] != file]:
+        name, more = disputed[0], f" The same holds for {len(disputed) - 1} more." if len(disputed) > 1 else ""
+        warn(f"loading {name!r} from {listed[name]}, as the index says, but transformers loads the one in {last[name]}.{more}")
+    return {name: headers[file] for name, file in {**listed, **last, **listed}.items()}
 
 
-def _find_in(client: Client, url: str, found: _Index | list[str], is_wanted: Callable[[str], bool]) -> dict[str, Header]:
+def _find_in(client: Client, url: str, found: _Index | list[str], wanted: Callable[[str], bool] | Collection[str]) -> dict[str, Header]:
     if isinstance(found, _Index):
         files = set(found.files.values())
         if found.save_id is None or [file.rpartition("/")[2] for file in files] != [SINGLE_NAME]:
-            return _find_by_index(client, url, found, is_wanted)
+            return _find_by_index(client, url, found, wanted)
         # A save replaces this file in place, so the index may still list the tensors of the previous one.
         found = list(files)
     headers = _read_headers(client, set(found))
     _check_one_save(url, headers)
     tensors: dict[str, Header] = {}
     for file, header in headers.items():
-        for name in filter(is_wanted, header.entries):
+        for name in filter(wanted if callable(wanted) else wanted.__contains__, header.entries):
             if name in tensors:
                 raise SafetensorsError(f"{name!r} is in {tensors[name].source.url} and in {file}: expected the URL of a file or an index")
             tensors[name] = header

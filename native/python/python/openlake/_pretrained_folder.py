@@ -1,0 +1,168 @@
+"""The local folder from which transformers or PEFT loads an object, and which the object may read for as long as it lives."""
+
+import contextlib
+import mmap
+import multiprocessing.util
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ._client import Client, ObjectInfo
+from ._errors import not_found
+from ._local_files import local_path
+from ._model_files import CONFIG_NAME, WEIGHTS_FIELD, files_in_index, model_prefix, parse_config, read_local
+from ._model_listing import list_model
+from ._model_mirror import download, folder_name, indexed_files, versioned_folder
+from ._threads import in_parallel
+from .torch._process import progress_bar
+from .torch._shards import INDEX_SUFFIX, find_files, if_visible
+
+ADAPTER_CONFIG_NAME = "adapter_config.json"
+_ADAPTER_NAMES = ("adapter_model.safetensors", "adapter_model.bin")
+
+
+def _root_code(client: Client, url: str, subfolder: str | None) -> dict[str, ObjectInfo]:
+    """transformers takes the code of a model in a subfolder from the root."""
+    root = model_prefix(url)
+    listed = (if_visible(lambda: client.list_folder(root)[0]) or []) if subfolder else []
+    return {info.url[len(root) :]: info for info in listed if info.url.endswith(".py")}
+
+
+def _prefix(url: str, subfolder: str | None) -> str:
+    return model_prefix(model_prefix(url) + (subfolder or ""))
+
+
+def cached_folder(client: Client, url: str, subfolder: str | None = None, cache_dir: Any = None) -> str | None:
+    """The small files, or None without a writable cache.
+
+    A tokenizer keeps the paths of its files. They must also be valid in a process that unpickles it, and equal in each run, because
+    `datasets` derives its fingerprints from the pickle.
+    """
+    from huggingface_hub import constants
+
+    prefix = _prefix(url, subfolder)
+    listing = list_model(client, prefix, with_unknown_folders=False)
+    files = _root_code(client, url, subfolder) | {name: listing.files[name] for name in listing.small_files()}
+    cache = os.path.abspath(os.path.expanduser(cache_dir or constants.HF_ASSETS_CACHE))
+    try:
+        folder = versioned_folder(client, prefix, files.values(), cache)
+    except OSError:
+        return None
+    if not os.access(folder, os.W_OK):
+        return None
+    download(client, files, files, folder)
+    return folder
+
+
+class PretrainedFolder:
+    """A temporary folder, which stays until this process ends unless the load fails.
+
+    Weights are anonymous memory under their names, and only during the load. Layers that are offloaded to a disk read them later, so
+    in that case they are files.
+    """
+
+    def __init__(self, client: Client, url: str, subfolder: str | None, options: Mapping[str, Any], progress: bool) -> None:
+        self._client, self._prefix, self._options, self._progress = client, _prefix(url, subfolder), options, progress
+        self._listing, self._code = list_model(client, self._prefix), _root_code(client, url, subfolder)
+        self._descriptors: dict[str, int] = {}
+        device_map, parent = options.get("device_map"), options.get("offload_folder")
+        devices = set(device_map.values()) if isinstance(device_map, Mapping) else {device_map}
+        # A name such as "auto" leaves the decision to Accelerate.
+        may_offload = "disk" in devices or parent is not None and bool(devices & {"auto", "balanced", "balanced_low_0", "sequential"})
+        self._is_on_disk = may_offload or not hasattr(os, "memfd_create")
+        if parent := os.path.abspath(parent) if may_offload and parent else None:
+            os.makedirs(parent, exist_ok=True)
+        root = tempfile.mkdtemp(prefix="openlake-", dir=parent)
+        self.remove = multiprocessing.util.Finalize(None, shutil.rmtree, (root, True), exitpriority=0)
+        # transformers names the module of a model's own code after its folder.
+        self.path = os.path.join(root, folder_name(self._prefix))
+        os.mkdir(self.path)
+
+    def download_small_files(self) -> None:
+        files = self._code | {name: self._listing.files[name] for name in self._listing.small_files()}
+        download(self._client, files, files, self.path)
+
+    def has(self, name: str) -> bool:
+        return name in self._listing.files
+
+    def _named(self, name: str) -> dict[str, ObjectInfo]:
+        """A file, or the shards of an index."""
+        client, prefix = self._client, self._prefix
+        if name.endswith(".safetensors" + INDEX_SUFFIX):
+            # This also refuses the shards of an interrupted save.
+            return {header.source.url[len(prefix) :]: header.source for header in find_files(client, prefix + name)}
+        names = files_in_index(client.get(prefix + name)) if name.endswith(".json") else [name]
+        return {each: self._listing.files.get(each) or client.stat(prefix + each) for each in names}
+
+    def adapter_files(self) -> dict[str, ObjectInfo]:
+        return {name: self._listing.files[name] for name in _ADAPTER_NAMES if self.has(name)}
+
+    def gguf_files(self) -> dict[str, ObjectInfo]:
+        return self._named(name) if (name := self._options.get("gguf_file")) and not os.path.isabs(name) else {}
+
+    def model_files(self) -> dict[str, ObjectInfo]:
+        """Those that transformers would open, in its order of preference."""
+        options, adapters = self._options, self.adapter_files()
+        if options.get("gguf_file"):
+            return self.gguf_files() | adapters
+        config = options.get("config")
+        stored = vars(config) if hasattr(config, "to_dict") else parse_config(read_local(self.path, CONFIG_NAME))
+        if isinstance(named := options.get(WEIGHTS_FIELD, stored.get(WEIGHTS_FIELD)), str):
+            return self._named(named) | adapters
+        variant = f".{options['variant']}" if options.get("variant") else ""
+        stems = {True: [("model", "safetensors")], False: [("pytorch_model", "bin")]}
+        use_safetensors = options.get("use_safetensors")
+        for stem, suffix in stems[True] + stems[False] if use_safetensors is None else stems[bool(use_safetensors)]:
+            for name in (f"{stem}{variant}.{suffix}", f"{stem}.{suffix}.index{variant}.json"):
+                if self.has(name):
+                    return self._named(name) | adapters
+        if not adapters:
+            expected = f"model{variant}.safetensors, pytorch_model{variant}.bin or index of their shards"
+            raise not_found(f"{self._prefix} has no {expected}", "NoSuchKey")
+        return adapters
+
+    def download_side_weights(self, weights: Mapping[str, ObjectInfo]) -> None:
+        """transformers skips the file of a head if it is missing."""
+        names = self._listing.side_weights(indexed_files(self._listing, self.path))
+        download(self._client, self._listing.files, [name for name in names if name not in weights], self.path)
+
+    @contextlib.contextmanager
+    def holding(self, weights: Mapping[str, ObjectInfo]) -> Iterator[None]:
+        """Links the name of each file to anonymous memory, which transformers maps as it would the page cache."""
+        try:
+            with progress_bar("Loading", self._prefix, sum(info.size for info in weights.values()), self._progress) as advance:
+                for name, info in weights.items():
+                    self._create(local_path(self.path, name), info.size)
+
+                def read(name: str) -> None:
+                    with mmap.mmap(self._descriptors[os.path.join(self.path, name)], weights[name].size) as memory:
+                        self._client.get_ranges_into(weights[name], [(0, memory)], progress=advance)
+
+                in_parallel(read, [name for name, info in weights.items() if info.size > 0])
+            yield
+        finally:
+            for path in list(self._descriptors):
+                os.close(self._descriptors.pop(path))
+                with contextlib.suppress(FileNotFoundError):
+                    os.unlink(path)
+
+    def _create(self, path: str, size: int) -> None:
+        if self._is_on_disk:
+            descriptor = self._descriptors[path] = os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600)
+            if size > 0 and hasattr(os, "posix_fallocate"):
+                # A full disk would otherwise be a SIGBUS in the mapping.
+                os.posix_fallocate(descriptor, 0, size)
+        else:
+            descriptor = self._descriptors[path] = os.memfd_create("openlake-weights")
+            os.symlink(f"/proc/{os.getpid()}/fd/{descriptor}", path)
+        os.ftruncate(descriptor, size)
+
+    def keep_weights(self) -> None:
+        """Within `holding`, for a model whose offloaded layers read them in each forward pass."""
+        for path in list(self._descriptors):
+            if os.path.islink(path):
+                shutil.copyfile(path, path + ".partial")
+                os.replace(path + ".partial", path)
+            os.close(self._descriptors.pop(path))

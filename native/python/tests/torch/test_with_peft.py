@@ -1,0 +1,156 @@
+"""Adapters, offloading and pipelines with a model from a bucket, each compared with the same files in a local folder."""
+
+import copy
+import json
+import pickle
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import safetensors.torch
+import torch
+from examples import run_example
+from peft import AutoPeftModelForCausalLM, LoraConfig, PeftModel, get_peft_model
+from tokenizers import Tokenizer, models, pre_tokenizers
+from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer, LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast, pipeline
+
+from openlake import Client
+from openlake.torch import load_file
+from openlake.transformers import from_pretrained, load_adapter, save_pretrained
+
+TOKENS = torch.tensor([[3, 9, 27]])
+pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
+
+
+@pytest.fixture
+def client(cluster):
+    """One transport is enough here."""
+    with Client() as client:
+        yield client
+
+
+def upload(client, folder, prefix):
+    for path in filter(Path.is_file, folder.rglob("*")):
+        client.upload_file(path, f"{prefix}{path.relative_to(folder)}")
+    return prefix
+
+
+@pytest.fixture
+def folder(tmp_path):
+    torch.manual_seed(0)
+    sizes = {"vocab_size": 64, "hidden_size": 16, "intermediate_size": 16, "num_hidden_layers": 2, "num_attention_heads": 2}
+    model = LlamaForCausalLM(LlamaConfig(**sizes))
+    model.generation_config.max_new_tokens = 3
+    model.save_pretrained(tmp_path / "base", max_shard_size="10KB")
+    words = Tokenizer(models.WordLevel({f"w{number}": number for number in range(64)}, unk_token="w0"))
+    words.pre_tokenizer = pre_tokenizers.Whitespace()
+    PreTrainedTokenizerFast(tokenizer_object=words).save_pretrained(tmp_path / "base")
+    return tmp_path / "base"
+
+
+@pytest.fixture
+def base(client, folder, prefix):
+    return upload(client, folder, prefix + "base/")
+
+
+def logits(model):
+    with torch.no_grad():
+        return model.eval()(TOKENS).logits
+
+
+def lora(model):
+    torch.manual_seed(1)
+    return get_peft_model(model, LoraConfig(task_type="CAUSAL_LM", target_modules=["q_proj"], init_lora_weights=False))
+
+
+def test_resized_embeddings_are_saved_by_either_function(base, folder, prefix, tmp_path):
+    tuned = {}
+    for name, model in {"local": AutoModelForCausalLM.from_pretrained(folder), "ours": from_pretrained(AutoModelForCausalLM, base)}.items():
+        torch.manual_seed(2)
+        model.resize_token_embeddings(72, mean_resizing=False)
+        tuned[name] = lora(pickle.loads(pickle.dumps(copy.deepcopy(model))))
+        # As the Trainer saves a checkpoint.
+        tuned[name].save_pretrained(tmp_path / name)
+    save_pretrained(tuned["ours"], prefix + "adapter")
+    expected = safetensors.torch.load_file(tmp_path / "local/adapter_model.safetensors")
+    assert "base_model.model.lm_head.weight" in expected
+    torch.testing.assert_close(safetensors.torch.load_file(tmp_path / "ours/adapter_model.safetensors"), expected)
+    torch.testing.assert_close(load_file(prefix + "adapter/adapter_model.safetensors"), expected)
+    assert json.loads((tmp_path / "ours/adapter_config.json").read_text())["base_model_name_or_path"] == base
+
+
+IN_A_NEW_PROCESS = """
+import pickle, sys, torch
+from openlake.transformers import from_pretrained
+from peft import AutoPeftModelForCausalLM
+from transformers import AutoModelForCausalLM, AutoTokenizer
+url, checkpoint, result = sys.argv[1:]
+models = [from_pretrained(AutoModelForCausalLM, url), AutoPeftModelForCausalLM.from_pretrained(checkpoint)]
+tokenizer = AutoTokenizer.from_pretrained(models[0].name_or_path)
+with open(result, "wb") as file, torch.no_grad():
+    pickle.dump(([model(torch.tensor([[3, 9, 27]])).logits for model in models], tokenizer), file)
+"""
+
+
+def test_an_adapter_loads_in_every_way(client, base, prefix, tmp_path):
+    def fresh():
+        return from_pretrained(AutoModelForCausalLM, base)
+
+    def after(load):
+        load(model := fresh())
+        return model
+
+    tuned, url = lora(fresh()), prefix + "adapter"
+    save_pretrained(tuned, url)
+    expected = logits(tuned)
+    assert not torch.allclose(expected, logits(fresh()))
+    loaded = [from_pretrained(cls, url) for cls in (AutoModelForCausalLM, LlamaForCausalLM, AutoPeftModelForCausalLM)]
+    loaded += [from_pretrained(PeftModel, fresh(), url), from_pretrained(PeftModel, url, fresh()), PeftModel.from_pretrained(fresh(), url)]
+    loaded += [after(lambda model: load_adapter(model, url)), after(lambda model: model.load_adapter(url, "named"))]
+    loaded += [from_pretrained(PeftModel, prefix, model=fresh(), subfolder="adapter"), pipeline("text-generation", url).model]
+    for number, model in enumerate(loaded):
+        torch.testing.assert_close(logits(model), expected, msg=f"way {number}")
+        assert {model.name_or_path, *(each.base_model_name_or_path for each in model.peft_config.values())} == {base}
+    loaded[2].load_adapter(url, "second")
+    save_pretrained(loaded[3].merge_and_unload(), prefix + "merged")
+    torch.testing.assert_close(logits(from_pretrained(AutoModelForCausalLM, prefix + "merged")), expected)
+
+    tuned.save_pretrained(tmp_path / "checkpoint")
+    subprocess.run([sys.executable, "-c", IN_A_NEW_PROCESS, url, tmp_path / "checkpoint", tmp_path / "result"], check=True)
+    found, tokenizer = pickle.loads((tmp_path / "result").read_bytes())
+    torch.testing.assert_close(found, [expected] * 2)
+    assert tokenizer.name_or_path == base
+
+
+def test_the_example_for_adapters(client, folder, bucket):
+    upload(client, folder, f"s3://{bucket}/models/llama/")
+    model = from_pretrained(AutoModelForCausalLM, f"s3://{bucket}/models/llama/")
+    assert "default" in run_example("Adapters", bucket, model=model)["model"].peft_config
+
+
+@pytest.mark.parametrize("way", ["map", "folder", "auto"])
+def test_offloaded_layers_run_and_are_saved(base, folder, prefix, tmp_path, way):
+    layers = {"model.layers.0": "disk", "model.layers.1": "cpu", "lm_head": "disk"}
+    options = {"device_map": dict.fromkeys(("model.embed_tokens", "model.norm", "model.rotary_emb"), "cpu") | layers}
+    if way == "auto":
+        options = {"device_map": "auto", "max_memory": {"cpu": 14_000}}
+    if way == "folder":
+        options["offload_folder"] = tmp_path / "offload"
+    model, expected = from_pretrained(AutoModelForCausalLM, base, **options), logits(AutoModelForCausalLM.from_pretrained(folder))
+    assert "disk" in model.hf_device_map.values()
+    assert torch.equal(logits(model), expected)
+    assert bool(list(tmp_path.glob("offload/**/*.safetensors"))) == (way == "folder")
+    save_pretrained(model, prefix + "saved")
+    assert torch.equal(logits(from_pretrained(AutoModelForCausalLM, prefix + "saved")), expected)
+
+
+def test_a_pipeline_and_the_name_of_a_model(client, base, folder, observed):
+    expected = pipeline("text-generation", str(folder))("w3 w9", do_sample=False)
+    model = from_pretrained(AutoModelForCausalLM, base, client=observed)
+    assert model.generation_config.max_new_tokens == 3
+    assert {model.name_or_path, model.model.name_or_path, model.config.name_or_path} == {base}
+    observed.calls.clear()
+    assert AutoConfig.from_pretrained(model.name_or_path).vocab_size == 64 and observed.calls
+    assert pipeline("text-generation", model, tokenizer=base)("w3 w9", do_sample=False) == expected
+    assert pipeline("text-generation", base)("w3 w9", do_sample=False) == expected
