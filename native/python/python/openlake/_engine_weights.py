@@ -9,8 +9,9 @@ import torch
 
 from ._client import Client
 from ._model_files import files_in_index, read_local, weights_url
+from ._weight_names import has_save_id
 from .torch._load import iter_as_engines
-from .torch._shards import INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME
+from .torch._shards import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME
 
 
 def _sources(prefix: str, folder: str, choose: Callable[[], Iterable[str]], is_default: bool) -> list[str] | None:
@@ -19,15 +20,20 @@ def _sources(prefix: str, folder: str, choose: Callable[[], Iterable[str]], is_d
     indexed = set(files_in_index(index))
     if is_default and (bound := weights_url(prefix, folder)) != prefix:
         return [bound]
-    if is_default and index is not None and (not indexed or UNFINISHED_NAME in indexed):
-        # The engine would fail without saying why, also where a link has only kept a superseded index.
+    present = set(glob.glob("*.safetensors", root_dir=folder))
+    # A link's remote can have an invalidated index, or that of another save than its configuration and its single file.
+    is_doubtful = index is not None and (not indexed or UNFINISHED_NAME in indexed or SINGLE_NAME in present - indexed)
+    if is_default and is_doubtful and not any(map(CONSOLIDATED.fullmatch, present)):
         return [prefix]
     chosen = {os.path.relpath(path, folder) for path in choose()}
+    if is_default and index is None and SINGLE_NAME in chosen:
+        # These shards are of a save whose index has not arrived, or is deleted.
+        chosen = {name for name in chosen if not has_save_id(name)}
     if not all(name.endswith(".safetensors") for name in chosen):
         return None
     if indexed and indexed <= chosen:
         return [prefix + name for name in (INDEX_NAME, *sorted(chosen - indexed))]
-    if is_default and index is None and SINGLE_NAME not in chosen and chosen == set(glob.glob("*.safetensors", root_dir=folder)):
+    if is_default and index is None and SINGLE_NAME not in chosen and chosen == present:
         return [prefix]
     return [prefix + name for name in sorted(chosen)]
 

@@ -19,7 +19,9 @@ _PICKLED = (".bin", ".pt", ".pth")
 _MAIN = re.compile(r"(model|pytorch_model|diffusion_pytorch_model|openvino_model|consolidated)\..*", re.DOTALL)
 _TRAINING_STATE = re.compile(r"(optimizer|scheduler|scaler|rng_state|training_args|pytorch_model_fsdp)\w*\.\w+")
 # Those that transformers, sentence-transformers, vLLM and SGLang read by name.
-_COMPONENT = re.compile(r"additional_chat_templates|custom_generate|adapters|optional|\d+_\w+|\w*tokenizer\w*")
+_COMPONENT = re.compile(
+    r"additional_chat_templates|custom_generate|speaker_embeddings|adapters|optional|\d+_\w+|\w*(tokenizer|processor|feature_extractor)\w*"
+)
 _UNRELATED = re.compile(r"\..*|checkpoint.*|.*(step|epoch|iter)[-_=]?\d+.*|runs|logs|wandb|original|onnx|openvino|coreml", re.DOTALL)
 _SETTINGS = (".json", ".py", ".txt", ".jinja", ".model", ".yaml", ".npy")
 # Beyond these, subfolders with unknown names hold datasets or other models.
@@ -46,6 +48,12 @@ class Listing:
             if not _WEIGHTS.fullmatch(name) and info.size <= _MAX_BYTES
             if "/" not in name or self._is_component(name) or name.endswith(_SETTINGS)
         ]
+
+    def tokenizer_files(self) -> list[str]:
+        """The small files, and the pickles that a tokenizer or a processor may read, such as a `vocab.bin`."""
+        pickles = [name for name in self.side_weights(()) if name.endswith(_PICKLED) and not name.startswith("adapter")]
+        near = [name for name in pickles if "/" not in name or "tokenizer" in name]
+        return self.small_files() + [name for name in near if self.files[name].size <= _MAX_BYTES]
 
     def side_weights(self, indexed: Collection[str]) -> list[str]:
         """Projections, heads and adapters, which the code of a model opens itself. `indexed` are the files that an index names."""

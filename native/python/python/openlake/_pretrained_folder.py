@@ -44,7 +44,7 @@ def cached_folder(client: Client, url: str, subfolder: str | None = None, cache_
 
     prefix = _prefix(url, subfolder)
     listing = list_model(client, prefix, with_unknown_folders=False)
-    files = _root_code(client, url, subfolder) | {name: listing.files[name] for name in listing.small_files()}
+    files = _root_code(client, url, subfolder) | {name: listing.files[name] for name in listing.tokenizer_files()}
     cache = os.path.abspath(os.path.expanduser(cache_dir or constants.HF_ASSETS_CACHE))
     try:
         folder = versioned_folder(client, prefix, files.values(), cache)

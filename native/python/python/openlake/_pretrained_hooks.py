@@ -6,7 +6,7 @@ import importlib.machinery
 import inspect
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from types import ModuleType
+from types import MethodType, ModuleType
 from typing import Any
 
 _Patch = Callable[[ModuleType], None]
@@ -26,22 +26,17 @@ def is_bucket_url(name: object) -> bool:
     return isinstance(name, str) and name.startswith("s3://")
 
 
-def takes_model_first(cls: Any) -> bool:
-    """As `PeftModel.from_pretrained(model, model_id)` does."""
-    return list(inspect.signature(cls.from_pretrained).parameters)[:2] == ["model", "model_id"]
-
-
 def _redirected(original: Callable[..., Any], target: Callable[..., Any]) -> Callable[..., Any]:
-    """Calls `target` with the URL as the first argument after the class or object. Calls without a URL are not affected."""
+    """Calls `target` with the original method and the URL. A subclass that has called it through `super()` must not run again."""
 
     @functools.wraps(original)
     def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
         for position, argument in enumerate(arguments[:2]):
             if is_bucket_url(argument) and not (position and isinstance(arguments[0], str)):
-                return target(owner, argument, *arguments[:position], *arguments[position + 1 :], **options)
+                return target(MethodType(original, owner), argument, *arguments[:position], *arguments[position + 1 :], **options)
         for name in _NAME_PARAMETERS:
             if is_bucket_url(options.get(name)):
-                return target(owner, options.pop(name), *arguments, **options)
+                return target(MethodType(original, owner), options.pop(name), *arguments, **options)
         return original(owner, *arguments, **options)
 
     return call

@@ -2,8 +2,10 @@
 
 import contextlib
 import importlib
+import inspect
 import json
 import os
+import re
 import tempfile
 import threading
 from collections.abc import Callable, Iterator, Mapping
@@ -17,7 +19,7 @@ from ._default_client import client_or_default
 from ._errors import not_found
 from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
 from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_folder
-from ._pretrained_hooks import is_bucket_url, takes_model_first
+from ._pretrained_hooks import is_bucket_url
 from ._weight_names import SHARD
 from .torch._header import serialize
 from .torch._process import progress_bar, warn_if_cache
@@ -29,8 +31,10 @@ _INTERCEPTION = threading.RLock()
 # The client with which each prefix was last loaded, or None for the default. A library that passes the URL back has no other.
 _CLIENTS: dict[str, Client | None] = {}
 _BASE_FIELD = "base_model_name_or_path"
+_CONTAINERS = ("_modules", "peft_config", "_peft_config")
 _NAME_FIELDS = ("name_or_path", "_name_or_path", _BASE_FIELD)
-# transformers accepts any keyword, and would ignore these. So it would the capitalized parameters of S3.
+# transformers accepts any keyword, and would ignore these.
+_S3_PARAMETER = re.compile(r"[A-Z][A-Za-z]{2,}")
 _NOT_FOR_BUCKETS = ("revision", "version_id", "storage_options")
 _NOT_FOR_SAVES = ("subfolder", "repo_id", "commit_message", "commit_description", "private", "create_pr")
 
@@ -38,9 +42,9 @@ _NOT_FOR_SAVES = ("subfolder", "repo_id", "commit_message", "commit_description"
 def _refuse(options: Mapping[str, Any], names: tuple[str, ...]) -> None:
     for name, value in options.items():
         # A prefix has one revision, which programs for the Hub call "main".
-        if (name in names or name[:1].isupper()) and value not in (None, False, "") and (name, value) != ("revision", "main"):
+        if (name in names or _S3_PARAMETER.fullmatch(name)) and value not in (None, False, "") and (name, value) != ("revision", "main"):
             # The options of a store can hold its keys.
-            shown = "set" if isinstance(value, Mapping) or name[:1].isupper() else repr(value)
+            shown = "set" if isinstance(value, Mapping) or name not in names else repr(value)
             raise ValueError(f"{name} is {shown}: expected none, because the URL and the client alone select the files in a bucket")
 
 
@@ -55,7 +59,7 @@ def _rename(loaded: Any, urls: Mapping[str, str], seen: set[int]) -> None:
         fields = vars(loaded)
         for each in (fields, fields.get("init_kwargs") or {}):
             each.update({name: urls[each[name]] for name in _NAME_FIELDS if isinstance(each.get(name), str) and each[name] in urls})
-        nested = [value for name in ("_modules", "peft_config") if isinstance(fields.get(name), dict) for value in fields[name].values()]
+        nested = [value for name in _CONTAINERS if isinstance(fields.get(name), dict) for value in fields[name].values()]
         for part in (*fields.values(), *nested):
             if not isinstance(part, tuple):
                 _rename(part, urls, seen)
@@ -111,6 +115,29 @@ def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None,
     return loaded
 
 
+def _from_pretrained(
+    cls: Any, method: Any, url: Any, arguments: tuple[Any, ...], client: Client | None, progress: bool, options: dict[str, Any]
+) -> Any:
+    if list(inspect.signature(method).parameters)[:2] == ["model", "model_id"]:
+        if arguments and not isinstance(url, str):
+            url, arguments = arguments[0], (url, *arguments[1:])
+        if not arguments and "model" not in options:
+            raise TypeError(f"model is missing: expected the base model, as in from_pretrained({cls.__name__}, model, url)")
+        model, *rest = (options.pop("model"), *arguments) if "model" in options else arguments
+        return _load(lambda folder: method(model, folder, *rest, **options), "adapter", url, client, progress, options)
+    has_weights = hasattr(cls, "_model_mapping") or hasattr(cls, "state_dict")
+    kind = "adapter and base" if hasattr(cls, "_target_peft_class") else "model" if has_weights else "none"
+    return _load(lambda folder: method(folder, *arguments, **options), kind, url, client, progress, options)
+
+
+def _load_adapter(method: Any, url: str, arguments: tuple[Any, ...], client: Client | None, progress: bool, options: dict[str, Any]) -> Any:
+    # transformers takes the arguments of the Hub in this dict, and PEFT as keywords.
+    if hub := dict(options.get("adapter_kwargs") or {}):
+        _refuse(hub, _NOT_FOR_BUCKETS)
+        options.update(subfolder=hub.pop("subfolder", options.get("subfolder")), adapter_kwargs=hub)
+    return _load(lambda folder: method(folder, *arguments, **options), "adapter", url, client, progress, options)
+
+
 def from_pretrained(cls: Any, url: Any, *arguments: Any, client: Client | None = None, progress: bool = True, **options: Any) -> Any:
     """`cls.from_pretrained` for the folder at `url`. The result has `url` as its `name_or_path`.
 
@@ -126,16 +153,7 @@ def from_pretrained(cls: Any, url: Any, *arguments: Any, client: Client | None =
         FileNotFoundError: The prefix has no objects, or not the weights that `cls` needs.
         ValueError: An option cannot apply to a bucket, such as `revision`.
     """
-    if takes_model_first(cls):
-        if arguments and not isinstance(url, str):
-            url, arguments = arguments[0], (url, *arguments[1:])
-        if not arguments and "model" not in options:
-            raise TypeError(f"model is missing: expected the base model, as in from_pretrained({cls.__name__}, model, url)")
-        model, *rest = (options.pop("model"), *arguments) if "model" in options else arguments
-        return _load(lambda folder: cls.from_pretrained(model, folder, *rest, **options), "adapter", url, client, progress, options)
-    has_weights = hasattr(cls, "_model_mapping") or hasattr(cls, "state_dict")
-    kind = "adapter and base" if hasattr(cls, "_target_peft_class") else "model" if has_weights else "none"
-    return _load(lambda folder: cls.from_pretrained(folder, *arguments, **options), kind, url, client, progress, options)
+    return _from_pretrained(cls, cls.from_pretrained, url, arguments, client, progress, options)
 
 
 def load_adapter(model: Any, url: str, *arguments: Any, client: Client | None = None, progress: bool = True, **options: Any) -> Any:
@@ -153,11 +171,7 @@ def load_adapter(model: Any, url: str, *arguments: Any, client: Client | None = 
         FileNotFoundError: The prefix has no adapter.
         ValueError: An option cannot apply to a bucket, such as `revision`.
     """
-    # transformers takes the arguments of the Hub in this dict, and PEFT as keywords.
-    if hub := dict(options.get("adapter_kwargs") or {}):
-        _refuse(hub, _NOT_FOR_BUCKETS)
-        options.update(subfolder=hub.pop("subfolder", options.get("subfolder")), adapter_kwargs=hub)
-    return _load(lambda folder: model.load_adapter(folder, *arguments, **options), "adapter", url, client, progress, options)
+    return _load_adapter(model.load_adapter, url, arguments, client, progress, options)
 
 
 @contextlib.contextmanager
@@ -220,11 +234,12 @@ def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progres
         warn_if_cache(client, url, written)
 
 
-def _with_last_client(function: Callable[..., Any]) -> Callable[..., Any]:
-    def call(owner: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
-        return function(owner, url, *arguments, **{"client": _CLIENTS.get(model_prefix(url)), **options})
+def _hooked_from_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
+    return _from_pretrained(method.__self__, method, url, arguments, _CLIENTS.get(model_prefix(url)), True, options)
 
-    return call
+
+def _hooked_load_adapter(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
+    return _load_adapter(method, url, arguments, _CLIENTS.get(model_prefix(url)), True, options)
 
 
 def _has_file(url: str, name: str) -> bool | None:
@@ -246,4 +261,4 @@ def _find_adapter_config(url: str) -> str | None:
     return folder and os.path.join(folder, ADAPTER_CONFIG_NAME)
 
 
-_pretrained_hooks.install(_with_last_client(from_pretrained), _with_last_client(load_adapter), _has_file, _find_adapter_config)
+_pretrained_hooks.install(_hooked_from_pretrained, _hooked_load_adapter, _has_file, _find_adapter_config)

@@ -98,7 +98,7 @@ def test_an_engine_finds_heads_whole_and_only_the_headers_of_streamed_files(clie
     assert found.keys() == {*whole, *streamed, "pytorch_model.bin"} and whole.items() <= found.items()
     for name, data in streamed.items():
         assert found[name] == data[:-16]
-        with pytest.raises(safetensors.SafetensorError):
+        with pytest.raises(safetensors.SafetensorError, match="incomplete metadata"):
             safetensors.torch.load_file(folder / name)
     with pytest.raises(pickle.UnpicklingError):
         torch.load(folder / "pytorch_model.bin")

@@ -7,6 +7,7 @@ import threading
 import time
 import warnings
 from pathlib import Path
+from unittest import mock
 from urllib.parse import unquote, urlsplit
 
 import pytest
@@ -15,9 +16,9 @@ import torch
 import transformers
 
 from openlake import _copy
-from openlake._model_files import weights_url
+from openlake._engine_weights import stream_weights
 from openlake._model_mirror import mirror_model
-from openlake.torch import iter_tensors, load_file, save_file, save_model
+from openlake.torch import load_file, save_file, save_model
 from openlake.transformers import from_pretrained, save_pretrained
 
 INDEX = "model.safetensors.index.json"
@@ -85,7 +86,13 @@ class Replica:
     def _as_our_engine_loaders(self):
         folder = mirror_model(self.client, self.prefix, self.folder.parent)
         config = json.loads(Path(folder, "config.json").read_text())
-        tensors = iter_tensors(weights_url(self.prefix, folder), client=self.client)
+
+        def choose():
+            names = set(json.loads(self.files[INDEX])["weight_map"].values()) if INDEX in self.files else None
+            return [Path(folder, name) for name in names] if names else list(Path(folder).glob("*.safetensors"))
+
+        with mock.patch("openlake._engine_weights.Client", lambda _: contextlib.nullcontext(self.client)):
+            tensors = list(stream_weights(self.prefix, folder, choose, True, lambda _: True, {}))
         return numbers_in(tensor for _, tensor in tensors) | ({config["step"]} if "step" in config else set())
 
     def loads(self, **options):
