@@ -10,7 +10,7 @@ from test_fixed_names import ADAPTER, CASES, SHARDED, Files, copy, load_files, l
 from test_remote_order import folder_of, llama, record, stored
 
 from openlake import Client, _copy, _invalidation
-from openlake._requests import post
+from openlake._requests import send
 from openlake.transformers import save_pretrained
 
 pytestmark = pytest.mark.filterwarnings("error:the files are stored")
@@ -120,7 +120,7 @@ def test_a_copy_that_cannot_read_its_source_invalidates_nothing(link, local, rem
         copy(Files(number, *ADAPTER), url + folder, local, tmp_path / str(number))
     local.flush(url)
     saved = stored(local, url + "/model/")
-    post(local._engine(), url + "/archived/", {"remote-evict": ""}, 30)
+    send(local._engine(), "POST", url, {"remote-evict": "", "prefix": "archived/"}, extra_seconds=30)
     remote.before = lambda exchange: exchange.method == "GET" and "/archived/" in exchange.path and setattr(exchange, "status", 403)
     with pytest.raises(PermissionError):
         _copy.copy(local, url + "/archived/", url + "/model/", False)
