@@ -214,12 +214,6 @@ def download_file(engine: Callable[[], Engine], url: str, path: str, progress: P
     return download(engine, url, open_output(path), progress)
 
 
-def copy_object(engine: Callable[[], Engine], source: str, target: str, progress: Progress | None = None) -> None:
-    from ._server_copy import copy_on_server
-
-    copy_on_server(engine(), stat_with_checksum(engine(), source)[0], target, None, progress)
-
-
 def has_same_content(engine: Engine, url: str, path: str) -> bool:
     """False unless the object's CRC-64/NVME, or else an MD5 in its ETag, proves it."""
     info, expected = stat_with_checksum(engine, url)
