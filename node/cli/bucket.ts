@@ -162,8 +162,7 @@ function parseArguments(words: readonly string[]): Invocation {
   const sets = bytes !== undefined || objects !== undefined;
   if (name === undefined && (sets || removes)) throw new Error('changing a quota requires a bucket name');
   if (name === undefined && etag !== undefined) throw new Error('--etag requires a bucket name');
-  if (etag !== undefined && !/^(?:md5|crc64|default)$/i.test(etag))
-    throw new Error(`--etag is '${etag}': expected md5, crc64 or default`);
+  if (etag !== undefined && !/^(?:md5|crc64|default)$/i.test(etag)) throw new Error(`--etag is '${etag}': expected md5, crc64 or default`);
   if (name === undefined && namespace !== undefined) throw new Error('--namespace requires a bucket name');
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);

@@ -3,10 +3,12 @@
 import hashlib
 import json
 import random
+import re
 import subprocess
+from urllib.request import urlopen
 
 import pytest
-from local_cluster import OPENLAKE
+from local_cluster import OPENLAKE, wait_until
 
 from openlake import Client
 
@@ -96,3 +98,26 @@ def test_a_bucket_that_is_set_to_md5_has_the_etags_of_s3(direct, cluster, bucket
     subprocess.run([*OPENLAKE, "bucket", bucket, "--etag", "md5"], check=True, capture_output=True)
     digests = [hashlib.md5(DATA[start : start + 12 * MIB]).digest() for start in range(0, len(DATA), 12 * MIB)]
     assert direct.put_from(f"s3://{bucket}/object", DATA).etag == f"{hashlib.md5(b''.join(digests)).hexdigest()}-3"
+
+
+def downloads(cluster):
+    """The GETs that the nodes have ended, and the bytes that they have counted for them."""
+    configs = [path.read_text() for path in cluster.folder.glob("p0-*/config/p0-?.toml")]
+    addresses = [re.search(r'^admin = "(.+)"', config, re.MULTILINE)[1] for config in configs]
+    text = "".join(urlopen(f"http://{address}/metrics").read().decode() for address in addresses)
+    patterns = [rf'^openlake_s3_{name}_total{{[^}}]*"GetObject"[^}}]*}} (\S+)' for name in ("requests", "response_bytes")]
+    return [sum(map(float, re.findall(pattern, text, re.MULTILINE))) for pattern in patterns]
+
+
+def test_the_nodes_count_the_bytes_that_they_send(cluster, s3, bucket):
+    direct = Client("direct", concurrency=8)
+    url = direct.put_from(f"s3://{bucket}/object", DATA).url
+
+    def counted_bytes(read, requests):
+        before = downloads(cluster)
+        read()
+        wait_until("the requests to be counted", lambda: downloads(cluster)[0] >= before[0] + requests)
+        return downloads(cluster)[1] - before[1]
+
+    assert counted_bytes(lambda: direct.get(url), 4) == len(DATA)
+    assert counted_bytes(lambda: s3.get_object(Bucket=bucket, Key="object")["Body"].close(), 1) < len(DATA)
