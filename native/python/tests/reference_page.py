@@ -150,7 +150,7 @@ def entry(name, node):
     items += [f"- {title}: {' '.join(sections[title])}" for title in ("Returns", "Yields") if title in sections]
     items += ["- Raises `{}`: {}".format(*item.partition(": ")[::2]) for item in sections.get("Raises", [])]
     code = f"```python\n{signature(name, node)}\n```" if parameters(node) or not isinstance(node, ast.ClassDef) else ""
-    return "\n\n".join(filter(None, [f"{'####' if '.' in name else '###'} {name}", code, prose, "\n".join(items)]))
+    return "\n\n".join(filter(None, ["" if "." in name else f"### {name}", code, prose, "\n".join(items)]))
 
 
 def page():

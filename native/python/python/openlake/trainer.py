@@ -75,9 +75,10 @@ def _file_times(folder: Path) -> dict[Path, int]:
     return {path: path.stat().st_mtime_ns for path in folder.rglob("*") if path.is_file()}
 
 
-def _best_step(folder: Path) -> int | None:
-    match = _FOLDER.fullmatch(Path(json.loads((folder / _STATE).read_text()).get("best_model_checkpoint") or "").name)
-    return int(match[1]) if match else None
+def _best_of(folder: Path) -> tuple[int | None, Path]:
+    """The step and the folder of the best checkpoint up to this one."""
+    best = Path(json.loads((folder / _STATE).read_text()).get("best_model_checkpoint") or "")
+    return int(match[1]) if (match := _FOLDER.fullmatch(best.name)) else None, best
 
 
 def _is_first_on_disk(args: TrainingArguments, folder: Path) -> bool:
@@ -192,7 +193,7 @@ class BucketCheckpoints(TrainerCallback):
             return folder
 
         folder = download(step)
-        if (best := _best_step(folder)) is None:
+        if (best := _best_of(folder)[0]) is None:
             return
         state = json.loads((folder / _STATE).read_text())
         if best in stored and stored[best].is_complete:
@@ -204,19 +205,19 @@ class BucketCheckpoints(TrainerCallback):
         (folder / _STATE).write_text(json.dumps(state, indent=2))
 
     def _save(self, args: TrainingArguments, step: int) -> None:
-        output_dir = _output_dir(args)
+        folder = _output_dir(args) / f"checkpoint-{step}"
         # The collectives also wait until each rank has written its files.
         stored = _on_first_rank(args, self._stored)
-        best = _on_first_rank(args, lambda: _best_step(output_dir / f"checkpoint-{step}"))
-        # A run that continues another under a new URL.
+        best, best_folder = _on_first_rank(args, lambda: _best_of(folder))
+        # A run that continues one from another URL or local folder.
         if best is not None and best != step and not (best in stored and stored[best].is_complete):
-            self._upload(args, best, stored.get(best), Path.is_file)
-        self._upload(args, step, stored.get(step), self._is_new)
+            self._upload(args, best, best_folder, stored.get(best), Path.is_file)
+        self._upload(args, step, folder, stored.get(step), self._is_new)
         if (args.save_total_limit or 0) > 0:
             _on_first_rank(args, lambda: self._delete_old(step, best, args.save_total_limit))
 
-    def _upload(self, args: TrainingArguments, step: int, before: _Stored | None, is_wanted: Callable[[Path], bool]) -> None:
-        client, folder = client_or_default(self._client), _output_dir(args) / f"checkpoint-{step}"
+    def _upload(self, args: TrainingArguments, step: int, folder: Path, before: _Stored | None, is_wanted: Callable[[Path], bool]) -> None:
+        client = client_or_default(self._client)
         seen = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path in _file_times(folder) if is_wanted(path)} - {_MARKER})
         names = sorted(set[str]().union(*seen))
         if _STATE not in names:

@@ -37,11 +37,11 @@ def best_at(best_step):
     return Scores, {"eval_strategy": "steps", "eval_steps": 1, "load_best_model_at_end": True}
 
 
-def train_with_best(url, folder, best_step, model=None, source=None, **options):
+def train_with_best(url, folder, best_step, model=None, resume=None, **options):
     scores, evaluation = best_at(best_step)
     trainer = new_trainer(BucketCheckpoints(url), folder, model, **evaluation | options)
     trainer.add_callback(scores)
-    trainer.train(resume_from_checkpoint=BucketCheckpoints(source or url).download(trainer.args))
+    trainer.train(resume_from_checkpoint=resume or BucketCheckpoints(url).download(trainer.args))
     return trainer
 
 
@@ -107,7 +107,7 @@ def test_the_limit_and_the_best_checkpoint_hold_across_machines(client, prefix, 
 
 def test_a_run_under_a_new_url_takes_the_best_checkpoint_along(client, prefix, tmp_path):
     train_with_best(f"{prefix}old", tmp_path / "first", 1, max_steps=3, save_total_limit=2)
-    train_with_best(f"{prefix}new", tmp_path / "second", 1, source=f"{prefix}old", save_total_limit=2)
+    train_with_best(f"{prefix}new", tmp_path / "second", 1, resume=str(tmp_path / "first/checkpoint-3"), save_total_limit=2)
     assert (steps_in(client, f"{prefix}old/"), steps_in(client, f"{prefix}new/")) == ([1, 3], [1, 6])
 
 
