@@ -1,12 +1,17 @@
 """The commands of `python -m openlake`."""
 
 import argparse
+import gc
 import sys
-
-from . import _copy_command
 
 
 def main() -> int:
+    # Imports leave no garbage. The collector would search their objects again and again, and once more at the exit.
+    gc.disable()
+    from . import _copy_command
+
+    gc.freeze()
+    gc.enable()
     parser = argparse.ArgumentParser(prog="python -m openlake")
     commands = parser.add_subparsers(dest="command", required=True)
     check = commands.add_parser("check", help="test each transport, and each GPU")

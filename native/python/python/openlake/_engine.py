@@ -6,12 +6,16 @@ from collections.abc import Callable
 from concurrent.futures import CancelledError
 from contextvars import ContextVar
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from . import _native
 from ._aws_session import Credentials
 from ._errors import denied
 from ._settings import Options, open_session, resolve
 from ._transports import prepare_environment
+
+if TYPE_CHECKING:
+    from botocore.credentials import ReadOnlyCredentials
 
 Progress = Callable[[int], object]
 
@@ -66,10 +70,12 @@ class Engine:
 
         return watch
 
-    def credentials(self) -> Credentials | None:
-        """None for an anonymous client."""
+    def credentials(self) -> "ReadOnlyCredentials | None":
+        """For the signers of botocore. None for an anonymous client."""
+        from botocore.credentials import ReadOnlyCredentials
+
         self._refresh_credentials()
-        return self._applied
+        return None if self._applied is None else ReadOnlyCredentials(*self._applied)
 
     def _refresh_credentials(self) -> None:
         if self._anonymous:
