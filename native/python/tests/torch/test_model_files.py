@@ -68,9 +68,7 @@ def test_the_index_decides_between_duplicates_and_otherwise_the_last_shard(prefi
 
 def test_arguments_without_an_effect_are_refused(prefix):
     tensors, url = {"v": torch.ones(8), "w": torch.ones(8)}, prefix + "small.safetensors"
-    with pytest.raises(ValueError, match="max_shard_bytes is 40"):
-        save_file(tensors, url, max_shard_bytes=40)
-    save_file(tensors, url, max_shard_bytes=64)
+    save_file(tensors, url)
     assert list(load_file(url, names=["v"], slices={"w": slice(1)})) == ["v"]
     for names in (["v"], lambda _: True):
         with pytest.raises(KeyError, match="typo"):

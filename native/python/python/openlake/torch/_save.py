@@ -48,8 +48,6 @@ def _write(
     prefix, _, file = url.rpartition("/")
     files: dict[str, Parts]
     if file:
-        if shard_bytes != _SHARD_BYTES and len(list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))) > 1:
-            raise ValueError(f"max_shard_bytes is {shard_bytes}, which needs several files, but url is {url!r}: expected a final '/'")
         files = {file: serialize(tensors, metadata)}
     else:
         save_id, shards = new_save_id(), list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))
@@ -86,7 +84,7 @@ def save_file(
         progress: Whether to show a progress bar if standard error is a terminal.
 
     Raises:
-        ValueError: A tensor is sparse or not contiguous, or the format lacks its dtype. Or one file cannot meet `max_shard_bytes`.
+        ValueError: A tensor is sparse or not contiguous, or the format lacks its dtype.
         RuntimeError: Tensors share memory, which the format cannot express.
         FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
     """
@@ -119,7 +117,7 @@ def save_model(
         progress: Whether to show a progress bar if standard error is a terminal.
 
     Raises:
-        ValueError: A tensor is sparse, or the format lacks its dtype. Or one file cannot meet `max_shard_bytes`.
+        ValueError: A tensor is sparse, or the format lacks its dtype.
         RuntimeError: Tensors share memory, and none contains the others.
         FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
     """
