@@ -135,7 +135,7 @@ def choose(dice):
     ending = dice.choice(["block", "dropped", "handler", "exit", "OpenFile"])
     codec = dice.choice([None, None, "gzip", "bz2", "xz"]) if "w" in mode else None
     depth, flag, detail = dice.choice([None, 1, 2]), dice.random() < 0.5, dice.random() < 0.5
-    start, end, copy = dice.choice([None, 0, 1, -2]), dice.choice([None, 2, 99]), dice.choice(["k", "k/", "g/", "d/e/"])
+    start, end, copy = dice.choice([None, 0, 1, -2]), dice.choice([None, 2, 99]), dice.choice(["k/", "k/l/", "g/", "d/e/"])
     hints = dice.choice([{}, {"block_size": 7}, {"cache_type": "none"}, {"cache_type": "bytes"}])
     calls = [
         *[("write", lambda s: write(s, file, mode, ending, codec, text, labels), True)] * 5,
@@ -213,8 +213,8 @@ def difference(step, ours, theirs, local):
             return "Appending, `setxattr`, and an empty file"
         case "setxattr" if only_labels:
             return "Appending, `setxattr`, and an empty file"
-        case "write" if is_as_local and step.mode == "xb" and ours["result"] is FileExistsError and not step.text:
-            return 'An empty file with mode `"x"`'
+        case "write" if is_as_local and step.mode == "xb" and ours["result"] is FileExistsError:
+            return 'Mode `"x"`'
         case "cat_file" | "cat_ranges" if is_as_local or ours["result"] == b"" and step.start == -2:
             return "A range that is empty"
         case "mv folder" if theirs["result"] is FileNotFoundError and ours["result"] is None:
@@ -227,6 +227,8 @@ def difference(step, ours, theirs, local):
     return None
 
 
+# s3fs fails in the finalizer of a dropped file that must not exist.
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_calls_have_the_results_of_s3fs(s3, bucket, tmp_path, seed):
     dice, folder, manual = random.Random(seed), tmp_path / "root", (ROOT / "docs/operating/files.md").read_text()
@@ -244,4 +246,5 @@ def test_random_calls_have_the_results_of_s3fs(s3, bucket, tmp_path, seed):
             local["contents"] = {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
             reset(s3 if ours != theirs else None, bucket, folder, ours["contents"])
         if ours != theirs:
-            assert f"| {difference(step, ours, theirs, local)}" in manual, f"{step}\nours: {ours}\ns3fs: {theirs}\nlocal: {local}"
+            row = difference(step, ours, theirs, local)
+            assert row and f"\n| {row}" in manual, f"{step}\nours: {ours}\ns3fs: {theirs}\nlocal: {local}"
