@@ -145,6 +145,7 @@ def https_server(certificate, documents):
         def do_GET(self):
             body = json.dumps(documents.get(self.path)).encode()
             self.send_response(200)
+            self.send_header("ETag", '"1"')
             self.send_header("content-length", len(body))
             self.send_header("connection", "close")
             self.end_headers()

@@ -102,12 +102,12 @@ def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
         with ObjectWriter(client._engine, url, headers={file.hub.digest_header: file.hub.digest}) as writer:
             _write_hub_file(file, writer.write, advance)
     elif is_url(file.source):
-        from .._server_copy import copy_on_server
+        from .._server_copy import _SINGLE_BYTES, copy_on_server
 
         info, engine = _current(client, file.source), client._engine()
-        # The next run compares this checksum. Other stores may not know it.
-        headers = {"x-amz-checksum-algorithm": "CRC64NVME"} if engine.native.stats()["server"] == "openlake" else {}
-        copy_on_server(engine, info, url, headers, advance)
+        # The next run compares this checksum. Other stores may not know it, and a copy in parts asks for it anyway.
+        asks_for_crc = info.size <= _SINGLE_BYTES and engine.native.stats()["server"] == "openlake"
+        copy_on_server(engine, info, url, {"x-amz-checksum-algorithm": "CRC64NVME"} if asks_for_crc else {}, advance)
     else:
         client.upload_file(file.source, url, progress=advance)
 
