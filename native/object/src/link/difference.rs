@@ -16,8 +16,6 @@ pub enum DifferenceKind {
     RemoteOnly,
 }
 
-pub(super) const DAMAGE: &str = "its bytes or headers differ under the same ETag";
-
 const LOSSES: [DifferenceKind; 2] = [DifferenceKind::Missing, DifferenceKind::Different];
 
 impl DifferenceKind {
@@ -35,12 +33,15 @@ pub struct Difference {
     pub reason: String,
     /// The object is pending again.
     pub is_repaired: bool,
+    /// The ETags are equal, so no import follows it.
+    pub is_damage: bool,
 }
 
 impl Difference {
-    /// For the status. It begins with the kind.
+    /// For the status. It begins with the kind, unless it is damage.
     pub(super) fn text(&self) -> String {
         match self.reason.is_empty() {
+            _ if self.is_damage => format!("Damaged: {}", self.reason),
             true => format!("{:?}", self.kind),
             false => format!("{:?}: {}", self.kind, self.reason),
         }
@@ -49,5 +50,5 @@ impl Difference {
 
 /// Whether the text of a difference is that of a loss that an import would follow.
 pub(super) fn is_loss(text: &str) -> bool {
-    !text.ends_with(DAMAGE) && LOSSES.iter().any(|kind| text.starts_with(&format!("{kind:?}")))
+    LOSSES.iter().any(|kind| text.starts_with(&format!("{kind:?}")))
 }

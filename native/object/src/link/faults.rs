@@ -166,6 +166,7 @@ impl From<KeyFault> for Difference {
             kind: DifferenceKind::Unreadable,
             reason: fault.text,
             is_repaired: false,
+            is_damage: false,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::error::StoreError;
 use crate::link::context::Link;
-use crate::link::difference::{DAMAGE, Difference, DifferenceKind};
+use crate::link::difference::{Difference, DifferenceKind};
 use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work};
 use crate::link::findings::hold_text;
@@ -30,10 +30,25 @@ pub(super) struct Verifier<'link> {
     pub reads_data: bool,
 }
 
-type Found = Option<(DifferenceKind, String)>;
+struct Finding {
+    kind: DifferenceKind,
+    reason: String,
+    is_damage: bool,
+}
+
+type Found = Option<Finding>;
 
 fn found(kind: DifferenceKind, reason: &str) -> Found {
-    Some((kind, reason.to_owned()))
+    let (reason, is_damage) = (reason.to_owned(), false);
+    Some(Finding { kind, reason, is_damage })
+}
+
+fn damage() -> Found {
+    let different = found(DifferenceKind::Different, "its bytes or headers differ under the same ETag")?;
+    Some(Finding {
+        is_damage: true,
+        ..different
+    })
 }
 
 impl<'link> Verifier<'link> {
@@ -80,7 +95,7 @@ impl<'link> Verifier<'link> {
         let compare = async |(key, pair): &(&Bytes, &Pair)| {
             let compared = Box::pin(self.compare(key, pair, offset)).await;
             // In an order of its own, the remote can list the key on any page.
-            let is_real = |(kind, _): &(DifferenceKind, String)| *kind != DifferenceKind::Unlisted || !page.start.is_unsorted;
+            let is_real = |found: &Finding| found.kind != DifferenceKind::Unlisted || !page.start.is_unsorted;
             let compared = compared.map(|found| found.filter(is_real));
             Ok::<_, Failure>(skipped.sift(key, pair.ours.as_ref(), compared).await?.flatten())
         };
@@ -138,10 +153,10 @@ impl<'link> Verifier<'link> {
             return Ok(found(DifferenceKind::Archived, ""));
         }
         if difference.is_none() && !self.reads_data && has_pair(head, DAMAGED) {
-            difference = found(DifferenceKind::Different, DAMAGE);
+            difference = damage();
         } else if difference.is_none() && self.reads_data && self.has_lost_headers(key, head).await? {
             link.set_damaged(key, head, true).await?;
-            difference = found(DifferenceKind::Different, DAMAGE);
+            difference = damage();
         } else if difference.is_none() && self.reads_data && is_stub(head) {
             difference = match prove_readable(link, key, head).await {
                 Err(failure) if failure.cause == Cause::Superseded => self.examine(key, head, pair.theirs.as_ref()).await?,
@@ -152,7 +167,7 @@ impl<'link> Verifier<'link> {
             difference = match compare_bytes(link, self.remote, (key, head), range, true).await {
                 Err(failure) if failure.is_damage => {
                     link.set_damaged(key, head, true).await?;
-                    found(DifferenceKind::Different, DAMAGE)
+                    damage()
                 }
                 Err(failure) if failure.cause == Cause::Superseded => self.examine(key, head, pair.theirs.as_ref()).await?,
                 // The local object may be the one that cannot be read.
@@ -189,7 +204,7 @@ impl<'link> Verifier<'link> {
             return Ok(found(DifferenceKind::Missing, ""));
         };
         if is_cut_upload(link, head, &theirs) {
-            return Ok(found(DifferenceKind::Different, DAMAGE));
+            return Ok(damage());
         }
         if !has_bytes_of(head, &theirs) {
             let reason = format!("the remote has {} bytes with the ETag {}", theirs.size, theirs.etag);
@@ -213,7 +228,7 @@ impl<'link> Verifier<'link> {
 
     async fn repair(&self, keys: &[(&Bytes, &Pair)], compared: Vec<Found>, has_more: bool) -> Result<Vec<Difference>, Failure> {
         let link = self.link;
-        if self.repairs && has_more && link.view.mode.imports() && compared.iter().flatten().any(|(kind, _)| kind.is_loss()) {
+        if self.repairs && has_more && link.view.mode.imports() && compared.iter().flatten().any(|found| found.kind.is_loss()) {
             // Near its end, a repair leaves so few differences that an import would follow them.
             let text = format!(
                 "A repair has begun. If it was interrupted, run 'openlake remote verify {} --repair' again.",
@@ -226,7 +241,12 @@ impl<'link> Verifier<'link> {
             };
             Health::update(link, &hold).await?;
         }
-        let repair = async |((key, pair), (kind, mut reason)): (&(&Bytes, &Pair), (DifferenceKind, String))| {
+        let repair = async |((key, pair), finding): (&(&Bytes, &Pair), Finding)| {
+            let Finding {
+                kind,
+                mut reason,
+                is_damage,
+            } = finding;
             let has_data = |head: &&Head| link.mark_of(head).is_some_and(|mark| mark.residency == Residency::Clean);
             let mut is_repaired = false;
             if self.repairs && kind.is_loss() {
@@ -246,6 +266,7 @@ impl<'link> Verifier<'link> {
                 kind,
                 reason,
                 is_repaired,
+                is_damage,
             }
         };
         let differing = keys.iter().zip(compared).filter_map(|(key, found)| Some((key, found?)));
@@ -257,7 +278,7 @@ fn count(tally: &mut Tally, difference: &Difference) {
     match difference.kind {
         _ if difference.is_repaired => return,
         DifferenceKind::Missing => tally.missing += 1,
-        DifferenceKind::Different if difference.reason == DAMAGE => tally.others += 1,
+        DifferenceKind::Different if difference.is_damage => tally.others += 1,
         DifferenceKind::Different => tally.replaced += 1,
         DifferenceKind::Unlisted | DifferenceKind::Unreadable => tally.others += 1,
         DifferenceKind::Archived | DifferenceKind::RemoteOnly => return,
