@@ -37,13 +37,14 @@ def open_uploads(s3, bucket):
     return s3.list_multipart_uploads(Bucket=bucket).get("Uploads", [])
 
 
-@pytest.mark.parametrize("size", [0, 1, 24 * MIB, 24 * MIB + 1, len(DATA)])
+@pytest.mark.parametrize("size", [0, 1, 12 * MIB, 12 * MIB + 1, len(DATA)])
 def test_files_of_any_size_round_trip(client, url, tmp_path, size):
     (tmp_path / "in").write_bytes(DATA[:size])
     sent, received = [], []
     info = client.upload_file(tmp_path / "in", url, progress=sent.append)
     assert info == client.stat(url) == client.download_file(url, tmp_path / "out", progress=received.append)
     assert (tmp_path / "out").read_bytes() == client.get(url) == DATA[:size]
+    assert client.put_from(f"{url}-whole", DATA[:size]).etag == info.etag
     assert (sum(sent), sum(received), sorted(os.listdir(tmp_path))) == (size, size, ["in", "out"])
     with client.open(url) as file:
         assert file.read() == DATA[:size] and file.seek(size + 10) == size + 10 and file.read(1) == b""

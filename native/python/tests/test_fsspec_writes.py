@@ -209,6 +209,7 @@ def test_a_directory_exists_from_makedirs_to_rmdir_and_a_url_creates_no_bucket(f
     with pytest.raises(FileNotFoundError):
         fsspec.open(f"openlake://{bucket}-new/key", "wb")
     fs.mkdir(f"{bucket}-new")
+    fs.makedirs(f"{bucket}-new")
     fs.makedirs(f"{bucket}-new/a/b")
     assert fs.isdir(f"{bucket}-new/a") and fs.ls(f"{bucket}-new/a", detail=False) == [f"{bucket}-new/a/b"]
     with pytest.raises(OSError, match="not empty"):

@@ -17,11 +17,11 @@ from ._threads import Workers, result_of
 
 _log = logging.getLogger("openlake")
 
-# It doubles after each 1,000 parts, so that the 10,000 parts of S3 hold its largest object.
-_PART_BYTES = 24 << 20
-_LEAST_PART_BYTES = 5 << 20
-_MAX_DOUBLINGS = 7
-_PARTS_IN_FLIGHT = 4
+# That of `put_from`, so that the same bytes get the same ETag. It doubles after each 1,000 parts, so that 10,000 hold any object of S3.
+_PART_BYTES = 12 << 20
+_MIN_PART_BYTES = 5 << 20
+_MAX_DOUBLINGS = 8
+_PARTS_IN_FLIGHT = 8
 
 
 def _upload_part(engine: Engine, upload: tuple[str, str], number: int, buffer: bytearray, length: int) -> Part:
@@ -74,7 +74,7 @@ class Upload:
 
     def write_object(self, source: ObjectInfo) -> None:
         """Adds the bytes of an object. The store copies them, if they can be parts of their own."""
-        if source.size >= _LEAST_PART_BYTES and not self._filled and not self._sending:
+        if source.size >= _MIN_PART_BYTES and not self._filled and not self._sending:
             for span in spans_of(source.size):
                 self._parts.append(copy_part(self._engine(), source, span, self._begin(), len(self._parts) + 1))
             self.size += source.size

@@ -34,7 +34,7 @@ class Folders(Listing):
             raise FileNotFoundError(errno.ENOENT, f"the bucket {bucket} does not exist: create it with mkdir")
 
     def mkdir(self, path: Any, create_parents: bool = True, **options: Any) -> None:
-        """Creates a bucket. For a directory it only checks the bucket, as fsspec expects of object stores: see `makedirs`.
+        """Creates a missing bucket. For a directory it only checks the bucket, as fsspec expects of object stores: see `makedirs`.
 
         Args:
             path: The bucket or directory.
@@ -42,21 +42,19 @@ class Folders(Listing):
             **options: For a bucket, `acl` and `region_name`.
 
         Raises:
-            FileExistsError: The bucket exists.
             FileNotFoundError: The bucket of the directory does not exist.
         """
         if "/" in (name := self._target(path)):
             refuse_others("mkdir of a directory", options, ("exist_ok",))
             self._require_bucket(name)
             return
-        engine, may_exist = self.client._engine(), options.pop("exist_ok", False)
+        engine = self.client._engine()
+        options.pop("exist_ok", None)
         region = options.pop("region_name", None) or engine.settings.region
         headers = headers_of("mkdir", options, {"acl": "x-amz-acl", "ACL": "x-amz-acl"})
         if not self._has_bucket(name):
             location = f"<CreateBucketConfiguration><LocationConstraint>{region}</LocationConstraint></CreateBucketConfiguration>"
             send(engine, "PUT", f"s3://{name}", headers=headers, body="" if region == "us-east-1" else location)
-        elif not may_exist:
-            raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), name)
 
     def makedirs(self, path: Any, exist_ok: bool = False) -> None:
         """Creates a bucket or a directory. Only this process sees a directory until it has a file, and it vanishes with its last one.
