@@ -220,6 +220,10 @@ def difference(step, ours, theirs, local):
         case "mv folder" if theirs["result"] is FileNotFoundError and ours["result"] is None:
             moved = not any(name.startswith("g/") for name in ours["contents"])
             return "`mv` of a directory" if moved and (is_as_local or local["result"] is Exception) else None
+        case "copy folder" if ours["result"] is theirs["result"] is None and ours["contents"].keys() == theirs["contents"].keys():
+            differing = [name for name in ours["contents"] if any(ours[key][name] != theirs[key][name] for key in ("contents", "labels"))]
+            # The copies of files that the same call replaces.
+            return "`mv`, or `copy` of a directory, onto" if all(name.startswith("d/e/d/e/d/") for name in differing) else None
         case "rm" if ours["result"] is IsADirectoryError and ours["contents"] == theirs["contents"]:
             return "`rm` or `mv` of a directory"
         case "walk" if is_as_local and not ours["result"]:

@@ -1,9 +1,11 @@
 """An upload as a file. Only `close` commits it, so the key has its previous object or all of the new one."""
 
+import contextlib
 import io
 import logging
 import os
 import sys
+import threading
 from collections.abc import Callable, Collection, Mapping
 from types import TracebackType
 from typing import Any
@@ -47,13 +49,17 @@ class ObjectWriter(io.BufferedIOBase):
             raise ValueError(f"url is {url!r}, expected s3://BUCKET/KEY")
         self.info: ObjectInfo | None = None
         self.name, self._upload = url, Upload(engine, url, is_exclusive, headers or {})
-        self._earlier_exits = exits_in_progress()
+        self._earlier_exits, self._lock = exits_in_progress(), threading.RLock()
         self._is_finished = False
         watch(self)
 
     @property
     def _is_inherited(self) -> bool:
         return self._upload.pid != os.getpid()
+
+    def _alone(self) -> contextlib.AbstractContextManager[object]:
+        """Threads may share the file, as they may a local one. A forked child may have inherited the lock in any state."""
+        return contextlib.nullcontext() if self._is_inherited else self._lock
 
     def writable(self) -> bool:
         """Returns True."""
@@ -69,11 +75,12 @@ class ObjectWriter(io.BufferedIOBase):
         Args:
             data: A contiguous buffer.
         """
-        if self.closed:
-            raise ValueError(f"{self.name} is closed")
-        if self._is_dropped and self._is_inherited:
-            return len(data)
-        return self._write(data)
+        with self._alone():
+            if self.closed:
+                raise ValueError(f"{self.name} is closed")
+            if self._is_dropped and self._is_inherited:
+                return len(data)
+            return self._write(data)
 
     def _write(self, data: Any) -> int:
         return self._upload.write(data)
@@ -109,13 +116,14 @@ class ObjectWriter(io.BufferedIOBase):
         Raises:
             OSError: The object was not stored, for example because the upload was aborted.
         """
-        if self.info is not None:
-            return
-        self._check_not_aborted()
-        try:
-            self.info = self._commit()
-        finally:
-            self.abort()
+        with self._alone():
+            if self.info is not None:
+                return
+            self._check_not_aborted()
+            try:
+                self.info = self._commit()
+            finally:
+                self.abort()
 
     def _check_not_aborted(self) -> None:
         if self._is_finished:
@@ -126,9 +134,10 @@ class ObjectWriter(io.BufferedIOBase):
 
     def abort(self) -> None:
         """Closes the file without changing the key, and deletes the parts that were uploaded."""
-        self._is_finished = True
-        io.BufferedIOBase.close(self)
-        self._upload.release()
+        with self._alone():
+            self._is_finished = True
+            io.BufferedIOBase.close(self)
+            self._upload.release()
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
         if self.closed:

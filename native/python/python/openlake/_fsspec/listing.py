@@ -11,7 +11,7 @@ from fsspec import AbstractFileSystem
 
 from .._client import Client
 from .entries import Entry, directory, head, list_buckets, list_current, list_versions
-from .options import COPY_HEADERS, refuse_others
+from .options import refuse_others
 
 VERSION_MARK = "?versionId="
 
@@ -254,9 +254,9 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
             recursive: Whether to include everything below them.
             maxdepth: As for `find`.
             assume_literal: Whether no path is a pattern.
-            **options: Those of `get` and `copy`, which pass them here too.
+            **options: Hints.
         """
-        refuse_others("expand_path", options, (*COPY_HEADERS, "s3_additional_kwargs", "version_id", "copied"))
+        refuse_others("expand_path", options)
         paths = [path] if isinstance(path, str | os.PathLike) else list(path)
         literal = {each for each in paths if assume_literal or glob.has_magic(os.fspath(each)) and self._is_literal(each)}
         found = super().expand_path(list(literal), recursive, maxdepth, assume_literal=True) if literal else []

@@ -98,13 +98,20 @@ class Opening(Folders):
         if is_exclusive and "if-match" in headers:
             raise ValueError("IfMatch is set, expected none for a file that must not exist")
         is_pending = (is_exclusive or mode == "ab") and self._is_pending(name)
-        if is_exclusive and (is_pending or self.isfile(name)):
+        if is_exclusive and (is_pending or self._is_known_file(name)):
             raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), name)
         if is_pending:
             raise ValueError(f"mode is 'ab', expected 'wb' for {name}, which this transaction has already written")
         if name.endswith(".distcp"):
             self._warn_if_replicated(f"s3://{name}")
         return self._append(name, autocommit, headers) if mode == "ab" else Writer(self, name, is_exclusive, autocommit, headers)
+
+    def _is_known_file(self, name: str) -> bool:
+        """Creating a file needs no permission to read or list, and its commit is conditional in any case."""
+        try:
+            return self.isfile(name)
+        except PermissionError:
+            return False
 
     def _is_pending(self, name: str) -> bool:
         return bool(self._intrans) and any(file.path == name and not file.is_abandoned for file in self.transaction.files)

@@ -1,13 +1,13 @@
 """Reads, downloads, copies and moves whole files."""
 
 import contextlib
-import glob
 import os
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from fsspec.callbacks import DEFAULT_CALLBACK
-from fsspec.utils import isfilelike
+from fsspec.implementations.local import LocalFileSystem, make_path_posix
+from fsspec.utils import check_contained, isfilelike
 
 from .._local_files import steps_of
 from .._local_io import replacing
@@ -17,6 +17,7 @@ from .entries import head
 from .folders import THREADS
 from .opening import Opening, overlay
 from .options import COPY_HEADERS, headers_of, refuse_others, require_choice
+from .pairs import Pair, is_paired, pairs_of, reads_first, refuse_collisions
 
 
 class Transfers(Opening):
@@ -93,28 +94,36 @@ class Transfers(Opening):
             raise ValueError(f"starts and ends have {len(starts)} and {len(ends)} items, expected {len(paths)} as paths has")
         return self._each(lambda each: self.cat_file(*each, **options), list(zip(paths, starts, ends, strict=True)), on_error)
 
-    def _with_literal_source(
-        self, source: Any, target: Any, is_directory: Callable[[Any], bool], version_id: str | None
-    ) -> tuple[Any, Any]:
-        """The base class takes the target for a directory if the source looks like a pattern, but not if both are lists."""
-        if not (isinstance(source, str) and isinstance(target, str | os.PathLike)):
-            return source, target
-        name, version_id = self._locate(source, version_id)
-        if version_id is None and not (glob.has_magic(source) and self.isfile(source)):
-            return source, target
-        is_into = os.fspath(target).endswith("/") or is_directory(target)
-        return [source], [os.path.join(target, os.path.basename(name)) if is_into else os.fspath(target)]
+    def _pairs(
+        self, source: Any, target: Any, is_directory: Callable[[str], bool], recursive: bool, maxdepth: int | None, version_id: str | None
+    ) -> list[Pair]:
+        if isinstance(source, str) and isinstance(target, str) and (found := self._locate(source, version_id))[1] is not None:
+            # A version may exist although its file does not.
+            is_into = target.endswith("/") or is_directory(target)
+            return [(source, os.path.join(target, os.path.basename(found[0])) if is_into else target)]
+        return pairs_of(self, source, target, is_directory, recursive, maxdepth, lambda name: self._locate(name)[0])
 
-    def get(self, rpath: Any, lpath: Any, *arguments: Any, **options: Any) -> None:
+    def get(
+        self, rpath: Any, lpath: Any, recursive: bool = False, callback: Any = DEFAULT_CALLBACK, maxdepth: int | None = None, **options: Any
+    ) -> None:
         """Downloads files.
 
         Args:
             rpath: A path or pattern, or a list of them.
             lpath: The local file or directory, or a list.
-            *arguments: `recursive`, `callback` and `maxdepth`, as in fsspec.
-            **options: These by name, and those of `get_file`.
+            recursive: Whether to copy everything below directories.
+            callback: Receives the progress in files.
+            maxdepth: The number of levels.
+            **options: Those of `get_file`.
         """
-        super().get(*self._with_literal_source(rpath, lpath, os.path.isdir, options.get("version_id")), *arguments, **options)
+        refuse_others("get", options, ("version_id",))
+        target = lpath if isinstance(lpath, list | tuple) else make_path_posix(lpath)
+        pairs = self._pairs(rpath, target, os.path.isdir, recursive, maxdepth, options.get("version_id"))
+        targets = [each for _, each in pairs]
+        # A key may contain "..".
+        if isinstance(target, str):
+            check_contained(target, targets)
+        super().get([source for source, _ in pairs], targets, callback=callback, **options)
 
     def get_file(
         self,
@@ -163,10 +172,19 @@ class Transfers(Opening):
             **options: Those of `cp_file`.
         """
         require_choice("on_error", on_error, None, "raise", "ignore")
+        headers_of("copy", {name: value for name, value in options.items() if name != "version_id"}, COPY_HEADERS)
         with self._as_in_the_store(path2):
-            source, target = self._with_literal_source(path1, path2, self.isdir, options.get("version_id"))
-            # For directories, the default of the base class would also ignore a missing target bucket.
-            super().copy(source, target, recursive, maxdepth, on_error or "raise", **options)
+            pairs = self._pairs_within(path1, path2, recursive, maxdepth, options.get("version_id"))
+            self._copy_each(pairs if is_paired(path1, path2) else reads_first(pairs), on_error, options)
+
+    def _pairs_within(self, source: Any, target: Any, recursive: bool, maxdepth: int | None, version_id: str | None) -> list[Pair]:
+        target = target if isinstance(target, list | tuple) else os.fspath(target)
+        pairs = self._pairs(source, target, self.isdir, recursive, maxdepth, version_id)
+        return [(self._name(old), self._name(new)) for old, new in pairs]
+
+    def _copy_each(self, pairs: list[Pair], on_error: str | None, options: dict[str, Any]) -> None:
+        # For directories, the default of the base class would also ignore a missing target bucket.
+        super().copy([source for source, _ in pairs], [target for _, target in pairs], on_error=on_error or "raise", **options)
 
     @contextlib.contextmanager
     def _as_in_the_store(self, target: Any) -> Iterator[None]:
@@ -179,17 +197,24 @@ class Transfers(Opening):
         finally:
             self._empty_folders.update(folder for folder in hidden if folder != name)
 
-    def put(self, lpath: Any, rpath: Any, *arguments: Any, **options: Any) -> None:
+    def put(
+        self, lpath: Any, rpath: Any, recursive: bool = False, callback: Any = DEFAULT_CALLBACK, maxdepth: int | None = None, **options: Any
+    ) -> None:
         """Uploads files.
 
         Args:
             lpath: A local path or pattern, or a list of them.
             rpath: The file or directory to write, or a list.
-            *arguments: `recursive`, `callback` and `maxdepth`, as in fsspec.
-            **options: These by name, and those of `put_file`.
+            recursive: Whether to copy everything below directories.
+            callback: Receives the progress in files.
+            maxdepth: The number of levels.
+            **options: Those of `put_file`.
         """
         with self._as_in_the_store(rpath):
-            super().put(lpath, rpath, *arguments, **options)
+            source = make_path_posix(lpath) if isinstance(lpath, str) else lpath
+            target = rpath if isinstance(rpath, list | tuple) else os.fspath(rpath)
+            pairs = pairs_of(LocalFileSystem(), source, target, self.isdir, recursive, maxdepth)
+            super().put([each for each, _ in pairs], [self._strip_protocol(each) for _, each in pairs], callback=callback, **options)
 
     def cp_file(self, path1: Any, path2: Any, copied: dict[str, str] | None = None, version_id: str | None = None, **options: Any) -> None:
         """Copies one file within the store.
@@ -237,6 +262,7 @@ class Transfers(Opening):
 
         Raises:
             IsADirectoryError: `path1` is a directory with files, and `recursive` is false.
+            ValueError: Two files would get the same name, or replace each other. Nothing has been moved.
         """
         headers_of("mv", options, COPY_HEADERS)
         sources = [self._target(each) for each in ([path1] if isinstance(path1, str | os.PathLike) else path1)]
@@ -245,7 +271,10 @@ class Transfers(Opening):
         if path1 == path2 and not options:
             return
         copied: dict[str, str] = {}
-        self.copy(path1, path2, recursive=recursive, maxdepth=maxdepth, copied=copied, **options)
+        with self._as_in_the_store(path2):
+            pairs = self._pairs_within(path1, path2, recursive, maxdepth, None)
+            refuse_collisions(pairs, self.isfile)
+            self._copy_each(reads_first(pairs), "raise", {**options, "copied": copied})
         in_parallel(self.client.delete, [f"s3://{name}" for name in sorted(copied.keys() - set(copied.values()))], THREADS)
         if recursive:
             self._empty_folders.difference_update(folder for source in sources for folder in self._empty_below(source))

@@ -93,12 +93,13 @@ class Writer(ObjectWriter):
                 raise
 
     def _close(self) -> None:
-        try:
-            self._close_compressor()
-        except BaseException:
-            self.abort()
-            raise
-        super()._close()
+        with self._alone():
+            try:
+                self._close_compressor()
+            except BaseException:
+                self.abort()
+                raise
+            super()._close()
 
     def prepare(self) -> None:
         if self.info is None:
@@ -184,11 +185,16 @@ class CheckedTransaction(Transaction):  # type: ignore[misc]
         self.files: deque[Writer] = deque()
         # For each open block, the number of files before it.
         self._starts: list[int] = []
+        self._thread: threading.Thread | None = None
 
     def __enter__(self) -> "CheckedTransaction":
         if not self.fs._intrans:
+            self._thread = threading.current_thread()
             self.start()
             self._starts.clear()
+        elif self._thread not in (None, threading.current_thread()):
+            # The first block to end would store nothing, and the failure of the other would discard its files.
+            raise RuntimeError("another thread has a transaction on this filesystem: call fsspec.filesystem in each thread")
         else:
             self._starts.append(len(self.files))
         return self

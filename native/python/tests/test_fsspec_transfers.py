@@ -1,0 +1,94 @@
+"""Each file of a transfer arrives under its own name, and callers that share a file or filesystem lose nothing."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import fsspec
+import pytest
+
+from openlake.fsspec import OpenLakeFileSystem
+
+
+@pytest.fixture
+def fs(cluster):
+    return fsspec.filesystem("openlake")
+
+
+def store(fs, bucket, *keys):
+    fs.pipe({f"{bucket}/{key}": key.encode() for key in keys})
+
+
+def stored(fs, root):
+    return {name.removeprefix(f"{root}/"): fs.cat_file(name).decode() for name in fs.find(root)}
+
+
+def test_a_source_is_copied_before_it_is_replaced(fs, bucket):
+    store(fs, bucket, "d/a", "d/old/a")
+    fs.mv(f"{bucket}/d/", f"{bucket}/d/old/", recursive=True)
+    assert stored(fs, bucket) == {"d/old/a": "d/a", "d/old/old/a": "d/old/a"}
+    fs.copy(f"{bucket}/d/old/", f"{bucket}/d/old/old/", recursive=True)
+    assert stored(fs, f"{bucket}/d/old") == {"a": "d/a", "old/a": "d/a", "old/old/a": "d/old/a"}
+    store(fs, bucket, "log/1", "log/2")
+    fs.mv([f"{bucket}/log/1", f"{bucket}/log/2"], [f"openlake://{bucket}/log/2", f"{bucket}/log/3"])
+    assert stored(fs, f"{bucket}/log") == {"2": "log/1", "3": "log/2"}
+
+
+def test_a_move_that_would_lose_a_file_is_refused(fs, bucket):
+    store(fs, bucket, "x/a", "y/a")
+    both = [f"{bucket}/x/a", f"{bucket}/y/a"]
+    for target, message in ((f"{bucket}/z/", "both become"), (both[::-1], "each other"), ([f"{bucket}/z"], "1 targets")):
+        with pytest.raises(ValueError, match=message):
+            fs.mv(both, target)
+    assert stored(fs, bucket) == {"x/a": "x/a", "y/a": "y/a"}
+
+
+def test_a_source_that_exists_is_no_pattern(fs, bucket, tmp_path):
+    store(fs, bucket, "run[1]/c", "run[1]/d", "run1/c", "out/c")
+    fs.get(f"{bucket}/run*", str(tmp_path), recursive=True)
+    fs.get(f"{bucket}/run[1]", tmp_path / "run1", recursive=True)
+    assert stored(fsspec.filesystem("file"), f"{tmp_path}/run1") == {"c": "run1/c", "run[1]/c": "run[1]/c", "run[1]/d": "run[1]/d"}
+    fs.mv(f"{bucket}/run[1]", f"{bucket}/out", recursive=True)
+    fs.put(f"{tmp_path}/run[1]/c", f"{bucket}/out/put")
+    assert stored(fs, f"{bucket}/out") == {"c": "out/c", "put": "run[1]/c", "run[1]/c": "run[1]/c", "run[1]/d": "run[1]/d"}
+
+
+def test_recursive_applies_to_lists(fs, bucket, tmp_path):
+    store(fs, bucket, "x/a", "x/s/b")
+    fs.mv((f"{bucket}/x",), (f"{bucket}/y",), recursive=True)
+    fs.get([f"{bucket}/y"], [f"{tmp_path}/y"], recursive=True)
+    fs.put([f"{tmp_path}/y"], [f"{bucket}/z"], recursive=True)
+    assert stored(fs, bucket) == {"y/a": "x/a", "y/s/b": "x/s/b", "z/a": "x/a", "z/s/b": "x/s/b"}
+
+
+def test_the_copy_of_a_version_has_the_name_of_its_file(bucket):
+    fs = OpenLakeFileSystem(version_aware=True)
+    fs.make_bucket_versioned(bucket)
+    store(fs, bucket, "a")
+    versions = fs.ls(bucket, detail=False, versions=True)
+    fs.rm(f"{bucket}/a")
+    fs.copy(versions, f"{bucket}/restored/")
+    assert stored(fs, bucket) == {"restored/a": "a"}
+
+
+def test_threads_may_share_a_file(fs, bucket):
+    with fs.open(f"{bucket}/shared", "wb") as file, ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda index: file.write(bytes([index]) * (1 << 20)), range(26)))
+    data = fs.cat_file(f"{bucket}/shared")
+    assert [data.count(index) for index in range(26)] == [1 << 20] * 26
+
+
+def test_the_transactions_of_two_threads_do_not_mix(fs, bucket):
+    with ThreadPoolExecutor(1) as pool, fs.transaction:
+        pool.submit(store, fs, bucket, "a").result()
+        with pytest.raises(RuntimeError, match="another thread"):
+            pool.submit(fs.transaction.__enter__).result()
+    assert stored(fs, bucket) == {"a": "a"}
+
+
+def test_creating_a_file_needs_only_the_permission_to_write(s3, fs, bucket):
+    statement = f'{{"Effect": "Allow", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::{bucket}/*"}}'
+    s3.put_bucket_policy(Bucket=bucket, Policy=f'{{"Version": "2012-10-17", "Statement": [{statement}]}}')
+    writer = OpenLakeFileSystem(anon=True)
+    writer.pipe_file(f"{bucket}/a", b"first", mode="create")
+    with pytest.raises(FileExistsError):
+        writer.pipe_file(f"{bucket}/a", b"second", mode="create")
+    assert stored(fs, bucket) == {"a": "first"}
