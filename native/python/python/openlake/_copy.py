@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from ._client import Client
 from ._cp import transfer
+from ._cp.aliases import find_aliases, rounds
 from ._cp.linked import prepare_bucket
 from ._cp.local_models import Gates
 from ._cp.order import folder_of, is_model_file, require_complete, stages
@@ -206,6 +207,13 @@ class _Copy:
         return outcomes
 
 
+def _check_alias(target: Target, file: File, error: Exception) -> bool | Exception:
+    with contextlib.suppress(OSError):
+        if transfer.has_local_copy(target.client, file, target.place(str(file.name))):
+            return False
+    return _report(file, error)
+
+
 def copy(client: Client, source: str, target: str, has_progress: bool, options: Options = Options()) -> list[bool | Exception]:  # noqa: B008
     """For each selected file: whether it was copied or was there already, or why it failed."""
     root = None if "://" in source else os.path.abspath(source if os.path.isdir(source) else os.path.dirname(source))
@@ -214,17 +222,26 @@ def copy(client: Client, source: str, target: str, has_progress: bool, options: 
         return is_selected(options.filters, name, root)
 
     found, is_one_file = find_files(client, source, target, options.revision, options.prefers_prefix, is_wanted)
-    destination = Target(client, target)
+    destination, aliases = Target(client, target), dict[File, Exception]()
     if is_one_file:
         selection = Selection(found if is_wanted(posixpath.basename(source)) else [], set(), [])
     elif not destination.is_bucket and (is_stream(target) or os.path.isfile(target)):
         raise ValueError(f"target is {target!r}, expected a folder, because {source} is one")
     else:
-        selection = select(destination, found, is_wanted)
+        aliases = find_aliases(destination, found, is_wanted)
+        selection = select(destination, [file for file in found if file not in aliases], is_wanted)
     if found and not any(is_wanted(file.name or posixpath.basename(source)) for file in found):
         say(f"the filters exclude every file of {source}")
     outcomes: list[bool | Exception] = [_report(file, error) for file, error in selection.refused]
-    outcomes += _Copy(destination, selection, {file.source for file in found}, is_wanted, options.is_dry_run).run(source, has_progress)
+    sources, has_failed = {file.source for file in found}, False
+    for files in [selection.files] if is_one_file else rounds(destination, selection.files, source):
+        if has_failed:
+            outcomes += [_report(file, failed("it could replace a source that was not copied", "IncompleteFolder")) for file in files]
+            continue
+        part = Selection(files, selection.weights & {str(file.name) for file in files}, selection.refused)
+        outcomes += _Copy(destination, part, sources, is_wanted, options.is_dry_run).run(source, has_progress)
+        has_failed = any(isinstance(outcome, Exception) for outcome in outcomes)
+    outcomes += [_check_alias(destination, file, error) for file, error in aliases.items()]
     if is_one_file and selection.files:
         warn_of_older_weights(client, target if found[0].name is None else posixpath.join(target, found[0].name))
     return outcomes

@@ -10,6 +10,7 @@ import sys
 from ._client import Client
 from ._copy import Options, copy
 from ._cp.source import Filter, is_url, say
+from ._local_io import require_open
 
 # Kubernetes stops a container with the first, and a closed terminal sends the second.
 _STOP_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
@@ -77,6 +78,9 @@ def run(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> int:
             signal.signal(number, _stop)
     options = Options(arguments.filters, arguments.revision, arguments.dryrun, arguments.recursive)
     try:
+        for path in (source, target):
+            if "://" not in path:
+                require_open(path)
         is_to_stdout = not is_url(target) and _is_standard_output(target)
         with _open_client(arguments.transport, is_url(source) or is_url(target)) as client:
             outcomes = copy(client, source, target, not arguments.quiet, options)

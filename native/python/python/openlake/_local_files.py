@@ -13,7 +13,7 @@ from typing import Protocol
 from . import _native
 from ._engine import Engine, Progress
 from ._errors import OpenLakeError, failed
-from ._local_io import Output, local_path, open_output, open_source, replacing, wait_until_ready
+from ._local_io import Output, local_path, open_output, open_source, replacing, require_open, wait_until_ready
 from ._object_info import ObjectInfo
 from ._reader import read_range
 from ._requests import Link, find_link
@@ -211,6 +211,7 @@ def download(
 
 
 def download_file(engine: Callable[[], Engine], url: str, path: str, progress: Progress | None) -> ObjectInfo:
+    require_open(path)
     return download(engine, url, open_output(path), progress)
 
 

@@ -40,6 +40,15 @@ def descriptor_of(path: str) -> int | None:
     return None
 
 
+def require_open(path: str) -> None:
+    """Before the first request, whose connection would get the number of a closed descriptor, and then the bytes of the download."""
+    if (descriptor := descriptor_of(path)) is not None:
+        try:
+            os.fstat(descriptor)
+        except OSError as error:
+            raise OSError(error.errno, error.strerror, path) from None
+
+
 def _status(path: str, follows_link: bool) -> os.stat_result | None:
     try:
         return os.stat(path, follow_symlinks=follows_link)
@@ -140,6 +149,8 @@ def open_output(path: str, follows_link: bool = True, before_replacing: Callable
     folder, replaced = os.path.dirname(path), _status(path, False)
     if replaced is not None and not stat.S_ISREG(replaced.st_mode):
         replaced = None
+    if not os.path.exists(folder or "."):
+        raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), folder)
     remove_leftovers(folder)
     with open_partial(folder, 0o666 if replaced is None else 0o600) as (partial, descriptor):
         yield Output(descriptor, False)

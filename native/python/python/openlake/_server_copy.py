@@ -60,6 +60,15 @@ def require_stored(url: str, response: Response) -> None:
         )
 
 
+def _result_of(url: str, response: Response) -> ElementTree.Element:
+    """A store sends the status 200 before it has copied anything, so only the document shows success."""
+    require_stored(url, response)
+    with contextlib.suppress(ElementTree.ParseError):
+        if (result := ElementTree.fromstring(response.body.lstrip())).findtext("{*}ETag"):
+            return result
+    raise failed(f"{url}: the response has no ETag, so the write may not have happened", "MalformedResponse")
+
+
 def _source_headers(source: ObjectInfo) -> dict[str, str]:
     version = "" if source.version_id is None else f"?versionId={quote(source.version_id, safe='')}"
     return {"x-amz-copy-source": quote(source.url.removeprefix("s3://")) + version, "x-amz-copy-source-if-match": f'"{source.etag}"'}
@@ -91,7 +100,7 @@ def copy_on_server(
     if not inherits_tags:
         given["x-amz-tagging-directive"] = "REPLACE"
     allowance = source.size / _SLOWEST_BYTES_PER_SECOND
-    require_stored(target_url, send(engine, "PUT", target_url, headers=_source_headers(source) | given, extra_seconds=allowance))
+    _result_of(target_url, send(engine, "PUT", target_url, headers=_source_headers(source) | given, extra_seconds=allowance))
     if progress is not None and source.size:
         progress(source.size)
 
@@ -99,8 +108,7 @@ def copy_on_server(
 def copy_part(engine: Engine, source: ObjectInfo, span: range, upload: tuple[str, str], number: int) -> Part:
     fields = {**_source_headers(source), "x-amz-copy-source-range": f"bytes={span.start}-{span.stop - 1}"}
     query, allowance = {"uploadId": upload[1], "partNumber": str(number)}, len(span) / _SLOWEST_BYTES_PER_SECOND
-    require_stored(upload[0], response := send(engine, "PUT", upload[0], query, headers=fields, extra_seconds=allowance))
-    result = ElementTree.fromstring(response.body)
+    result = _result_of(upload[0], send(engine, "PUT", upload[0], query, headers=fields, extra_seconds=allowance))
     crc64 = result.findtext("{*}ChecksumCRC64NVME")
     return len(span), result.findtext("{*}ETag", "").strip('"'), int.from_bytes(base64.b64decode(crc64), "big") if crc64 else None
 
@@ -122,8 +130,7 @@ def complete_if(engine: Engine, upload: tuple[str, str], parts: Sequence[Part], 
         f"<CompleteMultipartUpload>{''.join(element(number, *part[1:]) for number, part in enumerate(parts, 1))}</CompleteMultipartUpload>"
     )
     response = send(engine, "POST", upload[0], {"uploadId": upload[1]}, headers=headers, body=document, extra_seconds=_COMPLETION_SECONDS)
-    require_stored(upload[0], response)
-    return ElementTree.fromstring(response.body).findtext("{*}ETag", "").strip('"'), response.headers.get("x-amz-version-id")
+    return _result_of(upload[0], response).findtext("{*}ETag", "").strip('"'), response.headers.get("x-amz-version-id")
 
 
 def _copy_in_parts(engine: Engine, source: ObjectInfo, url: str, headers: dict[str, str], progress: Progress | None) -> None:

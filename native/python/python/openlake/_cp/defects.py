@@ -1,6 +1,7 @@
 """Finds the files of a copy's source that must not pass for weights: those of an interrupted save or download."""
 
 import contextlib
+import json
 import posixpath
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
@@ -8,7 +9,13 @@ from typing import NamedTuple
 from .._invalidation import invalid_content
 from .._model_files import files_in_index
 from .._threads import in_parallel
-from .._weight_names import INDEX, saved_models, whole_name
+from .._weight_names import INDEX, rivals, saved_models, whole_name
+from .source import File, is_url
+
+_POINTER = b"version https://git-lfs.github.com/spec/"
+_POINTER_SIZES = range(120, 150)
+# The limit of safetensors.
+_MAX_HEADER_BYTES = 100_000_000
 
 
 class Defects(NamedTuple):
@@ -42,3 +49,31 @@ def find_defects(sizes: Mapping[str, int], read: Callable[[str], bytes]) -> Defe
     models = saved_models(valid - incomplete)
     leftovers = {name for name in invalid if whole_name(name) in models}
     return Defects(incomplete, leftovers, invalid - leftovers, shards)
+
+
+def _is_cut_off(path: str, size: int) -> bool:
+    with open(path, "rb") as file:
+        start = file.read(9)
+        if start.startswith(b"PK\3\4") and path.endswith(".bin"):
+            import zipfile
+
+            return not zipfile.is_zipfile(file)
+        length = int.from_bytes(start[:8], "little")
+        if start[8:] != b"{" or not 0 < length <= _MAX_HEADER_BYTES:
+            return False
+        if size < 8 + length:
+            return True
+        header = json.loads(b"{" + file.read(length - 1))
+    return any(size < 8 + length + tensor["data_offsets"][1] for name, tensor in header.items() if name != "__metadata__")
+
+
+def lacks_weights(file: File, read: Callable[[File], bytes]) -> bool:
+    """Whether it is empty, a pointer of Git LFS, or a local file that ends early. Objects and the Hub's files are stored as a whole."""
+    name = str(file.name)
+    if not name.endswith((".safetensors", ".bin")) or not rivals([whole_name(name) or name]):
+        return False
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+        if file.size == 0 or file.size in _POINTER_SIZES and read(file).startswith(_POINTER):
+            return True
+        return file.hub is None and not is_url(file.source) and _is_cut_off(file.source, file.size)
+    return False

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from .._errors import failed
-from .defects import find_defects
+from .defects import find_defects, lacks_weights
 from .order import folder_of, is_model_file
 from .source import File, read, say
 from .target import Target
@@ -37,7 +37,10 @@ def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) 
     models = {str(file.name): file for file in found if is_model_file(file) and (file.name not in excluded or folder_of(file) in folders)}
     defects = find_defects({name: file.size for name, file in models.items()}, lambda name: read(target.client, models[name]))
     unfinished = set(map(posixpath.dirname, defects.unfinished))
-    selection = Selection([], set(), [])
+    hollow = [file for file in files if file.name in models and lacks_weights(file, lambda each: read(target.client, each))]
+    for file in hollow:
+        say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
+    selection, hollow_folders = Selection([], set(), []), set(map(folder_of, hollow))
     for file in files:
         name, folder = str(file.name), posixpath.join(folder_of(file), "")
         parts = [*defects.shards.get(name, set()) & excluded]
@@ -56,6 +59,7 @@ def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) 
             if absent:
                 say(f"{name} tells readers that its folder is complete, but a filter excludes {absent}")
             selection.files.append(file)
-            if name not in defects.incomplete and defects.shards.get(name, set()).isdisjoint(excluded):
+            is_whole = name not in defects.incomplete and defects.shards.get(name, set()).isdisjoint(excluded)
+            if is_whole and folder_of(file) not in hollow_folders:
                 selection.weights.add(name)
     return selection

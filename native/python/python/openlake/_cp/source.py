@@ -65,17 +65,26 @@ def _walk(folder: str, is_wanted: Callable[[str], bool], ancestors: frozenset[st
     real = os.path.realpath(folder)
     if real in ancestors:
         return
-    with os.scandir(folder) as entries:
-        listed = sorted(entries, key=lambda entry: entry.name)
+    try:
+        with os.scandir(folder) as entries:
+            listed = sorted(entries, key=lambda entry: entry.name)
+    except PermissionError:
+        if not ancestors:
+            raise
+        # Such as lost+found. It fails like a file, unless a filter excludes it.
+        say(f"cannot list {folder}")
+        yield os.path.join(folder, ""), 0
+        return
     for entry in listed:
-        if entry.is_dir():
+        if not os.path.exists(entry.path):
+            # A broken or circular link fails when it is read.
+            if not PARTIAL_NAME.fullmatch(entry.name):
+                yield entry.path, 0
+        elif entry.is_dir():
             yield from _walk(entry.path, is_wanted, ancestors | {real})
         elif entry.is_file():
             if not PARTIAL_NAME.fullmatch(entry.name):
                 yield entry.path, entry.stat().st_size
-        elif not os.path.exists(entry.path):
-            # A broken link fails when it is read.
-            yield entry.path, 0
         elif is_wanted(entry.path):
             say(f"skipped {entry.path}, which is a pipe, a socket or a device")
 
@@ -117,7 +126,7 @@ def find_files(
         return [File(each.url, each.size, each.path.removeprefix(posixpath.join(path, "")), each) for each in listed], False
     if os.path.isdir(source):
         walked = _walk(source, lambda path: is_wanted(os.path.relpath(path, source)))
-        return [File(path, size, os.path.relpath(path, source)) for path, size in walked], False
+        return [File(path, size, path.removeprefix(os.path.join(source, ""))) for path, size in walked], False
     return [File(source, 0, name, is_stream=True) if is_stream(source) else File(source, os.path.getsize(source), name)], True
 
 

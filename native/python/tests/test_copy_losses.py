@@ -1,0 +1,117 @@
+"""What a copy must not overwrite or delete, and local paths that must not stop or misdirect it."""
+
+import io
+import json
+import os
+import subprocess
+import zipfile
+
+import pytest
+from test_copy import COMMAND, contents
+from test_copy_options import SINGLE, filters, sharded, stored
+
+from openlake import _copy
+
+
+def put(client, prefix, files):
+    for name, content in files.items():
+        client.put_from(prefix + name, content)
+    return prefix
+
+
+def codes(outcomes):
+    return [getattr(outcome, "code", None) for outcome in outcomes if isinstance(outcome, Exception)]
+
+
+@pytest.mark.parametrize(
+    ("link", "rules", "errors"), [("step-1", [], ["UnsafeKey"]), ("step-1", ["-step-1/*"], ["UnsafeKey"]), ("step-2", [], [])]
+)
+def test_a_link_does_not_lead_one_step_into_another(origin, bucket_url, tmp_path, link, rules, errors):
+    steps = {"step-1/w.pt": b"one", "step-2/w.pt": b"two"}
+    source = put(origin, f"{bucket_url}/run/", {**steps, "latest/w.pt": b"two"})
+    for folder in ("step-1", "step-2"):
+        (tmp_path / folder).mkdir()
+    (tmp_path / "step-1/w.pt").write_bytes(b"one")
+    (tmp_path / "latest").symlink_to(link)
+    assert codes(_copy.copy(origin, source, str(tmp_path), False, filters(*rules))) == errors
+    assert {name: (tmp_path / name).read_bytes() for name in steps} == steps
+
+
+@pytest.mark.parametrize(("source", "target"), [("a/", "a/old/"), ("a/old", "a")])
+def test_overlapping_prefixes_are_read_before_they_are_replaced(origin, bucket_url, source, target):
+    # Small files are copied first.
+    small, large = b"small", bytes(5 << 20)
+    files = {"x": small, "old/x": large} if source == "a/" else {"x": large, "old/x": small}
+    put(origin, f"{bucket_url}/{source.rstrip('/')}/", files)
+    assert _copy.copy(origin, f"{bucket_url}/{source}", f"{bucket_url}/{target}", False) == [True, True]
+    assert all(origin.get(f"{bucket_url}/{target.rstrip('/')}/{name}") == content for name, content in files.items())
+
+
+def safetensors():
+    header = json.dumps({"w": {"dtype": "U8", "shape": [4], "data_offsets": [0, 4]}}).encode()
+    return len(header).to_bytes(8, "little") + header + b"data"
+
+
+def pickled():
+    with zipfile.ZipFile(buffer := io.BytesIO(), "w") as archive:
+        archive.writestr("data.pkl", bytes(100))
+    return buffer.getvalue()
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "supersedes"),
+    [
+        (SINGLE, b"", False),
+        (SINGLE, b"version https://git-lfs.github.com/spec/v1\noid sha256:%b\nsize 123456\n" % (b"0" * 64), False),
+        (SINGLE, safetensors()[:-1], False),
+        (SINGLE, safetensors(), True),
+        ("pytorch_model.bin", pickled()[:100], False),
+        ("pytorch_model.bin", pickled(), True),
+    ],
+    ids=["empty", "pointer", "cut", "whole", "cut-bin", "whole-bin"],
+)
+def test_only_whole_weights_supersede(origin, bucket_url, tmp_path, name, content, supersedes):
+    target = put(origin, f"{bucket_url}/m/", sharded(b"old"))
+    (tmp_path / name).write_bytes(content)
+    assert _copy.copy(origin, str(tmp_path), target, False) == [True]
+    assert stored(origin, target) == ({"config.json": b"{}"} if supersedes else sharded(b"old")) | {name: content}
+
+
+def test_what_cannot_be_listed_fails_alone(origin, bucket_url, tmp_path, monkeypatch):
+    def scandir(path, original=os.scandir):
+        if str(path).endswith("lost+found"):
+            raise PermissionError(path)
+        return original(path)
+
+    (tmp_path / "lost+found").mkdir()
+    (tmp_path / "loop").symlink_to("loop")
+    (tmp_path / "a").write_bytes(b"a")
+    monkeypatch.setattr(os, "scandir", scandir)
+    assert len(codes(_copy.copy(origin, str(tmp_path), f"{bucket_url}/", False))) == 2
+    assert stored(origin, f"{bucket_url}/") == {"a": b"a"}
+    assert _copy.copy(origin, str(tmp_path), f"{bucket_url}/", False, filters("-lost+found/*", "-loop")) == [False]
+
+
+@pytest.mark.parametrize("target", ["- >&-", "/dev/fd/3"])
+def test_a_closed_descriptor_is_no_target(origin, bucket_url, target):
+    url = origin.put_from(f"{bucket_url}/key", b"data").url
+    done = subprocess.run(["sh", "-c", f'exec "$@" {target}', "sh", *COMMAND, url], capture_output=True, text=True)
+    assert done.returncode == 1 and "Bad file descriptor" in done.stderr
+
+
+def test_a_missing_folder_is_named(origin, bucket_url, tmp_path):
+    with pytest.raises(FileNotFoundError) as raised:
+        origin.download_file(origin.put_from(f"{bucket_url}/key", b"data").url, tmp_path / "missing/file")
+    assert raised.value.filename == str(tmp_path / "missing") and not contents(tmp_path)
+
+
+@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
+@pytest.mark.parametrize("reply", [b"", b'<?xml version="1.0"?>\n   '])
+def test_a_copy_without_a_result_is_no_success(proxy, proxied, origin, bucket_url, reply):
+    def break_off(exchange):
+        if "x-amz-copy-source" in exchange.headers:
+            exchange.status, exchange.reply = 200, reply
+
+    proxy.before = break_off
+    with pytest.raises(OSError, match="MalformedResponse"):
+        _copy.copy(proxied, origin.put_from(f"{bucket_url}/key", b"data").url, f"{bucket_url}/copy", False)
