@@ -91,6 +91,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
   'A remote is unavailable': { text: [linkResumes] },
   'A link is blocked': {
     '`Denied`': [linkResumes],
+    '`Degraded`': [['native/simulation/tests/linked_buckets/lost_remote.rs', 'an_idle_backup_notices_that_its_bucket_is_gone']],
     '`Suspended`, with': [['test/linked/integrity.test.ts', 'a changed endpoint is accepted']],
     '`Suspended`': [linkResumes],
     '`Stuck`, with': [lost('a new link overwrites a newer remote object only with --force'), lost('is kept by sync --force')],

@@ -3,6 +3,7 @@
 use super::scene::{BUCKET, PART_BYTES, Scene, refusal, seconds};
 use openlake_object::DifferenceKind::{Different, Missing, RemoteOnly, Unlisted};
 use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode, StoreError};
+use openlake_remote::Fault;
 use openlake_simulation::linked::client::settings;
 use openlake_simulation::remote::{Fate, Operation};
 
@@ -136,6 +137,20 @@ fn the_only_object_outlasts_an_empty_remote() {
     scene.remote.delete("b/model");
     assert!(scene.attempt(LinkOperation::Sync).is_err_and(|error| is_held(&error)));
     assert!(scene.has_local("model", 1));
+}
+
+#[test]
+fn an_idle_backup_notices_that_its_bucket_is_gone_and_a_repair_fills_the_new_one() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.fill(0..4, 100);
+    scene.flush_and_compare();
+    scene.remote.edit(|objects| objects.clear());
+    scene.remote.set_rule(|_| Fate::Refused(Fault::Denied));
+    scene.cluster.run_for(seconds(340));
+    assert_eq!(scene.status().state, LinkState::Degraded);
+    scene.remote.repair();
+    assert_eq!(scene.verify(true, false).len(), 4);
+    scene.flush_and_compare();
 }
 
 #[test]
