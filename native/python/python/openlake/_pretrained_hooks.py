@@ -4,7 +4,10 @@ import functools
 import importlib.abc
 import importlib.machinery
 import inspect
+import os
+import re
 import sys
+import weakref
 from collections.abc import Callable, Mapping, Sequence
 from types import MethodType, ModuleType
 from typing import Any
@@ -16,10 +19,14 @@ _BASES = ("configuration_utils", "generation.configuration_utils", "modeling_uti
 _MODULES = (
     *(f"transformers.models.auto.{name}_auto" for name in _AUTO),
     *(f"transformers.{name}" for name in (*_BASES, "image_processing_base", "video_processing_utils", "feature_extraction_utils")),
-    "transformers.integrations.peft",
+    *(f"transformers.{name}" for name in ("integrations.peft", "pipelines.base", "models.rag.tokenization_rag")),
     *(f"peft.{name}" for name in ("auto", "config", "peft_model", "mixed_model")),
 )
+_LOADERS = ("from_pretrained", "get_config_dict", "_get_peft_type")
+# Each has its own reference to `load_peft_weights`.
+_WEIGHT_READERS = ("peft", "peft.utils", "peft.utils.hotswap", "peft.utils.save_and_load")
 _NAME_PARAMETERS = ("pretrained_model_name_or_path", "pretrained_model_name", "model_id", "peft_model_id")
+_SAVERS: "weakref.WeakSet[Callable[..., Any]]" = weakref.WeakSet()
 
 
 def is_bucket_url(name: object) -> bool:
@@ -42,6 +49,43 @@ def _redirected(original: Callable[..., Any], target: Callable[..., Any]) -> Cal
     return call
 
 
+def _saving(original: Callable[..., Any], target: Callable[..., Any]) -> Callable[..., Any]:
+    @functools.wraps(original)
+    def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
+        place = arguments[0] if arguments else options.get("save_directory")
+        if isinstance(place, str) and place.startswith("openlake://"):
+            raise ValueError(f"save_directory is {place!r}: expected s3://BUCKET/PREFIX or a local folder")
+        if isinstance(place, os.PathLike) and re.match("(s3|openlake):/", str(place)):
+            raise ValueError(f"save_directory is {place!r}, which is on the local disk: expected the URL as a string, not as a Path")
+        if not is_bucket_url(place):
+            return original(owner, *arguments, **options)
+        if not arguments:
+            del options["save_directory"]
+        return target(MethodType(original, owner), place, *arguments[1:], **options)
+
+    return call
+
+
+def _patch_saves(base: Any, target: Callable[..., Any]) -> None:
+    """Also in all present and future subclasses, because those write further files before or after they call `super()`."""
+
+    def patch(cls: Any) -> None:
+        if inspect.isfunction(method := vars(cls).get("save_pretrained")) and method not in _SAVERS:
+            cls.save_pretrained = _saving(method, target)
+            _SAVERS.add(cls.save_pretrained)
+        for each in cls.__subclasses__():
+            patch(each)
+
+    own = vars(base).get("__init_subclass__")
+
+    def init_subclass(cls: Any, /, **options: Any) -> None:
+        (own.__get__(None, cls) if own else super(base, cls).__init_subclass__)(**options)
+        patch(cls)
+
+    patch(base)
+    base.__init_subclass__ = classmethod(init_subclass)
+
+
 def _answering(name: str, answer: Callable[..., Any]) -> _Patch:
     """For a function whose first argument is a repository."""
 
@@ -58,10 +102,26 @@ def _answering(name: str, answer: Callable[..., Any]) -> _Patch:
     return patch
 
 
+def _reading_weights(target: Callable[..., Any]) -> _Patch:
+    def patch(module: ModuleType) -> None:
+        if (original := getattr(module, "load_peft_weights", None)) is None:
+            return
+
+        @functools.wraps(original)
+        def call(model_id: Any, *arguments: Any, **options: Any) -> Any:
+            return (
+                target(original, model_id, *arguments, **options) if is_bucket_url(model_id) else original(model_id, *arguments, **options)
+            )
+
+        setattr(module, "load_peft_weights", call)  # noqa: B010
+
+    return patch
+
+
 class _Finder(importlib.abc.MetaPathFinder):
     """Patches a module when it is imported. Importing all of them now would take seconds, and some need optional packages."""
 
-    def __init__(self, patches: Mapping[str, _Patch]) -> None:
+    def __init__(self, patches: Mapping[str, list[_Patch]]) -> None:
         self._patches = patches
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> importlib.machinery.ModuleSpec | None:
@@ -72,7 +132,8 @@ class _Finder(importlib.abc.MetaPathFinder):
 
         def exec_module(module: ModuleType) -> None:
             execute(module)
-            self._patches[name](module)
+            for patch in self._patches[name]:
+                patch(module)
 
         spec.loader.exec_module = exec_module  # type: ignore[method-assign]
         return spec
@@ -81,21 +142,27 @@ class _Finder(importlib.abc.MetaPathFinder):
 def install(
     from_pretrained: Callable[..., Any],
     load_adapter: Callable[..., Any],
+    save_pretrained: Callable[..., Any],
     has_file: Callable[[str, str], bool | None],
     find_adapter_config: Callable[[str], str | None],
 ) -> None:
     def patch_classes(module: ModuleType) -> None:
         for cls in {each for each in vars(module).values() if isinstance(each, type) and each.__module__ == module.__name__}:
-            if isinstance(method := vars(cls).get("from_pretrained"), classmethod):
-                setattr(cls, "from_pretrained", classmethod(_redirected(method.__func__, from_pretrained)))  # noqa: B010
+            for name in _LOADERS:
+                if isinstance(method := vars(cls).get(name), classmethod):
+                    setattr(cls, name, classmethod(_redirected(method.__func__, from_pretrained)))
+            if "save_pretrained" in vars(cls):
+                _patch_saves(cls, save_pretrained)
             if inspect.isfunction(method := vars(cls).get("load_adapter")):
                 setattr(cls, "load_adapter", _redirected(method, load_adapter))  # noqa: B010
 
-    patches: dict[str, _Patch] = dict.fromkeys(_MODULES, patch_classes)
+    patches: dict[str, list[_Patch]] = {name: [patch_classes] for name in _MODULES}
+    patches |= {name: [_reading_weights(load_adapter)] for name in _WEIGHT_READERS}
     # Without the base model's configuration, PEFT assumes that the embeddings were not resized, and does not save them.
-    patches["peft.utils.save_and_load"] = _answering("check_file_exists_on_hf_hub", has_file)
-    patches["transformers.pipelines"] = _answering("find_adapter_config_file", find_adapter_config)
+    patches["peft.utils.save_and_load"].append(_answering("check_file_exists_on_hf_hub", has_file))
+    patches["transformers.pipelines"] = [_answering("find_adapter_config_file", find_adapter_config)]
     sys.meta_path.insert(0, _Finder(patches))
-    for name, patch in patches.items():
+    for name, of_module in patches.items():
         if (module := sys.modules.get(name)) is not None:
-            patch(module)
+            for patch in of_module:
+                patch(module)

@@ -1,4 +1,4 @@
-"""`from_pretrained` and `save_pretrained` of transformers and PEFT for a prefix. Importing it lets their own loaders take a URL."""
+"""`from_pretrained` and `save_pretrained` of transformers and PEFT for a prefix. Importing it lets their own methods take a URL."""
 
 import contextlib
 import importlib
@@ -22,7 +22,7 @@ from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_fo
 from ._pretrained_hooks import is_bucket_url
 from ._weight_names import SHARD
 from .torch._header import serialize
-from .torch._process import progress_bar, warn_if_cache
+from .torch._process import progress_bar, warn, warn_if_cache
 from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME
 from .torch._store import store_files, store_model
 from .torch._weight_files import Parts, new_save_id, total_bytes, with_save_id
@@ -76,6 +76,12 @@ def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None,
     _refuse(options, _NOT_FOR_BUCKETS)
     client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
     _CLIENTS[prefix] = given
+    if kind == "model" and (hub := dict(options.get("adapter_kwargs") or {})):
+        # With this key, the adapter is a local folder that names the URL as its base.
+        if "_adapter_model_path" not in hub:
+            _refuse(hub, _NOT_FOR_BUCKETS)
+            if hub.get("subfolder") and not subfolder and not _has_file(url, CONFIG_NAME):
+                subfolder, options["adapter_kwargs"] = hub.pop("subfolder"), hub
     if kind == "none" and not options.get("gguf_file") and (cached := cached_folder(client, url, subfolder, options.get("cache_dir"))):
         _rename(loaded := load(cached), {cached: url}, set())
         return loaded
@@ -208,7 +214,12 @@ def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progres
         FileExistsError: The folder has `consolidated*.safetensors`, which vLLM would load instead.
         ValueError: An option cannot apply to a bucket, such as `push_to_hub`.
     """
-    client, prefix = client_or_default(client), model_prefix(url)
+    _save(obj, lambda folder: obj.save_pretrained(folder, **options), url, client, progress, options)
+
+
+def _save(obj: Any, save: Callable[[str], Any], url: str, given: Client | None, progress: bool, options: Mapping[str, Any]) -> Any:
+    """Returns the result of `save`. For a tokenizer or a processor, that is its files, which become URLs."""
+    client, prefix = client_or_default(given), model_prefix(url)
     _refuse(options, _NOT_FOR_BUCKETS + _NOT_FOR_SAVES)
     if options.get("distributed_checkpoint"):
         raise ValueError("distributed_checkpoint is True: expected False, because ranks share no folder. Use openlake.torch.StorageWriter")
@@ -218,7 +229,7 @@ def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progres
     files: dict[str, Parts] = {}
     with tempfile.TemporaryDirectory(prefix="openlake-") as folder:
         with _intercepting(folder, weights) if hasattr(obj, "state_dict") else contextlib.nullcontext():
-            obj.save_pretrained(folder, **options)
+            result = save(folder)
         for parent, _, names in os.walk(folder):
             for name in sorted(names):
                 with open(path := os.path.join(parent, name), "rb") as file:
@@ -232,6 +243,21 @@ def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progres
         with progress_bar("Saving", url, total_bytes(files), progress) as advance:
             written = store(client, prefix, files, advance)
         warn_if_cache(client, url, written)
+    if type(result) in (list, tuple):
+        return type(result)(each.replace(folder + os.sep, prefix, 1) if isinstance(each, str) else each for each in result)
+    return result
+
+
+def _hooked_save_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
+    def save(folder: str) -> Any:
+        return method(folder, *arguments, **options)
+
+    # The Trainer creates this folder, adds the optimizer's state, and resumes from it. So it must stay complete.
+    if os.path.isdir(url):
+        save(os.path.abspath(url))
+        warn(f"{os.path.abspath(url)} is a local folder, which gets a copy. Files that other code writes there do not reach {url}")
+    named = dict(zip(list(inspect.signature(method).parameters)[1:], arguments, strict=False))
+    return _save(method.__self__, save, url, _CLIENTS.get(model_prefix(url)), True, named | options)
 
 
 def _hooked_from_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
@@ -261,4 +287,4 @@ def _find_adapter_config(url: str) -> str | None:
     return folder and os.path.join(folder, ADAPTER_CONFIG_NAME)
 
 
-_pretrained_hooks.install(_hooked_from_pretrained, _hooked_load_adapter, _has_file, _find_adapter_config)
+_pretrained_hooks.install(_hooked_from_pretrained, _hooked_load_adapter, _hooked_save_pretrained, _has_file, _find_adapter_config)

@@ -63,7 +63,7 @@ def test_a_save_supersedes_the_model_in_its_folder(client, prefix, tmp_path, old
     llama().save_pretrained(tmp_path / "old", max_shard_size=old_shard_bytes)
     upload(client, tmp_path / "old", prefix)
     model = llama()
-    save_model(model, prefix + file, max_shard_bytes=5000, client=client)
+    save_model(model, prefix + file, max_shard_bytes=10**9 if file else 5000, client=client)
     saved = [file] if file else ["model-00001-of-00002.safetensors", "model-00002-of-00002.safetensors", INDEX]
     assert [re.sub("-[0-9a-f]{16}", "", name) for name in names(client, prefix)] == ["config.json", "generation_config.json", *saved]
     ours = llama()
@@ -267,3 +267,8 @@ def test_buffers_that_no_file_holds_are_a_warning_unless_they_are_initialized(cl
     plain.register_buffer("mask", torch.ones(2), persistent=False)
     with pytest.warns(RuntimeWarning, match="non-persistent buffers mask"):
         load_model(plain, prefix, strict=False, client=client)
+
+
+def test_a_single_file_above_max_shard_bytes_warns(client, prefix):
+    with pytest.warns(RuntimeWarning, match="max_shard_bytes is 40"):
+        save_file(filled(1), prefix + "weights.safetensors", max_shard_bytes=40, client=client)

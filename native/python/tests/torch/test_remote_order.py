@@ -149,7 +149,7 @@ def test_no_order_of_uploads_mixes_saves_of_save_model_beside_a_configuration(li
     save_pretrained(llama(1), url, client=local)
     saves = [stored(local, url)]
     for number, file in enumerate(["", "", "model.safetensors"], 2):
-        save_model(llama(number), url + file, max_shard_bytes=SHARD_BYTES[2], client=local)
+        save_model(llama(number), url + file, max_shard_bytes=10**9 if file else SHARD_BYTES[2], client=local)
         saves.append(stored(local, url))
     check_every_order(replica, saves, 5)
 

@@ -2,6 +2,7 @@
 
 import copy
 import json
+import os
 import pickle
 import subprocess
 import sys
@@ -12,6 +13,7 @@ import safetensors.torch
 import torch
 from examples import run_example
 from peft import AutoPeftModelForCausalLM, LoraConfig, PeftModel, get_peft_model
+from peft.utils.hotswap import hotswap_adapter
 from tokenizers import Tokenizer, models, pre_tokenizers
 from transformers import AutoConfig, AutoModelForCausalLM, LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast, pipeline
 
@@ -154,3 +156,46 @@ def test_a_pipeline_and_the_name_of_a_model(client, base, folder, observed):
     assert AutoConfig.from_pretrained(model.name_or_path).vocab_size == 64 and observed.calls
     assert pipeline("text-generation", model, tokenizer=base)("w3 w9", do_sample=False) == expected
     assert pipeline("text-generation", base)("w3 w9", do_sample=False) == expected
+
+
+def test_the_own_methods_save_to_the_bucket(client, base, prefix, tmp_path, monkeypatch):
+    class WithNotes(LlamaForCausalLM):
+        def save_pretrained(self, save_directory, **options):
+            super().save_pretrained(save_directory, **options)
+            Path(save_directory, "notes.txt").write_text("kept")
+
+    monkeypatch.chdir(tmp_path)
+    model, generator = WithNotes.from_pretrained(base), pipeline("text-generation", base)
+    model.save_pretrained(prefix + "model", max_shard_size="10KB")
+    assert prefix + "model/tokenizer.json" in generator.tokenizer.save_pretrained(save_directory=prefix + "model")
+    assert client.get(prefix + "model/notes.txt") == b"kept"
+    generator.save_pretrained(prefix + "pipeline")
+    (tuned := lora(LlamaForCausalLM.from_pretrained(base))).save_pretrained(prefix + "adapter")
+    for name, saved in {"model": model, "pipeline": model, "adapter": tuned}.items():
+        torch.testing.assert_close(logits(AutoModelForCausalLM.from_pretrained(prefix + name)), logits(saved))
+    for place in (Path(prefix), prefix.replace("s3:", "openlake:")):
+        with pytest.raises(ValueError, match="save_directory is"):
+            model.save_pretrained(place)
+    with pytest.raises(ValueError, match="push_to_hub is"):
+        model.config.save_pretrained(prefix, True)
+    assert os.listdir() == ["base"]
+
+    # As the Trainer does.
+    os.makedirs(url := prefix + "both")
+    with pytest.warns(RuntimeWarning, match="is a local folder"):
+        model.save_pretrained(url)
+    for place in (url, os.path.abspath(url)):
+        torch.testing.assert_close(logits(AutoModelForCausalLM.from_pretrained(place)), logits(model))
+
+
+def test_a_second_adapter_loads_and_is_swapped_in(base, prefix):
+    tuned = lora(from_pretrained(AutoModelForCausalLM, base))
+    tuned.add_adapter("second", copy.deepcopy(tuned.peft_config["default"]))
+    tuned.set_adapter("second")
+    save_pretrained(tuned, url := prefix + "adapters")
+    loaded = from_pretrained(AutoModelForCausalLM, url, adapter_kwargs={"subfolder": "second"})
+    hotswap_adapter(swapped := lora(from_pretrained(AutoModelForCausalLM, base)), url + "/second", "default", torch_device="cpu")
+    torch.testing.assert_close([logits(loaded), logits(swapped)], [logits(tuned)] * 2)
+    with pytest.raises(ValueError, match="revision is"):
+        from_pretrained(AutoModelForCausalLM, url, adapter_kwargs={"revision": "v2"})
+    assert LlamaConfig.get_config_dict(base)[0]["vocab_size"] == 64

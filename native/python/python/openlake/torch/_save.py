@@ -48,6 +48,8 @@ def _write(
     prefix, _, file = url.rpartition("/")
     files: dict[str, Parts]
     if file:
+        if shard_bytes != _SHARD_BYTES and sum(map(size_of, tensors.values())) > shard_bytes:
+            warn(f"max_shard_bytes is {shard_bytes}, but {url} is saved as one larger file: for shards, end the URL with '/'")
         files = {file: serialize(tensors, metadata)}
     else:
         save_id, shards = new_save_id(), list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))
