@@ -91,6 +91,9 @@ class OpenLakeModelLoader(DefaultModelLoader):
         if tensors is None:
             yield from super()._get_weights_iterator(source)
             return
+        # vLLM rebuilds these tensors from their parts while it reads the files. The stream would give the model the parts.
+        if getattr(self.load_config, "safetensors_load_strategy", None) == "torchao":
+            raise ValueError(f"{self._prefixes[folder]} has safetensors of torchao, which cannot be streamed: serve a local copy")
         self.counter_before_loading_weights: float = self.counter_before_loading_weights or time.perf_counter()
         for name, tensor in tensors:
             yield source.prefix + name, tensor

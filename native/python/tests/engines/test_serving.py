@@ -278,3 +278,23 @@ def test_sglang_serves_a_model_from_a_bucket(bucket, variables, tmp_path):
     with running(["env", *words], ENGINE_PORT, variables):
         assert "violet walrus" in complete(model=words[3])[0]
     assert [path.stat().st_size < 1 << 20 for path in tmp_path.rglob("*.safetensors")] == [True]
+
+
+LOAD_AS_TORCHAO = """
+import sys
+from vllm.config import LoadConfig
+from openlake import Client
+from openlake._model_mirror import mirror_model
+from openlake._vllm_loader import OpenLakeModelLoader
+folder = mirror_model(Client("http"), *sys.argv[1:])
+loader = OpenLakeModelLoader(LoadConfig(model_loader_extra_config={"prefixes": {folder: sys.argv[1]}}))
+loader.load_config.safetensors_load_strategy = "torchao"  # As load_weights does for such a model.
+next(loader._get_weights_iterator(loader.Source(folder, None)))
+"""
+
+
+def test_the_parts_of_torchao_tensors_are_refused(s3, bucket, variables, tmp_path):
+    save_file({"layer._weight_qdata": torch.ones(2)}, tmp_path / "weights")
+    s3.put_object(Bucket=bucket, Key="model.safetensors", Body=(tmp_path / "weights").read_bytes())
+    command = [ENVIRONMENT / "bin/python", "-c", LOAD_AS_TORCHAO, f"s3://{bucket}/", tmp_path]
+    assert "has safetensors of torchao" in subprocess.run(command, env=variables, capture_output=True, text=True).stderr
