@@ -60,7 +60,7 @@ class Client:
         profile: A profile of the AWS configuration files.
         aws_access_key_id: With `aws_secret_access_key`, replaces the configured credentials.
         aws_secret_access_key: The secret of that key.
-        aws_session_token: The token of a temporary key.
+        aws_session_token: The token of temporary credentials.
         anonymous: Whether to send requests unsigned.
         concurrency: The number of parallel requests.
         timeout_seconds: How long a request may make no progress.

@@ -10,6 +10,7 @@ from typing import Any
 from fsspec import AbstractFileSystem
 
 from .._client import Client
+from .callers import is_from_mapper
 from .entries import Entry, directory, head, list_buckets, list_current, list_versions
 from .options import refuse_others
 
@@ -265,7 +266,7 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
         return sorted(set(found))
 
     def _is_literal(self, path: Any) -> bool:
-        return self._locate(path)[1] is not None or self.exists(path)
+        return is_from_mapper() or self._locate(path)[1] is not None or self.exists(path)
 
     def modified(self, path: Any, version_id: str | None = None, refresh: bool = False) -> datetime:
         """Returns when a file was written, in UTC.

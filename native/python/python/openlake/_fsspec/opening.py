@@ -22,7 +22,7 @@ from .entries import head
 from .folders import Folders
 from .options import headers_of, refuse_others, require_choice
 from .reader import Reader, UncachedReader
-from .writer import CheckedTransaction, Writer
+from .writer import CheckedTransaction, TextWriter, Writer
 
 
 def overlay(lower: dict[str, str], upper: dict[str, str]) -> dict[str, str]:
@@ -74,7 +74,7 @@ class Opening(Folders):
                 return file
             # A wrapper that fails in its constructor is dropped, and would store an empty file.
             io.TextIOWrapper(io.BytesIO(), **text)
-            return io.TextIOWrapper(file, **text)
+            return TextWriter(file, **text)
 
     @contextlib.contextmanager
     def _abandoning(self, file: Writer) -> Iterator[None]:
@@ -149,7 +149,7 @@ class Opening(Folders):
         headers_of(method, options)
         file = self.open(path, "xb" if mode == "create" else "wb", **options)
         with self._abandoning(file):
-            yield file
+            yield file.__enter__()
         file._close()
 
     def pipe_file(self, path: Any, value: Any, mode: str = "overwrite", **options: Any) -> None:

@@ -42,7 +42,9 @@ def pairs_of(
     else:
         is_into = bool(names) and not source.endswith("/") and (target.endswith("/") or is_directory(target))
     targets = other_paths(list(map(plain, names)), target, exists=is_into, flatten=not is_single) if names else []
-    return list(zip(names, targets, strict=True))
+    pairs = list(zip(names, targets, strict=True))
+    refuse_collisions(pairs, fs.isfile)
+    return pairs
 
 
 def _of_lists(fs: Any, sources: Sequence[Any], targets: Sequence[Any], recursive: bool, maxdepth: int | None) -> list[Pair]:

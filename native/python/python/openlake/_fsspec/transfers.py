@@ -55,7 +55,7 @@ class Transfers(Opening):
         refuse_others("cat", options, ("start", "end", "version_id"))
         require_choice("on_error", on_error, "raise", "omit", "return")
         names = self.expand_path(path, recursive, maxdepth)
-        if not isinstance(path, list) and names == [self._strip_protocol(path)]:
+        if not isinstance(path, list | tuple) and names == [self._strip_protocol(path)]:
             return self.cat_file(names[0], **options)
         if options or self.version_aware or recursive:
             bodies = self._each(lambda name: self.cat_file(name, **options), names, on_error)

@@ -17,6 +17,7 @@ from .._unclosed import after_collection, close_wrappers, outside_workers, repor
 from .._upload import Upload
 from .._with_blocks import ends_silently
 from .._writer import ObjectWriter
+from .callers import is_from_with_statement, is_making_text_file
 
 _log = logging.getLogger("openlake")
 
@@ -47,6 +48,8 @@ class Writer(ObjectWriter):
     # These never suppress the exception of a block, so it reaches the caller.
     _wrapper_packages = frozenset({*sys.stdlib_module_names, "fsspec", "pandas", "pyarrow"})
     _sink: _Sink | None = None
+    # Before compression. Not every compressor can tell.
+    _plain_bytes = 0
     _entered_by: threading.Thread | None = None
     # Its caller has seen why, so a transaction goes on without it.
     is_abandoned = False
@@ -55,6 +58,12 @@ class Writer(ObjectWriter):
         self.fs, self.path, self.autocommit, self.blocksize = fs, path, autocommit, fs.blocksize
         self._start: ObjectInfo | None = None
         super().__init__(fs.client._engine, f"s3://{path}", is_exclusive, headers)
+        if is_from_with_statement():
+            self.__enter__()
+
+    def seekable(self) -> bool:
+        """A new TextIOWrapper decides on a byte order mark by `tell`, but calls that only if its file is seekable."""
+        return is_making_text_file(sys._getframe(1))
 
     @property
     def version_id(self) -> str | None:
@@ -79,10 +88,11 @@ class Writer(ObjectWriter):
             return self._upload.write(data)
         self._upload.check_usable()
         _compressors[id(self)].write(data)
-        return memoryview(data).nbytes
+        self._plain_bytes += (count := memoryview(data).nbytes)
+        return count
 
     def tell(self) -> int:
-        return int(_compressors.get(id(self), super()).tell())
+        return super().tell() if self._sink is None else self._plain_bytes
 
     def _close_compressor(self) -> None:
         if (compressor := _compressors.pop(id(self), None)) is not None:
@@ -177,6 +187,20 @@ class Writer(ObjectWriter):
             self._finish_dropped()
 
 
+class TextWriter(io.TextIOWrapper):
+    def __enter__(self) -> "TextWriter":
+        self.buffer.__enter__()  # type: ignore[attr-defined]
+        return self
+
+
+def _thread_and_task() -> tuple[threading.Thread, object]:
+    asyncio = sys.modules.get("asyncio")
+    try:
+        return threading.current_thread(), asyncio and asyncio.current_task()
+    except RuntimeError:
+        return threading.current_thread(), None
+
+
 class CheckedTransaction(Transaction):  # type: ignore[misc]
     """It commits no file before all are complete and acceptable to the store. A nested one is part of the outer one."""
 
@@ -185,16 +209,16 @@ class CheckedTransaction(Transaction):  # type: ignore[misc]
         self.files: deque[Writer] = deque()
         # For each open block, the number of files before it.
         self._starts: list[int] = []
-        self._thread: threading.Thread | None = None
+        self._owner: tuple[threading.Thread, object] | None = None
 
     def __enter__(self) -> "CheckedTransaction":
         if not self.fs._intrans:
-            self._thread = threading.current_thread()
+            self._owner = _thread_and_task()
             self.start()
             self._starts.clear()
-        elif self._thread not in (None, threading.current_thread()):
+        elif self._owner not in (None, _thread_and_task()):
             # The first block to end would store nothing, and the failure of the other would discard its files.
-            raise RuntimeError("another thread has a transaction on this filesystem: call fsspec.filesystem in each thread")
+            raise RuntimeError("another thread or task has a transaction on this filesystem: give each its own with skip_instance_cache")
         else:
             self._starts.append(len(self.files))
         return self
