@@ -49,18 +49,18 @@ def _redirected(original: Callable[..., Any], target: Callable[..., Any]) -> Cal
     return call
 
 
-def _saving(original: Callable[..., Any], target: Callable[..., Any]) -> Callable[..., Any]:
+def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter: str = "save_directory") -> Callable[..., Any]:
     @functools.wraps(original)
     def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
-        place = arguments[0] if arguments else options.get("save_directory")
+        place = arguments[0] if arguments else options.get(parameter)
         if isinstance(place, str) and place.startswith("openlake://"):
-            raise ValueError(f"save_directory is {place!r}: expected s3://BUCKET/PREFIX or a local folder")
+            raise ValueError(f"{parameter} is {place!r}: expected s3://BUCKET/PREFIX or a local folder")
         if isinstance(place, os.PathLike) and re.match("(s3|openlake):/", str(place)):
-            raise ValueError(f"save_directory is {place!r}, which is on the local disk: expected the URL as a string, not as a Path")
+            raise ValueError(f"{parameter} is {place!r}, which is on the local disk: expected the URL as a string, not as a Path")
         if not is_bucket_url(place):
             return original(owner, *arguments, **options)
         if not arguments:
-            del options["save_directory"]
+            del options[parameter]
         return target(MethodType(original, owner), place, *arguments[1:], **options)
 
     return call
@@ -143,6 +143,7 @@ def install(
     from_pretrained: Callable[..., Any],
     load_adapter: Callable[..., Any],
     save_pretrained: Callable[..., Any],
+    save_model: Callable[..., Any],
     has_file: Callable[[str, str], bool | None],
     find_adapter_config: Callable[[str], str | None],
 ) -> None:
@@ -156,11 +157,15 @@ def install(
             if inspect.isfunction(method := vars(cls).get("load_adapter")):
                 setattr(cls, "load_adapter", _redirected(method, load_adapter))  # noqa: B010
 
+    def patch_trainer(module: ModuleType) -> None:
+        module.Trainer.save_model = _saving(module.Trainer.save_model, save_model, "output_dir")
+
     patches: dict[str, list[_Patch]] = {name: [patch_classes] for name in _MODULES}
     patches |= {name: [_reading_weights(load_adapter)] for name in _WEIGHT_READERS}
     # Without the base model's configuration, PEFT assumes that the embeddings were not resized, and does not save them.
     patches["peft.utils.save_and_load"].append(_answering("check_file_exists_on_hf_hub", has_file))
     patches["transformers.pipelines"] = [_answering("find_adapter_config_file", find_adapter_config)]
+    patches["transformers.trainer"] = [patch_trainer]
     sys.meta_path.insert(0, _Finder(patches))
     for name, of_module in patches.items():
         if (module := sys.modules.get(name)) is not None:

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, TypeVar
 import torch.distributed as dist
 from transformers import TrainerCallback, TrainerControl, TrainerState, TrainingArguments
 
+from . import transformers as _patches  # noqa: F401 (without them, `save_model` takes a URL for a local folder)
 from ._client import Client
 from ._default_client import client_or_default
 from ._errors import OpenLakeError
@@ -24,6 +25,8 @@ T = TypeVar("T")
 
 # A link uploads this name after the ordinary files, but not after config.json or an index. So it lists the files that it completes.
 _MARKER = "_SUCCESS"
+# Written first, and kept. It tells an interrupted upload from a checkpoint that another program has stored.
+_CLAIM = ".openlake-upload"
 _STATE = "trainer_state.json"
 _FOLDER = re.compile(r"checkpoint-([1-9]\d*|0)")
 
@@ -37,6 +40,10 @@ class _Stored(NamedTuple):
     @property
     def is_complete(self) -> bool:
         return _STATE in self.listed and self.names.issuperset(self.listed)
+
+    @property
+    def is_own(self) -> bool:
+        return _CLAIM in self.names or _STATE in self.listed
 
 
 def _on_ranks(args: TrainingArguments, function: Callable[[], T]) -> list[T]:
@@ -148,6 +155,9 @@ class BucketCheckpoints(TrainerCallback):
         if (newest := max((step for step, each in stored.items() if each.is_complete), default=0)) > state.global_step:
             remedy = "pass resume_from_checkpoint=download(args), or use another URL"
             raise FileExistsError(f"{self._url(newest)} exists, but training starts at step {state.global_step}: {remedy}")
+        if foreign := [step for step, each in stored.items() if step > state.global_step and not each.is_own]:
+            remedy = "copy it to a local folder and resume from that, delete it, or use another URL"
+            raise FileExistsError(f"{self._url(max(foreign))} is from another program, and this run could overwrite it: {remedy}")
         self._old_files = {path: time for folder in output_dir.glob("checkpoint-*") for path, time in _file_times(folder).items()}
 
     def on_save(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
@@ -218,13 +228,14 @@ class BucketCheckpoints(TrainerCallback):
 
     def _upload(self, args: TrainingArguments, step: int, folder: Path, before: _Stored | None, is_wanted: Callable[[Path], bool]) -> None:
         client = client_or_default(self._client)
-        seen = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path in _file_times(folder) if is_wanted(path)} - {_MARKER})
-        names = sorted(set[str]().union(*seen))
+        seen = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path in _file_times(folder) if is_wanted(path)})
+        names = sorted(set[str]().union(*seen) - {_MARKER, _CLAIM})
         if _STATE not in names:
             raise FileNotFoundError(f"{folder / _STATE} is missing, expected a checkpoint of this run")
         # The Trainer can save one step twice. Any mixture of those two is valid, but none with the files of an earlier attempt.
-        if before is not None and not before.is_complete:
-            _on_first_rank(args, lambda: self._delete(step, before.names - {*names}))
+        if before is not None and before.is_own and not before.is_complete:
+            _on_first_rank(args, lambda: self._delete(step, before.names - {*names, _CLAIM}))
+        _on_first_rank(args, lambda: client.put_from(self._url(step, _CLAIM), b"").url)
         own = []
         for number, name in enumerate(names):
             ranks = [rank for rank, of_rank in enumerate(seen) if name in of_rank]

@@ -17,13 +17,14 @@ from . import _pretrained_hooks
 from ._client import Client
 from ._default_client import client_or_default
 from ._errors import not_found
+from ._invalidation import is_invalidated
 from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
 from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_folder
 from ._pretrained_hooks import is_bucket_url
 from ._weight_names import SHARD
 from .torch._header import serialize
 from .torch._process import progress_bar, warn, warn_if_cache
-from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME
+from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME, if_visible
 from .torch._store import store_files, store_model
 from .torch._weight_files import Parts, new_save_id, total_bytes, with_save_id
 
@@ -31,10 +32,11 @@ _INTERCEPTION = threading.RLock()
 # The client with which each prefix was last loaded, or None for the default. A library that passes the URL back has no other.
 _CLIENTS: dict[str, Client | None] = {}
 _BASE_FIELD = "base_model_name_or_path"
+_CARD_NAME = "README.md"
 _CONTAINERS = ("_modules", "peft_config", "_peft_config")
 _NAME_FIELDS = ("name_or_path", "_name_or_path", _BASE_FIELD)
 # transformers accepts any keyword, and would ignore these.
-_S3_PARAMETER = re.compile(r"[A-Z][A-Za-z]{2,}")
+_S3_PARAMETER = re.compile(r"[A-Z][A-Za-z]{2,}|aws_\w+|endpoint_url|(region|profile)_name|client_kwargs|anon")
 _NOT_FOR_BUCKETS = ("revision", "version_id", "storage_options")
 _NOT_FOR_SAVES = ("subfolder", "repo_id", "commit_message", "commit_description", "private", "create_pr")
 
@@ -74,8 +76,17 @@ def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None,
     """`kind` says which weights `load` reads: those of a "model", an "adapter", an "adapter and base", or "none"."""
     prefix = model_prefix(url)
     _refuse(options, _NOT_FOR_BUCKETS)
+    previous, _CLIENTS[prefix] = _CLIENTS.get(prefix), given
+    try:
+        return _load_in_folder(load, kind, url, given, progress, options)
+    except BaseException:
+        # Objects that were loaded earlier still need theirs.
+        _CLIENTS[prefix] = previous
+        raise
+
+
+def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
     client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
-    _CLIENTS[prefix] = given
     if kind == "model" and (hub := dict(options.get("adapter_kwargs") or {})):
         # With this key, the adapter is a local folder that names the URL as its base.
         if "_adapter_model_path" not in hub:
@@ -217,6 +228,18 @@ def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progres
     _save(obj, lambda folder: obj.save_pretrained(folder, **options), url, client, progress, options)
 
 
+def _fetch_card(client: Client, prefix: str, folder: str) -> bool:
+    """PEFT updates the model card that it finds. False if the bucket has one that must stay, because it cannot be read now."""
+    try:
+        info = if_visible(lambda: client.stat(prefix + _CARD_NAME))
+        if info is not None and not is_invalidated(client, info):
+            client.download_file(info.url, os.path.join(folder, _CARD_NAME))
+    except OSError as error:
+        warn(f"{prefix}{_CARD_NAME} is not updated, because it cannot be read: {error}")
+        return False
+    return True
+
+
 def _save(obj: Any, save: Callable[[str], Any], url: str, given: Client | None, progress: bool, options: Mapping[str, Any]) -> Any:
     """Returns the result of `save`. For a tokenizer or a processor, that is its files, which become URLs."""
     client, prefix = client_or_default(given), model_prefix(url)
@@ -228,12 +251,17 @@ def _save(obj: Any, save: Callable[[str], Any], url: str, given: Client | None, 
     weights: dict[str, Any] = {}
     files: dict[str, Parts] = {}
     with tempfile.TemporaryDirectory(prefix="openlake-") as folder:
+        may_write_card = not hasattr(obj, "create_or_update_model_card") or _fetch_card(client, prefix, folder)
+        card = read_local(folder, _CARD_NAME)
         with _intercepting(folder, weights) if hasattr(obj, "state_dict") else contextlib.nullcontext():
             result = save(folder)
         for parent, _, names in os.walk(folder):
             for name in sorted(names):
                 with open(path := os.path.join(parent, name), "rb") as file:
                     files[os.path.relpath(path, folder)] = [file.read()]
+    # A rank that saves nothing has only the card that was fetched.
+    if not may_write_card or files == {_CARD_NAME: [card]}:
+        files.pop(_CARD_NAME, None)
     save_id = new_save_id()
     for name, (tensors, metadata) in weights.items():
         files[name] = serialize(tensors, {**(metadata or {}), SAVE_ID_KEY: save_id} if SHARD.fullmatch(name) else metadata)
@@ -248,24 +276,38 @@ def _save(obj: Any, save: Callable[[str], Any], url: str, given: Client | None, 
     return result
 
 
+def _take_own(url: str, options: dict[str, Any]) -> tuple[Client | None, bool]:
+    """Removes `client` and `progress`, which transformers would ignore."""
+    return options.pop("client", None) or _CLIENTS.get(model_prefix(url)), options.pop("progress", True)
+
+
 def _hooked_save_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
     def save(folder: str) -> Any:
+        # The Trainer creates this folder, adds the optimizer's state, and resumes from it. So it must stay complete.
+        if os.path.isdir(url):
+            method(os.path.abspath(url), *arguments, **options)
+            warn(f"{os.path.abspath(url)} is a local folder, which gets a copy. Files that other code writes there do not reach {url}")
         return method(folder, *arguments, **options)
 
-    # The Trainer creates this folder, adds the optimizer's state, and resumes from it. So it must stay complete.
-    if os.path.isdir(url):
-        save(os.path.abspath(url))
-        warn(f"{os.path.abspath(url)} is a local folder, which gets a copy. Files that other code writes there do not reach {url}")
+    client, progress = _take_own(url, options)
     named = dict(zip(list(inspect.signature(method).parameters)[1:], arguments, strict=False))
-    return _save(method.__self__, save, url, _CLIENTS.get(model_prefix(url)), True, named | options)
+    return _save(method.__self__, save, url, client, progress, named | options)
+
+
+def _hooked_save_model(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
+    """The Trainer writes some files itself, and the weights of a module that is no model of transformers."""
+    # It resumes from the local folders of its own checkpoints.
+    if options.get("_internal_call") or any(arguments):
+        return method(url, *arguments, **options)
+    return _save(method.__self__.model, lambda folder: method(folder, *arguments, **options), url, *_take_own(url, options), {})
 
 
 def _hooked_from_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
-    return _from_pretrained(method.__self__, method, url, arguments, _CLIENTS.get(model_prefix(url)), True, options)
+    return _from_pretrained(method.__self__, method, url, arguments, *_take_own(url, options), options)
 
 
 def _hooked_load_adapter(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
-    return _load_adapter(method, url, arguments, _CLIENTS.get(model_prefix(url)), True, options)
+    return _load_adapter(method, url, arguments, *_take_own(url, options), options)
 
 
 def _has_file(url: str, name: str) -> bool | None:
@@ -287,4 +329,6 @@ def _find_adapter_config(url: str) -> str | None:
     return folder and os.path.join(folder, ADAPTER_CONFIG_NAME)
 
 
-_pretrained_hooks.install(_hooked_from_pretrained, _hooked_load_adapter, _hooked_save_pretrained, _has_file, _find_adapter_config)
+_pretrained_hooks.install(
+    _hooked_from_pretrained, _hooked_load_adapter, _hooked_save_pretrained, _hooked_save_model, _has_file, _find_adapter_config
+)

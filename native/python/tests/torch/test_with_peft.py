@@ -199,3 +199,26 @@ def test_a_second_adapter_loads_and_is_swapped_in(base, prefix):
     with pytest.raises(ValueError, match="revision is"):
         from_pretrained(AutoModelForCausalLM, url, adapter_kwargs={"revision": "v2"})
     assert LlamaConfig.get_config_dict(base)[0]["vocab_size"] == 64
+
+
+def test_the_own_methods_apply_a_client_and_refuse_its_settings(base, prefix, observed):
+    config = LlamaForCausalLM.from_pretrained(base, client=observed, progress=False).config
+    observed.calls.clear()
+    config.save_pretrained(prefix + "config", client=observed)
+    assert observed.calls
+    with pytest.raises(ValueError, match="endpoint_url is set"):
+        config.save_pretrained(prefix + "config", endpoint_url=os.environ["AWS_ENDPOINT_URL"])
+
+
+def test_a_failed_load_leaves_the_client_of_earlier_ones(base):
+    model = from_pretrained(AutoModelForCausalLM, base)
+    with Client(aws_access_key_id="wrong", aws_secret_access_key="wrong") as wrong, pytest.raises(PermissionError):
+        from_pretrained(AutoModelForCausalLM, base, client=wrong)
+    type(model.config).from_pretrained(model.name_or_path)
+
+
+def test_a_save_keeps_the_text_of_the_model_card(client, base, prefix):
+    client.put_from(card := prefix + "adapter/README.md", b"# Written by hand\n")
+    save_pretrained(lora(from_pretrained(AutoModelForCausalLM, base)), prefix + "adapter")
+    assert b"Written by hand" in client.get(card)
+    assert b"library_name: peft" in client.get(card)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 import small_training
+import torch
 import transformers
 from examples import run_example
 from small_training import DATASET, new_model, new_trainer, train, weights_of
@@ -157,3 +158,24 @@ def test_two_nodes_resume_with_the_random_state_of_each(client, bucket_url, tmp_
         assert "rank 1 failed" in first[f"{name} error"] and second[f"{name} error"].startswith("PermissionError")
         assert first[name] == second[name] == first["whole"] and first[f"{name} steps"] == 3
     assert b"stale" not in client.get_many(info.url for info in client.list(f"{bucket_url}/swapped/"))
+
+
+def test_a_checkpoint_of_another_program_is_not_overwritten(client, prefix, tmp_path):
+    client.put_from(weights := f"{prefix}checkpoint-2/model.safetensors", b"the only copy")
+    with pytest.warns(RuntimeWarning, match="is not resumed from"), pytest.raises(FileExistsError, match="from another program"):
+        train(prefix, tmp_path, max_steps=2)
+    assert client.get(weights) == b"the only copy"
+
+
+@pytest.mark.parametrize("new", [new_model, lambda: torch.nn.Linear(2, 2)])
+def test_save_model_stores_what_it_writes_to_a_folder(client, prefix, tmp_path, monkeypatch, new):
+    monkeypatch.chdir(tmp_path)
+    trainer = new_trainer(BucketCheckpoints(prefix), "run", new())
+    trainer.save_model(prefix + "final")
+    trainer.save_model("final")
+    stored = {info.url.removeprefix(prefix): client.get(info.url) for info in client.list(prefix)}
+    assert stored.keys() == {str(path) for path in Path("final").iterdir()}
+    assert stored["final/model.safetensors"] == Path("final/model.safetensors").read_bytes()
+    with pytest.raises(ValueError, match="output_dir is"):
+        trainer.save_model(output_dir=prefix.replace("s3:", "openlake:"))
+    assert sorted(os.listdir()) == ["final", "run"]
