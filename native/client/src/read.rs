@@ -13,7 +13,7 @@ use crate::response::Response;
 use crate::session::Session;
 use openlake_arena::BufferMut;
 use openlake_checksum::combine;
-use openlake_direct::MAX_LENGTH_HEADER;
+use openlake_direct::{MAX_LENGTH_HEADER, MIN_BYTES, ShardMap};
 use openlake_io::blocking::prefer_huge_pages;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -71,7 +71,7 @@ enum Whole<Buffer> {
     Small(Buffer),
     /// Its bytes are still to be read, in parallel.
     Large(ObjectInfo),
-    /// A proxy has dropped the length. With the bytes of a small object, if nothing shows that they are complete.
+    /// A proxy may have dropped the length. With the bytes of a small object, if nothing shows that they are complete.
     Unsized(ObjectInfo, Option<Buffer>),
 }
 
@@ -107,7 +107,7 @@ fn begin_get<A: Allocator>(session: &Session, call: &Call<'_>, location: Locatio
         session.expects_large.store(false, Ordering::Relaxed);
     }
     let mut request = Request::for_object("GET", location).with_checksum_mode();
-    if lock(&session.features).is_some_and(|(features, _)| features.is_openlake) {
+    if is_openlake(session) {
         request = request.header(MAX_LENGTH_HEADER, PIECE_BYTES.to_string());
     }
     let read = &mut |response: &mut Response<'_>| read_small(session, call, response, allocator);
@@ -120,6 +120,16 @@ fn begin_get<A: Allocator>(session: &Session, call: &Call<'_>, location: Locatio
             false => session.send(call, &request, read),
         },
     )
+}
+
+fn is_openlake(session: &Session) -> bool {
+    lock(&session.features).is_some_and(|(features, _)| features.is_openlake)
+}
+
+/// Whether a node may have sent this body in place of the object. A proxy can drop the header that says so.
+fn may_be_substitute(session: &Session, body: &[u8]) -> bool {
+    let has_map = |text: &str| text.lines().next().is_none_or(|line| ShardMap::parse(line).is_some());
+    (body.len() as u64) < MIN_BYTES && is_openlake(session) && std::str::from_utf8(body).is_ok_and(has_map)
 }
 
 fn read_small<A: Allocator>(session: &Session, call: &Call<'_>, response: &mut Response<'_>, allocator: &A) -> Result<Whole<A::Buffer>> {
@@ -141,7 +151,11 @@ fn read_small<A: Allocator>(session: &Session, call: &Call<'_>, response: &mut R
     }
     let mut verifier = Verifier::new(&response.head, true);
     response.fill(buffer.as_mut(), &mut |bytes| verifier.update(bytes))?;
-    session.counters.received_over_http(size, verifier.finish()?);
+    let verified = verifier.finish();
+    if !matches!(verified, Ok(true)) && may_be_substitute(session, buffer.as_mut()) {
+        return Ok(Whole::Unsized(info, verified.is_ok().then_some(buffer)));
+    }
+    session.counters.received_over_http(size, verified?);
     Ok(Whole::Small(buffer))
 }
 
@@ -152,7 +166,11 @@ fn read_unsized<A: Allocator>(session: &Session, response: &mut Response<'_>, al
     };
     let mut verifier = Verifier::new(&response.head, true);
     verifier.update(&bytes);
-    let (is_verified, size) = (verifier.finish()?, bytes.len() as u64);
+    let verified = verifier.finish();
+    if verified.is_err() && may_be_substitute(session, &bytes) {
+        return Ok(Whole::Unsized(ObjectInfo::default(), None));
+    }
+    let (is_verified, size) = (verified?, bytes.len() as u64);
     let mut buffer = allocator.allocate_one(size)?;
     buffer.as_mut().copy_from_slice(&bytes);
     if !is_verified {

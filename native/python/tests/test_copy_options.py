@@ -77,7 +77,8 @@ def test_a_dry_run_names_what_it_would_delete_and_only_reads(store, proxy, proxi
     before = contents(tmp_path)
     for place in (target, f"{tmp_path}/"):
         assert _copy.copy(proxied, source, place, False, _copy.Options(is_dry_run=True)) == [True] * 4
-        assert f"(dryrun) delete: {place}{SINGLE}\n" in capsys.readouterr().out
+        lines = capsys.readouterr().out.splitlines()
+        assert f"(dryrun) delete: {place}{SINGLE}" in lines and f"(dryrun) invalidate: {place}config.json" in lines
     assert {exchange.method for exchange in proxy.exchanges} == {"GET", "HEAD"} and contents(tmp_path) == before
 
 
@@ -145,3 +146,41 @@ def test_a_failed_download_leaves_the_old_model_or_none(store, proxy, proxied, t
     assert contents(tmp_path) == old | ({} if failing == SHARDS else {SHARDS[0]: b"new", "config.json": invalid_content("config.json")})
     proxy.before = lambda exchange: None
     assert all(isinstance(outcome, bool) for outcome in _copy.copy(proxied, source, str(tmp_path), False)) and contents(tmp_path) == new
+
+
+@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
+def test_a_copy_that_is_denied_with_its_tags_is_made_without_them(proxy, proxied, s3, bucket, bucket_url, capsys):
+    def deny(exchange):
+        if "x-amz-copy-source" in exchange.headers and "x-amz-tagging-directive" not in exchange.headers:
+            exchange.status, exchange.reply = 403, b"<Error><Code>AccessDenied</Code></Error>"
+
+    s3.put_object(Bucket=bucket, Key="a/key", Body=b"data", Tagging="keep=yes", ContentType="text/html")
+    proxy.before = deny
+    assert _copy.copy(proxied, f"{bucket_url}/a/", f"{bucket_url}/b/", False) == [True] and "without its tags" in capsys.readouterr().err
+    assert s3.head_object(Bucket=bucket, Key="b/key")["ContentType"] == "text/html"
+
+
+@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
+def test_a_delete_that_is_denied_ends_with_a_summary(store, proxy, monkeypatch):
+    def deny(exchange):
+        if exchange.method == "DELETE":
+            exchange.status, exchange.reply = 403, b"<Error><Code>AccessDenied</Code></Error>"
+
+    source, target, proxy.before = store("new", sharded(b"new")), store("old", {SINGLE: b"old"}), deny
+    monkeypatch.setenv("AWS_ENDPOINT_URL", proxy.url)
+    status, output = cp(source, target)
+    assert status == 1 and "cannot be deleted" in output and "3 copied, 0 already there, 1 failed" in output
+
+
+def test_a_dry_run_needs_the_bucket(store, bucket_url):
+    status, output = cp(store("a", {"key": b"data"}), f"{bucket_url}-missing/", "--dryrun")
+    assert status == 1 and "NoSuchBucket" in output
+
+
+def test_a_dry_run_names_what_it_would_invalidate(link, local, tmp_path, capsys):
+    url, names = link("Backup"), ["config.json", SINGLE]
+    for name in names:
+        (tmp_path / name).write_bytes(b"data")
+    assert _copy.copy(local, str(tmp_path), f"{url}/", False, _copy.Options(is_dry_run=True)) == [True, True]
+    assert capsys.readouterr().out.splitlines()[:2] == [f"(dryrun) invalidate: {url}/{name}" for name in names]
+    assert not list(local.list(url))

@@ -179,6 +179,19 @@ def test_a_refused_direct_read_falls_back_and_is_not_offered_again(sidecars, ori
     assert sum("x-openlake-direct" in exchange.headers for proxy in sidecars for exchange in proxy.exchanges) == 1
 
 
+@pytest.mark.parametrize("dropped", [("x-openlake-",), ("x-openlake-", "x-amz-")], ids=str)
+def test_a_shard_map_without_its_header_is_not_the_object(sidecars, origin, bucket_url, dropped):
+    def drop(exchange):
+        exchange.reply_headers = {name: value for name, value in exchange.reply_headers.items() if not name.startswith(dropped)}
+
+    objects = {origin.put_from(f"{bucket_url}/{size}", DATA[:size]).url: DATA[:size] for size in (0, 2 * MIB, 13 * MIB)}
+    for proxy in sidecars:
+        proxy.after = drop
+    for url, data in objects.items():
+        with connect(sidecars, bucket_url, max_attempts=2) as client:
+            assert client.get(url) == data
+
+
 def test_a_client_that_reaches_one_node_asks_for_no_map(sidecars, bucket_url):
     with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
         # The backlog is full, so the kernel drops further attempts as a firewall does.

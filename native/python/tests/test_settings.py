@@ -48,6 +48,12 @@ def test_temporary_credentials_of_a_profile_are_refreshed(cluster, bucket_url, w
     assert client.get(client.put_from(f"{bucket_url}/object", b"data").url) == b"data"
 
 
+def test_a_bad_variable_is_named(monkeypatch):
+    monkeypatch.setenv("AWS_MAX_ATTEMPTS", "")
+    with pytest.raises(ValueError, match="AWS_MAX_ATTEMPTS is ''"):
+        Client(endpoint_url="http://127.0.0.1:1", anonymous=True)
+
+
 def test_missing_credentials_are_reported(bucket_url, write_config):
     write_config("")
     with pytest.raises(PermissionError, match="no AWS credentials"):

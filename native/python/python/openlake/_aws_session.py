@@ -61,6 +61,11 @@ class AwsSession:
         return self._opened
 
     def variable(self, name: str) -> Any:
+        if name == "max_attempts" and (text := os.environ.get("AWS_MAX_ATTEMPTS")) is not None:
+            try:
+                return int(text)
+            except ValueError:
+                raise ValueError(f"AWS_MAX_ATTEMPTS is {text!r}, expected an integer") from None
         if self._opened is not None:
             return self._opened.variable(name)
         if name in self._overrides or name == "s3":

@@ -55,7 +55,9 @@ def _compare_object(client: Client, url: str, compare: Callable[[], bool]) -> bo
     """None if there is no object at `url`. An object that cannot be compared counts as different."""
     try:
         return compare()
-    except FileNotFoundError:
+    except FileNotFoundError as error:
+        if getattr(error, "code", None) == "NoSuchBucket":
+            raise
         return None
     except OSError as error:
         # A write may need fewer permissions, and a linked bucket accepts it while the remote is down.
@@ -177,6 +179,13 @@ class _Copy:
         for_each(lambda file: transfer.require_source(self._client, file, None), changing)
         return None
 
+    def _announce_invalidations(self) -> None:
+        planned = set(map(self._target.place, self._gates.names))
+        if self._target.is_bucket:
+            prepare_bucket(self._target, self._files, self._compared, self._older, planned)
+        for place in sorted(planned):
+            print(f"(dryrun) invalidate: {place}")
+
     def _delete_older_weights(self) -> None:
         older, folders = self._older, set(map(posixpath.dirname, self._older.names))
         if any(is_model_file(file) and folder_of(file) in folders for file in self._missing):
@@ -193,14 +202,24 @@ class _Copy:
 
     def run(self, label: str, has_progress: bool) -> list[bool | Exception]:
         files, configs, outcomes = self._files, self._older.configs, list[bool | Exception]()
+        if self._is_dry_run:
+            self._announce_invalidations()
         warning = None if self._is_dry_run else self._prepare()
         total_bytes = None if any(file.is_stream for file in files) else sum(file.size for file in files)
         with progress_bar("Copying", label, total_bytes, has_progress and not self._is_dry_run) as bar:
             self._advance = bar or int
             for stage in stages([file for file in files if file.name not in configs], self._gates.names):
                 outcomes += for_each(self._copy_one, stage, self._fetch)
-            self._delete_older_weights()
-            outcomes += for_each(self._copy_one, [file for file in files if file.name in configs])
+            last = [file for file in files if file.name in configs]
+            try:
+                self._delete_older_weights()
+            except OSError as error:
+                if getattr(error, "code", None) != "SupersededWeights":
+                    raise
+                print(f"error: {error}", file=sys.stderr)
+                # The configurations are not copied. If nothing else has failed, the delete counts as a file.
+                return outcomes + [error] * (len(last) or int(not self._missing))
+            outcomes += for_each(self._copy_one, last)
         self._older.report()
         if warning:
             say(warning)

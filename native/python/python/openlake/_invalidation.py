@@ -94,21 +94,29 @@ def invalidate(
     unseen: Collection[str] = (),
     *,
     link_of: LinkFinder = find_link,
+    planned: set[str] | None = None,
 ) -> str | None:
     """Takes the URLs that a save is about to write and to delete. Returns a warning for after the save if the remote may get a mixture.
 
     `added` are new files that load together with the replaced ones. `unseen` are those that matter if the remote has their names.
+    With `planned`, it writes nothing, and adds to that set what it would invalidate.
     """
     engine, urls = client._engine(), {*replaced, *added, *superseded}
     unseen = {url for url in unseen if not has_save_id(url)}
     if not superseded and (not replaced or len(urls) < 2):
-        if len(unseen) > 1:
-            invalidate_unseen(client, link_of(engine, min(unseen)), unseen)
+        link = link_of(engine, min(unseen)) if len(unseen) > 1 else None
+        if planned is None:
+            invalidate_unseen(client, link, unseen)
+        elif _hides_remote(link):
+            planned |= unseen
         return None
     if not is_replicated(engine, min(replaced or superseded)):
         return None
     if unseen - urls and _hides_remote(link_of(engine, min(unseen))):
         urls |= unseen
+    if planned is not None:
+        planned |= urls
+        return None
     try:
         _overwrite(client, sorted(urls), time.monotonic() + _WAIT_SECONDS)
     except OSError as error:

@@ -27,8 +27,13 @@ def _may_overwrite_sources(target: Target, changing: dict[str, File]) -> bool:
     return not set(map(ours.at_remote, changing)).isdisjoint(theirs.at_remote(file.source) for file in changing.values())
 
 
-def prepare_bucket(target: Target, files: list[File], compared: Mapping[str, bool | None], older: OlderWeights) -> str | None:
-    """Invalidates what the copy changes, unless that could destroy what it cannot replace. Returns a warning for afterwards."""
+def prepare_bucket(
+    target: Target, files: list[File], compared: Mapping[str, bool | None], older: OlderWeights, planned: set[str] | None = None
+) -> str | None:
+    """Invalidates what the copy changes, unless that could destroy what it cannot replace. Returns a warning for afterwards.
+
+    With `planned`, it only adds these URLs to that set.
+    """
     client = target.client
     changing = {target.place(str(file.name)): file for file in files if compared.get(file.source, True) is not True}
     replaced = [url for url, file in changing.items() if compared[file.source] is False]
@@ -37,16 +42,20 @@ def prepare_bucket(target: Target, files: list[File], compared: Mapping[str, boo
             problem = "until a link has uploaded the files, its remote can have old and new ones that load together"
             is_mixed = replaced and is_replicated(client._engine(), replaced[0])
             return f"{problem}: they were not invalidated, because the source may be the same objects at that remote" if is_mixed else None
-        if older.names or (link := target.link_of(client._engine(), target.root)) is None or link.uploads:
+        if planned is None and (older.names or (link := target.link_of(client._engine(), target.root)) is None or link.uploads):
             for_each(lambda file: require_source(client, file, target.link_of), list(changing.values()))
-    warning = _invalidate(target, replaced, [url for url, file in changing.items() if compared[file.source] is None], older.entries())
+    new = [url for url, file in changing.items() if compared[file.source] is None]
+    warning = _invalidate(target, replaced, new, older.entries(), planned)
     for url in replaced:
         if (name := str(changing[url].name)) in older.configs:
-            older.block(name)
+            if planned is None:
+                older.block(name)
+            else:
+                planned.add(url)
     return warning
 
 
-def _invalidate(target: Target, replaced: list[str], new: list[str], superseded: list[str]) -> str | None:
+def _invalidate(target: Target, replaced: list[str], new: list[str], superseded: list[str], planned: set[str] | None) -> str | None:
     folders = set(map(posixpath.dirname, replaced + superseded))
     # A reader opens a new shard only through its index, and a new step is another checkpoint.
     named = [url for url in new if not _NUMBERED.search(posixpath.basename(url))]
@@ -56,4 +65,4 @@ def _invalidate(target: Target, replaced: list[str], new: list[str], superseded:
     # A restore takes the newest folder with this file for complete. An older one fails to load with the invalid shards.
     unseen = [url for url in unseen if not url.endswith(".metadata")]
     added = [url for url in named if posixpath.dirname(url) in folders]
-    return invalidate(target.client, replaced, added, superseded, unseen, link_of=target.link_of)
+    return invalidate(target.client, replaced, added, superseded, unseen, link_of=target.link_of, planned=planned)

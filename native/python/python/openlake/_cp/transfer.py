@@ -12,7 +12,7 @@ from .._local_io import Output
 from .._object_info import ObjectInfo
 from .._requests import send
 from .._writer import ObjectWriter
-from .source import SMALL_BYTES, File, is_url
+from .source import SMALL_BYTES, File, is_url, say
 
 _MD5_DIGITS = 32
 
@@ -107,7 +107,15 @@ def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
         info, engine = _current(client, file.source), client._engine()
         # The next run compares this checksum. Other stores may not know it, and a copy in parts asks for it anyway.
         asks_for_crc = info.size <= _SINGLE_BYTES and engine.native.stats()["server"] == "openlake"
-        copy_on_server(engine, info, url, {"x-amz-checksum-algorithm": "CRC64NVME"} if asks_for_crc else {}, advance)
+        headers = {"x-amz-checksum-algorithm": "CRC64NVME"} if asks_for_crc else {}
+        try:
+            copy_on_server(engine, info, url, headers, advance)
+        except PermissionError as error:
+            if getattr(error, "code", None) != "AccessDenied":
+                raise
+            # Only tags need more than the permissions to get and to put, and not every store names the action that it has denied.
+            copy_on_server(engine, info, url, headers | {"x-amz-tagging-directive": "REPLACE"}, advance)
+            say(f"copied {file.source} without its tags: {error}")
     else:
         client.upload_file(file.source, url, progress=advance)
 
