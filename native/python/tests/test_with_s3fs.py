@@ -125,6 +125,7 @@ class Step(NamedTuple):
     mode: str
     text: str
     start: int | None
+    depth: int | None
     shown: tuple
 
 
@@ -170,7 +171,7 @@ def choose(dice):
     ]
     name, call, is_local = dice.choice(calls)
     shown = (file, other, path, pattern, ending, codec, labels, depth, flag, detail, copy, hints)
-    return Step(name, call, is_local, mode, text, start, shown)
+    return Step(name, call, is_local, mode, text, start, depth, shown)
 
 
 def stored(s3, bucket, prefix):
@@ -224,6 +225,13 @@ def difference(step, ours, theirs, local):
             differing = [name for name in ours["contents"] if any(ours[key][name] != theirs[key][name] for key in ("contents", "labels"))]
             # The copies of files that the same call replaces.
             return "`mv`, or `copy` of a directory, onto" if all(name.startswith("d/e/d/e/d/") for name in differing) else None
+        case "copy folder" if step.depth and ours["result"] is theirs["result"] is None:
+            is_renamed = sorted(ours["contents"].values()) == sorted(theirs["contents"].values())
+            return "`copy`, `get`, `put` or `mv` of a directory with" if is_renamed else None
+        case "get" if step.depth and isinstance(ours["result"], dict) and isinstance(theirs["result"], dict):
+            is_renamed = sorted(ours["result"].values()) == sorted(theirs["result"].values())
+            is_deeper = all(any(name.count("/") > other.count("/") for name in ours["result"]) for other in theirs["result"])
+            return "`copy`, `get`, `put` or `mv` of a directory with" if is_renamed and is_deeper else None
         case "rm" if ours["result"] is IsADirectoryError and ours["contents"] == theirs["contents"]:
             return "`rm` or `mv` of a directory"
         case "walk" if is_as_local and not ours["result"]:

@@ -10,9 +10,10 @@ from xml.etree import ElementTree
 from botocore.auth import S3SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 
+from .._errors import OpenLakeError
 from .._requests import send
 from .._server_copy import copy_on_server, is_content_header, read_tags, require_stored, version_query
-from .entries import Entry, head, list_versions
+from .entries import Entry, Head, head, list_versions
 from .opening import overlay
 from .options import COPY_HEADERS, HEADERS, headers_of, is_virtual_hosted, metadata_headers, refuse_others, require_choice
 from .transfers import Transfers
@@ -21,6 +22,12 @@ _META = "x-amz-meta-"
 _METHODS = {"get_object": "GET", "head_object": "HEAD", "put_object": "PUT", "delete_object": "DELETE"}
 _OVERRIDES = {f"Response{name}": f"response-{header}" for name, header in HEADERS.items() if is_content_header(header) and header != _META}
 _MAX_EXPIRY_SECONDS = 7 * 86400
+
+
+def _is_copy(now: Head, before: Head, headers: dict[str, str]) -> bool:
+    """Whether the object has the size that it had, and exactly the headers that its copy was to get."""
+    shown = {name: value for name, value in now.headers.items() if name in headers or is_content_header(name)}
+    return "-" in before.info.etag and now.info.size == before.info.size and shown == headers
 
 
 class Attributes(Transfers):
@@ -72,7 +79,12 @@ class Attributes(Transfers):
         headers = overlay(kept | found.storage_headers, headers_of("setxattr", copy_kwargs or {}, COPY_HEADERS))
         headers |= metadata_headers({name: value for name, value in changes.items() if value is not None})
         defaults = {name: value for name, value in self._default_headers.items() if name.startswith(("x-amz-acl", "x-amz-grant-"))}
-        copy_on_server(engine, found.current, found.info.url, {**defaults, **headers, "x-amz-metadata-directive": "REPLACE"})
+        try:
+            copy_on_server(engine, found.current, found.info.url, {**defaults, **headers, "x-amz-metadata-directive": "REPLACE"})
+        except OpenLakeError as error:
+            # The copy of an object in parts has another ETag, so the retry after a lost response is refused.
+            if error.code != "PreconditionFailed" or not _is_copy(head(engine, found.entry["name"]), found, headers):
+                raise
 
     def get_tags(self, path: Any) -> dict[str, str]:
         """Returns the tags of a file.

@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import glob
 import os
 from typing import Any
 
@@ -43,6 +44,7 @@ class Folders(Listing):
 
         Raises:
             FileNotFoundError: The bucket of the directory does not exist.
+            FileExistsError: `acl` is given for a bucket that exists.
         """
         if "/" in (name := self._target(path)):
             refuse_others("mkdir of a directory", options, ("exist_ok",))
@@ -52,7 +54,10 @@ class Folders(Listing):
         options.pop("exist_ok", None)
         region = options.pop("region_name", None) or engine.settings.region
         headers = headers_of("mkdir", options, {"acl": "x-amz-acl", "ACL": "x-amz-acl"})
-        if not self._has_bucket(name):
+        if self._has_bucket(name):
+            if headers:
+                raise FileExistsError(errno.EEXIST, f"the bucket {name} exists, so acl was not applied: set it with chmod")
+        else:
             location = f"<CreateBucketConfiguration><LocationConstraint>{region}</LocationConstraint></CreateBucketConfiguration>"
             send(engine, "PUT", f"s3://{name}", headers=headers, body="" if region == "us-east-1" else location)
 
@@ -114,14 +119,48 @@ class Folders(Listing):
     def _refuse_directory(self, path: Any) -> None:
         # Deleting a file does not need the permission to list.
         with contextlib.suppress(PermissionError):
-            if isinstance(path, str | os.PathLike) and self._has_children(name := self._name(path)) and not self.isfile(name):
+            if not isinstance(path, str | os.PathLike) or not self._has_children(name := self._name(path)):
+                return
+            if os.fspath(path).endswith("/") or not self.isfile(name):
                 raise IsADirectoryError(errno.EISDIR, f"{name} is a directory, expected recursive=True")
+
+    def _directories_of(self, path: Any) -> set[str] | None:
+        """What precedes a final `/` or `/**`, which fsspec would take for files too. None if the path can mean a file."""
+        text, name = os.fspath(path), self._name(path)
+        if not text.endswith(("/", "/**")):
+            return None
+        if not glob.has_magic(name) or self._is_literal(name):
+            with contextlib.suppress(PermissionError):
+                return {name} if text.endswith("/") and self._has_children(name) else None
+            return None
+        top = name.removesuffix("/**")
+        return set(self.glob(top)) if glob.has_magic(top) else {top}
+
+    def _to_remove(self, path: Any, recursive: bool, maxdepth: int | None) -> tuple[set[str], set[str]]:
+        """All names that the paths stand for, and those of them that may be files."""
+        tops = {each: self._directories_of(each) for each in ([path] if isinstance(path, str | os.PathLike) else path)}
+        groups = [([each], found) for each, found in tops.items() if found is not None]
+        names, files = set[str](), set[str]()
+        for paths, directories in [*groups, ([each for each in tops if tops[each] is None], None)]:
+            try:
+                found = {name.lstrip("/") for name in self.expand_path(paths, recursive=recursive, maxdepth=maxdepth)}
+            except FileNotFoundError as error:
+                # An answer of the store, such as a missing bucket.
+                if error.errno is not None:
+                    raise
+                continue
+            starts = ("",) if directories is None else tuple(f"{each}/" for each in directories)
+            names |= found
+            files |= {name for name in found if name.startswith(starts) and not name.endswith("/")}
+        if not names:
+            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
+        return {name for name in names if "/" in name}, {name for name in files if "/" in name}
 
     def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any) -> None:
         """Deletes files. It never deletes a bucket.
 
         Args:
-            path: A path or pattern, or a list of them.
+            path: A path or pattern, or a list of them. With a final `/`, a pattern matches only directories.
             recursive: Whether to delete everything below directories.
             maxdepth: The number of levels to delete.
             **options: Hints.
@@ -132,8 +171,8 @@ class Folders(Listing):
         refuse_others("rm", options)
         if not recursive:
             self._refuse_directory(path)
-        names = [name for name in map(self._name, self.expand_path(path, recursive=recursive, maxdepth=maxdepth)) if "/" in name]
-        in_parallel(self.rm_file, names, THREADS)
+        names, files = self._to_remove(path, recursive, maxdepth)
+        in_parallel(self.rm_file, sorted(files), THREADS)
         if recursive and maxdepth is None:
-            self._remove_folders(names)
+            self._remove_folders(sorted(names))
         self._empty_folders.difference_update(names)

@@ -125,7 +125,13 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
         if versions and not self.version_aware:
             raise ValueError("versions is True, expected a filesystem with version_aware=True")
         start = f"{name}/{prefix}"
-        for entry in (list_versions if self.version_aware else list_current)(self.client._engine(), start, has_folders):
+        engine, current = self.client._engine(), None
+        for entry in (list_versions if self.version_aware else list_current)(engine, start, has_folders):
+            if self.version_aware and not versions and entry["type"] == "directory":
+                # A listing of versions also has the folders whose files are all deleted.
+                current = {each["name"] for each in list_current(engine, start, True)} if current is None else current
+                if entry["name"] not in current:
+                    continue
             if versions and entry.get("VersionId", "null") != "null" and not entry["name"].endswith("/"):
                 yield {**entry, "name": entry["name"] + VERSION_MARK + entry["VersionId"]}
             elif versions or entry.get("IsLatest", True):

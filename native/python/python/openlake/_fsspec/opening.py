@@ -88,9 +88,10 @@ class Opening(Folders):
     def _open(self, path: Any, mode: str = "rb", autocommit: bool = True, **options: Any) -> Any:
         if mode == "rb":
             refuse_others("open for reading", options, ("version_id",))
-            found = head(self.client._engine(), *self._locate(path, options.get("version_id")))
+            name, version_id = self._locate(path, options.get("version_id"))
+            found = head(self.client._engine(), name, version_id)
             kind = UncachedReader if options.get("cache_type") == "none" else Reader
-            return kind(self, found.info, found.entry, options.get("block_size"))
+            return kind(self, found.info, found.entry, options.get("block_size"), version_id)
         if mode not in ("wb", "xb", "ab"):
             raise ValueError(f"mode is {mode!r}, expected 'rb', 'wb', 'xb' or 'ab': an object cannot be changed in place")
         name, headers = self._target(path), overlay(self._default_headers, headers_of("open for writing", options))

@@ -33,6 +33,8 @@ def pairs_of(
     names = fs.expand_path(literal, recursive, maxdepth, assume_literal=True) if literal else []
     if patterns or not literal:
         names = sorted({*names, *fs.expand_path(list(patterns), recursive, maxdepth)})
+    # Names are relative to what all have in common, which must be the source even if its only file lies deeper.
+    root = names[:1] if is_single and not patterns else []
     if is_single and (not recursive or maxdepth is not None):
         names = [name for name in names if not (name.endswith("/") or fs.isdir(name))]
     if isinstance(target, list | tuple):
@@ -41,7 +43,8 @@ def pairs_of(
         is_into = len(names) == 1
     else:
         is_into = bool(names) and not source.endswith("/") and (target.endswith("/") or is_directory(target))
-    targets = other_paths(list(map(plain, names)), target, exists=is_into, flatten=not is_single) if names else []
+    root = [] if names[:1] == root else root
+    targets = other_paths(list(map(plain, root + names)), target, exists=is_into, flatten=not is_single)[len(root) :] if names else []
     pairs = list(zip(names, targets, strict=True))
     refuse_collisions(pairs, fs.isfile)
     return pairs

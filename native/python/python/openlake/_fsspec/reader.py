@@ -7,7 +7,9 @@ from fsspec.spec import AbstractBufferedFile
 
 from .._object_info import ObjectInfo
 from .._reader import READ_AHEAD_BYTES, ObjectReader, read_range
+from .._threads import in_parallel
 from .entries import Entry
+from .folders import THREADS
 
 
 def _reopen(kind: Any, arguments: tuple[object, ...], position: int) -> Any:
@@ -22,6 +24,16 @@ class _OfObject:
     fs: Any
     path: str
     version_id: str | None
+    # The version that the caller has asked for.
+    _named_version: str | None
+
+    @property
+    def bucket(self) -> str:
+        return self.path.partition("/")[0]
+
+    @property
+    def key(self) -> str:
+        return self.path.partition("/")[2]
 
     def metadata(self, refresh: bool = False) -> Any:
         return self.fs.metadata(self.path, version_id=self.version_id)
@@ -30,23 +42,33 @@ class _OfObject:
         return self.fs.getxattr(self.path, xattr_name, version_id=self.version_id)
 
     def setxattr(self, copy_kwargs: dict[str, Any] | None = None, **attributes: str | None) -> None:
+        if self._named_version is not None:
+            raise ValueError(f"{self.path} is open with a version, expected none, because a version cannot be changed")
         self.fs.setxattr(self.path, copy_kwargs, **attributes)
 
     def url(self, **options: Any) -> Any:
-        return self.fs.url(self.path, **options)
+        return self.fs.url(self.path, **{"version_id": self._named_version, **options})
 
 
 class Reader(io.BufferedReader, _OfObject):
-    def __init__(self, fs: Any, info: ObjectInfo, details: Entry, block_size: int | None) -> None:
+    def __init__(self, fs: Any, info: ObjectInfo, details: Entry, block_size: int | None, named_version: str | None = None) -> None:
+        self._named_version = named_version
         super().__init__(ObjectReader(fs.client._engine, info, READ_AHEAD_BYTES), 64 << 10)
         self.fs, self.details, self.size, self.path, self.version_id = fs, details, info.size, details["name"], info.version_id
         self.blocksize, self.full_name, self._info = block_size or fs.blocksize, fs.unstrip_protocol(self.path), info
+
+    @property
+    def loc(self) -> int:
+        return self.tell()
+
+    def readuntil(self, char: bytes = b"\n", blocks: int | None = None) -> bytes:
+        return bytes(AbstractBufferedFile.readuntil(self, char, blocks or 64 << 10))
 
     def info(self) -> Entry:
         return self.details
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _reopen, (Reader, (self.fs, self._info, self.details, self.blocksize), self.tell())
+        return _reopen, (Reader, (self.fs, self._info, self.details, self.blocksize, self._named_version), self.tell())
 
     def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
         return self.__reduce__()
@@ -55,9 +77,25 @@ class Reader(io.BufferedReader, _OfObject):
 class UncachedReader(AbstractBufferedFile, _OfObject):  # type: ignore[misc]
     """It requests exactly what is read. `blockcache::` gives it a cache of its own."""
 
-    def __init__(self, fs: Any, info: ObjectInfo, details: Entry, block_size: int | None) -> None:
+    def __init__(self, fs: Any, info: ObjectInfo, details: Entry, block_size: int | None, named_version: str | None = None) -> None:
+        self._named_version = named_version
         super().__init__(fs, details["name"], block_size=block_size, cache_type="none", size=info.size)
         self.details, self.version_id, self.name, self._info = details, info.version_id, info.url, info
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        # The fetcher of `blockcache::` reads by name, and would mix the blocks of two versions.
+        if name == "cache" and getattr(value, "multi_fetcher", None) is not None:
+            value.multi_fetcher = self._fetch_blocks
+        super().__setattr__(name, value)
+
+    def _fetch_blocks(self, ranges: list[tuple[int, int]]) -> list[bytes]:
+        try:
+            return in_parallel(lambda each: self._fetch_range(*each), ranges, THREADS)
+        except BaseException:
+            # The cache has already marked them as present, and would return zeros from now on.
+            for start, end in ranges:
+                self.cache.blocks.difference_update(range(start // self.blocksize, -(-end // self.blocksize)))
+            raise
 
     def _fetch_range(self, start: int, end: int) -> bytes:
         data = bytearray(max(min(end, self._info.size) - start, 0))
@@ -66,4 +104,4 @@ class UncachedReader(AbstractBufferedFile, _OfObject):  # type: ignore[misc]
         return bytes(data)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _reopen, (UncachedReader, (self.fs, self._info, self.details, self.blocksize), self.tell())
+        return _reopen, (UncachedReader, (self.fs, self._info, self.details, self.blocksize, self._named_version), self.tell())

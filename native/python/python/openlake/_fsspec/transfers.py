@@ -2,7 +2,7 @@
 
 import contextlib
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from fsspec.callbacks import DEFAULT_CALLBACK
@@ -89,7 +89,7 @@ class Transfers(Opening):
         require_choice("on_error", on_error, "raise", "return")
         if not isinstance(paths, list):
             raise TypeError(f"paths is {paths!r}, expected a list")
-        starts, ends = (offsets if isinstance(offsets, list | tuple) else [offsets] * len(paths) for offsets in (starts, ends))
+        starts, ends = (list(offsets) if isinstance(offsets, Iterable) else [offsets] * len(paths) for offsets in (starts, ends))
         if not len(starts) == len(ends) == len(paths):
             raise ValueError(f"starts and ends have {len(starts)} and {len(ends)} items, expected {len(paths)} as paths has")
         return self._each(lambda each: self.cat_file(*each, **options), list(zip(paths, starts, ends, strict=True)), on_error)
