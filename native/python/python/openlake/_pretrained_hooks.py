@@ -49,7 +49,7 @@ def _redirected(original: Callable[..., Any], target: Callable[..., Any]) -> Cal
     return call
 
 
-def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter: str = "save_directory") -> Callable[..., Any]:
+def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter: str) -> Callable[..., Any]:
     @functools.wraps(original)
     def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
         place = arguments[0] if arguments else options.get(parameter)
@@ -66,13 +66,13 @@ def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter:
     return call
 
 
-def _patch_saves(base: Any, target: Callable[..., Any]) -> None:
+def _patch_saves(base: Any, name: str, parameter: str, target: Callable[..., Any]) -> None:
     """Also in all present and future subclasses, because those write further files before or after they call `super()`."""
 
     def patch(cls: Any) -> None:
-        if inspect.isfunction(method := vars(cls).get("save_pretrained")) and method not in _SAVERS:
-            cls.save_pretrained = _saving(method, target)
-            _SAVERS.add(cls.save_pretrained)
+        if inspect.isfunction(method := vars(cls).get(name)) and method not in _SAVERS:
+            setattr(cls, name, saver := _saving(method, target, parameter))
+            _SAVERS.add(saver)
         for each in cls.__subclasses__():
             patch(each)
 
@@ -153,12 +153,12 @@ def install(
                 if isinstance(method := vars(cls).get(name), classmethod):
                     setattr(cls, name, classmethod(_redirected(method.__func__, from_pretrained)))
             if "save_pretrained" in vars(cls):
-                _patch_saves(cls, save_pretrained)
+                _patch_saves(cls, "save_pretrained", "save_directory", save_pretrained)
             if inspect.isfunction(method := vars(cls).get("load_adapter")):
                 setattr(cls, "load_adapter", _redirected(method, load_adapter))  # noqa: B010
 
     def patch_trainer(module: ModuleType) -> None:
-        module.Trainer.save_model = _saving(module.Trainer.save_model, save_model, "output_dir")
+        _patch_saves(module.Trainer, "save_model", "output_dir", save_model)
 
     patches: dict[str, list[_Patch]] = {name: [patch_classes] for name in _MODULES}
     patches |= {name: [_reading_weights(load_adapter)] for name in _WEIGHT_READERS}

@@ -104,6 +104,8 @@ class ModelCheckpoint(_ModelCheckpoint):
     def setup(self, trainer: Any, pl_module: Any, stage: str) -> None:
         warn_if_untested(_ModelCheckpoint.__module__.partition(".")[0])
         super().setup(trainer, pl_module, stage)
+        # Lightning has listed the folder. With that listing, s3fs would not find the checkpoints that CheckpointIO writes.
+        self._fs.invalidate_cache()
 
     def _find_last_checkpoints(self, trainer: Any) -> set[str]:
         """Lightning returns the names of a listing, which have no scheme, and then looks for them on the local disk."""
@@ -113,7 +115,9 @@ class ModelCheckpoint(_ModelCheckpoint):
         # Without `dirpath`, it is the local file system until `setup`. s3fs caches listings, and does not see what CheckpointIO writes.
         self._fs = fsspec.core.url_to_fs(folder)[0]
         self._fs.invalidate_cache()
-        return {os.path.join(folder, os.path.basename(name)) for name in super()._find_last_checkpoints(trainer)}
+        names = super()._find_last_checkpoints(trainer)
+        self._fs.invalidate_cache()
+        return {os.path.join(folder, os.path.basename(name)) for name in names}
 
     def _should_remove_checkpoint(self, trainer: Any, previous: str, current: str) -> bool:
         """Lightning makes these two exceptions only for local paths."""

@@ -1,5 +1,6 @@
 """Checkpoints of the Trainer of transformers in a bucket. The Trainer itself writes and reads only local folders."""
 
+import contextlib
 import json
 import os
 import re
@@ -79,7 +80,12 @@ def _output_dir(args: TrainingArguments) -> Path:
 
 
 def _file_times(folder: Path) -> dict[Path, int]:
-    return {path: path.stat().st_mtime_ns for path in folder.rglob("*") if path.is_file()}
+    times = {}
+    for path in (Path(parent, name) for parent, _, names in os.walk(folder) for name in names):
+        # Another rank or a callback may be deleting it.
+        with contextlib.suppress(FileNotFoundError):
+            times[path] = path.stat().st_mtime_ns
+    return times
 
 
 def _best_of(folder: Path) -> tuple[int | None, Path]:
@@ -118,6 +124,8 @@ class BucketCheckpoints(TrainerCallback):
         self._prefix, self._client = f"s3://{url.partition('://')[2].rstrip('/')}/", client
         # What earlier runs left on this disk. Another node may now write the file of the same name.
         self._old_files: dict[Path, int] = {}
+        # The folder of the latest save, and its files at that time.
+        self._uploaded: tuple[Path, dict[Path, int]] | None = None
 
     def download(self, args: TrainingArguments) -> str | None:
         """Downloads the newest complete checkpoint, and the best one that it names, once to each disk. Call it on every rank.
@@ -162,6 +170,10 @@ class BucketCheckpoints(TrainerCallback):
 
     def on_save(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
         self._save(args, state.global_step)
+        self._uploaded = (folder := _output_dir(args) / f"checkpoint-{state.global_step}"), _file_times(folder)
+
+    def on_step_begin(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
+        self._warn_of_late_files()
 
     def on_train_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
         def unsaved_step() -> int | None:
@@ -170,8 +182,14 @@ class BucketCheckpoints(TrainerCallback):
             step = max((int(match[1]) for path in states if (match := _FOLDER.fullmatch(path.parent.name))), default=None)
             return None if step is None or any(each.is_complete and other >= step for other, each in self._stored().items()) else step
 
+        self._warn_of_late_files()
         if (step := _on_first_rank(args, unsaved_step)) is not None:
             self._save(args, step)
+
+    def _warn_of_late_files(self) -> None:
+        uploaded, self._uploaded = self._uploaded, None
+        if uploaded and (late := _file_times(uploaded[0]).items() - uploaded[1].items()):
+            warn(f"{min(late)[0]} was written after its checkpoint was uploaded: make BucketCheckpoints the last callback")
 
     def _url(self, step: int, name: str = "") -> str:
         return f"{self._prefix}checkpoint-{step}/{name}"

@@ -1,14 +1,12 @@
 """`from_pretrained` and `save_pretrained` of transformers and PEFT for a prefix. Importing it lets their own methods take a URL."""
 
 import contextlib
-import importlib
 import inspect
 import json
 import os
 import re
 import tempfile
-import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 import torch
@@ -21,6 +19,7 @@ from ._invalidation import is_invalidated
 from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
 from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_folder
 from ._pretrained_hooks import is_bucket_url
+from ._pretrained_weights import save_keeping_weights
 from ._weight_names import SHARD
 from .torch._header import serialize
 from .torch._process import progress_bar, warn, warn_if_cache
@@ -28,7 +27,6 @@ from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME, if_visible
 from .torch._store import store_files, store_model
 from .torch._weight_files import Parts, new_save_id, total_bytes, with_save_id
 
-_INTERCEPTION = threading.RLock()
 # The client with which each prefix was last loaded, or None for the default. A library that passes the URL back has no other.
 _CLIENTS: dict[str, Client | None] = {}
 _BASE_FIELD = "base_model_name_or_path"
@@ -191,26 +189,6 @@ def load_adapter(model: Any, url: str, *arguments: Any, client: Client | None = 
     return _load_adapter(model.load_adapter, url, arguments, client, progress, options)
 
 
-@contextlib.contextmanager
-def _intercepting(folder: str, weights: dict[str, Any]) -> Iterator[None]:
-    """transformers has no interface for where weights go. Saves to other folders, as by other threads, are not affected."""
-    module: Any = importlib.import_module("transformers.modeling_utils")
-    with _INTERCEPTION:
-        save_file = module.safe_save_file
-
-        def keep(tensors: dict[str, Any], filename: str, metadata: dict[str, str] | None = None, **options: Any) -> None:
-            if os.path.dirname(filename) == folder:
-                weights[os.path.basename(filename)] = (dict(tensors), metadata)
-            else:
-                save_file(tensors, filename, metadata=metadata, **options)
-
-        module.safe_save_file = keep
-        try:
-            yield
-        finally:
-            module.safe_save_file = save_file
-
-
 def save_pretrained(obj: Any, url: str, *, client: Client | None = None, progress: bool = True, **options: Any) -> None:
     """`obj.save_pretrained` to the folder at `url`. It replaces the model there, as `openlake.torch.save_model` does.
 
@@ -248,13 +226,11 @@ def _save(obj: Any, save: Callable[[str], Any], url: str, given: Client | None, 
         raise ValueError("distributed_checkpoint is True: expected False, because ranks share no folder. Use openlake.torch.StorageWriter")
     if options.get("push_to_hub"):
         raise ValueError("push_to_hub is True: expected False, because the weights are in no local folder")
-    weights: dict[str, Any] = {}
     files: dict[str, Parts] = {}
     with tempfile.TemporaryDirectory(prefix="openlake-") as folder:
         may_write_card = not hasattr(obj, "create_or_update_model_card") or _fetch_card(client, prefix, folder)
         card = read_local(folder, _CARD_NAME)
-        with _intercepting(folder, weights) if hasattr(obj, "state_dict") else contextlib.nullcontext():
-            result = save(folder)
+        result, weights = save_keeping_weights(save, folder) if hasattr(obj, "state_dict") else (save(folder), {})
         for parent, _, names in os.walk(folder):
             for name in sorted(names):
                 with open(path := os.path.join(parent, name), "rb") as file:

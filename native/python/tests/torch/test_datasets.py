@@ -7,6 +7,7 @@ import pickle
 import threading
 import warnings
 
+import numpy
 import pytest
 import torch
 from torch.utils.data import DataLoader, Subset
@@ -206,3 +207,7 @@ def test_missing_objects_are_errors(client, prefix, samples):
 def test_a_transform_that_raises_stop_iteration_omits_no_sample(client, prefix, samples):
     with pytest.raises(RuntimeError, match="StopIteration"):
         list(IterableDataset(prefix, lambda sample: next(iter(sample.data)), client=client))
+
+
+def test_a_seed_of_numpy_gives_the_order_of_its_value(prefix, samples):
+    assert list(IterableDataset(prefix, shuffle=True, seed=numpy.int32(5))) == list(IterableDataset(prefix, shuffle=True, seed=5))

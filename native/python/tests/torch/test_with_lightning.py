@@ -113,3 +113,10 @@ def test_a_denied_save_raises_only_with_our_plugin(bucket, monkeypatch):
     TorchCheckpointIO().save_checkpoint({}, f"openlake://{bucket}/last.ckpt")
     with pytest.raises(PermissionError):
         CheckpointIO().save_checkpoint({}, f"openlake://{bucket}/last.ckpt")
+
+
+def test_s3fs_finds_the_checkpoints_of_this_process(bucket):
+    for epochs, resume in ((1, None), (2, "last"), (3, "last")):
+        model = fit(callback := ModelCheckpoint(f"s3://{bucket}/run", save_last=True), epochs, resume)
+        for path in (callback.best_model_path, callback.last_model_path):
+            assert torch.equal(Model.load_from_checkpoint(path).layer.weight, model.layer.weight)

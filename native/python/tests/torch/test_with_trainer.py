@@ -179,3 +179,34 @@ def test_save_model_stores_what_it_writes_to_a_folder(client, prefix, tmp_path, 
     with pytest.raises(ValueError, match="output_dir is"):
         trainer.save_model(output_dir=prefix.replace("s3:", "openlake:"))
     assert sorted(os.listdir()) == ["final", "run"]
+
+
+@pytest.mark.parametrize("max_shard_size", ["1GB", 500])
+def test_a_subclass_saves_what_it_saves_to_a_folder(client, prefix, tmp_path, monkeypatch, max_shard_size):
+    class Averaging(transformers.Trainer):
+        def save_model(self, output_dir):
+            os.makedirs(output_dir, exist_ok=True)
+            self.model.lm_head.weight.data.fill_(1)
+            self.model.save_pretrained(output_dir, max_shard_size=max_shard_size)
+            self.model.lm_head.weight.data.fill_(2)
+            Path(output_dir, "bytes.txt").write_text(str(sum(path.stat().st_size for path in Path(output_dir).glob("*.safetensors"))))
+
+    monkeypatch.chdir(tmp_path)
+    trainer = Averaging(new_model(), transformers.TrainingArguments("run", use_cpu=True))
+    trainer.save_model(prefix)
+    trainer.save_model("final")
+    stored, local = (weights_of(transformers.LlamaForCausalLM.from_pretrained(place)) for place in (prefix, "final"))
+    assert stored == local and client.get(prefix + "bytes.txt") == Path("final/bytes.txt").read_bytes()
+    assert sorted(os.listdir()) == ["final", "run"]
+
+
+def test_a_file_that_a_later_callback_adds_is_reported(prefix, tmp_path):
+    class Late(transformers.TrainerCallback):
+        def on_save(self, args, state, control, **_):
+            (tmp_path / f"checkpoint-{state.global_step}/average.pt").touch()
+
+    trainer = new_trainer(BucketCheckpoints(prefix), tmp_path, max_steps=2)
+    trainer.add_callback(Late)
+    with pytest.warns(RuntimeWarning, match="average.pt was written after") as caught:
+        trainer.train()
+    assert sum("average.pt" in str(each.message) for each in caught) == 2

@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from multiprocessing.context import get_spawning_popen
+from numbers import Integral
 from typing import Any, Literal, NamedTuple
 
 import torch
@@ -211,7 +212,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         if read_ahead_bytes < 1:
             raise ValueError(f"read_ahead_bytes is {read_ahead_bytes}: expected a positive number")
         self._objects = _Objects(source, select, transform, client)
-        self._shuffle, self._seed, self._read_ahead_bytes = shuffle, seed, read_ahead_bytes
+        self._shuffle, self._seed, self._read_ahead_bytes = shuffle, int(seed) if isinstance(seed, Integral) else seed, read_ahead_bytes
         self._remainder, self._worker_state = remainder, WorkerState()
         # Only in a worker: the loop that has spawned it, and its iterations so far.
         self._spawning_loop, self._worker_iterations = Loop(), 0
