@@ -1,5 +1,6 @@
 """What a copy must not overwrite or delete, and local paths that must not stop or misdirect it."""
 
+import contextlib
 import io
 import json
 import os
@@ -115,3 +116,45 @@ def test_a_copy_without_a_result_is_no_success(proxy, proxied, origin, bucket_ur
     proxy.before = break_off
     with pytest.raises(OSError, match="MalformedResponse"):
         _copy.copy(proxied, origin.put_from(f"{bucket_url}/key", b"data").url, f"{bucket_url}/copy", False)
+
+
+@pytest.mark.parametrize(("mode", "size"), [("wb", 1), ("wb", 5 << 20), ("ab", 1)])
+def test_a_file_may_only_grow_during_its_upload(origin, bucket_url, tmp_path, mode, size):
+    (path := tmp_path / "last.ckpt").write_bytes(b"a" * (5 << 20))
+    url, changes = put(origin, f"{bucket_url}/", {"key": b"old"}) + "key", [b"b" * size]
+
+    def change(count):
+        if changes:
+            with open(path, mode) as file:
+                file.write(changes.pop())
+
+    with contextlib.nullcontext() if mode == "ab" else pytest.raises(OSError, match="SourceChanged"):
+        origin.upload_file(path, url, progress=change)
+    assert origin.get(url) == (path.read_bytes() if mode == "ab" else b"old")
+
+
+def test_an_index_that_fails_once_is_not_copied_behind_older_weights(origin, bucket_url, tmp_path, monkeypatch):
+    def fail(client, file):
+        raise OSError("unavailable")
+
+    index = {"model.safetensors.index.json": b'{"weight_map": {"a": "model-00001-of-00001.safetensors"}}'}
+    source = put(origin, f"{bucket_url}/", {**index, "model-00001-of-00001.safetensors": b"new", "config.json": b"{}"})
+    (tmp_path / SINGLE).write_bytes(b"old")
+    with monkeypatch.context() as patch:
+        patch.setattr("openlake._cp.selection.read", fail)
+        assert codes(_copy.copy(origin, source, str(tmp_path), False)) == [None, "IncompleteFolder"]
+    assert codes(_copy.copy(origin, source, str(tmp_path), False)) == [] and SINGLE not in contents(tmp_path)
+
+
+def test_settings_of_another_revision_stay_with_a_warning(origin, bucket_url, tmp_path, capsys):
+    source = put(origin, f"{bucket_url}/", dict.fromkeys(["config.json", "generation_config.json", "tokenizer_config.json"], b"{}"))
+    (template := tmp_path / "chat_template.jinja").write_bytes(b"newer")
+    _copy.copy(origin, source, str(tmp_path), False)
+    assert capsys.readouterr().err.endswith(f"copied model: {template}\n") and template.exists()
+
+
+def test_a_target_without_a_bucket_is_refused(origin, bucket, bucket_url, tmp_path):
+    (tmp_path / bucket).mkdir()
+    (tmp_path / bucket / "key").write_bytes(b"new")
+    done = subprocess.run([*COMMAND, tmp_path, "s3://"], capture_output=True, text=True)
+    assert done.returncode == 2 and "expected the name of a bucket" in done.stderr and not list(origin.list(f"{bucket_url}/"))

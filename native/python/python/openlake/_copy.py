@@ -15,7 +15,7 @@ from ._cp.local_models import Gates
 from ._cp.order import folder_of, is_model_file, require_complete, stages
 from ._cp.selection import Selection, select
 from ._cp.source import File, Filter, find_files, for_each, is_selected, is_url, say
-from ._cp.target import OlderWeights, Target, warn_of_older_weights
+from ._cp.target import OlderWeights, Target, warn_of_older_settings, warn_of_older_weights
 from ._engine import Progress
 from ._errors import failed
 from ._invalidation import exists
@@ -36,6 +36,7 @@ _CODES_OF_ONE_FILE = (
     "KeyTooLongError",
     "NoSuchKey",
     "PreconditionFailed",
+    "SourceChanged",
     "UnsafeKey",
 )
 # Errors of a HEAD that do not tell whether the object exists.
@@ -90,6 +91,7 @@ class _Copy:
     def __init__(self, target: Target, selection: Selection, sources: set[str], is_wanted: Callable[[str], bool], is_dry_run: bool) -> None:
         self._client, self._target, self._files, self._is_dry_run = target.client, target, selection.files, is_dry_run
         self._missing = [file for file, error in selection.refused]
+        self._unread = selection.unread
         self._fetched: dict[str, bytes | OSError] = {}
         self._advance: Progress = int
         # By source: the result of `_compare` for each model file. It omits a target that is also a source, which must stay readable.
@@ -151,12 +153,14 @@ class _Copy:
 
     def _copy_one(self, file: File) -> bool | Exception:
         try:
+            if file.name in self._unread:
+                raise self._unread[file.name]
             is_closed = self._gates.begin_copy(file)
             is_there = self._is_there(file)
             if self._target.is_bucket or is_closed or not is_there:
                 require_complete(file, self._missing, self._gates.names)
             if self._is_dry_run:
-                sys.stdout.write("" if is_there else f"(dryrun) copy: {file.source} to {self._place(file)}\n")
+                print("" if is_there else f"(dryrun) copy: {file.source} to {self._place(file)}\n", end="")
             elif is_closed or not is_there:
                 self._write(file)
             else:
@@ -243,7 +247,7 @@ def copy(client: Client, source: str, target: str, has_progress: bool, options: 
     found, is_one_file = find_files(client, source, target, options.revision, options.prefers_prefix, is_wanted)
     destination, aliases = Target(client, target), dict[File, Exception]()
     if is_one_file:
-        selection = Selection(found if is_wanted(posixpath.basename(source)) else [], set(), [])
+        selection = Selection(found if is_wanted(posixpath.basename(source)) else [], set(), [], {})
     elif not destination.is_bucket and (is_stream(target) or os.path.isfile(target)):
         raise ValueError(f"target is {target!r}, expected a folder, because {source} is one")
     else:
@@ -257,10 +261,12 @@ def copy(client: Client, source: str, target: str, has_progress: bool, options: 
         if has_failed:
             outcomes += [_report(file, failed("it could replace a source that was not copied", "IncompleteFolder")) for file in files]
             continue
-        part = Selection(files, selection.weights & {str(file.name) for file in files}, selection.refused)
+        part = selection._replace(files=files, weights=selection.weights & {str(file.name) for file in files})
         outcomes += _Copy(destination, part, sources, is_wanted, options.is_dry_run).run(source, has_progress)
         has_failed = any(isinstance(outcome, Exception) for outcome in outcomes)
     outcomes += [_check_alias(destination, file, error) for file, error in aliases.items()]
+    if not is_one_file:
+        warn_of_older_settings(destination, {str(file.name) for file in selection.files}, {str(file.name) for file in found})
     if is_one_file and selection.files:
         warn_of_older_weights(client, target if found[0].name is None else posixpath.join(target, found[0].name))
     return outcomes

@@ -41,6 +41,9 @@ def _places(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> t
     if is_foreign or not (source and target) or not (is_from_hub or is_url(source) or is_url(target)):
         expected = "s3://BUCKET/... and a local path, two such URLs, or a source hf://OWNER/NAME"
         parser.error(f"source is {source!r} and target is {target!r}, expected {expected}")
+    if is_url(target) and not target.split("/")[2]:
+        # As from an unset variable. The first folder of each name would become the bucket.
+        parser.error(f"target is {target!r}, expected the name of a bucket after s3://")
     if arguments.revision is not None and not is_from_hub:
         parser.error(f"--revision is {arguments.revision!r}, expected a source hf://OWNER/NAME with it")
     if source == "-" and (target.endswith("/") or target.count("/") == 2):

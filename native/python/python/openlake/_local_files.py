@@ -1,10 +1,12 @@
 """Transfers between objects and local files, and compares them."""
 
 import contextlib
+import io
 import itertools
 import mmap
 import os
 import select
+import stat
 import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterator
@@ -58,10 +60,29 @@ def stat_with_checksum(engine: Engine, url: str) -> tuple[ObjectInfo, int | None
     return ObjectInfo(url, *version), crc64
 
 
+def _require_same_bytes(source: io.FileIO, before: os.stat_result, count: int, crc64: int) -> None:
+    """Of the last `count` bytes that were read. A log may grow meanwhile, but a file that was saved again gives parts of two versions."""
+    after = os.fstat(source.fileno())
+    if not stat.S_ISREG(before.st_mode) or (before.st_size, before.st_mtime_ns) == (after.st_size, after.st_mtime_ns):
+        return
+    if source.tell() >= before.st_size:
+        source.seek(-count, os.SEEK_CUR)
+        found = 0
+        while count and (step := source.read(min(count, _STEP_BYTES))):
+            check_cancellation()
+            found, count = _native.crc64(step, found), count - len(step)
+        if (count, found) == (0, crc64):
+            return
+    raise failed(f"{source.name} was changed while it was read, and is not stored. Upload it again once it is complete", "SourceChanged")
+
+
 def upload_file(engine: Callable[[], Engine], path: str, url: str, progress: Progress | None) -> ObjectInfo:
     with open(path, "rb", buffering=0, opener=open_source) as source, ObjectWriter(engine, url) as target:
-        for step in steps_of(source, os.fstat(source.fileno()).st_size, progress):
+        before, count, crc64 = os.fstat(source.fileno()), 0, 0
+        for step in steps_of(source, before.st_size, progress):
+            count, crc64 = count + len(step), _native.crc64(step, crc64)
             target.write(step)
+        _require_same_bytes(source, before, count, crc64)
     assert target.info is not None
     return target.info
 

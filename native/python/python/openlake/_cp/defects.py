@@ -27,17 +27,22 @@ class Defects(NamedTuple):
     unfinished: set[str]
     # The files that each index names.
     shards: dict[str, set[str]]
+    # The indexes that could not be read.
+    unread: dict[str, OSError]
 
 
 def find_defects(sizes: Mapping[str, int], read: Callable[[str], bytes]) -> Defects:
     """`sizes`: of the source's model files, by name."""
-    invalid, shards = set[str](), dict[str, set[str]]()
+    invalid, shards, unread = set[str](), dict[str, set[str]](), dict[str, OSError]()
 
     def inspect(name: str) -> None:
-        # The copy of a file that cannot be read reports that.
-        content = b""
-        with contextlib.suppress(OSError):
+        try:
             content = read(name)
+        except OSError as error:
+            # The copy of this file reports it.
+            content = b""
+            if INDEX.fullmatch(name):
+                unread[name] = error
         if content == invalid_content(name):
             invalid.add(name)
         elif INDEX.fullmatch(name):
@@ -48,7 +53,7 @@ def find_defects(sizes: Mapping[str, int], read: Callable[[str], bytes]) -> Defe
     incomplete = {name for name, files in shards.items() if not files or not files <= valid}
     models = saved_models(valid - incomplete)
     leftovers = {name for name in invalid if whole_name(name) in models}
-    return Defects(incomplete, leftovers, invalid - leftovers, shards)
+    return Defects(incomplete, leftovers, invalid - leftovers, shards, unread)
 
 
 def _is_cut_off(path: str, size: int) -> bool:

@@ -41,7 +41,7 @@ def stages(files: list[File], gates: Collection[str]) -> list[list[File]]:
     for file in files:
         name = f"/{file.name}"
         if _is_last(file) or file.name in gates:
-            rank = 2 if name.endswith("_SUCCESS") else 1 if file.name in gates else 0
+            rank = 2 if name.endswith("_SUCCESS") else 1 if file.name in gates or name.endswith("/config.json") else 0
             grouped.setdefault((2, -name.count("/"), rank), []).append(file)
         else:
             grouped.setdefault((int(_follows_weights(file, gates)), 0, 0), []).append(file)

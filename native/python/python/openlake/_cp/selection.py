@@ -16,6 +16,8 @@ class Selection(NamedTuple):
     # The names of those that may supersede weights.
     weights: set[str]
     refused: list[tuple[File, Exception]]
+    # These indexes supersede nothing, so they fail even if a second read would succeed: the older weights would hide them.
+    unread: dict[str, OSError]
 
 
 def _first_absent(target: Target, names: list[str]) -> str | None:
@@ -40,7 +42,7 @@ def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) 
     hollow = [file for file in files if file.name in models and lacks_weights(file, lambda each: read(target.client, each))]
     for file in hollow:
         say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
-    selection, hollow_folders = Selection([], set(), []), set(map(folder_of, hollow))
+    selection, hollow_folders = Selection([], set(), [], defects.unread), set(map(folder_of, hollow))
     for file in files:
         name, folder = str(file.name), posixpath.join(folder_of(file), "")
         parts = [*defects.shards.get(name, set()) & excluded]

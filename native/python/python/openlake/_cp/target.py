@@ -20,6 +20,11 @@ from .source import is_url, say
 
 CONFIGS = (CONFIG_NAME, "adapter_config.json")
 _MAIN_MODELS = ("model.safetensors", "pytorch_model.bin")
+# If a folder has the key, transformers also applies these files, which only some versions of a model have.
+_OPTIONAL_SETTINGS = {
+    CONFIG_NAME: ("adapter_config.json", "generation_config.json"),
+    "tokenizer_config.json": ("added_tokens.json", "chat_template.jinja", "special_tokens_map.json", "tokenizer.json"),
+}
 
 
 class Target:
@@ -157,6 +162,21 @@ class OlderWeights:
             engine, url = target.client._engine(), target.place(min(self._copied))
             if is_replicated(engine, url) and ((link := target.link_of(engine, url)) is None or not link.sends_deletes):
                 say(f"if the link ignores deletes, its remote may fail to load until you delete these there: {', '.join(kept)}")
+
+
+def warn_of_older_settings(target: Target, copied: set[str], found: set[str]) -> None:
+    """They stay, because they may be the user's own. `found`: all names of the source."""
+
+    def older_beside(name: str) -> list[str]:
+        folder, base = posixpath.split(name)
+        absent = {posixpath.join(folder, optional) for optional in _OPTIONAL_SETTINGS[base]} - found
+        with contextlib.suppress(OSError):
+            return sorted(absent & target.names_in(folder)) if absent else []
+        return []
+
+    for older in in_parallel(older_beside, sorted(name for name in copied if posixpath.basename(name) in _OPTIONAL_SETTINGS)):
+        if older:
+            say(f"the source lacks these, and readers apply them to the copied model: {', '.join(map(target.place, older))}")
 
 
 def warn_of_older_weights(client: Client, place: str) -> None:
