@@ -80,17 +80,71 @@ def test_a_block_cache_has_neither_zeros_nor_two_versions(fs, bucket, tmp_path):
         assert file.read() == old[1:]
 
 
-def test_setxattr_recognizes_its_own_copy(s3, bucket, proxy):
+@pytest.mark.parametrize("check_files", [False, True])
+@pytest.mark.parametrize("count", [1, 5000])
+def test_a_block_cache_follows_a_replaced_object(fs, bucket, tmp_path, check_files, count):
+    cached = fsspec.filesystem("blockcache", fs=fs, cache_storage=str(tmp_path), check_files=check_files)
+    fs.pipe(path := f"{bucket}/a", old := b"o" * 5000)
+    with cached.open(path, block_size=1024) as first:
+        first.read(count)
+    with cached.open(path, block_size=1024) as earlier:
+        fs.pipe(path, new := b"n" * 5000)
+        for _ in range(2):
+            with cached.open(path, block_size=1024) as file:
+                assert file.read() == (old if count == 5000 and not check_files else new)
+        assert earlier.read(1) == b"o"
+
+
+def test_a_block_cache_counts_no_block_beyond_the_end(fs, bucket, tmp_path):
+    cached = fsspec.filesystem("blockcache", fs=fs, cache_storage=str(tmp_path))
+    fs.pipe(path := f"{bucket}/a", data := b"o" * 4096)
+    for start in (1024, 0):
+        with cached.open(path, block_size=1024) as file:
+            file.seek(start)
+            assert file.read() == data[start:]
+
+
+@pytest.mark.parametrize("count", [1, 5000])
+def test_a_block_cache_has_no_zeros_after_a_removal(fs, bucket, tmp_path, count):
+    cached = fsspec.filesystem("blockcache", fs=fs, cache_storage=str(tmp_path))
+    fs.pipe(path := f"{bucket}/a", data := b"o" * 5000)
+    with cached.open(path, block_size=1024) as file:
+        file.read(count)
+    cached.pop_from_cache(path)
+    for length in (1, 5000):
+        with cached.open(path, block_size=1024) as file:
+            assert file.read(length) == data[:length]
+
+
+def test_a_block_cache_takes_a_version_only_in_the_name(fs, s3, bucket, tmp_path):
+    cached = fsspec.filesystem("blockcache", fs=fs, cache_storage=str(tmp_path))
+    fs.make_bucket_versioned(bucket)
+    version_id = s3.put_object(Bucket=bucket, Key="a", Body=b"old")["VersionId"]
+    fs.pipe(path := f"{bucket}/a", b"new")
+    with pytest.raises(ValueError, match="versionId="):
+        cached.open(path, version_id=version_id)
+    assert fs.open(path, version_id=version_id, size=3).read() == b"old"
+    for name, data in ((f"{path}?versionId={version_id}", b"old"), (path, b"new")) * 2:
+        with cached.open(name) as file:
+            assert file.read() == data
+
+
+@pytest.mark.parametrize("method", ["setxattr", "cp_file"])
+def test_a_copy_onto_itself_survives_a_lost_response(s3, bucket, proxy, method):
     place = {"Bucket": bucket, "Key": "a"}
     place["UploadId"] = s3.create_multipart_upload(**place)["UploadId"]
     etag = s3.upload_part(**place, PartNumber=1, Body=b"a")["ETag"]
     s3.complete_multipart_upload(**place, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etag}]})
 
     def lose_the_response(exchange):
-        exchange.truncated = "x-amz-copy-source" in exchange.headers and exchange.status == 200
+        is_first = all(each.status != 412 for each in proxy.exchanges)
+        exchange.truncated = "x-amz-copy-source" in exchange.headers and exchange.status == 200 and is_first
 
     proxy.after = lose_the_response
     fs = OpenLakeFileSystem(endpoint_url=proxy.url, transport="http", skip_instance_cache=True)
-    fs.setxattr(f"{bucket}/a", step="1")
+    if method == "setxattr":
+        fs.setxattr(f"{bucket}/a", step="1")
+    else:
+        fs.cp_file(f"{bucket}/a", f"{bucket}/a", Metadata={"step": "1"})
     assert fs.metadata(f"{bucket}/a") == {"step": "1"}
     assert 412 in [exchange.status for exchange in proxy.exchanges]

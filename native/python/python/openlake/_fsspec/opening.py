@@ -20,6 +20,7 @@ from .._requests import is_replicated, replication_status
 from .._server_copy import is_content_header, read_tags
 from .entries import head
 from .folders import Folders
+from .listing import VERSION_MARK
 from .options import headers_of, refuse_others, require_choice
 from .reader import Reader, UncachedReader
 from .writer import CheckedTransaction, TextWriter, Writer
@@ -63,6 +64,7 @@ class Opening(Folders):
             TypeError: An option is not supported.
         """
         if "r" in mode:
+            options.pop("size", None)
             return super().open(path, mode, block_size, cache_options, compression, **options)
         codec = get_compression(self._name(path), compression)
         text = {name: options.pop(name) for name in ("encoding", "errors", "newline") if name in options}
@@ -88,6 +90,9 @@ class Opening(Folders):
     def _open(self, path: Any, mode: str = "rb", autocommit: bool = True, **options: Any) -> Any:
         if mode == "rb":
             refuse_others("open for reading", options, ("version_id",))
+            # `open` drops this hint, so it comes from `blockcache::`, which would keep the version as the current one.
+            if "size" in options and options.get("version_id") and VERSION_MARK not in path:
+                raise ValueError(f"version_id is set, expected {path}{VERSION_MARK}ID, because blockcache keeps files by name")
             name, version_id = self._locate(path, options.get("version_id"))
             found = head(self.client._engine(), name, version_id)
             kind = UncachedReader if options.get("cache_type") == "none" else Reader

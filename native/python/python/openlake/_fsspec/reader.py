@@ -8,6 +8,7 @@ from fsspec.spec import AbstractBufferedFile
 from .._object_info import ObjectInfo
 from .._reader import READ_AHEAD_BYTES, ObjectReader, read_range
 from .._threads import in_parallel
+from .block_cache import keep_to_version
 from .entries import Entry
 from .folders import THREADS
 
@@ -86,9 +87,12 @@ class UncachedReader(AbstractBufferedFile, _OfObject):  # type: ignore[misc]
         # The fetcher of `blockcache::` reads by name, and would mix the blocks of two versions.
         if name == "cache" and getattr(value, "multi_fetcher", None) is not None:
             value.multi_fetcher = self._fetch_blocks
+            keep_to_version(value, self._info, self._fetch_range)
         super().__setattr__(name, value)
 
     def _fetch_blocks(self, ranges: list[tuple[int, int]]) -> list[bytes]:
+        # The cache can mark a block beyond the end, and would count it in the place of a missing one.
+        self.cache.blocks.discard(-(-self.size // self.blocksize))
         try:
             return in_parallel(lambda each: self._fetch_range(*each), ranges, THREADS)
         except BaseException:

@@ -9,11 +9,12 @@ from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.implementations.local import LocalFileSystem, make_path_posix
 from fsspec.utils import check_contained, isfilelike
 
+from .._errors import OpenLakeError
 from .._local_files import steps_of
 from .._local_io import replacing
 from .._server_copy import copy_on_server, is_content_header
 from .._threads import in_parallel
-from .entries import head
+from .entries import Head, head
 from .folders import THREADS
 from .opening import Opening, overlay
 from .options import COPY_HEADERS, headers_of, refuse_others, require_choice
@@ -242,13 +243,24 @@ class Transfers(Opening):
         if "/" not in target:
             raise ValueError(f"path2 is {path2!r}, expected BUCKET/KEY")
         if source != target or given or version_id:
-            defaults = {name: value for name, value in self._default_headers.items() if not is_content_header(name)}
-            defaults.pop("x-amz-tagging", None)
-            headers = overlay(overlay(found.storage_headers, defaults) if source == target else defaults, given)
-            copy_on_server(engine, found.info if version_id else found.current, f"s3://{target}", headers)
+            try:
+                self._copy_found(found, version_id, target, given)
+            except OpenLakeError as error:
+                # The copy of an object in parts has another ETag, so the retry after a lost response is refused.
+                is_conditional = not {"if-match", "if-none-match"}.isdisjoint(self._default_headers | given)
+                if error.code != "PreconditionFailed" or source != target or version_id or is_conditional:
+                    raise
+                self._copy_found(head(engine, source), None, target, given)
             self._forget_parents(target)
         if copied is not None:
             copied[source] = target
+
+    def _copy_found(self, found: Head, version_id: str | None, target: str, given: dict[str, str]) -> None:
+        defaults = {name: value for name, value in self._default_headers.items() if not is_content_header(name)}
+        defaults.pop("x-amz-tagging", None)
+        url = f"s3://{target}"
+        headers = overlay(overlay(found.storage_headers, defaults) if found.info.url == url else defaults, given)
+        copy_on_server(self.client._engine(), found.info if version_id else found.current, url, headers)
 
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any) -> None:
         """Copies files, and then deletes exactly those. The base class would list the source again, which may hold the copies.
