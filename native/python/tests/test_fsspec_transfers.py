@@ -92,3 +92,15 @@ def test_creating_a_file_needs_only_the_permission_to_write(s3, fs, bucket):
     with pytest.raises(FileExistsError):
         writer.pipe_file(f"{bucket}/a", b"second", mode="create")
     assert stored(fs, bucket) == {"a": "first"}
+
+
+def test_a_file_that_is_saved_again_during_its_upload_leaves_the_old_object(fs, bucket, tmp_path):
+    class Saving(fsspec.Callback):
+        def relative_update(self, inc=1):
+            (tmp_path / "key").write_bytes(b"new")
+
+    store(fs, bucket, "key")
+    (tmp_path / "key").write_bytes(bytes(5 << 20))
+    with pytest.raises(OSError, match="SourceChanged"):
+        fs.put_file(str(tmp_path / "key"), f"{bucket}/key", Saving())
+    assert stored(fs, bucket) == {"key": "key"}

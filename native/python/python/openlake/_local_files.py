@@ -76,13 +76,18 @@ def _require_same_bytes(source: io.FileIO, before: os.stat_result, count: int, c
     raise failed(f"{source.name} was changed while it was read, and is not stored. Upload it again once it is complete", "SourceChanged")
 
 
+def write_file(source: io.FileIO, write: Callable[[memoryview], object], progress: Progress | None) -> None:
+    """Passes on the rest of a local file. It raises if these bytes are not of one version, so the caller must commit afterwards."""
+    before, count, crc64 = os.fstat(source.fileno()), 0, 0
+    for step in steps_of(source, before.st_size, progress):
+        count, crc64 = count + len(step), _native.crc64(step, crc64)
+        write(step)
+    _require_same_bytes(source, before, count, crc64)
+
+
 def upload_file(engine: Callable[[], Engine], path: str, url: str, progress: Progress | None) -> ObjectInfo:
     with open(path, "rb", buffering=0, opener=open_source) as source, ObjectWriter(engine, url) as target:
-        before, count, crc64 = os.fstat(source.fileno()), 0, 0
-        for step in steps_of(source, before.st_size, progress):
-            count, crc64 = count + len(step), _native.crc64(step, crc64)
-            target.write(step)
-        _require_same_bytes(source, before, count, crc64)
+        write_file(source, target.write, progress)
     assert target.info is not None
     return target.info
 

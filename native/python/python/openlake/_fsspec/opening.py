@@ -15,7 +15,7 @@ from fsspec.compression import compr
 from fsspec.core import get_compression
 
 from .._invalidation import exists
-from .._local_files import steps_of
+from .._local_files import write_file
 from .._requests import is_replicated, replication_status
 from .._server_copy import is_content_header, read_tags
 from .entries import head
@@ -184,10 +184,9 @@ class Opening(Folders):
             return
         if "content-type" not in self._default_headers | headers_of("put_file", options):
             options["ContentType"] = mimetypes.guess_type(lpath)[0]
-        callback.set_size(size := os.path.getsize(lpath))
-        with open(lpath, "rb") as source, self._storing("put_file", rpath, mode, options) as target:
-            for step in steps_of(source, size, callback.relative_update):
-                target.write(step)
+        callback.set_size(os.path.getsize(lpath))
+        with open(lpath, "rb", buffering=0) as source, self._storing("put_file", rpath, mode, options) as target:
+            write_file(source, target.write, callback.relative_update)
 
     def merge(self, path: Any, filelist: list[Any], **options: Any) -> None:
         """Stores the concatenation of files. The store copies those of at least 5 MiB that no smaller one precedes.
