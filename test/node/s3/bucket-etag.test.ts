@@ -12,11 +12,15 @@ test('the algorithm is MD5 by default, and again after MD5 is put or the setting
   const { send } = memoryRouter(new Map([['bucket', bucket]]));
   const algorithm = async (): Promise<unknown> => documentOf(await send(controlRequest('GET', TARGET)))['Algorithm'];
   assert.equal(await algorithm(), 'MD5');
-  for (const reset of [put('<Algorithm>MD5</Algorithm>'), controlRequest('DELETE', TARGET)]) {
+  // An explicit MD5 is stored, because unlike the default it overrides a client's request for CRC64.
+  for (const [reset, stored] of [
+    [put('<Algorithm>MD5</Algorithm>'), 1],
+    [controlRequest('DELETE', TARGET), 0],
+  ] as const) {
     await send(put('<Algorithm> CRC64 </Algorithm>'));
     assert.equal(await algorithm(), 'CRC64');
     await send(reset);
-    assert.deepEqual([await algorithm(), bucket.settings.size], ['MD5', 0]);
+    assert.deepEqual([await algorithm(), bucket.settings.size], ['MD5', stored]);
   }
 });
 
