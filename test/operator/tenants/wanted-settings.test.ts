@@ -68,7 +68,7 @@ test('spec.etag switches the algorithm in both directions', async () => {
   const { send } = memoryRouter(new Map([['bucket', bucket]]));
   for (const [etag, stored] of [
     ['crc64', 'CRC64\n'],
-    ['md5', undefined],
+    ['md5', 'MD5\n'],
   ]) {
     const [setting] = wantedSettings(specOf(`etag: ${etag}`).spec);
     assert.equal((await send(controlRequest('PUT', `/bucket?${setting?.parameter}`, { body: setting?.document ?? '' }))).status, 200);
