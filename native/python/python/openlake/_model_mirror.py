@@ -11,11 +11,9 @@ from ._local_files import has_same_content, local_path, replacing
 from ._model_files import files_in_index, read_local
 from ._model_listing import Listing, list_model
 from ._threads import in_parallel
-from ._weight_names import INDEX
+from ._weight_names import INDEX, MAX_HEADER_BYTES
 
 _THREADS = 8
-# The limit of the safetensors library.
-_MAX_HEADER_BYTES = 100_000_000
 # Neither a pickle nor a ZIP file begins like this.
 _PLACEHOLDER = b"\0openlake has not downloaded this file. Use a local copy of the model.\n"
 
@@ -61,7 +59,7 @@ def _header(client: Client, info: ObjectInfo) -> bytes:
 
     length = int.from_bytes(start := first(8), "little")
     # The loader says what is wrong with an invalid file.
-    return first(8 + length) if length <= _MAX_HEADER_BYTES else start
+    return first(8 + length) if length <= MAX_HEADER_BYTES else start
 
 
 def _write(folder: str, name: str, content: bytes) -> None:

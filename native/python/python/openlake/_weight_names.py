@@ -4,6 +4,8 @@ import posixpath
 import re
 from collections.abc import Collection
 
+# The limit of the safetensors library.
+MAX_HEADER_BYTES = 100_000_000
 # The ID precedes the numbers, because transformers and SGLang recognize a shard by the end of its name.
 SHARD = re.compile(r"(?P<stem>.+?)(?P<id>-[0-9a-f]{16})?(?P<numbers>-\d+-of-\d+)(?P<format>\.safetensors|\.bin)")
 INDEX = re.compile(r"(?P<stem>.+)(?P<format>\.safetensors|\.bin)\.index(?P<variant>\.[^/]+)?\.json")

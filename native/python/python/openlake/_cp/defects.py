@@ -9,13 +9,11 @@ from typing import NamedTuple
 from .._invalidation import invalid_content
 from .._model_files import files_in_index
 from .._threads import in_parallel
-from .._weight_names import INDEX, rivals, saved_models, whole_name
+from .._weight_names import INDEX, MAX_HEADER_BYTES, rivals, saved_models, whole_name
 from .source import File, is_url
 
 _POINTER = b"version https://git-lfs.github.com/spec/"
 _POINTER_SIZES = range(120, 150)
-# The limit of safetensors.
-_MAX_HEADER_BYTES = 100_000_000
 
 
 class Defects(NamedTuple):
@@ -64,7 +62,7 @@ def _is_cut_off(path: str, size: int) -> bool:
 
             return not zipfile.is_zipfile(file)
         length = int.from_bytes(start[:8], "little")
-        if start[8:] != b"{" or not 0 < length <= _MAX_HEADER_BYTES:
+        if start[8:] != b"{" or not 0 < length <= MAX_HEADER_BYTES:
             return False
         if size < 8 + length:
             return True

@@ -11,13 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from .._weight_names import MAX_HEADER_BYTES
+
 _MODEL_SUFFIXES = (".safetensors", ".bin", ".pt", ".pth", ".gguf", ".json", ".py")
 _ADAPTER_CONFIG = "adapter_config.json"
 # Larger files are sampled, because reading all weights again would add minutes to the start of each rank.
 _MAX_WHOLE_FILE_BYTES = 32 << 20
 _SAMPLE_BYTES = 4096
 _SAMPLES_PER_FILE = 256
-_MAX_HEADER_BYTES = 100_000_000
 _READ_THREADS = 16
 
 
@@ -94,7 +95,7 @@ def _file_digest(path: Path) -> str:
 
 def _tensor_middles(file: BinaryIO) -> list[int]:
     """A fine-tune may change only a few small tensors, which evenly spaced samples would miss."""
-    length = min(int.from_bytes(file.read(8), "little"), _MAX_HEADER_BYTES)
+    length = min(int.from_bytes(file.read(8), "little"), MAX_HEADER_BYTES)
     try:
         spans = [entry["data_offsets"] for name, entry in json.loads(file.read(length)).items() if name != "__metadata__"]
         return [8 + length + max(start, (start + end - _SAMPLE_BYTES) // 2) for start, end in spans]
