@@ -159,17 +159,18 @@ impl Client {
         })
     }
 
-    /// `parts` are the results of `upload_part`, from number 1 on.
+    /// `parts` are the results of `upload_part`, from number 1 on. `conditions` are headers such as If-Match.
     pub fn complete_upload(
         &self,
         call: &Call<'_>,
         (url, id): (&str, &str),
         parts: &[ObjectInfo],
         existing: Existing,
+        conditions: &[(String, String)],
     ) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
         self.run(call, location, |session| {
-            write::complete(session, call, (location, id), parts, existing)
+            write::complete(session, call, (location, id), parts, existing, conditions)
         })
     }
 

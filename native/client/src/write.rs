@@ -63,7 +63,7 @@ pub(crate) fn put(
     let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
         upload_part(session, call, (location, &upload_id), number, &part)
     });
-    let completed = uploaded.and_then(|parts| complete(session, call, (location, &upload_id), &parts, existing));
+    let completed = uploaded.and_then(|parts| complete(session, call, (location, &upload_id), &parts, existing, &[]));
     completed.map_err(|error| match abort(session, location, &upload_id) {
         Err(failure) if failure.status != 404 => Error {
             message: format!("{}; multipart upload {upload_id} could not be aborted: {failure}", error.message),
@@ -107,6 +107,7 @@ pub(crate) fn complete(
     (location, upload_id): Upload<'_>,
     parts: &[ObjectInfo],
     existing: Existing,
+    conditions: &[(String, String)],
 ) -> Result<ObjectInfo> {
     let document = completion(parts.iter().map(|part| CompletedPart {
         etag: &part.etag,
@@ -117,6 +118,7 @@ pub(crate) fn complete(
         .iter()
         .try_fold(0, |whole, part| part.crc64.map(|crc| combine(whole, crc, part.size)));
     let mut request = Request::for_object("POST", location).query("uploadId", upload_id);
+    request = request.headers(conditions);
     if let Some(crc64) = crc64 {
         request = request.header(CRC64_HEADER, encode_crc64(crc64));
         request = request.header("x-amz-checksum-type", "FULL_OBJECT");

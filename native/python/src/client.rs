@@ -207,6 +207,7 @@ impl Client {
         upload: (String, String),
         parts: Vec<Part>,
         is_exclusive: bool,
+        conditions: Vec<(String, String)>,
     ) -> PyResult<(Version, bool)> {
         let info_of = |(size, etag, crc64)| ObjectInfo {
             size,
@@ -217,7 +218,7 @@ impl Client {
         let parts: Vec<ObjectInfo> = parts.into_iter().map(info_of).collect();
         let info = run(py, &watch, 0, |call| {
             self.client
-                .complete_upload(call, (&upload.0, &upload.1), &parts, existing(is_exclusive))
+                .complete_upload(call, (&upload.0, &upload.1), &parts, existing(is_exclusive), &conditions)
         })?;
         let in_cache = info.in_cache;
         Ok((version_of(info), in_cache))

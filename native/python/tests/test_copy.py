@@ -49,6 +49,8 @@ def test_the_example_copies_both_ways_and_then_only_what_differs(folder, bucket,
     assert cp(download[0].rstrip("/"), copy) == (0, "1 copied, 2 already there, 0 failed") and contents(copy) == FILES
     assert cp(download[0], f"s3://{bucket}/second") == (0, "3 copied, 0 already there, 0 failed")
     assert cp(f"s3://{bucket}/second/a b/deep/large", tmp_path)[0] == 0 and (tmp_path / "large").read_bytes() == FILES["a b/deep/large"]
+    assert cp(f"s3://{bucket}/second/a b/deep/large", tmp_path / "new/folder/file")[0] == 0
+    assert (tmp_path / "new/folder/file").read_bytes() == FILES["a b/deep/large"]
 
 
 def test_no_key_leads_out_of_the_target(bucket_url, tmp_path):

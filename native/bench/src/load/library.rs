@@ -173,7 +173,7 @@ impl<'step> Streams<'step> {
             parts.push(self.timed(meter, |call| self.client.upload_part(call, (&url, &id), number, &body))?);
             self.written.fetch_add(1, Ordering::Relaxed);
         }
-        let completed = self.client.complete_upload(&call, (&url, &id), &parts, Existing::Replace);
+        let completed = self.client.complete_upload(&call, (&url, &id), &parts, Existing::Replace, &[]);
         meter.extend_to(&self.window, now_ns());
         completed.map(drop).map_err(|error| error.to_string())
     }

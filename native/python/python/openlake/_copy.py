@@ -147,6 +147,8 @@ class _Copy:
         if target.is_bucket:
             transfer.to_bucket(self._client, file, self._place(file), self._advance)
         else:
+            if file.name is None and not os.path.lexists(folder := os.path.dirname(target.root) or "."):
+                os.makedirs(folder, exist_ok=True)
             path = target.root if file.name is None else local_path(target.root, file.name)
             output = open_output(path, file.name is None, lambda: self._gates.before_writing(file))
             transfer.to_local(self._client, file, output, self._advance, target.link_of, self._fetched.pop(file.source, None))

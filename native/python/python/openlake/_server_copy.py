@@ -2,8 +2,7 @@
 
 import base64
 import contextlib
-from collections.abc import Mapping, Sequence
-from html import escape
+from collections.abc import Mapping
 from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
 
@@ -19,7 +18,6 @@ _PART_BYTES = 512 << 20
 # Half of the limit, which leaves room for appending.
 _MAX_PARTS = 5000
 _PARTS_IN_FLIGHT = 8
-_COMPLETION_SECONDS = 120
 # A store may be silent until it has copied everything.
 _SLOWEST_BYTES_PER_SECOND = 4 << 20
 _CONTENT_HEADERS = ("cache-control", "content-disposition", "content-encoding", "content-language", "content-type", "expires")
@@ -75,17 +73,25 @@ def _source_headers(source: ObjectInfo) -> dict[str, str]:
 
 
 def copy_on_server(
-    engine: Engine, source: ObjectInfo, target_url: str, headers: Mapping[str, str] | None = None, progress: Progress | None = None
+    engine: Engine,
+    source: ObjectInfo,
+    target_url: str,
+    headers: Mapping[str, str] | None = None,
+    progress: Progress | None = None,
+    asks_for_crc: bool = False,
 ) -> None:
     """Copies exactly this version, with its content headers, metadata and tags. `progress` is called on the calling thread.
 
     `headers` are those of CopyObject. A content header replaces that of the source, and any metadata replaces all of its metadata. With
-    `x-amz-metadata-directive: REPLACE`, the copy inherits neither.
+    `x-amz-metadata-directive: REPLACE`, the copy inherits neither. `asks_for_crc` applies only to OpenLake, because other stores may not
+    know CRC-64/NVME. A copy in parts asks for it in any case.
     """
     given = {name.lower(): value for name, value in (headers or {}).items()}
     is_single = source.size <= _SINGLE_BYTES
     inherits = given.pop("x-amz-metadata-directive", "COPY") != "REPLACE"
     inherits_tags = given.pop("x-amz-tagging-directive", "COPY") != "REPLACE" and "x-amz-tagging" not in given
+    if asks_for_crc and is_single and engine.native.stats()["server"] == "openlake":
+        given["x-amz-checksum-algorithm"] = "CRC64NVME"
     is_replacing = not inherits or any(map(is_content_header, given))
     if not is_single or inherits and is_replacing:
         has_metadata = any(name.startswith("x-amz-meta-") for name in given)
@@ -119,22 +125,8 @@ def spans_of(size: int) -> list[range]:
     return [range(size * index // count, size * (index + 1) // count) for index in range(count)]
 
 
-def complete_if(engine: Engine, upload: tuple[str, str], parts: Sequence[Part], headers: Mapping[str, str]) -> tuple[str, str | None]:
-    """CompleteMultipartUpload with conditions. Returns the ETag and the version ID."""
-
-    def element(number: int, etag: str, crc64: int | None) -> str:
-        checksum = "" if crc64 is None else f"<ChecksumCRC64NVME>{base64.b64encode(crc64.to_bytes(8, 'big')).decode()}</ChecksumCRC64NVME>"
-        return f'<Part><PartNumber>{number}</PartNumber><ETag>"{escape(etag)}"</ETag>{checksum}</Part>'
-
-    document = (
-        f"<CompleteMultipartUpload>{''.join(element(number, *part[1:]) for number, part in enumerate(parts, 1))}</CompleteMultipartUpload>"
-    )
-    response = send(engine, "POST", upload[0], {"uploadId": upload[1]}, headers=headers, body=document, extra_seconds=_COMPLETION_SECONDS)
-    return _result_of(upload[0], response).findtext("{*}ETag", "").strip('"'), response.headers.get("x-amz-version-id")
-
-
 def _copy_in_parts(engine: Engine, source: ObjectInfo, url: str, headers: dict[str, str], progress: Progress | None) -> None:
-    conditions = {name: headers.pop(name) for name in _CONDITIONS if name in headers}
+    conditions = [(name, headers.pop(name)) for name in _CONDITIONS if name in headers]
     upload = (url, engine.native.create_upload(engine.start(), url, list(headers.items())))
     try:
         parts, spans = list[Part](), list(enumerate(spans_of(source.size), 1))
@@ -143,7 +135,7 @@ def _copy_in_parts(engine: Engine, source: ObjectInfo, url: str, headers: dict[s
             parts += in_parallel(lambda each: copy_part(engine, source, each[1], upload, each[0]), batch, _PARTS_IN_FLIGHT)
             if progress is not None:
                 progress(sum(len(span) for _, span in batch))
-        complete_if(engine, upload, parts, conditions)
+        engine.native.complete_upload(engine.start(), upload, parts, False, conditions)
     except BaseException:
         with contextlib.suppress(OSError):
             engine.native.abort_upload(upload)

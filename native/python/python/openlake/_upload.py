@@ -12,7 +12,7 @@ from ._engine import Engine
 from ._errors import OpenLakeError
 from ._object_info import ObjectInfo
 from ._reader import read_range
-from ._server_copy import Part, complete_if, copy_part, spans_of
+from ._server_copy import Part, copy_part, spans_of
 from ._threads import Workers, result_of
 
 _log = logging.getLogger("openlake")
@@ -152,10 +152,8 @@ class Upload:
             version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], self._is_exclusive, headers)
         else:
             self._finish_parts()
-            if self._condition:
-                version, in_cache = (self.size, *complete_if(engine, self._id, self._parts, self._condition)), False
-            else:
-                version, in_cache = engine.native.complete_upload(engine.start(), self._id, self._parts, self._is_exclusive)
+            conditions = list(self._condition.items())
+            version, in_cache = engine.native.complete_upload(engine.start(), self._id, self._parts, self._is_exclusive, conditions)
             self._id = None
         return ObjectInfo(self.url, self.size, *version[1:], in_cache)
 

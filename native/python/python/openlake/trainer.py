@@ -124,8 +124,8 @@ class BucketCheckpoints(TrainerCallback):
         self._prefix, self._client = f"s3://{url.partition('://')[2].rstrip('/')}/", client
         # What earlier runs left on this disk. Another node may now write the file of the same name.
         self._old_files: dict[Path, int] = {}
-        # The folder of the latest save, and its files at that time.
-        self._uploaded: tuple[Path, dict[Path, int]] | None = None
+        # The step of the latest save, and its files before their upload.
+        self._uploaded: tuple[int, dict[Path, int]] | None = None
 
     def download(self, args: TrainingArguments) -> str | None:
         """Downloads the newest complete checkpoint, and the best one that it names, once to each disk. Call it on every rank.
@@ -170,10 +170,9 @@ class BucketCheckpoints(TrainerCallback):
 
     def on_save(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
         self._save(args, state.global_step)
-        self._uploaded = (folder := _output_dir(args) / f"checkpoint-{state.global_step}"), _file_times(folder)
 
     def on_step_begin(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
-        self._warn_of_late_files()
+        self._upload_late_files(args)
 
     def on_train_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
         def unsaved_step() -> int | None:
@@ -182,14 +181,22 @@ class BucketCheckpoints(TrainerCallback):
             step = max((int(match[1]) for path in states if (match := _FOLDER.fullmatch(path.parent.name))), default=None)
             return None if step is None or any(each.is_complete and other >= step for other, each in self._stored().items()) else step
 
-        self._warn_of_late_files()
+        self._upload_late_files(args)
         if (step := _on_first_rank(args, unsaved_step)) is not None:
             self._save(args, step)
 
-    def _warn_of_late_files(self) -> None:
+    def _upload_late_files(self, args: TrainingArguments) -> None:
+        """Those that a later callback has written into the checkpoint."""
         uploaded, self._uploaded = self._uploaded, None
-        if uploaded and (late := _file_times(uploaded[0]).items() - uploaded[1].items()):
-            warn(f"{min(late)[0]} was written after its checkpoint was uploaded: make BucketCheckpoints the last callback")
+        if uploaded is None:
+            return
+        step, times = uploaded
+        folder = _output_dir(args) / f"checkpoint-{step}"
+        # Each rank must have left its callbacks before another one reads a shared folder.
+        _on_ranks(args, lambda: None)
+        late = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path, _ in _file_times(folder).items() - times.items()})
+        if any(late):
+            self._upload_files(args, step, folder, late, _on_first_rank(args, lambda: self._stored().get(step, _Stored(set(), [])).listed))
 
     def _url(self, step: int, name: str = "") -> str:
         return f"{self._prefix}checkpoint-{step}/{name}"
@@ -240,7 +247,9 @@ class BucketCheckpoints(TrainerCallback):
         # A run that continues one from another URL or local folder.
         if best is not None and best != step and not (best in stored and stored[best].is_complete):
             self._upload(args, best, best_folder, stored.get(best), Path.is_file)
+        times = _file_times(folder)
         self._upload(args, step, folder, stored.get(step), self._is_new)
+        self._uploaded = step, times
         if (args.save_total_limit or 0) > 0:
             _on_first_rank(args, lambda: self._delete_old(step, best, args.save_total_limit))
 
@@ -254,13 +263,17 @@ class BucketCheckpoints(TrainerCallback):
         if before is not None and before.is_own and not before.is_complete:
             _on_first_rank(args, lambda: self._delete(step, before.names - {*names, _CLAIM}))
         _on_first_rank(args, lambda: client.put_from(self._url(step, _CLAIM), b"").url)
-        own = []
+        self._upload_files(args, step, folder, seen, [])
+
+    def _upload_files(self, args: TrainingArguments, step: int, folder: Path, seen: list[set[str]], listed: list[str]) -> None:
+        """Uploads each file from one of the ranks that have `seen` it, and then a marker that also has the names in `listed`."""
+        client, names, own = client_or_default(self._client), sorted(set[str]().union(*seen) - {_MARKER, _CLAIM}), []
         for number, name in enumerate(names):
             ranks = [rank for rank, of_rank in enumerate(seen) if name in of_rank]
             if ranks[number % len(ranks)] == args.process_index:
                 own.append(name)
         _on_ranks(args, lambda: len(in_parallel(lambda name: client.upload_file(folder / name, self._url(step, name)), own)))
-        marker = "".join(f"{name}\n" for name in names).encode()
+        marker = "".join(f"{name}\n" for name in sorted({*names, *listed})).encode()
         _on_first_rank(args, lambda: warn_if_cache(client, self._prefix, client.put_from(self._url(step, _MARKER), marker)))
 
     def _delete_old(self, step: int, best: int | None, limit: int) -> None:

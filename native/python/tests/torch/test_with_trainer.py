@@ -200,13 +200,15 @@ def test_a_subclass_saves_what_it_saves_to_a_folder(client, prefix, tmp_path, mo
     assert sorted(os.listdir()) == ["final", "run"]
 
 
-def test_a_file_that_a_later_callback_adds_is_reported(prefix, tmp_path):
+def test_a_file_that_a_later_callback_adds_is_stored(prefix, tmp_path):
     class Late(transformers.TrainerCallback):
         def on_save(self, args, state, control, **_):
-            (tmp_path / f"checkpoint-{state.global_step}/average.pt").touch()
+            (tmp_path / f"first/checkpoint-{state.global_step}/average.pt").write_text(f"after {state.global_step}")
 
-    trainer = new_trainer(BucketCheckpoints(prefix), tmp_path, max_steps=2)
+    trainer = new_trainer(BucketCheckpoints(prefix), tmp_path / "first", max_steps=2)
     trainer.add_callback(Late)
-    with pytest.warns(RuntimeWarning, match="average.pt was written after") as caught:
-        trainer.train()
-    assert sum("average.pt" in str(each.message) for each in caught) == 2
+    trainer.train()
+    resumed = BucketCheckpoints(prefix).download(new_trainer(BucketCheckpoints(prefix), tmp_path / "second").args)
+    assert resumed == str(tmp_path / "second/checkpoint-2")
+    assert (tmp_path / "second/checkpoint-2/average.pt").read_text() == "after 2"
+    assert (tmp_path / "second/checkpoint-2/model.safetensors").exists()

@@ -102,19 +102,17 @@ def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
         with ObjectWriter(client._engine, url, headers={file.hub.digest_header: file.hub.digest}) as writer:
             _write_hub_file(file, writer.write, advance)
     elif is_url(file.source):
-        from .._server_copy import _SINGLE_BYTES, copy_on_server
+        from .._server_copy import copy_on_server
 
         info, engine = _current(client, file.source), client._engine()
-        # The next run compares this checksum. Other stores may not know it, and a copy in parts asks for it anyway.
-        asks_for_crc = info.size <= _SINGLE_BYTES and engine.native.stats()["server"] == "openlake"
-        headers = {"x-amz-checksum-algorithm": "CRC64NVME"} if asks_for_crc else {}
         try:
-            copy_on_server(engine, info, url, headers, advance)
+            # The next run compares the CRC.
+            copy_on_server(engine, info, url, None, advance, asks_for_crc=True)
         except PermissionError as error:
             if getattr(error, "code", None) != "AccessDenied":
                 raise
             # Only tags need more than the permissions to get and to put, and not every store names the action that it has denied.
-            copy_on_server(engine, info, url, headers | {"x-amz-tagging-directive": "REPLACE"}, advance)
+            copy_on_server(engine, info, url, {"x-amz-tagging-directive": "REPLACE"}, advance, asks_for_crc=True)
             say(f"copied {file.source} without its tags: {error}")
     else:
         client.upload_file(file.source, url, progress=advance)
