@@ -126,6 +126,34 @@ def test_a_copy_between_prefixes_keeps_headers_and_is_not_repeated(origin, s3, b
             assert s3.get_object_tagging(Bucket=bucket, Key=key)["TagSet"] == [{"Key": "keep", "Value": "yes"}]
 
 
+@pytest.mark.parametrize("removed", [{"ContentEncoding": "gzip"}, {"Metadata": {"owner": "me"}}, {"Tagging": "public=yes"}])
+def test_a_copy_drops_what_its_source_has_lost(origin, s3, bucket, bucket_url, removed):
+    for fields, expected in ((removed, True), ({}, True), ({}, False)):
+        s3.put_object(Bucket=bucket, Key="a/key", Body=b"data", **fields)
+        assert _copy.copy(origin, f"{bucket_url}/a/", f"{bucket_url}/b/", False) == [expected]
+
+
+def test_an_upload_gets_the_content_type_of_its_extension(origin, s3, bucket, bucket_url, tmp_path):
+    types = {"page.html": "text/html", "large.json": "application/json", "plain": "binary/octet-stream"}
+    for name in types:
+        (tmp_path / name).write_bytes(bytes(13 << 20 if name == "large.json" else 1))
+    _copy.copy(origin, str(tmp_path), f"{bucket_url}/", False)
+    assert {name: s3.head_object(Bucket=bucket, Key=name)["ContentType"] for name in types} == types
+
+
+@pytest.mark.parametrize("proxy", ["s3"], indirect=True)
+def test_a_file_that_is_too_large_for_a_proxy_does_not_stop_the_others(proxy, proxied, bucket_url, tmp_path):
+    def limit(exchange):
+        if len(exchange.body) > 1000:
+            exchange.status, exchange.reply = 413, b"<html>Request Entity Too Large</html>"
+
+    (tmp_path / "large").write_bytes(bytes(2000))
+    (tmp_path / "config.json").write_bytes(b"{}")
+    proxy.before = limit
+    refused, copied = _copy.copy(proxied, str(tmp_path), f"{bucket_url}/", False)
+    assert (refused.code, copied) == ("HttpError", True)
+
+
 def test_a_copy_that_a_cache_declines_fails(origin, store, declining_url):
     with pytest.raises(OSError, match="WriteDeclined"):
         _copy.copy(origin, store("a", {"large": bytes(2 << 20)}), declining_url, False)

@@ -31,6 +31,7 @@ _CODES_OF_ONE_FILE = (
     None,
     "AccessDenied",
     "ChecksumMismatch",
+    "EntityTooLarge",
     "IncompleteFolder",
     "InvalidObjectState",
     "KeyTooLongError",
@@ -50,6 +51,11 @@ class Options(NamedTuple):
     is_dry_run: bool = False
     # If the source names both an object and a prefix.
     prefers_prefix: bool = False
+
+
+def _concerns_one_file(error: Exception) -> bool:
+    # A proxy that limits the size of requests sends no S3 error code.
+    return getattr(error, "code", None) in _CODES_OF_ONE_FILE or str(error).endswith("HTTP status 413 (HttpError)")
 
 
 def _compare_object(client: Client, url: str, compare: Callable[[], bool]) -> bool | None:
@@ -103,7 +109,7 @@ class _Copy:
                     self._compared[file.source] = self._compare(file)
             except (OSError, ValueError) as error:
                 # The copy of this file meets such an error again, and reports it.
-                if getattr(error, "code", None) not in _CODES_OF_ONE_FILE:
+                if not _concerns_one_file(error):
                     raise
 
         for_each(compare, list(filter(is_model_file, self._files)))
@@ -170,7 +176,7 @@ class _Copy:
                 if not self._target.is_bucket:
                     remove_leftovers(os.path.dirname(self._place(file)))
         except (OSError, ValueError) as error:
-            if getattr(error, "code", None) not in _CODES_OF_ONE_FILE:
+            if not _concerns_one_file(error):
                 raise
             self._missing.append(file)
             return _report(file, error)

@@ -9,7 +9,7 @@ import select
 import stat
 import time
 from collections import deque
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import Protocol
 
 from . import _native
@@ -85,8 +85,10 @@ def write_file(source: io.FileIO, write: Callable[[memoryview], object], progres
     _require_same_bytes(source, before, count, crc64)
 
 
-def upload_file(engine: Callable[[], Engine], path: str, url: str, progress: Progress | None) -> ObjectInfo:
-    with open(path, "rb", buffering=0, opener=open_source) as source, ObjectWriter(engine, url) as target:
+def upload_file(
+    engine: Callable[[], Engine], path: str, url: str, progress: Progress | None, headers: Mapping[str, str] | None = None
+) -> ObjectInfo:
+    with open(path, "rb", buffering=0, opener=open_source) as source, ObjectWriter(engine, url, headers=headers) as target:
         write_file(source, target.write, progress)
     assert target.info is not None
     return target.info

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from .._client import Client
 from .._engine import Progress
-from .._local_files import LinkFinder, download, has_same_content, read_crc64, require_readable, stat_with_checksum, steps_of
+from .._local_files import LinkFinder, download, has_same_content, read_crc64, require_readable, stat_with_checksum, steps_of, upload_file
 from .._local_io import Output
 from .._object_info import ObjectInfo
 from .._requests import send
@@ -37,7 +37,7 @@ def _current(client: Client, url: str) -> ObjectInfo:
 
 
 def has_same_headers(client: Client, source: str, target: str) -> bool:
-    """Whether an object with the right bytes also has the content headers, metadata and tags of its source."""
+    """Whether an object with the right bytes also has the content headers, metadata and tags of its source, and no others."""
     from .._server_copy import inherited_headers
 
     if source == target:
@@ -48,7 +48,7 @@ def has_same_headers(client: Client, source: str, target: str) -> bool:
         return True
     for headers in (original, copy):
         headers["x-amz-tagging"] = "&".join(sorted(headers.get("x-amz-tagging", "").split("&")))
-    return all(copy.get(name) == value for name, value in original.items() if value)
+    return all(copy.get(name, "") == original.get(name, "") for name in original | copy)
 
 
 def has_hub_file(client: Client, file: File, url: str) -> bool:
@@ -97,9 +97,17 @@ def _write_hub_file(file: File, write: Callable[[bytes], object], advance: Progr
             advance(len(chunk))
 
 
+def _content_type(name: str) -> dict[str, str]:
+    import mimetypes
+
+    guessed = mimetypes.guess_type(name)[0]
+    return {"content-type": guessed} if guessed else {}
+
+
 def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
     if file.hub is not None:
-        with ObjectWriter(client._engine, url, headers={file.hub.digest_header: file.hub.digest}) as writer:
+        headers = {file.hub.digest_header: file.hub.digest, **_content_type(file.hub.path)}
+        with ObjectWriter(client._engine, url, headers=headers) as writer:
             _write_hub_file(file, writer.write, advance)
     elif is_url(file.source):
         from .._server_copy import copy_on_server
@@ -115,7 +123,7 @@ def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
             copy_on_server(engine, info, url, {"x-amz-tagging-directive": "REPLACE"}, advance, asks_for_crc=True)
             say(f"copied {file.source} without its tags: {error}")
     else:
-        client.upload_file(file.source, url, progress=advance)
+        upload_file(client._engine, file.source, url, advance, _content_type(file.source))
 
 
 def to_local(
