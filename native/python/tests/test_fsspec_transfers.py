@@ -1,6 +1,7 @@
 """Each file of a transfer arrives under its own name, and callers that share a file or filesystem lose nothing."""
 
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import PurePosixPath
 
 import fsspec
 import pytest
@@ -104,3 +105,28 @@ def test_a_file_that_is_saved_again_during_its_upload_leaves_the_old_object(fs, 
     with pytest.raises(OSError, match="SourceChanged"):
         fs.put_file(str(tmp_path / "key"), f"{bucket}/key", Saving())
     assert stored(fs, bucket) == {"key": "key"}
+
+
+def test_a_path_object_in_the_store_means_the_same_as_its_text(fs, bucket, tmp_path):
+    store(fs, bucket, "a", "d/s/b")
+    root = PurePosixPath(bucket)
+    fs.mv(root / "a", root / "renamed")
+    fs.copy(root / "d", root / "e", recursive=True)
+    assert stored(fs, bucket) == {"renamed": "a", "d/s/b": "d/s/b", "e/s/b": "d/s/b"}
+    fs.get(root / "renamed", tmp_path / "file")
+    assert (tmp_path / "file").read_text() == "a"
+
+
+def test_a_missing_source_in_a_list_is_an_error(fs, bucket, tmp_path):
+    store(fs, bucket, "a")
+    sources = [f"{bucket}/a", f"{bucket}/missing"]
+    for transfer, paths, target in (
+        (fs.get, sources, f"{tmp_path}/"),
+        (fs.put, [tmp_path / "a", tmp_path / "missing"], f"{bucket}/to/"),
+        (fs.copy, sources, f"{bucket}/to/"),
+        (fs.mv, sources, f"{bucket}/to/"),
+    ):
+        with pytest.raises(FileNotFoundError, match="missing"):
+            transfer(paths, target, recursive=True)
+    fs.copy(sources, f"{bucket}/some/", recursive=True, on_error="ignore")
+    assert stored(fs, f"{bucket}/some") == {"a": "a"}

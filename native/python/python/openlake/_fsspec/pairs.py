@@ -31,6 +31,9 @@ def pairs_of(
     patterns = {each for each in paths if glob.has_magic(os.fspath(each)) and not fs.exists(each)}
     literal = [each for each in paths if each not in patterns]
     names = fs.expand_path(literal, recursive, maxdepth, assume_literal=True) if literal else []
+    if not is_single:
+        # With `recursive`, fsspec drops a missing source if another one exists.
+        names = sorted({*names, *map(fs._strip_protocol, literal)})
     if patterns or not literal:
         names = sorted({*names, *fs.expand_path(list(patterns), recursive, maxdepth)})
     # Names are relative to what all have in common, which must be the source even if its only file lies deeper.

@@ -98,6 +98,8 @@ class Transfers(Opening):
     def _pairs(
         self, source: Any, target: Any, is_directory: Callable[[str], bool], recursive: bool, maxdepth: int | None, version_id: str | None
     ) -> list[Pair]:
+        # fsspec would take a path object for a list, and put even a single file below the target.
+        source = os.fspath(source) if isinstance(source, os.PathLike) else source
         if isinstance(source, str) and isinstance(target, str) and (found := self._locate(source, version_id))[1] is not None:
             # A version may exist although its file does not.
             is_into = target.endswith("/") or is_directory(target)
