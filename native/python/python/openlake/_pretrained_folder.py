@@ -64,8 +64,8 @@ class PretrainedFolder:
     """
 
     def __init__(self, client: Client, url: str, subfolder: str | None, options: Mapping[str, Any], progress: bool) -> None:
-        self._client, self._prefix, self._options, self._progress = client, _prefix(url, subfolder), options, progress
-        self._listing, self._code = list_model(client, self._prefix), _root_code(client, url, subfolder)
+        self._client, self.prefix, self._options, self._progress = client, _prefix(url, subfolder), options, progress
+        self._listing, self._code = list_model(client, self.prefix), _root_code(client, url, subfolder)
         self._descriptors: dict[str, int] = {}
         device_map, parent = options.get("device_map"), options.get("offload_folder")
         devices = set(device_map.values()) if isinstance(device_map, Mapping) else {device_map}
@@ -77,7 +77,7 @@ class PretrainedFolder:
         root = tempfile.mkdtemp(prefix="openlake-", dir=parent)
         self.remove = multiprocessing.util.Finalize(None, shutil.rmtree, (root, True), exitpriority=0)
         # transformers names the module of a model's own code after its folder.
-        self.path = os.path.join(root, folder_name(self._prefix))
+        self.path = os.path.join(root, folder_name(self.prefix))
         os.mkdir(self.path)
 
     def download_small_files(self) -> None:
@@ -89,7 +89,7 @@ class PretrainedFolder:
 
     def _named(self, name: str) -> dict[str, ObjectInfo]:
         """A file, or the shards of an index."""
-        client, prefix = self._client, self._prefix
+        client, prefix = self._client, self.prefix
         if name.endswith(".safetensors" + INDEX_SUFFIX):
             # This also refuses the shards of an interrupted save.
             return {header.source.url[len(prefix) :]: header.source for header in find_files(client, prefix + name)}
@@ -120,7 +120,7 @@ class PretrainedFolder:
                     return self._named(name) | adapters
         if not adapters:
             expected = f"model{variant}.safetensors, pytorch_model{variant}.bin or index of their shards"
-            raise not_found(f"{self._prefix} has no {expected}", "NoSuchKey")
+            raise not_found(f"{self.prefix} has no {expected}", "NoSuchKey")
         return adapters
 
     def download_side_weights(self, weights: Mapping[str, ObjectInfo]) -> None:
@@ -132,7 +132,7 @@ class PretrainedFolder:
     def holding(self, weights: Mapping[str, ObjectInfo]) -> Iterator[None]:
         """Links the name of each file to anonymous memory, which transformers maps as it would the page cache."""
         try:
-            with progress_bar("Loading", self._prefix, sum(info.size for info in weights.values()), self._progress) as advance:
+            with progress_bar("Loading", self.prefix, sum(info.size for info in weights.values()), self._progress) as advance:
                 for name, info in weights.items():
                     self._create(local_path(self.path, name), info.size)
 

@@ -30,6 +30,7 @@ from .torch._weight_files import Parts, new_save_id, total_bytes, with_save_id
 # The client with which each prefix was last loaded, or None for the default. A library that passes the URL back has no other.
 _CLIENTS: dict[str, Client | None] = {}
 _BASE_FIELD = "base_model_name_or_path"
+_ADAPTER_LINK = ".openlake-adapter"
 _CARD_NAME = "README.md"
 _CONTAINERS = ("_modules", "peft_config", "_peft_config")
 _NAME_FIELDS = ("name_or_path", "_name_or_path", _BASE_FIELD)
@@ -85,12 +86,13 @@ def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None,
 
 def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
     client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
-    if kind == "model" and (hub := dict(options.get("adapter_kwargs") or {})):
-        # With this key, the adapter is a local folder that names the URL as its base.
-        if "_adapter_model_path" not in hub:
-            _refuse(hub, _NOT_FOR_BUCKETS)
-            if hub.get("subfolder") and not subfolder and not _has_file(url, CONFIG_NAME):
-                subfolder, options["adapter_kwargs"] = hub.pop("subfolder"), hub
+    adapter_subfolder = None
+    # With this key, the adapter is a local folder that names the URL as its base.
+    if kind == "model" and (hub := dict(options.get("adapter_kwargs") or {})) and "_adapter_model_path" not in hub:
+        _refuse(hub, _NOT_FOR_BUCKETS)
+        adapter_subfolder, options["adapter_kwargs"] = hub.pop("subfolder", None), hub
+        if adapter_subfolder and (adapter_subfolder == subfolder or not subfolder and not _has_file(url, CONFIG_NAME)):
+            subfolder, adapter_subfolder = adapter_subfolder, None
     if kind == "none" and not options.get("gguf_file") and (cached := cached_folder(client, url, subfolder, options.get("cache_dir"))):
         _rename(loaded := load(cached), {cached: url}, set())
         return loaded
@@ -103,7 +105,17 @@ def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Clie
             folder.download_small_files()
             return folder
 
+        def hold_adapter(folder: PretrainedFolder) -> None:
+            if not (weights := folder.adapter_files()):
+                raise not_found(f"{folder.prefix} has no adapter_model.safetensors or adapter_model.bin", "NoSuchKey")
+            held.enter_context(folder.holding(weights))
+
         own = create(url, subfolder)
+        if adapter_subfolder:
+            # The model's folder omits checkpoints and large files, and transformers skips an adapter that it does not find.
+            hold_adapter(beside := create(url, adapter_subfolder))
+            os.symlink(beside.path, os.path.join(own.path, _ADAPTER_LINK))
+            options["adapter_kwargs"]["subfolder"] = _ADAPTER_LINK
         model, adapter = own if kind == "model" else None, parse_config(read_local(own.path, ADAPTER_CONFIG_NAME))
         if adapter and (kind == "adapter and base" or kind == "model" and not own.has(CONFIG_NAME)):
             model = create(base, None) if is_bucket_url(base := adapter.get(_BASE_FIELD, "")) else None
@@ -114,9 +126,7 @@ def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Clie
         if kind == "none":
             held.enter_context(own.holding(own.gguf_files()))
         elif model is not own:
-            if not (weights := own.adapter_files()):
-                raise not_found(f"{url} has no adapter_model.safetensors or adapter_model.bin", "NoSuchKey")
-            held.enter_context(own.holding(weights))
+            hold_adapter(own)
         if model is not None:
             model.download_side_weights(weights := model.model_files())
             held.enter_context(model.holding(weights))

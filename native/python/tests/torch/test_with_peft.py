@@ -201,6 +201,16 @@ def test_a_second_adapter_loads_and_is_swapped_in(base, prefix):
     assert LlamaConfig.get_config_dict(base)[0]["vocab_size"] == 64
 
 
+@pytest.mark.parametrize("subfolder", ["checkpoint-5", "runs/first", "lora"])
+def test_an_adapter_in_a_subfolder_of_its_base_is_applied(base, subfolder):
+    tuned = get_peft_model(from_pretrained(AutoModelForCausalLM, base), LoraConfig(task_type="CAUSAL_LM", init_lora_weights=False))
+    save_pretrained(tuned, f"{base.rstrip('/')}/{subfolder}")
+    for cls in (AutoModelForCausalLM, LlamaForCausalLM):
+        torch.testing.assert_close(logits(from_pretrained(cls, base, adapter_kwargs={"subfolder": subfolder})), logits(tuned))
+    with pytest.raises(FileNotFoundError, match="absent/ has no objects"):
+        from_pretrained(AutoModelForCausalLM, base, adapter_kwargs={"subfolder": "absent"})
+
+
 def test_the_own_methods_apply_a_client_and_refuse_its_settings(base, prefix, observed):
     config = LlamaForCausalLM.from_pretrained(base, client=observed, progress=False).config
     observed.calls.clear()
