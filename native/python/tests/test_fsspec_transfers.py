@@ -130,3 +130,33 @@ def test_a_missing_source_in_a_list_is_an_error(fs, bucket, tmp_path):
             transfer(paths, target, recursive=True)
     fs.copy(sources, f"{bucket}/some/", recursive=True, on_error="ignore")
     assert stored(fs, f"{bucket}/some") == {"a": "a"}
+
+
+def test_a_path_object_as_the_target_ignores_an_earlier_makedirs_too(fs, bucket):
+    store(fs, bucket, "d/s/b")
+    fs.makedirs(f"{bucket}/e")
+    fs.copy(f"{bucket}/d", PurePosixPath(bucket, "e"), recursive=True)
+    assert stored(fs, f"{bucket}/e") == {"s/b": "d/s/b"}
+
+
+def test_a_directory_that_is_moved_to_another_spelling_of_its_name_stays(fs, bucket):
+    store(fs, bucket, "d/s/b")
+    for target in (PurePosixPath(bucket, "d"), f"openlake://{bucket}/d", f"{bucket}/d/"):
+        fs.mv(f"{bucket}/d", target, recursive=True)
+    fs.mv(f"{bucket}/d", f"{bucket}/d", recursive=True, ContentType="a/b")
+    assert stored(fs, bucket) == {"d/s/b": "d/s/b"}
+    assert fs.info(f"{bucket}/d/s/b")["ContentType"] == "a/b"
+
+
+def test_mv_takes_its_sources_from_an_iterator(fs, bucket):
+    store(fs, bucket, "a")
+    fs.mv(iter([f"{bucket}/a"]), f"{bucket}/to/")
+    assert stored(fs, bucket) == {"to/a": "a"}
+
+
+def test_cat_reports_a_missing_file_of_a_list_with_recursive(fs, bucket):
+    store(fs, bucket, "a")
+    paths = [f"{bucket}/a", f"{bucket}/missing"]
+    with pytest.raises(FileNotFoundError, match="missing"):
+        fs.cat(paths, recursive=True)
+    assert isinstance(fs.cat(paths, recursive=True, on_error="return")[paths[1]], FileNotFoundError)

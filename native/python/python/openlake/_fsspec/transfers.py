@@ -1,6 +1,7 @@
 """Reads, downloads, copies and moves whole files."""
 
 import contextlib
+import glob
 import os
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -56,7 +57,10 @@ class Transfers(Opening):
         refuse_others("cat", options, ("start", "end", "version_id"))
         require_choice("on_error", on_error, "raise", "omit", "return")
         names = self.expand_path(path, recursive, maxdepth)
-        if not isinstance(path, list | tuple) and names == [self._strip_protocol(path)]:
+        if isinstance(path, list | tuple):
+            # With `recursive`, fsspec drops a missing file if another one exists.
+            names = sorted({*names, *(name for name in map(self._strip_protocol, path) if not glob.has_magic(name))})
+        elif names == [self._strip_protocol(path)]:
             return self.cat_file(names[0], **options)
         if options or self.version_aware or recursive:
             bodies = self._each(lambda name: self.cat_file(name, **options), names, on_error)
@@ -192,7 +196,7 @@ class Transfers(Opening):
     @contextlib.contextmanager
     def _as_in_the_store(self, target: Any) -> Iterator[None]:
         """As with s3fs, an earlier `makedirs` does not turn a copy to a name into a copy below it."""
-        name = self._strip_protocol(target).lstrip("/") if isinstance(target, str) else ""
+        name = self._strip_protocol(target).lstrip("/") if isinstance(target, str | os.PathLike) else ""
         hidden = self._empty_below(name) if "/" in name else []
         self._empty_folders.difference_update(hidden)
         try:
@@ -279,11 +283,16 @@ class Transfers(Opening):
             ValueError: Two files would get the same name, or replace each other. Nothing has been moved.
         """
         headers_of("mv", options, COPY_HEADERS)
-        sources = [self._target(each) for each in ([path1] if isinstance(path1, str | os.PathLike) else path1)]
+        is_single = isinstance(path1, str | os.PathLike)
+        path1 = path1 if is_single or isinstance(path1, tuple) else list(path1)
+        sources = [self._target(each) for each in ([path1] if is_single else path1)]
         if not recursive:
             self._refuse_directory(path1)
         if path1 == path2 and not options:
             return
+        if recursive and is_single and isinstance(path2, str | os.PathLike) and sources == [self._name(path2)] and self.isdir(path1):
+            # Its content, because the directory itself would go one level down.
+            path1 = f"{sources[0]}/"
         copied: dict[str, str] = {}
         with self._as_in_the_store(path2):
             pairs = self._pairs_within(path1, path2, recursive, maxdepth, None)
