@@ -4,6 +4,7 @@ import contextlib
 import mmap
 import multiprocessing.util
 import os
+import posixpath
 import shutil
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -31,7 +32,28 @@ def _root_code(client: Client, url: str, subfolder: str | None) -> dict[str, Obj
 
 
 def _prefix(url: str, subfolder: str | None) -> str:
-    return model_prefix(model_prefix(url) + (subfolder or ""))
+    name = posixpath.normpath(subfolder or "")
+    return model_prefix(model_prefix(url) + ("" if name == "." else name))
+
+
+def _cache(cache_dir: Any) -> str:
+    from huggingface_hub import constants
+
+    return os.path.abspath(os.path.expanduser(cache_dir or constants.HF_ASSETS_CACHE))
+
+
+def cached_file(client: Client, url: str, cache_dir: Any = None) -> str:
+    """A copy of one object, for an argument that names a file. Without a writable cache, it stays until this process ends."""
+    info, (prefix, _, name) = client.stat(url), url.rpartition("/")
+    try:
+        folder = versioned_folder(client, prefix + "/", [info], _cache(cache_dir))
+    except OSError:
+        folder = None
+    if folder is None or not os.access(folder, os.W_OK):
+        folder = tempfile.mkdtemp(prefix="openlake-")
+        multiprocessing.util.Finalize(None, shutil.rmtree, (folder, True), exitpriority=0)
+    download(client, {name: info}, [name], folder)
+    return local_path(folder, name)
 
 
 def cached_folder(client: Client, url: str, subfolder: str | None = None, cache_dir: Any = None) -> str | None:
@@ -40,14 +62,11 @@ def cached_folder(client: Client, url: str, subfolder: str | None = None, cache_
     A tokenizer keeps the paths of its files. They must also be valid in a process that unpickles it, and equal in each run, because
     `datasets` derives its fingerprints from the pickle.
     """
-    from huggingface_hub import constants
-
     prefix = _prefix(url, subfolder)
     listing = list_model(client, prefix, with_unknown_folders=False)
     files = _root_code(client, url, subfolder) | {name: listing.files[name] for name in listing.tokenizer_files()}
-    cache = os.path.abspath(os.path.expanduser(cache_dir or constants.HF_ASSETS_CACHE))
     try:
-        folder = versioned_folder(client, prefix, files.values(), cache)
+        folder = versioned_folder(client, prefix, files.values(), _cache(cache_dir))
     except OSError:
         return None
     if not os.access(folder, os.W_OK):

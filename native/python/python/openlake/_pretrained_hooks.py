@@ -12,6 +12,8 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MethodType, ModuleType
 from typing import Any
 
+from ._model_files import CONFIG_NAME, parse_config, read_local
+
 _Patch = Callable[[ModuleType], None]
 
 _AUTO = ("configuration", "modeling", "tokenization", "processing", "image_processing", "video_processing", "feature_extraction")
@@ -44,6 +46,25 @@ def _redirected(original: Callable[..., Any], target: Callable[..., Any]) -> Cal
         for name in _NAME_PARAMETERS:
             if is_bucket_url(options.get(name)):
                 return target(MethodType(original, owner), options.pop(name), *arguments, **options)
+        return original(owner, *arguments, **options)
+
+    return call
+
+
+def _with_base_in_bucket(original: Callable[..., Any]) -> Callable[..., Any]:
+    """Resolves a local adapter whose base is a URL as the Auto classes do. A model's own class would look for the base on the Hub."""
+
+    @functools.wraps(original)
+    def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
+        folder: Any = arguments[0] if arguments else options.get(_NAME_PARAMETERS[0])
+        hub = options.get("adapter_kwargs") or {}
+        is_local = isinstance(folder, str | os.PathLike) and os.path.isdir(folder) and "_adapter_model_path" not in hub
+        if is_local and not os.path.exists(os.path.join(folder, CONFIG_NAME)):
+            subfolder = hub.get("subfolder", options.get("subfolder")) or ""
+            adapter = parse_config(read_local(os.path.join(folder, subfolder), "adapter_config.json"))
+            if is_bucket_url(base := adapter.get("base_model_name_or_path")):
+                options.pop(_NAME_PARAMETERS[0], None)
+                arguments, options["adapter_kwargs"] = (base, *arguments[1:]), {**hub, "_adapter_model_path": os.fspath(folder)}
         return original(owner, *arguments, **options)
 
     return call
@@ -157,6 +178,10 @@ def install(
             if inspect.isfunction(method := vars(cls).get("load_adapter")):
                 setattr(cls, "load_adapter", _redirected(method, load_adapter))  # noqa: B010
 
+    def patch_model(module: ModuleType) -> None:
+        cls = module.PreTrainedModel
+        cls.from_pretrained = classmethod(_with_base_in_bucket(cls.from_pretrained.__func__))
+
     def patch_trainer(module: ModuleType) -> None:
         _patch_saves(module.Trainer, "save_model", "output_dir", save_model)
 
@@ -165,6 +190,7 @@ def install(
     # Without the base model's configuration, PEFT assumes that the embeddings were not resized, and does not save them.
     patches["peft.utils.save_and_load"].append(_answering("check_file_exists_on_hf_hub", has_file))
     patches["transformers.pipelines"] = [_answering("find_adapter_config_file", find_adapter_config)]
+    patches["transformers.modeling_utils"].append(patch_model)
     patches["transformers.trainer"] = [patch_trainer]
     sys.meta_path.insert(0, _Finder(patches))
     for name, of_module in patches.items():

@@ -18,6 +18,7 @@ from ._default_client import client_or_default
 from ._errors import OpenLakeError
 from ._local_files import local_path
 from ._threads import in_parallel
+from ._weight_names import superseded
 from .torch._process import warn, warn_if_cache
 
 __all__ = ["BucketCheckpoints"]
@@ -124,8 +125,9 @@ class BucketCheckpoints(TrainerCallback):
         self._prefix, self._client = f"s3://{url.partition('://')[2].rstrip('/')}/", client
         # What earlier runs left on this disk. Another node may now write the file of the same name.
         self._old_files: dict[Path, int] = {}
-        # The step of the latest save, and its files before their upload.
-        self._uploaded: tuple[int, dict[Path, int]] | None = None
+        # The files of each step that this run has saved, as they were before their upload.
+        self._uploaded: dict[int, dict[Path, int]] = {}
+        self._has_just_saved = False
 
     def download(self, args: TrainingArguments) -> str | None:
         """Downloads the newest complete checkpoint, and the best one that it names, once to each disk. Call it on every rank.
@@ -166,13 +168,17 @@ class BucketCheckpoints(TrainerCallback):
         if foreign := [step for step, each in stored.items() if step > state.global_step and not each.is_own]:
             remedy = "copy it to a local folder and resume from that, delete it, or use another URL"
             raise FileExistsError(f"{self._url(max(foreign))} is from another program, and this run could overwrite it: {remedy}")
+        self._uploaded = {}
         self._old_files = {path: time for folder in output_dir.glob("checkpoint-*") for path, time in _file_times(folder).items()}
 
     def on_save(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
         self._save(args, state.global_step)
+        self._has_just_saved = True
 
     def on_step_begin(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
-        self._upload_late_files(args)
+        if self._has_just_saved:
+            self._has_just_saved = False
+            self._upload_late_files(args)
 
     def on_train_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **_: Any) -> None:
         def unsaved_step() -> int | None:
@@ -186,17 +192,30 @@ class BucketCheckpoints(TrainerCallback):
             self._save(args, step)
 
     def _upload_late_files(self, args: TrainingArguments) -> None:
-        """Those that a later callback has written into the checkpoint."""
-        uploaded, self._uploaded = self._uploaded, None
-        if uploaded is None:
-            return
-        step, times = uploaded
-        folder = _output_dir(args) / f"checkpoint-{step}"
+        """Those that other callbacks have written into this run's checkpoints."""
         # Each rank must have left its callbacks before another one reads a shared folder.
         _on_ranks(args, lambda: None)
-        late = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path, _ in _file_times(folder).items() - times.items()})
-        if any(late):
-            self._upload_files(args, step, folder, late, _on_first_rank(args, lambda: self._stored().get(step, _Stored(set(), [])).listed))
+        before = self._uploaded
+        now = {step: _file_times(_output_dir(args) / f"checkpoint-{step}") for step in before}
+        changed = _on_ranks(args, lambda: {step for step in now if now[step].items() - before[step].items()})
+        for step in sorted(set[int]().union(*changed)):
+            self._update(args, step, before.get(step, {}), now.get(step, {}))
+        self._uploaded = now
+        for parent, folders, _ in os.walk(_output_dir(args) / f"checkpoint-{max(now)}") if now else ():
+            for link in filter(Path.is_symlink, (Path(parent, name) for name in folders)):
+                warn(f"{link} is not uploaded, because it is a link to a folder: copy the folder into the checkpoint")
+
+    def _update(self, args: TrainingArguments, step: int, before: dict[Path, int], now: dict[Path, int]) -> None:
+        folder = _output_dir(args) / f"checkpoint-{step}"
+        listed = _on_first_rank(args, lambda: self._stored().get(step, _Stored(set(), [])).listed)
+        if _STATE not in listed:
+            return
+        late = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path, _ in now.items() - before.items()})
+        present = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path in now})
+        # Other files that are gone stay in the bucket, because a callback may only be freeing the disk.
+        stale = set(superseded(set[str]().union(*late), listed)).difference(*present)
+        self._upload_files(args, step, folder, late, [name for name in listed if name not in stale])
+        _on_first_rank(args, lambda: self._delete(step, stale))
 
     def _url(self, step: int, name: str = "") -> str:
         return f"{self._prefix}checkpoint-{step}/{name}"
@@ -249,7 +268,7 @@ class BucketCheckpoints(TrainerCallback):
             self._upload(args, best, best_folder, stored.get(best), Path.is_file)
         times = _file_times(folder)
         self._upload(args, step, folder, stored.get(step), self._is_new)
-        self._uploaded = step, times
+        self._uploaded[step] = times
         if (args.save_total_limit or 0) > 0:
             _on_first_rank(args, lambda: self._delete_old(step, best, args.save_total_limit))
 

@@ -17,7 +17,7 @@ from ._default_client import client_or_default
 from ._errors import not_found
 from ._invalidation import is_invalidated
 from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
-from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_folder
+from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_file, cached_folder
 from ._pretrained_hooks import is_bucket_url
 from ._pretrained_weights import save_keeping_weights
 from ._weight_names import SHARD
@@ -36,6 +36,8 @@ _CONTAINERS = ("_modules", "peft_config", "_peft_config")
 _NAME_FIELDS = ("name_or_path", "_name_or_path", _BASE_FIELD)
 # transformers accepts any keyword, and would ignore these.
 _S3_PARAMETER = re.compile(r"[A-Z][A-Za-z]{2,}|aws_\w+|endpoint_url|(region|profile)_name|client_kwargs|anon")
+# A tokenizer takes a file that it does not find for none, and may then have no vocabulary.
+_FILE_OPTION = re.compile(r"(?!gguf_)\w+_file|vocab|merges")
 _NOT_FOR_BUCKETS = ("revision", "version_id", "storage_options")
 _NOT_FOR_SAVES = ("subfolder", "repo_id", "commit_message", "commit_description", "private", "create_pr")
 
@@ -84,6 +86,14 @@ def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None,
         raise
 
 
+def _cached(client: Client, url: str, subfolder: str | None, cache_dir: Any) -> str | None:
+    """A configuration or a processor also loads from the path of its file."""
+    if url.endswith(".json") and not subfolder:
+        with contextlib.suppress(FileNotFoundError):
+            return cached_file(client, url, cache_dir)
+    return cached_folder(client, url, subfolder, cache_dir)
+
+
 def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
     client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
     adapter_subfolder = None
@@ -93,7 +103,10 @@ def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Clie
         adapter_subfolder, options["adapter_kwargs"] = hub.pop("subfolder", None), hub
         if adapter_subfolder and (adapter_subfolder == subfolder or not subfolder and not _has_file(url, CONFIG_NAME)):
             subfolder, adapter_subfolder = adapter_subfolder, None
-    if kind == "none" and not options.get("gguf_file") and (cached := cached_folder(client, url, subfolder, options.get("cache_dir"))):
+    for name, value in options.items():
+        if _FILE_OPTION.fullmatch(name) and is_bucket_url(value):
+            options[name] = cached_file(client, value, options.get("cache_dir"))
+    if kind == "none" and not options.get("gguf_file") and (cached := _cached(client, url, subfolder, options.get("cache_dir"))):
         _rename(loaded := load(cached), {cached: url}, set())
         return loaded
     with contextlib.ExitStack() as on_failure, contextlib.ExitStack() as held:

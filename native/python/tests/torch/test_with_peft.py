@@ -15,7 +15,7 @@ from examples import run_example
 from peft import AutoPeftModelForCausalLM, LoraConfig, PeftModel, get_peft_model
 from peft.utils.hotswap import hotswap_adapter
 from tokenizers import Tokenizer, models, pre_tokenizers
-from transformers import AutoConfig, AutoModelForCausalLM, LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast, pipeline
+from transformers import AutoConfig, AutoModelForCausalLM, BertTokenizer, LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast, pipeline
 
 from openlake import Client
 from openlake.torch import load_file
@@ -232,3 +232,23 @@ def test_a_save_keeps_the_text_of_the_model_card(client, base, prefix):
     save_pretrained(lora(from_pretrained(AutoModelForCausalLM, base)), prefix + "adapter")
     assert b"Written by hand" in client.get(card)
     assert b"library_name: peft" in client.get(card)
+
+
+def test_a_model_class_loads_a_local_adapter_whose_base_is_a_url(base, tmp_path):
+    tuned = get_peft_model(from_pretrained(AutoModelForCausalLM, base), LoraConfig(task_type="CAUSAL_LM", init_lora_weights=False))
+    tuned.save_pretrained(tmp_path / "run/lora")
+    torch.testing.assert_close(logits(LlamaForCausalLM.from_pretrained(tmp_path / "run/lora")), logits(tuned))
+    loaded = LlamaForCausalLM.from_pretrained(str(tmp_path / "run"), adapter_kwargs={"subfolder": "lora"})
+    torch.testing.assert_close(logits(loaded), logits(tuned))
+
+
+def test_arguments_name_files_and_folders_as_local_paths_do(client, base, prefix):
+    assert AutoConfig.from_pretrained(base + "config.json").vocab_size == 64
+    assert AutoConfig.from_pretrained(prefix, subfolder=Path("base")).vocab_size == 64
+    assert AutoConfig.from_pretrained(prefix, subfolder="./base").vocab_size == 64
+    words = ["[PAD]", "[UNK]", "[CLS]", "[SEP]", "[MASK]", "lake"]
+    client.put_from(prefix + "bert/tokenizer_config.json", b"{}")
+    client.put_from(prefix + "other/vocab.txt", "\n".join(words).encode())
+    assert BertTokenizer.from_pretrained(prefix + "bert", vocab_file=prefix + "other/vocab.txt")("lake").input_ids == [2, 5, 3]
+    with pytest.raises(FileNotFoundError):
+        BertTokenizer.from_pretrained(prefix + "bert", vocab_file=prefix + "other/absent.txt")

@@ -212,3 +212,25 @@ def test_a_file_that_a_later_callback_adds_is_stored(prefix, tmp_path):
     assert resumed == str(tmp_path / "second/checkpoint-2")
     assert (tmp_path / "second/checkpoint-2/average.pt").read_text() == "after 2"
     assert (tmp_path / "second/checkpoint-2/model.safetensors").exists()
+
+
+def test_weights_that_a_later_callback_replaces_do_not_come_back(client, prefix, tmp_path):
+    class Late(transformers.TrainerCallback):
+        def on_save(self, args, state, control, model, **_):
+            folder = tmp_path / f"first/checkpoint-{state.global_step}"
+            (folder / "model.safetensors").unlink()
+            (folder / "optimizer.pt").unlink()
+            (folder / "data").symlink_to(tmp_path / "data")
+            model.save_pretrained(folder, max_shard_size=100)
+            (tmp_path / "first/checkpoint-1/seen.txt").write_text(str(state.global_step))
+
+    (tmp_path / "data").mkdir()
+    trainer = new_trainer(BucketCheckpoints(prefix), tmp_path / "first", max_steps=2)
+    trainer.add_callback(Late)
+    with pytest.warns(RuntimeWarning, match="data is not uploaded"):
+        trainer.train()
+    resumed = Path(BucketCheckpoints(prefix).download(new_trainer(BucketCheckpoints(prefix), tmp_path / "second").args))
+    assert (resumed / "model.safetensors.index.json").exists() and (resumed / "optimizer.pt").exists()
+    assert not (resumed / "model.safetensors").exists()
+    assert not [info for info in client.list(prefix) if info.url.endswith("/model.safetensors")]
+    assert client.get(prefix + "checkpoint-1/seen.txt") == b"2"
