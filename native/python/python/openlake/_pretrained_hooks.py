@@ -51,6 +51,17 @@ def _redirected(original: Callable[..., Any], target: Callable[..., Any]) -> Cal
     return call
 
 
+def _with_files(original: Callable[..., Any], fetch_files: Callable[[dict[str, Any]], None]) -> Callable[..., Any]:
+    """An argument can name a file in a bucket even if the folder is local or on the Hub."""
+
+    @functools.wraps(original)
+    def call(*arguments: Any, **options: Any) -> Any:
+        fetch_files(options)
+        return original(*arguments, **options)
+
+    return call
+
+
 def _with_base_in_bucket(original: Callable[..., Any]) -> Callable[..., Any]:
     """Resolves a local adapter whose base is a URL as the Auto classes do. A model's own class would look for the base on the Hub."""
 
@@ -167,12 +178,13 @@ def install(
     save_model: Callable[..., Any],
     has_file: Callable[[str, str], bool | None],
     find_adapter_config: Callable[[str], str | None],
+    fetch_files: Callable[[dict[str, Any]], None],
 ) -> None:
     def patch_classes(module: ModuleType) -> None:
         for cls in {each for each in vars(module).values() if isinstance(each, type) and each.__module__ == module.__name__}:
             for name in _LOADERS:
                 if isinstance(method := vars(cls).get(name), classmethod):
-                    setattr(cls, name, classmethod(_redirected(method.__func__, from_pretrained)))
+                    setattr(cls, name, classmethod(_redirected(_with_files(method.__func__, fetch_files), from_pretrained)))
             if "save_pretrained" in vars(cls):
                 _patch_saves(cls, "save_pretrained", "save_directory", save_pretrained)
             if inspect.isfunction(method := vars(cls).get("load_adapter")):

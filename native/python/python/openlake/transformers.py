@@ -86,9 +86,20 @@ def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None,
         raise
 
 
+def _fetch_files(options: dict[str, Any], client: Client | None = None) -> None:
+    """Puts local copies in place of the URLs of files."""
+    urls = {name: value for name, value in options.items() if _FILE_OPTION.fullmatch(name) and isinstance(value, str)}
+    for name, url in urls.items():
+        if url.startswith("openlake://"):
+            raise ValueError(f"{name} is {url!r}: expected s3://BUCKET/KEY or a local file")
+        if is_bucket_url(url):
+            client = client or client_or_default(_take_own(url.rpartition("/")[0], options)[0])
+            options[name] = cached_file(client, url, options.get("cache_dir"))
+
+
 def _cached(client: Client, url: str, subfolder: str | None, cache_dir: Any) -> str | None:
-    """A configuration or a processor also loads from the path of its file."""
-    if url.endswith(".json") and not subfolder:
+    """A configuration, a processor or a tokenizer also loads from the path of its file."""
+    if url.endswith((".json", ".txt", ".model")) and not subfolder:
         with contextlib.suppress(FileNotFoundError):
             return cached_file(client, url, cache_dir)
     return cached_folder(client, url, subfolder, cache_dir)
@@ -103,9 +114,7 @@ def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Clie
         adapter_subfolder, options["adapter_kwargs"] = hub.pop("subfolder", None), hub
         if adapter_subfolder and (adapter_subfolder == subfolder or not subfolder and not _has_file(url, CONFIG_NAME)):
             subfolder, adapter_subfolder = adapter_subfolder, None
-    for name, value in options.items():
-        if _FILE_OPTION.fullmatch(name) and is_bucket_url(value):
-            options[name] = cached_file(client, value, options.get("cache_dir"))
+    _fetch_files(options, client)
     if kind == "none" and not options.get("gguf_file") and (cached := _cached(client, url, subfolder, options.get("cache_dir"))):
         _rename(loaded := load(cached), {cached: url}, set())
         return loaded
@@ -329,5 +338,11 @@ def _find_adapter_config(url: str) -> str | None:
 
 
 _pretrained_hooks.install(
-    _hooked_from_pretrained, _hooked_load_adapter, _hooked_save_pretrained, _hooked_save_model, _has_file, _find_adapter_config
+    _hooked_from_pretrained,
+    _hooked_load_adapter,
+    _hooked_save_pretrained,
+    _hooked_save_model,
+    _has_file,
+    _find_adapter_config,
+    _fetch_files,
 )

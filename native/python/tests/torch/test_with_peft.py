@@ -252,3 +252,14 @@ def test_arguments_name_files_and_folders_as_local_paths_do(client, base, prefix
     assert BertTokenizer.from_pretrained(prefix + "bert", vocab_file=prefix + "other/vocab.txt")("lake").input_ids == [2, 5, 3]
     with pytest.raises(FileNotFoundError):
         BertTokenizer.from_pretrained(prefix + "bert", vocab_file=prefix + "other/absent.txt")
+
+
+def test_a_vocabulary_in_a_bucket_needs_no_folder_there(client, observed, prefix, tmp_path):
+    client.put_from(url := prefix + "vocab.txt", b"[PAD]\n[UNK]\n[CLS]\n[SEP]\n[MASK]\nlake")
+    (tmp_path / "tokenizer_config.json").write_text("{}")
+    assert BertTokenizer.from_pretrained(tmp_path, vocab_file=url)("lake").input_ids == [2, 5, 3]
+    assert "client" not in BertTokenizer.from_pretrained(tmp_path, vocab_file=url, client=observed).init_kwargs
+    assert observed.calls
+    assert BertTokenizer.from_pretrained(url)("lake").input_ids == [2, 5, 3]
+    with pytest.raises(ValueError, match="expected s3://BUCKET/KEY"):
+        BertTokenizer.from_pretrained(tmp_path, vocab_file=url.replace("s3", "openlake", 1))
