@@ -28,7 +28,7 @@ _LOADERS = ("from_pretrained", "get_config_dict", "_get_peft_type")
 # Each has its own reference to `load_peft_weights`.
 _WEIGHT_READERS = ("peft", "peft.utils", "peft.utils.hotswap", "peft.utils.save_and_load")
 _NAME_PARAMETERS = ("pretrained_model_name_or_path", "pretrained_model_name", "model_id", "peft_model_id")
-_SAVERS: "weakref.WeakSet[Callable[..., Any]]" = weakref.WeakSet()
+_WRAPPERS: "weakref.WeakSet[Callable[..., Any]]" = weakref.WeakSet()
 
 
 def is_bucket_url(name: object) -> bool:
@@ -98,13 +98,25 @@ def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter:
     return call
 
 
-def _patch_saves(base: Any, name: str, parameter: str, target: Callable[..., Any]) -> None:
+def _only_local(original: Callable[..., Any], parameter: str, remedy: str) -> Callable[..., Any]:
+    @functools.wraps(original)
+    def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
+        place = arguments[0] if arguments else options.get(parameter)
+        # The Trainer makes a local folder of a URL in `output_dir`.
+        if isinstance(place, str | os.PathLike) and re.match("(s3|openlake):/", str(place)) and not os.path.isdir(place):
+            raise ValueError(f"{parameter} is {place!r}: expected a local folder. {remedy}")
+        return original(owner, *arguments, **options)
+
+    return call
+
+
+def _patch_method(base: Any, name: str, wrap: Callable[..., Any], *arguments: Any) -> None:
     """Also in all present and future subclasses, because those write further files before or after they call `super()`."""
 
     def patch(cls: Any) -> None:
-        if inspect.isfunction(method := vars(cls).get(name)) and method not in _SAVERS:
-            setattr(cls, name, saver := _saving(method, target, parameter))
-            _SAVERS.add(saver)
+        if inspect.isfunction(method := vars(cls).get(name)) and method not in _WRAPPERS:
+            setattr(cls, name, wrapper := wrap(method, *arguments))
+            _WRAPPERS.add(wrapper)
         for each in cls.__subclasses__():
             patch(each)
 
@@ -179,6 +191,7 @@ def install(
     has_file: Callable[[str, str], bool | None],
     find_adapter_config: Callable[[str], str | None],
     fetch_files: Callable[[dict[str, Any]], None],
+    code_folder: Callable[[str, Any], str],
 ) -> None:
     def patch_classes(module: ModuleType) -> None:
         for cls in {each for each in vars(module).values() if isinstance(each, type) and each.__module__ == module.__name__}:
@@ -186,7 +199,9 @@ def install(
                 if isinstance(method := vars(cls).get(name), classmethod):
                     setattr(cls, name, classmethod(_redirected(_with_files(method.__func__, fetch_files), from_pretrained)))
             if "save_pretrained" in vars(cls):
-                _patch_saves(cls, "save_pretrained", "save_directory", save_pretrained)
+                _patch_method(cls, "save_pretrained", _saving, save_pretrained, "save_directory")
+            if "save_vocabulary" in vars(cls):
+                _patch_method(cls, "save_vocabulary", _only_local, "save_directory", "For a bucket, use save_pretrained")
             if inspect.isfunction(method := vars(cls).get("load_adapter")):
                 setattr(cls, "load_adapter", _redirected(method, load_adapter))  # noqa: B010
 
@@ -195,7 +210,20 @@ def install(
         cls.from_pretrained = classmethod(_with_base_in_bucket(cls.from_pretrained.__func__))
 
     def patch_trainer(module: ModuleType) -> None:
-        _patch_saves(module.Trainer, "save_model", "output_dir", save_model)
+        _patch_method(module.Trainer, "save_model", _saving, save_model, "output_dir")
+        remedy = "Pass the result of openlake.trainer.BucketCheckpoints(RUN_URL).download(args)"
+        _patch_method(module.Trainer, "train", _only_local, "resume_from_checkpoint", remedy)
+
+    def patch_code(module: ModuleType) -> None:
+        """`from_config` looks for a model's own code under the `name_or_path` of its configuration."""
+        original = module.get_cached_module_file
+
+        @functools.wraps(original)
+        def call(pretrained_model_name_or_path: Any, *arguments: Any, **options: Any) -> Any:
+            place = pretrained_model_name_or_path
+            return original(code_folder(place, options.get("cache_dir")) if is_bucket_url(place) else place, *arguments, **options)
+
+        setattr(module, "get_cached_module_file", call)  # noqa: B010
 
     patches: dict[str, list[_Patch]] = {name: [patch_classes] for name in _MODULES}
     patches |= {name: [_reading_weights(load_adapter)] for name in _WEIGHT_READERS}
@@ -203,6 +231,7 @@ def install(
     patches["peft.utils.save_and_load"].append(_answering("check_file_exists_on_hf_hub", has_file))
     patches["transformers.pipelines"] = [_answering("find_adapter_config_file", find_adapter_config)]
     patches["transformers.modeling_utils"].append(patch_model)
+    patches["transformers.dynamic_module_utils"] = [patch_code]
     patches["transformers.trainer"] = [patch_trainer]
     sys.meta_path.insert(0, _Finder(patches))
     for name, of_module in patches.items():

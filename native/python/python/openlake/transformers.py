@@ -102,7 +102,13 @@ def _cached(client: Client, url: str, subfolder: str | None, cache_dir: Any) -> 
     if url.endswith((".json", ".txt", ".model")) and not subfolder:
         with contextlib.suppress(FileNotFoundError):
             return cached_file(client, url, cache_dir)
-    return cached_folder(client, url, subfolder, cache_dir)
+    try:
+        return cached_folder(client, url, subfolder, cache_dir)
+    except FileNotFoundError:
+        if not subfolder and "/" in url.removeprefix("s3://") and not url.endswith("/"):
+            with contextlib.suppress(FileNotFoundError, PermissionError):
+                return cached_file(client, url, cache_dir)
+        raise
 
 
 def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
@@ -337,6 +343,15 @@ def _find_adapter_config(url: str) -> str | None:
     return folder and os.path.join(folder, ADAPTER_CONFIG_NAME)
 
 
+def _code_folder(url: str, cache_dir: Any) -> str:
+    client = client_or_default(_CLIENTS.get(model_prefix(url)))
+    if cached := cached_folder(client, url, None, cache_dir):
+        return cached
+    folder = PretrainedFolder(client, url, None, {}, False)
+    folder.download_small_files()
+    return folder.path
+
+
 _pretrained_hooks.install(
     _hooked_from_pretrained,
     _hooked_load_adapter,
@@ -345,4 +360,5 @@ _pretrained_hooks.install(
     _has_file,
     _find_adapter_config,
     _fetch_files,
+    _code_folder,
 )

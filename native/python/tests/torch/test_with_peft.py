@@ -15,7 +15,16 @@ from examples import run_example
 from peft import AutoPeftModelForCausalLM, LoraConfig, PeftModel, get_peft_model
 from peft.utils.hotswap import hotswap_adapter
 from tokenizers import Tokenizer, models, pre_tokenizers
-from transformers import AutoConfig, AutoModelForCausalLM, BertTokenizer, LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast, pipeline
+from transformers import (
+    AutoConfig,
+    AutoModelForCausalLM,
+    AutoModelForSeq2SeqLM,
+    BertTokenizer,
+    LlamaConfig,
+    LlamaForCausalLM,
+    PreTrainedTokenizerFast,
+    pipeline,
+)
 
 from openlake import Client
 from openlake.torch import load_file
@@ -261,5 +270,19 @@ def test_a_vocabulary_in_a_bucket_needs_no_folder_there(client, observed, prefix
     assert "client" not in BertTokenizer.from_pretrained(tmp_path, vocab_file=url, client=observed).init_kwargs
     assert observed.calls
     assert BertTokenizer.from_pretrained(url)("lake").input_ids == [2, 5, 3]
+    client.put_from(prefix + "words", client.get(url))
+    assert BertTokenizer.from_pretrained(prefix + "words")("lake").input_ids == [2, 5, 3]
+    with pytest.raises(ValueError, match="use save_pretrained"):
+        BertTokenizer.from_pretrained(url).save_vocabulary(prefix + "saved")
     with pytest.raises(ValueError, match="expected s3://BUCKET/KEY"):
         BertTokenizer.from_pretrained(tmp_path, vocab_file=url.replace("s3", "openlake", 1))
+
+
+def test_from_config_finds_the_code_of_a_model(client, base, tmp_path, monkeypatch):
+    monkeypatch.setattr("transformers.dynamic_module_utils.HF_MODULES_CACHE", str(tmp_path / "modules"))
+    monkeypatch.syspath_prepend(tmp_path / "modules")
+    client.put_from(base + "own.py", b"from .parts import Base\nclass Own(Base): pass\n")
+    client.put_from(base + "parts.py", b"from transformers import LlamaForCausalLM as Base\n")
+    config = json.loads(client.get(base + "config.json")) | {"auto_map": {"AutoModelForSeq2SeqLM": "own.Own"}}
+    client.put_from(base + "config.json", json.dumps(config).encode())
+    assert type(AutoModelForSeq2SeqLM.from_config(AutoConfig.from_pretrained(base), trust_remote_code=True)).__name__ == "Own"

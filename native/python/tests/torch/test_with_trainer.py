@@ -234,3 +234,8 @@ def test_weights_that_a_later_callback_replaces_do_not_come_back(client, prefix,
     assert not (resumed / "model.safetensors").exists()
     assert not [info for info in client.list(prefix) if info.url.endswith("/model.safetensors")]
     assert client.get(prefix + "checkpoint-1/seen.txt") == b"2"
+
+
+def test_a_url_to_resume_from_is_refused_with_the_remedy(prefix, tmp_path):
+    with pytest.raises(ValueError, match=r"BucketCheckpoints.*download"):
+        new_trainer(BucketCheckpoints(prefix), tmp_path).train(prefix + "checkpoint-2")
