@@ -207,3 +207,5 @@ spec:
                   required:
                     - accessKeyId
                     - until
+              default:
+                observedGeneration: -1

@@ -46,6 +46,7 @@ metadata:
 spec:
   clusterRef:
     name: linked
+  omittedSettings: Remove
   remote:
     name: origin
     bucket: corp

@@ -8,6 +8,7 @@ metadata:
 spec:
   clusterRef:
     name: minimal
+  omittedSettings: Remove
   versioning: Enabled
   quota:
     maxBytes: 2Ti

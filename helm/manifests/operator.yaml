@@ -441,6 +441,13 @@ spec:
                     - name
                     - bucket
                     - mode
+                omittedSettings:
+                  type: string
+                  enum:
+                    - Remove
+                    - Warn
+                    - Keep
+                  description: "`Remove` deletes each setting that this spec omits. `Warn`, the default, leaves it, and reports one that the resource had applied. `Keep` leaves it without a report."
                 deletionPolicy:
                   type: string
                   enum:
@@ -590,6 +597,8 @@ spec:
                     type: string
                     maxLength: 64
                   description: Hash of the desired and the stored value of each setting, used to detect drift.
+              default:
+                observedGeneration: -1
 ---
 # Source: openlake-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -1955,7 +1964,7 @@ spec:
                         type: string
                         maxLength: 4096
                       maxProperties: 32
-                      description: Additional labels of storage pods.
+                      description: Additional labels of storage and guard pods.
                     annotations:
                       type: object
                       additionalProperties:
@@ -1999,7 +2008,7 @@ spec:
                       minimum: 10
                       maximum: 86400
                       default: 900
-                      description: If a restarted node is not ready by this deadline, the rollout stops. A new cluster enters service without members that never started once no other member has become ready for this long.
+                      description: A change that makes no progress for this long is `Stalled`. A new cluster enters service without members that never started once no other member has become ready for this long.
                   default:
                     type: Rolling
                     availability: KeepWritable
@@ -2025,6 +2034,45 @@ spec:
                       maximum: 128
                       default: 1
                       description: Maximum number of nodes with shared erasure sets that may be drained at once. Capped at what the sets tolerate.
+                    guardPod:
+                      type: object
+                      properties:
+                        resources:
+                          type: object
+                          properties:
+                            requests:
+                              type: object
+                              additionalProperties:
+                                anyOf:
+                                  - type: integer
+                                  - type: string
+                                x-kubernetes-int-or-string: true
+                                maxLength: 32
+                              maxProperties: 16
+                            limits:
+                              type: object
+                              additionalProperties:
+                                anyOf:
+                                  - type: integer
+                                  - type: string
+                                x-kubernetes-int-or-string: true
+                                maxLength: 32
+                              maxProperties: 16
+                          description: "Requests and limits of guard pods. Defaults: 1m and 48Mi, limited to 100m and 96Mi."
+                        labels:
+                          type: object
+                          additionalProperties:
+                            type: string
+                            maxLength: 4096
+                          maxProperties: 32
+                          description: Labels of guard pods, in addition to `pod.labels`.
+                        annotations:
+                          type: object
+                          additionalProperties:
+                            type: string
+                            maxLength: 4096
+                          maxProperties: 32
+                          description: Annotations of guard pods. They can override those that keep autoscalers away.
                   default:
                     guard: true
                     keep: Writable
@@ -2686,6 +2734,20 @@ spec:
                     - id
                     - done
                     - total
+                waiting:
+                  type: object
+                  properties:
+                    step:
+                      type: string
+                      maxLength: 128
+                    since:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                  description: The step that a change waits for, and when its progress deadline began.
+                  required:
+                    - step
+                    - since
                 rdma:
                   type: array
                   items:
@@ -3037,6 +3099,8 @@ spec:
                   required:
                     - accessKeyId
                     - until
+              default:
+                observedGeneration: -1
 
 ---
 # Source: openlake-operator/templates/rbac.yaml
@@ -3172,6 +3236,7 @@ rules:
     - get
     - list
     - watch
+    - create
     - patch
     - delete
   - apiGroups:

@@ -32,3 +32,6 @@ export const MASTER_KEY_LABEL = `${GROUP}/master-key-of`;
 
 /** On a former Node, set by an administrator to `MEMBER-INCARNATION`: its drives are blank, so it may be selected again. */
 export const DRIVES_WIPED_LABEL = `${GROUP}/drives-wiped`;
+
+/** On the resource, with the value `true`: a rollout deletes pods without a dry run of their successors. */
+export const SKIP_ADMISSION_CHECK: string = `${GROUP}/skip-admission-check`;

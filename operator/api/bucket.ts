@@ -216,6 +216,13 @@ export const BucketSpecSchema = Type.Object(
     cors: Type.Optional(Type.Array(CorsRule, { maxItems: 100, description: 'Cross-origin resource sharing (CORS) rules. `[]`: none.' })),
     tags: Type.Optional(Strings(50, 'Tags of the bucket. `{}`: none.')),
     remote: Type.Optional(Link),
+    omittedSettings: Type.Optional(
+      Type.Enum(['Remove', 'Warn', 'Keep'], {
+        description:
+          '`Remove` deletes each setting that this spec omits. `Warn`, the default, leaves it, and reports one that the resource ' +
+          'had applied. `Keep` leaves it without a report.',
+      }),
+    ),
     deletionPolicy: Type.Enum(['Retain', 'Delete'], {
       default: 'Retain',
       description: '`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it.',

@@ -112,6 +112,9 @@ function validationOf({ cel, expected }: { readonly cel: string; readonly expect
   return { rule: cel, message: `expected ${expected}` };
 }
 
+/** kstatus takes a resource without a status for one that is ready. */
+const UNOBSERVED = { default: { observedGeneration: -1 } } as const;
+
 function buildBucketCrd(): Json {
   const spec = structural(BucketSpecSchema);
   spec['x-kubernetes-validations'] = [
@@ -142,7 +145,7 @@ function buildBucketCrd(): Json {
     description: 'An S3 bucket in an OpenLakeCluster, with its settings.',
     metadata: { type: 'object' },
     spec,
-    status: structural(BucketStatusSchema),
+    status: { ...structural(BucketStatusSchema), ...UNOBSERVED },
   });
 }
 
@@ -160,7 +163,7 @@ function buildUserCrd(): Json {
     description: 'An IAM user of an OpenLakeCluster, with bucket permissions and an access key in a Secret.',
     metadata: { type: 'object' },
     spec,
-    status: structural(UserStatusSchema),
+    status: { ...structural(UserStatusSchema), ...UNOBSERVED },
   });
 }
 

@@ -19,6 +19,9 @@ const Quantities = Type.Unsafe<Readonly<Record<string, string | number>>>({
   maxProperties: 16,
 });
 
+export const Resources = (description: string) =>
+  Type.Object({ requests: Type.Optional(Quantities), limits: Type.Optional(Quantities) }, { ...closed, description });
+
 /** A map of strings, such as labels. */
 export const Strings = (maxProperties: number, description?: string) =>
   Type.Unsafe<Readonly<Record<string, string>>>({
@@ -43,15 +46,7 @@ const Toleration = Type.Object(
 
 export const PodSettings = Type.Object(
   {
-    resources: Type.Optional(
-      Type.Object(
-        { requests: Type.Optional(Quantities), limits: Type.Optional(Quantities) },
-        {
-          ...closed,
-          description: 'Resource requests and limits. Default requests: 1 CPU, and the memory that `io.memory` requires.',
-        },
-      ),
-    ),
+    resources: Type.Optional(Resources('Resource requests and limits. Default requests: 1 CPU, and the memory that `io.memory` requires.')),
     tolerations: Type.Optional(
       Type.Array(Toleration, { maxItems: 32, description: 'Tolerations in addition to the built-in ones for the taints of GPU nodes.' }),
     ),
@@ -114,7 +109,7 @@ export const PodSettings = Type.Object(
         },
       ),
     ),
-    labels: Type.Optional(Strings(32, 'Additional labels of storage pods.')),
+    labels: Type.Optional(Strings(32, 'Additional labels of storage and guard pods.')),
     annotations: Type.Optional(Strings(32, 'Additional annotations of storage pods.')),
   },
   { ...closed, default: {} },

@@ -9,6 +9,14 @@ export function parseBytes(quantity: string): number {
   return readSize(quantity) ?? Number.NaN;
 }
 
+const DECIMAL_EXPONENTS: Readonly<Record<string, number>> = { n: -9, u: -6, m: -3, k: 3, M: 6, G: 9, T: 12, P: 15, E: 18 };
+
+/** The value of a Kubernetes quantity, such as 500m, 8Gi or 1e3. NaN if it is none. */
+export function readQuantity(quantity: string): number {
+  const [, number, prefix = '', binary] = /^(.+?)(?:([numkKMGTPE])(i)?)?$/.exec(quantity) ?? [];
+  return Number(number) * (binary === undefined ? 10 ** (DECIMAL_EXPONENTS[prefix] ?? 0) : 1024 ** ('KMGTPE'.indexOf(prefix) + 1));
+}
+
 /** A CEL expression for the Kubernetes quantity of a field that matches `SIZE_PATTERN`. */
 export function celQuantity(field: string): string {
   const suffixes = "replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')";

@@ -187,6 +187,12 @@ export const StatusSchema = Type.Object(
       Type.Array(Link, { maxItems: MAX_LINKS, description: 'The first 100 linked buckets, beginning with those that have a reason.' }),
     ),
     rollout: Type.Optional(Rollout),
+    waiting: Type.Optional(
+      Type.Object(
+        { step: Type.String({ maxLength: 128 }), since: Type.String({ maxLength: 40, format: 'date-time' }) },
+        { description: 'The step that a change waits for, and when its progress deadline began.' },
+      ),
+    ),
     rdma: Type.Optional(
       Type.Array(Type.Object({ pool: Type.String({ maxLength: 20 }), resource: Type.String({ maxLength: 255 }) }), {
         maxItems: 256,

@@ -1,6 +1,7 @@
 /** Availability requirements and timeouts for rolling restarts and node drains. */
 import { Type } from 'typebox';
 import type { Keep } from '../../node/layout/safety.ts';
+import { Resources, Strings } from './pod.ts';
 
 const closed = { additionalProperties: false } as const;
 
@@ -25,7 +26,7 @@ export const Update = Type.Object(
       maximum: 86400,
       default: 900,
       description:
-        'If a restarted node is not ready by this deadline, the rollout stops. A new cluster enters service without members that ' +
+        'A change that makes no progress for this long is `Stalled`. A new cluster enters service without members that ' +
         'never started once no other member has become ready for this long.',
     }),
   },
@@ -53,6 +54,16 @@ export const Disruption = Type.Object(
       default: 1,
       description: 'Maximum number of nodes with shared erasure sets that may be drained at once. Capped at what the sets tolerate.',
     }),
+    guardPod: Type.Optional(
+      Type.Object(
+        {
+          resources: Type.Optional(Resources('Requests and limits of guard pods. Defaults: 1m and 48Mi, limited to 100m and 96Mi.')),
+          labels: Type.Optional(Strings(32, 'Labels of guard pods, in addition to `pod.labels`.')),
+          annotations: Type.Optional(Strings(32, 'Annotations of guard pods. They can override those that keep autoscalers away.')),
+        },
+        closed,
+      ),
+    ),
   },
   { ...closed, default: {} },
 );

@@ -10,7 +10,7 @@ import { KIND } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
 import { MANAGER } from '../desired/names.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isConflict, isForbidden, isNotFound, unless } from '../kube/errors.ts';
+import { isConflict, isForbidden, isNotFound, isRefused, isTransient, unless } from '../kube/errors.ts';
 import { applyObject, createObject, deleteObject, getObject, mergeObject } from '../kube/patch.ts';
 import { type Resource, resourceOf, resources } from '../kube/resources.ts';
 import { encodeData } from '../kube/secret-data.ts';
@@ -28,7 +28,7 @@ export type ApplyContext = {
   /** Write all children, to correct drift. */
   readonly isFullPass: boolean;
   /** Records a failure that does not abort the pass. */
-  readonly warn: (event: PlannedEvent) => void;
+  readonly warn: (event: PlannedEvent, isTransient: boolean) => void;
 };
 
 /** An object with the name of a child has another owner. */
@@ -55,6 +55,17 @@ export async function applyActions(actions: readonly Action[], context: ApplyCon
   for (const action of actions)
     resourceVersion = (await applyAction(action, { ...context, cluster: { ...context.cluster, resourceVersion } })) ?? resourceVersion;
   return resourceVersion;
+}
+
+/** Why admission refuses the pod, if it does. A Role of an earlier chart does not allow the operator to ask. */
+export async function whyRefused(client: KubeClient, pod: KubernetesObject): Promise<string | undefined> {
+  try {
+    await createObject(client, pod, { isDryRun: true });
+    return undefined;
+  } catch (error) {
+    if (!isForbidden(error) && !isRefused(error)) throw error;
+    return error.message.includes('cannot create resource "pods"') ? undefined : error.detail;
+  }
 }
 
 async function applyAction(action: Action, context: ApplyContext): Promise<string | undefined> {
@@ -112,7 +123,7 @@ async function tryApply({ objects, reason }: Extract<Action, { kind: 'try-apply'
   try {
     for (const object of objects) await applyChild({ kind: 'apply', object, owned: true }, context);
   } catch (error) {
-    context.warn({ type: 'Warning', reason, message: messageOf(error) });
+    context.warn({ type: 'Warning', reason, message: messageOf(error) }, isTransient(error) || error instanceof ChildLeaving);
   }
 }
 

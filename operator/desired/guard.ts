@@ -8,7 +8,8 @@
  * A budget counts all pods that it selects, so each group of members that share erasure sets has its own Deployment and budget, and
  * failures elsewhere do not block it (docs/internals/decisions/0008).
  */
-import type { V1Deployment, V1PodDisruptionBudget, V1Toleration } from '@kubernetes/client-node';
+import type { V1Deployment, V1PodDisruptionBudget, V1ResourceRequirements, V1Toleration } from '@kubernetes/client-node';
+import type { ClusterSpec } from '../api/cluster.ts';
 import type { MemberStatus } from '../api/status.ts';
 import type { DesiredInput } from './config.ts';
 import { imageOf } from './image.ts';
@@ -21,6 +22,13 @@ export type Guard = { readonly deployment: V1Deployment; readonly budget: V1PodD
 
 /** A program that waits until it is killed. */
 const WAIT = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)';
+
+/** Autoscalers ignore DaemonSet pods, and would remove a node that has no job, together with its drives. */
+const NO_SCALE_DOWN = { 'karpenter.sh/do-not-disrupt': 'true', 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' } as const;
+
+/** With both limits, which a ResourceQuota can require. */
+const REQUESTS = { cpu: '1m', memory: '48Mi' } as const;
+const LIMITS = { cpu: '100m', memory: '96Mi' } as const;
 
 /** One for each group of members that share erasure sets. */
 export function desiredGuards(input: DesiredInput): Guard[] {
@@ -41,6 +49,8 @@ function guardOf(
   { groupName, hasOthers }: { readonly groupName: string | undefined; readonly hasOthers: boolean },
 ): Guard {
   const { cluster } = input;
+  const { pod } = cluster.spec;
+  const given = cluster.spec.disruption.guardPod;
   // The API server refuses to evict a pod that two budgets select.
   const withoutOthers = groupName === undefined && hasOthers ? { matchExpressions: [{ key: GUARD_LABEL, operator: 'DoesNotExist' }] } : {};
   const members = input.members.filter(({ id }) => group.members.includes(id));
@@ -56,7 +66,10 @@ function guardOf(
         selector: { matchLabels: labels },
         // No surge, because every node already has a guard. One at a time, because a pending pod can be evicted regardless of its budget.
         strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
-        template: { metadata: { labels }, spec: guardPod(input, members) },
+        template: {
+          metadata: { labels: { ...pod.labels, ...given?.labels, ...labels }, annotations: { ...NO_SCALE_DOWN, ...given?.annotations } },
+          spec: guardPod(input, members),
+        },
       },
     },
     budget: {
@@ -103,7 +116,7 @@ function guardPod(
         image: imageOf(input.cluster.spec),
         imagePullPolicy: image.pullPolicy,
         command: ['node', '-e', WAIT],
-        resources: { requests: { cpu: '1m', memory: '48Mi' }, limits: { memory: '96Mi' } },
+        resources: resourcesOf(input.cluster.spec),
         securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
         readinessProbe: {
           httpGet: { path: '/wholez', port: network.adminPort },
@@ -114,4 +127,14 @@ function guardPod(
       },
     ],
   };
+}
+
+/** A resource that the spec names gets no default. Kubernetes uses a limit as the request too. */
+function resourcesOf({ disruption }: ClusterSpec): V1ResourceRequirements {
+  const { requests = {}, limits = {} } = disruption.guardPod?.resources ?? {};
+  const merge = (defaults: object, given: object): Record<string, string> => {
+    const kept = Object.entries(defaults).filter(([name]) => !(name in requests || name in limits));
+    return Object.fromEntries([...kept, ...Object.entries(given)].map(([name, amount]) => [name, String(amount)]));
+  };
+  return { requests: merge(REQUESTS, requests), limits: merge(LIMITS, limits) };
 }

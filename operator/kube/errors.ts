@@ -10,6 +10,8 @@ export class ApiError extends Error {
   readonly retryAfterMs: number | undefined;
   /** The request, such as `PATCH daemonsets openlake/lake-p0`. */
   readonly action: string;
+  /** The message in the response. */
+  readonly detail: string;
 
   constructor(answer: {
     readonly status: number;
@@ -23,6 +25,7 @@ export class ApiError extends Error {
     this.status = answer.status;
     this.reason = answer.reason;
     this.action = answer.action;
+    this.detail = answer.message;
     this.retryAfterMs = answer.retryAfterMs;
   }
 }

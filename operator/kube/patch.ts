@@ -1,5 +1,6 @@
 /** Reads and writes of single objects: server-side apply, merge patches, create, get and delete. */
 import type { KubernetesObject } from '@kubernetes/client-node';
+import { isObject } from '../../node/text/json.ts';
 import type { KubeClient } from './client.ts';
 import { type Resource, resourceOf, resourcePath } from './resources.ts';
 
@@ -22,7 +23,15 @@ export async function applyStatus(client: KubeClient, object: KubernetesObject &
   const { metadata } = object;
   const path = resourcePath(resourceOf(object), { namespace: metadata?.namespace, name: metadata?.name, part: 'status' });
   const query = { fieldManager: STATUS_MANAGER, force: true };
-  return (await client.request({ method: 'PATCH', path, query, body: object, contentType: APPLY })) as KubernetesObject;
+  const body = { ...object, status: withoutEmptyMaps(object.status) };
+  return (await client.request({ method: 'PATCH', path, query, body, contentType: APPLY })) as KubernetesObject;
+}
+
+/** An apply that takes the last key from a map leaves `null`, which the schema rejects. */
+export function withoutEmptyMaps(value: unknown): unknown {
+  if (!isObject(value)) return value;
+  const entries = Object.entries(value).map(([key, inner]) => [key, withoutEmptyMaps(inner)] as const);
+  return Object.fromEntries(entries.filter(([, inner]) => !isObject(inner) || Object.keys(inner).length > 0));
 }
 
 type ObjectName = { readonly namespace: string | undefined; readonly name: string };
@@ -39,9 +48,10 @@ export async function mergeObject(
 }
 
 /** Creates an object; 409 if there is one already. */
-export async function createObject(client: KubeClient, object: KubernetesObject): Promise<KubernetesObject> {
+export async function createObject(client: KubeClient, object: KubernetesObject, { isDryRun = false } = {}): Promise<KubernetesObject> {
   const path = resourcePath(resourceOf(object), { namespace: object.metadata?.namespace });
-  return (await client.request({ method: 'POST', path, query: { fieldManager: FIELD_MANAGER }, body: object })) as KubernetesObject;
+  const query = { fieldManager: FIELD_MANAGER, dryRun: isDryRun ? 'All' : undefined };
+  return (await client.request({ method: 'POST', path, query, body: object })) as KubernetesObject;
 }
 
 /** Reads one object; 404 if there is none. */

@@ -41,8 +41,8 @@ export const namespaceRules: readonly PolicyRule[] = [
     ['update'],
   ),
   rule('', ['secrets', 'services', 'serviceaccounts'], own),
-  // Only annotations are patched (plan/children/config-refresh.ts).
-  rule('', ['pods'], [...watch, 'patch', 'delete']),
+  // Only annotations are patched (plan/children/config-refresh.ts), and pods are created only in dry runs (apply/apply.ts).
+  rule('', ['pods'], own),
   rule('', ['events'], ['list', 'create']),
   rule('apps', ['daemonsets', 'deployments'], own),
   rule('policy', ['poddisruptionbudgets'], own),

@@ -7,7 +7,7 @@
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { GROUP, KIND, VERSION } from '../api/cluster.ts';
 import type { ClusterStatus } from '../api/status.ts';
-import { applyActions, ChildLeaving, ChildNotOurs } from '../apply/apply.ts';
+import { applyActions, ChildLeaving, ChildNotOurs, whyRefused } from '../apply/apply.ts';
 import { writeStatus } from '../apply/status.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { ApiError, isConflict, isForbidden, isRefused, isTransient } from '../kube/errors.ts';
@@ -15,7 +15,7 @@ import type { EventRecorder } from '../kube/events.ts';
 import type { WorkResult } from '../kube/queue.ts';
 import type { Caches } from '../observe/caches.ts';
 import { observe } from '../observe/observe.ts';
-import { type Findings, yes } from '../plan/conditions.ts';
+import { type Finding, type Findings, no, yes } from '../plan/conditions.ts';
 import { planPass } from '../plan/pass.ts';
 import type { Snapshot } from '../plan/snapshot.ts';
 import { describeKept } from '../plan/status.ts';
@@ -52,17 +52,26 @@ export function createReconciler(options: ReconcileOptions): (key: string) => Pr
   const pass = async (snapshot: Snapshot, key: string): Promise<WorkResult> => {
     const { cluster, nowMs } = snapshot;
     const observation = continueObservation(observations.get(key), nowMs);
-    const planned = planPass({ ...snapshot, observedSinceMs: observation.sinceMs });
+    const observed = { ...snapshot, observedSinceMs: observation.sinceMs };
+    const first = planPass(observed);
+    const podRefusal = first.successor && (await whyRefused(options.client, first.successor));
+    const admitted = podRefusal === undefined ? first : planPass({ ...observed, podRefusal });
+    const unapplied: Finding[] = [];
     const isFullPass = nowMs - (fullPasses.get(key) ?? Number.NEGATIVE_INFINITY) > FULL_PASS_MS;
     // Another operator may lead by now.
     if (!options.isLeader()) return { kind: 'done' };
-    const resourceVersion = await applyActions(planned.actions, {
+    const resourceVersion = await applyActions(admitted.actions, {
       client: options.client,
       cluster,
       lookup: (kind, name) => lookup(options.caches, { namespace: cluster.namespace, kind, name }),
       isFullPass,
-      warn: (event) => record(snapshot, [event]),
+      warn: (event, mayPass) => {
+        record(snapshot, [event]);
+        unapplied.push(no(mayPass ? 'ApiUnavailable' : event.reason, event.message));
+      },
     });
+    // Planning is deterministic, so only the conditions differ.
+    const planned = unapplied.length === 0 ? admitted : planPass({ ...observed, podRefusal, unapplied });
     if (isFullPass) fullPasses.set(key, nowMs);
     const isGone = cluster.deleting && planned.actions.some((action) => action.kind === 'remove-finalizer');
     if (!isGone && (await writeStatus(options.client, { cluster, resourceVersion, status: planned.status }))) {
@@ -137,9 +146,11 @@ export function createReconciler(options: ReconcileOptions): (key: string) => Pr
         options.log('reconcile failed', { resource: key, failures: inARow, error: describeError(error) });
       const failure = findingsOf(error, inARow);
       if (failure !== undefined)
-        await report(snapshot, failure).catch((second: unknown) =>
-          options.log('status not written', { resource: key, error: describeError(second) }),
-        );
+        await report(snapshot, failure).catch((second: unknown) => {
+          options.log('status not written', { resource: key, error: describeError(second) });
+          if (snapshot !== undefined && !isTransient(second))
+            record(snapshot, [{ type: 'Warning', reason: 'StatusNotWritten', message: describeError(second) }]);
+        });
       const retryAfterMs = error instanceof ApiError ? error.retryAfterMs : undefined;
       return { kind: 'failed', retryAfterMs: failure?.Stalled === undefined ? retryAfterMs : STALLED_RETRY_MS };
     } finally {

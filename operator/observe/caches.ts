@@ -23,6 +23,7 @@ import { observeNode } from './nodes.ts';
 export type NamespaceCaches = {
   readonly clusters: Informer<KubernetesObject>;
   readonly pods: Informer<V1Pod>;
+  readonly guards: Informer<V1Pod>;
   readonly secrets: Informer<V1Secret>;
   readonly services: Informer<V1Service>;
   readonly serviceAccounts: Informer<V1ServiceAccount>;
@@ -72,6 +73,7 @@ export function startCaches(client: KubeClient, options: CacheOptions): Caches {
     namespaces.set(namespace, {
       clusters: start(resources.clusters, { onChange: ({ before, after }) => onKey(`${namespace}/${(after ?? before)?.metadata?.name}`) }),
       pods: start(resources.pods, { labelSelector: 'app.kubernetes.io/name=openlake', onChange: toOwner }),
+      guards: start(resources.pods, { labelSelector: 'app.kubernetes.io/name=openlake-guard', onChange: toOwner }),
       // A resource may name any Secret.
       secrets: start(resources.secrets, {
         onChange: ({ before, after }) => {

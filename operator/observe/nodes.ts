@@ -18,6 +18,7 @@ export function observeNode(node: V1Node): ObservedNode {
     taints: (node.spec?.taints ?? []).map(({ key, value, effect }) => ({ key, value, effect })),
     ready,
     cordoned,
+    allocatable: node.status?.allocatable,
     unfit: whyUnfit({
       address,
       ready,

@@ -4,7 +4,7 @@
  * The resource itself is read from the API server, because a pass acts on the status that the previous one wrote. Most other objects come
  * from the informer caches (caches.ts), and members are queried through their admin API.
  */
-import type { KubernetesObject, V1DaemonSet, V1Secret } from '@kubernetes/client-node';
+import type { KubernetesObject, V1DaemonSet, V1Deployment, V1Secret } from '@kubernetes/client-node';
 import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
 import { CLUSTER_ID_LABEL, MASTER_KEY_LABEL, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
@@ -60,10 +60,9 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
   const raw: RawCluster | undefined = await unless([isNotFound], getObject(options.client, resources.clusters, { namespace, name }));
   if (raw === undefined) return undefined;
   const cluster = observeCluster(raw);
-  const seen = caches.pods
-    .list()
-    .flatMap((pod) => (pod.metadata?.labels?.['app.kubernetes.io/instance'] === name ? [observePod(pod)] : []));
-  const pods = await explainPods(options.client, namespace, seen);
+  const podsIn = (informer: NamespaceCaches['pods']): ObservedPod[] =>
+    informer.list().flatMap((pod) => (pod.metadata?.labels?.['app.kubernetes.io/instance'] === name ? [observePod(pod)] : []));
+  const pods = await explainPods(options.client, namespace, podsIn(caches.pods));
   const secrets = observeSecrets(caches, cluster);
   const children = observeChildren(caches, cluster.uid, await readIngresses(options.client, cluster));
   // Before a cluster takes a node, it must know exactly which nodes other clusters chose (plan/members/claims.ts).
@@ -80,6 +79,7 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
     cluster,
     nodes: options.caches.nodes.list().map((node) => markTaken(observeNode(node), others)),
     pods,
+    guards: podsIn(caches.guards),
     secrets,
     children,
     refusals: await observeRefusals(options.client, { cluster, pods, caches }),
@@ -179,8 +179,16 @@ function observeChildren(caches: NamespaceCaches, uid: string, uncached: readonl
       const { [REVISION]: revision, [RESTART_FIELDS]: restartFields } = template?.metadata?.annotations ?? {};
       const image = template?.spec?.containers[0]?.image;
       const devices = template === undefined ? undefined : devicesOf(template.spec);
-      return { kind, name: metadata?.name ?? '', uid: metadata?.uid ?? '', revision, restartFields, image, devices };
+      const failure = kind === 'Deployment' ? failureOf(child as V1Deployment) : undefined;
+      return { kind, name: metadata?.name ?? '', uid: metadata?.uid ?? '', revision, restartFields, image, devices, failure };
     });
+}
+
+function failureOf({ metadata, status }: V1Deployment): string | undefined {
+  const condition = status?.conditions?.find(({ type }) => type === 'ReplicaFailure');
+  // Each attempt names another pod.
+  const message = condition?.message?.replace(/^pods "[^"]*"/, 'the pod');
+  return status?.observedGeneration === metadata?.generation && condition?.status === 'True' ? message : undefined;
 }
 
 /** Why pools lack pods, by pool. */

@@ -1,7 +1,8 @@
-/** Extracts what planning needs from a storage pod. */
+/** Extracts what planning needs from a storage or guard pod. */
 import type { V1Pod, V1PodSpec } from '@kubernetes/client-node';
 import { CONFIG_NEWS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
+import { readQuantity } from '../api/quantity.ts';
 import type { ObservedPod } from '../plan/snapshot.ts';
 
 const DEFAULT_ADMIN_PORT = 9002;
@@ -29,7 +30,19 @@ export function observePod(pod: V1Pod): ObservedPod {
     unschedulableSinceMs: unschedulableSince(pod),
     capabilities: spec?.containers[0]?.securityContext?.capabilities?.add ?? [],
     devices: devicesOf(spec),
+    usage: usageOf(spec),
+    createdAtMs: asMs(metadata?.creationTimestamp ?? new Date(0)),
   };
+}
+
+function usageOf(spec: V1PodSpec | undefined): Record<string, number> {
+  const usage: Record<string, number> = {};
+  const sidecars = spec?.initContainers?.filter(({ restartPolicy }) => restartPolicy === 'Always') ?? [];
+  for (const { resources } of [...(spec?.containers ?? []), ...sidecars])
+    for (const kind of ['requests', 'limits'] as const)
+      for (const [name, amount] of Object.entries(resources?.[kind] ?? {}))
+        usage[`${kind}.${name}`] = (usage[`${kind}.${name}`] ?? 0) + readQuantity(amount);
+  return usage;
 }
 
 /** The device plugin resources that the container requests. Only these have a domain prefix. */

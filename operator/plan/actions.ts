@@ -10,7 +10,7 @@ export type Action =
   | { readonly kind: 'create'; readonly object: KubernetesObject }
   /** Applies a child of the resource, or (`owned` is false) a Secret that outlives the resource. */
   | { readonly kind: 'apply'; readonly object: KubernetesObject; readonly owned: boolean }
-  /** Applies children that a cluster must not depend on. If that fails, a Warning with `reason` is recorded and the pass continues. */
+  /** Applies children that a cluster must not depend on. If that fails, the status reports `reason` and the pass continues. */
   | { readonly kind: 'try-apply'; readonly objects: readonly KubernetesObject[]; readonly reason: Reason }
   | { readonly kind: 'delete-child'; readonly childKind: string; readonly name: string; readonly uid: string }
   /** Changes annotations only, for which no pod restarts. */
@@ -28,4 +28,6 @@ export type Pass = {
   readonly sets: readonly SetHealth[];
   readonly events: readonly PlannedEvent[];
   readonly requeueAfterMs: number;
+  /** The pod that would replace the deleted one. If a dry run of it is refused, the pass must be planned again with `podRefusal`. */
+  readonly successor?: KubernetesObject | undefined;
 };

@@ -1,6 +1,6 @@
 /** The findings and decisions of a pass so far. Each step reads and extends the draft; the status is built from it at the end. */
 import type { ConditionType } from '../api/reasons.ts';
-import type { Action, PlannedEvent } from './actions.ts';
+import type { Action, Pass, PlannedEvent } from './actions.ts';
 import type { Finding } from './conditions.ts';
 import { gatherMembers } from './health/members.ts';
 import { isBootstrapped, mergeSetViews } from './health/sets.ts';
@@ -18,6 +18,7 @@ export type Draft = {
   readonly findings: { [Type in ConditionType]?: Finding };
   readonly status: { -readonly [Field in Exclude<keyof StatusInput, 'findings'>]: StatusInput[Field] };
   requeueAfterMs: number;
+  successor?: Pass['successor'];
 };
 
 /** The draft before anything is decided: what status recorded, and the health that nodes report. */
@@ -51,6 +52,8 @@ export function beginDraft(snapshot: Snapshot): Draft {
       isS3Private: recorded.endpoints?.s3?.startsWith('https:') === true,
       masterKeys: recorded.masterKeys ?? [],
       config: recorded.config,
+      checked: [],
+      unmet: snapshot.unapplied ?? [],
     },
     requeueAfterMs: STEADY_MS,
   };

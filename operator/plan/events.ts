@@ -46,6 +46,11 @@ function comparePools(before: ClusterStatus, after: ClusterStatus): PlannedEvent
   return [...events, { type: 'Warning', reason: now.reason as Reason, message: now.message }];
 }
 
+function hasOwnWarning(cause: string, { conditions = [] }: ClusterStatus): boolean {
+  const others = conditions.filter(({ type, reason }) => type !== 'Stalled' && reason === cause);
+  return others.some(({ type }) => type === 'Rebalancing' || WARNINGS.some(([warned]) => warned === type));
+}
+
 export function compareStatus(before: ClusterStatus, after: ClusterStatus): PlannedEvent[] {
   const events: PlannedEvent[] = [];
   if (before.bootstrapped !== true && after.bootstrapped === true) {
@@ -55,13 +60,12 @@ export function compareStatus(before: ClusterStatus, after: ClusterStatus): Plan
       message: 'every set has its write quorum: the cluster is in service',
     });
   }
-  const stalledFor = after.conditions?.find((condition) => condition.type === 'Stalled')?.reason;
   for (const [type, bad] of WARNINGS) {
     const now = after.conditions?.find((condition) => condition.type === type);
     const was = before.conditions?.find((condition) => condition.type === type);
     if (now?.status !== bad || (was?.status === bad && was.reason === now.reason)) continue;
     // Stalled repeats the condition that caused it, which has its Warning already.
-    if (type === 'Stalled' && events.some((event) => event.reason === stalledFor)) continue;
+    if (type === 'Stalled' && hasOwnWarning(now.reason, after)) continue;
     events.push({ type: 'Warning', reason: now.reason as Reason, message: now.message });
   }
   events.push(...warnOfExpiry(before, after), ...comparePools(before, after));

@@ -5,7 +5,9 @@
  * next, after they were read back. The operator may therefore be killed at any moment.
  */
 import { FINALIZER } from '../api/annotations.ts';
+import type { ConditionType } from '../api/reasons.ts';
 import type { Pass } from './actions.ts';
+import { checkGuards } from './children/check-guards.ts';
 import { writeChildren } from './children/write-children.ts';
 import { type Findings, yes } from './conditions.ts';
 import { planDeletion } from './deletion.ts';
@@ -40,6 +42,7 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
     status,
     sets,
     events: [...(paused ? [] : draft.events), ...compareStatus(snapshot.cluster.status, status)],
+    successor: paused ? undefined : draft.successor,
     requeueAfterMs: paused ? STEADY_MS : draft.requeueAfterMs,
   };
 }
@@ -60,6 +63,7 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
 
   const secrets = findSecrets(draft, resource);
   if (secrets === undefined) return;
+  markChecked(draft, 'RemotesValid');
 
   const peerTls = changePeerTls(draft, resource);
   if (peerTls === undefined) return;
@@ -68,18 +72,28 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
 
   const masterKeys = changeMasterKeys(draft, { resource, clusterId: secrets.identity.clusterId });
   if (masterKeys === undefined) return;
+  markChecked(draft, 'CredentialsValid');
 
   const cluster = placeMembers(draft, { resource, ...secrets, peerTls: peerTls.settings, s3Tls: s3Tls.settings, masterKeys });
   if (cluster === undefined) return;
   checkNodes(draft, cluster);
+  markChecked(draft, 'SpecValid', 'NodesEligible', 'MembershipStable');
+  const guards = checkGuards(draft, cluster);
+  if (guards !== undefined) draft.findings.DrainProtected = guards;
   if (recoverMembers(draft, cluster)) return;
 
   const restart = planRestart(draft, cluster);
   writeChildren(draft, cluster);
+  if (!hasFailed) markChecked(draft, 'ConfigApplied');
+  markChecked(draft, 'UpgradeSafe');
   if (restart !== undefined) restartPod(draft, restart);
   // Last, because they change only the status. No member moves while the children that fence its old node cannot be applied.
   if (!hasFailed) replaceMembers(draft, cluster);
   changePools(draft, cluster, { resource, mayChange: !hasFailed });
+}
+
+function markChecked({ status }: Draft, ...types: readonly ConditionType[]): void {
+  status.checked = [...status.checked, ...types];
 }
 
 function removeCluster(draft: Draft): void {

@@ -10,6 +10,7 @@ import type { ClusterStatus } from '../api/status.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { Platform } from '../desired/platform.ts';
 import type { Taint } from '../desired/tolerations.ts';
+import type { Finding } from './conditions.ts';
 
 /** The resource as the API server has it, not validated. */
 export type ObservedCluster = {
@@ -40,6 +41,7 @@ export type Candidate = {
 export type ObservedNode = Candidate & {
   readonly ready: boolean;
   readonly cordoned: boolean;
+  readonly allocatable?: Readonly<Record<string, string>> | undefined;
   /** The other cluster that it is a member of, as namespace/name. */
   readonly holder?: string;
 };
@@ -75,6 +77,9 @@ export type ObservedPod = {
   readonly capabilities?: readonly string[];
   /** The device plugin resources that it requests. */
   readonly devices?: readonly string[];
+  /** What a ResourceQuota charges for it, by names such as `limits.cpu`. */
+  readonly usage?: Readonly<Record<string, number>>;
+  readonly createdAtMs?: number;
 };
 
 export type ObservedSecret = {
@@ -95,6 +100,8 @@ export type ObservedChild = {
   readonly image?: string | undefined;
   /** The device plugin resources that this template requests. */
   readonly devices?: readonly string[] | undefined;
+  /** Why a Deployment cannot create pods. */
+  readonly failure?: string | undefined;
 };
 
 /** One node's view of one set. */
@@ -150,10 +157,15 @@ export type Snapshot = {
   readonly cluster: ObservedCluster;
   readonly nodes: readonly ObservedNode[];
   readonly pods: readonly ObservedPod[];
+  readonly guards?: readonly ObservedPod[];
   readonly secrets: readonly ObservedSecret[];
   readonly children: readonly ObservedChild[];
   /** Why a pool lacks pods, by pool, if Kubernetes reported it. */
   readonly refusals?: ReadonlyMap<string, string>;
+  /** Why the API server refused a dry run of the pod that a restart would create. */
+  readonly podRefusal?: string | undefined;
+  /** The optional children that this pass could not apply. */
+  readonly unapplied?: readonly Finding[];
   /** By member id. */
   readonly answers: ReadonlyMap<number, ObservedAnswer>;
   readonly others: readonly OtherCluster[];

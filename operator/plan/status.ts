@@ -4,31 +4,27 @@ import type { ClusterSpec } from '../api/cluster.ts';
 import { consolePortOf, publicUrlsOf } from '../api/console.ts';
 import type { ConditionType, Reason } from '../api/reasons.ts';
 import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
-import type { ClusterStatus, LayoutStatus, MemberStatus, RolloutStatus } from '../api/status.ts';
+import type { ClusterStatus, LayoutStatus, MemberStatus } from '../api/status.ts';
 import { keepOf } from '../api/update.ts';
 import { cannotSpareNode } from '../desired/layout.ts';
 import { consoleName } from '../desired/names.ts';
-import { type Finding, type Findings, no, writeConditions, yes } from './conditions.ts';
+import { type Finding, no, writeConditions, yes } from './conditions.ts';
 import { summarizeProgress } from './health/healing.ts';
 import { describeLinks } from './health/links.ts';
-import { describeMember, type ObservedMember } from './health/members.ts';
+import { describeStates } from './health/member-names.ts';
+import { describeMember } from './health/members.ts';
 import { isWritable, type SetHealth } from './health/sets.ts';
-import type { ObservedCluster } from './snapshot.ts';
+import { isExplainedByStarts, wereNodesStarting } from './health/starting.ts';
+import { assessProgress, type Parts, type ProgressInput } from './progress.ts';
 
-export type StatusInput = {
-  readonly nowMs: number;
-  readonly cluster: ObservedCluster;
-  /** Undefined while the resource is not valid. */
-  readonly spec: ClusterSpec | undefined;
+/** `spec` is undefined while the resource is not valid. */
+export type StatusInput = ProgressInput & {
   readonly clusterId: string | undefined;
-  readonly bootstrapped: boolean;
   readonly layout: LayoutStatus | undefined;
-  readonly members: readonly ObservedMember[];
   readonly sets: readonly SetHealth[];
   readonly pools: readonly PoolStatus[] | undefined;
   readonly rebalance: RebalanceStatus | undefined;
   readonly candidates: NonNullable<ClusterStatus['candidates']>;
-  readonly rollout: RolloutStatus | undefined;
   readonly rdma: NonNullable<ClusterStatus['rdma']>;
   readonly certificates: NonNullable<ClusterStatus['certificates']>;
   readonly s3Certificate: ClusterStatus['s3Certificate'];
@@ -36,8 +32,11 @@ export type StatusInput = {
   readonly isS3Private: boolean;
   readonly masterKeys: NonNullable<ClusterStatus['masterKeys']>;
   readonly config: ClusterStatus['config'];
-  readonly findings: Findings;
+  /** The conditions whose steps have run. Only these can be True without a finding. */
+  readonly checked: readonly ConditionType[];
 };
+
+const NOT_EVALUATED: Finding = { status: 'Unknown', reason: 'NotEvaluated', message: 'see Stalled and Reconciling' };
 
 export function buildStatus(input: StatusInput): ClusterStatus {
   const { cluster, spec, sets } = input;
@@ -45,7 +44,9 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const serving = members.filter(isServing).length;
   const healthy = sets.filter((set) => set.state === 'Healthy').length;
   const unhealthy = sets.filter((set) => set.state !== 'Healthy').slice(0, 50);
-  const conditions = findConditions(input, members);
+  const parts = findConditions(input, members);
+  const { waiting, isBlocked, ...progress } = assessProgress(input, parts);
+  const conditions = { ...parts, ...progress };
   const previous = cluster.status;
   const versions = [...new Set(input.members.flatMap(({ answer }) => (answer?.info === undefined ? [] : [answer.info.version])))];
   const current = versions.length === 1 ? versions[0] : previous.version?.current;
@@ -53,7 +54,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const scheme = input.isS3Private ? 'https' : 'http';
   return {
     observedGeneration: cluster.generation,
-    phase: phaseOf(input, conditions),
+    phase: isBlocked ? 'Failed' : phaseOf(input, conditions),
     bootstrapped: input.bootstrapped,
     ...(spec === undefined ? {} : { poolNames: spec.pools.map((pool) => pool.name).join(', ') }),
     ...(input.clusterId === undefined ? {} : { clusterId: input.clusterId }),
@@ -68,6 +69,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...(spec === undefined ? {} : { version: { target: spec.version, ...(current === undefined ? {} : { current }) } }),
     ...(input.candidates.length === 0 ? {} : { candidates: [...input.candidates].slice(0, 50) }),
     ...linksOf(input),
+    ...(waiting && { waiting }),
     ...(input.rollout === undefined ? {} : { rollout: input.rollout }),
     ...(members.length === 0 ? {} : { rdma: input.rdma }),
     ...(input.certificates.length === 0 ? {} : { certificates: input.certificates }),
@@ -99,28 +101,34 @@ function consoleEndpoint(spec: ClusterSpec, service: string): { readonly console
   return port === undefined ? {} : { console: publicUrlsOf(spec.console).url ?? `${service}:${port}` };
 }
 
-/** Every condition: the finding of the pass, or else one derived from members and sets. */
-function findConditions(input: StatusInput, members: readonly MemberStatus[]): Readonly<Record<ConditionType, Finding>> {
-  const { findings, clusterId } = input;
-  const stalled = findings.Stalled ?? findStall(findings) ?? no('NotStalled');
+/** The finding of the pass for each condition, or else one derived from members and sets. */
+function findConditions(input: StatusInput, members: readonly MemberStatus[]): Parts {
+  const { findings, clusterId, checked } = input;
   // Reported in advance, because deleting a namespace also deletes the status.
   const kept = clusterId === undefined ? '' : `if this resource is deleted, ${describeKept(clusterId)}`;
+  const found = (type: ConditionType, otherwise = NOT_EVALUATED): Finding =>
+    findings[type] ?? (checked.includes(type) ? otherwise : NOT_EVALUATED);
   return {
     Ready: readiness(input),
-    Reconciling: reconciling(input, { members, stalled: stalled.status === true }),
-    Stalled: stalled,
     Degraded: degradation(input, members),
-    SpecValid: findings.SpecValid ?? yes('Valid'),
-    NodesEligible: findings.NodesEligible ?? yes('Eligible'),
-    MembershipStable: findings.MembershipStable ?? yes('Stable', kept),
-    CredentialsValid: findings.CredentialsValid ?? yes('CredentialsFound'),
-    CertificatesValid: findings.CertificatesValid ?? yes('CertificatesNotAsked'),
-    PeersEncrypted: findings.PeersEncrypted ?? no('TlsDisabled'),
-    ConfigApplied: findings.ConfigApplied ?? yes('ConfigInForce'),
-    UpgradeSafe: findings.UpgradeSafe ?? upgradeSafety(input),
+    SpecValid: found('SpecValid', yes('Valid')),
+    NodesEligible: found('NodesEligible', yes('Eligible')),
+    MembershipStable: found('MembershipStable', yes('Stable', kept)),
+    CredentialsValid: found('CredentialsValid', yes('CredentialsFound')),
+    ConfigApplied: found('ConfigApplied', configInForce(input)),
+    CertificatesValid: found('CertificatesValid'),
+    PeersEncrypted: found('PeersEncrypted'),
+    UpgradeSafe: found('UpgradeSafe', upgradeSafety(input)),
     Rebalancing: findings.Rebalancing ?? lastRebalancing(input),
-    RemotesValid: findings.RemotesValid ?? yes('RemotesUsable'),
+    RemotesValid: found('RemotesValid', yes('RemotesUsable')),
+    DrainProtected: found('DrainProtected'),
   };
+}
+
+/** Members that do not answer read the configuration when they start. */
+function configInForce({ members }: StatusInput): Finding {
+  if (members.some(({ answer }) => answer?.config !== undefined)) return yes('ConfigInForce');
+  return { ...NOT_EVALUATED, message: 'no member reports its configuration' };
 }
 
 /** A pass that ends early does not stop a move, so the condition stays. */
@@ -133,13 +141,6 @@ function lastRebalancing({ cluster }: StatusInput): Finding {
 function upgradeSafety({ layout, spec }: StatusInput): Finding {
   const why = layout === undefined || spec === undefined ? undefined : cannotSpareNode(layout, keepOf(spec.update));
   return why === undefined ? yes('Safe') : no('LayoutCannotSpareNode', `rolling restarts wait for approval: ${why}`);
-}
-
-/** The first finding that requires an administrator. Stalled repeats it. */
-function findStall({ SpecValid, CredentialsValid, CertificatesValid, ConfigApplied }: Findings): Finding | undefined {
-  const refused = ConfigApplied?.reason === 'ConfigRefused' ? ConfigApplied : undefined;
-  const failed = [SpecValid, CredentialsValid, CertificatesValid, refused].find((finding) => finding?.status === false);
-  return failed === undefined ? undefined : yes(failed.reason, failed.message);
 }
 
 function readiness(input: StatusInput): Finding {
@@ -162,38 +163,29 @@ function readiness(input: StatusInput): Finding {
   return yes('Serving', `${sets.length} of ${sets.length} sets are readable and writable`);
 }
 
-function reconciling(input: StatusInput, from: { readonly members: readonly MemberStatus[]; readonly stalled: boolean }): Finding {
-  const { findings } = input;
-  if (input.spec?.paused === true) return no('Paused', 'spec.paused is true: only the status is updated');
-  if (from.stalled) return no('UpToDate', 'see Stalled');
-  if (findings.Reconciling !== undefined) return findings.Reconciling;
-  if (findings.NodesEligible?.status === false) return yes('NodesNotEligible', findings.NodesEligible.message);
-  if (findings.ConfigApplied?.status === false) return yes('Progressing', findings.ConfigApplied.message);
-  if (!input.bootstrapped) {
-    const starting = from.members.filter((member) => member.state !== 'Serving');
-    return yes('Progressing', starting.length === 0 ? 'waiting for every set to become Healthy' : nameMembers(starting));
-  }
-  return no('UpToDate');
-}
-
 function degradation(input: StatusInput, members: readonly MemberStatus[]): Finding {
-  const wrong = input.sets.filter((set) => set.state !== 'Healthy');
-  const lossy = wrong.filter(({ unrecoverable }) => unrecoverable > 0);
-  if (lossy.length > 0 && input.bootstrapped) return yes('ObjectsUnrecoverable', nameSets(lossy));
-  if (wrong.length > 0 && input.bootstrapped) return yes('SetsDegraded', nameSets(wrong));
-  const unavailable = members.filter((member) => !isServing(member) && member.joining !== true);
-  if (unavailable.length > 0 && input.bootstrapped) return yes('MembersNotServing', nameMembers(unavailable));
   if (!input.bootstrapped)
     return { status: 'Unknown', reason: 'NotInService', message: 'the sets have not all been Healthy at the same time yet' };
-  return no('AllHealthy');
+  const wrong = input.sets.filter((set) => set.state !== 'Healthy');
+  const lossy = wrong.filter(({ unrecoverable }) => unrecoverable > 0);
+  if (lossy.length > 0) return yes('ObjectsUnrecoverable', nameSets(lossy));
+  const unavailable = members.filter((member) => !isServing(member) && member.joining !== true);
+  if (wrong.length + unavailable.length === 0) return no('AllHealthy');
+  const finding = wrong.length > 0 ? yes('SetsDegraded', nameSets(wrong)) : yes('MembersNotServing', describeStates(unavailable));
+  const { nowMs, findings, rollout, cluster } = input;
+  const isRolling = findings.Reconciling?.reason === 'RollingRestart' && findings.Stalled?.reason !== 'RolloutStuck';
+  const current = isRolling ? rollout?.current : undefined;
+  const shortfall = { nowMs, current, members: input.members, unavailable: unavailable.map(({ id }) => id), sets: wrong };
+  const isStarting = (current !== undefined || wereNodesStarting(cluster.status)) && isExplainedByStarts(shortfall);
+  return isStarting ? no('NodesStarting', finding.message) : finding;
 }
 
 function phaseOf(input: StatusInput, conditions: Readonly<Record<ConditionType, Finding>>): NonNullable<ClusterStatus['phase']> {
-  if (conditions.Stalled.status === true) return 'Failed';
   if (input.members.length === 0) return 'Pending';
   if (!input.bootstrapped) return 'Starting';
   if (conditions.Ready.status !== true && conditions.Ready.reason !== 'SetsFull') return 'Failed';
-  return conditions.Degraded.status === true ? 'Degraded' : 'Ready';
+  const isUnguarded = conditions.Stalled.status === true && ['GuardsMissing', 'GuardsRefused'].includes(conditions.DrainProtected.reason);
+  return conditions.Degraded.status === true || isUnguarded ? 'Degraded' : 'Ready';
 }
 
 function isServing(member: MemberStatus): boolean {
@@ -215,10 +207,6 @@ function nameSets(sets: readonly SetHealth[]): string {
   return sets
     .map((set) => `set ${set.id} is ${set.state} (${set.voting} of ${set.data + set.parity} slots available): ${set.reason}`)
     .join('; ');
-}
-
-function nameMembers(members: readonly MemberStatus[]): string {
-  return members.map(({ id, nodeName, state, message }) => `member ${id} (${nodeName}) is ${state}: ${message ?? ''}`).join('; ');
 }
 
 /** What is retained after the resource is deleted, and how to adopt it. */

@@ -36,6 +36,8 @@ export type FoundCluster = {
   readonly accessLogBucket?: string | undefined;
   /** Whether the namespace is kept from locking objects in COMPLIANCE mode. */
   readonly deniesComplianceLock?: boolean;
+  /** Whether its nodes are about to get a newer configuration. */
+  readonly isApplyingConfig?: boolean;
 };
 
 export type ClusterLookup =
@@ -92,8 +94,14 @@ export function reachCluster({ namespace, clusterRef }: ClusterLookupKey, from: 
       caBundle: applied?.s3Tls?.caBundle,
       accessLogBucket: service?.accessLogBucket?.split('/')[0],
       deniesComplianceLock: !isHome && allowedNamespaces?.complianceLock === 'Deny',
+      isApplyingConfig: isApplyingConfig(cluster),
     },
   };
+}
+
+function isApplyingConfig({ metadata, status }: OpenLakeCluster): boolean {
+  const { observedGeneration = metadata.generation, conditions = [] } = status ?? {};
+  return observedGeneration !== metadata.generation || conditions.some(({ reason }) => reason === 'ConfigPending');
 }
 
 type Applied = ReturnType<typeof readAppliedSecrets>;

@@ -1,9 +1,11 @@
 /** Writes the outcome of a pass to the status of a bucket or user, if it changed, and records its Events. */
 import type { KubernetesObject } from '@kubernetes/client-node';
+import type { Reason } from '../api/reasons.ts';
 import type { Condition } from '../api/status.ts';
 import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { applyStatus } from '../kube/patch.ts';
+import { isForbidden, isRefused } from '../kube/errors.ts';
+import { applyStatus, withoutEmptyMaps } from '../kube/patch.ts';
 import type { WorkResult } from '../kube/queue.ts';
 import { type Finding, no, writeCondition } from '../plan/conditions.ts';
 import type { Outcome, TenantEvent } from './tenant.ts';
@@ -12,6 +14,10 @@ import type { Outcome, TenantEvent } from './tenant.ts';
 const STEADY_MS = 300_000;
 /** Retry delay while a dependency is missing. */
 const WAITING_MS = 5_000;
+
+/** What these wait for may come with the same commit, or never. */
+const AWAITED: readonly Reason[] = ['ClusterNotFound', 'BucketsMissing', 'SettingHeld', 'RemoteUnavailable'];
+const DEADLINE_MS = 900_000;
 
 export type TenantStatus = { readonly observedGeneration?: number | undefined; readonly conditions?: readonly Condition[] | undefined };
 
@@ -37,16 +43,25 @@ export async function reportOutcome<Status extends TenantStatus>(
   outcome: Outcome<Status>,
   { client, nowMs, record }: ReportContext,
 ): Promise<WorkResult> {
-  const { ready, isStalled = false } = outcome;
+  const { ready } = outcome;
   const from = { previous: previous.conditions ?? [], generation, nowMs: nowMs() };
-  const was = from.previous.find(({ type }) => type === 'Ready');
+  const [was, wasStalled] = ['Ready', 'Stalled'].map((wanted) => from.previous.find(({ type }) => type === wanted));
+  const isWaiting = AWAITED.includes(ready.reason) && was?.reason === ready.reason && was.observedGeneration === generation;
+  const isStalled = outcome.isStalled === true || (isWaiting && from.nowMs - Date.parse(was.lastTransitionTime) > DEADLINE_MS);
   for (const event of outcome.events ?? []) record(about, event);
-  if (isStalled && was?.reason !== ready.reason) record(about, { type: 'Warning', reason: ready.reason, message: ready.message });
+  if (isStalled && (wasStalled?.reason !== ready.reason || wasStalled.observedGeneration !== generation))
+    record(about, { type: 'Warning', reason: ready.reason, message: ready.message });
   const stalled: Finding = isStalled ? { ...ready, status: true } : no('NotStalled');
   const conditions = [writeCondition('Ready', ready, from), writeCondition('Stalled', stalled, from)];
   const status = { ...outcome.status, observedGeneration: generation, conditions };
   const { name, namespace } = about.metadata;
-  if (hashOf(status) !== hashOf(previous)) await applyStatus(client, { ...about, metadata: { name, namespace }, status });
-  const regularMs = ready.status === true || isStalled ? STEADY_MS : WAITING_MS;
+  try {
+    if (hashOf(withoutEmptyMaps(status)) !== hashOf(previous))
+      await applyStatus(client, { ...about, metadata: { name, namespace }, status });
+  } catch (error) {
+    if (isForbidden(error) || isRefused(error)) record(about, { type: 'Warning', reason: 'StatusNotWritten', message: error.message });
+    throw error;
+  }
+  const regularMs = ready.status === true || outcome.isStalled === true ? STEADY_MS : WAITING_MS;
   return { kind: 'done', requeueAfterMs: Math.min(regularMs, outcome.requeueAfterMs ?? regularMs) };
 }

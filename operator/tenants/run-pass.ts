@@ -2,7 +2,7 @@
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { AwsError } from '../../node/client/aws-client.ts';
 import { check, describeProblem } from '../../node/config/check.ts';
-import { isNotFound, unless } from '../kube/errors.ts';
+import { ApiError, isForbidden, isNotFound, isRefused, unless } from '../kube/errors.ts';
 import { getObject, mergeObject } from '../kube/patch.ts';
 import type { WorkResult } from '../kube/queue.ts';
 import type { Resource } from '../kube/resources.ts';
@@ -18,8 +18,10 @@ type Place = { readonly namespace: string; readonly name: string };
 
 export type PassContext = ReportContext & { readonly caches: Caches; readonly onError: (what: string, error: unknown) => void };
 
-/** The retry delay of an incomplete pass for a resource in a namespace that the cluster does not allow. */
-const CLOSED_RETRY_MS = 5_000;
+/** The retry delay of a deletion that waits, and of an incomplete pass in a namespace that the cluster does not allow. */
+const RETRY_MS = 5_000;
+/** Longer, because each attempt to write a Secret can create an access key. */
+const REFUSED_RETRY_MS = 30_000;
 
 export type PassOf<Spec, Status> = {
   readonly resource: Resource;
@@ -55,7 +57,10 @@ async function decide<Spec extends TenantSpec, Status extends TenantStatus>(
   if (problems !== '' && !isDeleted) return unchanged(status, no('ResourceInvalid', problems), true);
   const lookup = await findCluster({ namespace: tenant.namespace, clusterRef: tenant.spec.clusterRef }, context);
   if (lookup.closed === undefined)
-    return await work(of, { ...seen, lookup }, context).catch((error: unknown) => unchanged<Status>(status, ...explain(error)));
+    return await work(of, { ...seen, lookup }, context).catch((error: unknown) => ({
+      ...unchanged<Status>(status, ...explain(error)),
+      ...(error instanceof ApiError && { requeueAfterMs: REFUSED_RETRY_MS }),
+    }));
   // Whatever happens, the namespace reads the same status.
   const closed = unchanged(status, lookup.closed, true);
   try {
@@ -65,7 +70,7 @@ async function decide<Spec extends TenantSpec, Status extends TenantStatus>(
   } catch (error) {
     context.onError(`${of.resource.plural}/${tenant.namespace}/${tenant.name}`, error);
   }
-  return { ...closed, requeueAfterMs: CLOSED_RETRY_MS };
+  return { ...closed, requeueAfterMs: RETRY_MS };
 }
 
 /** Applies the resource, or removes what it created. */
@@ -85,7 +90,8 @@ async function work<Spec extends TenantSpec, Status extends TenantStatus>(
     lookup.kind === 'found' && of.kind.needsCleanup(spec)
       ? await of.kind.remove(tenant, lookup.cluster)
       : { waitsFor: undefined, events: lookup.kind === 'found' ? [] : of.kind.abandon(tenant) };
-  if (removed.waitsFor !== undefined) return unchanged(status, removed.waitsFor);
+  if (removed.waitsFor !== undefined)
+    return { ...unchanged(status, removed.waitsFor, removed.waitsFor.reason === 'BucketNotEmpty'), requeueAfterMs: RETRY_MS };
   await setFinalizer(of, tenant, { isWanted: false, context });
   const about = { apiVersion: of.resource.apiVersion, kind: of.resource.kind, metadata: { namespace, name: tenant.name, uid: tenant.uid } };
   for (const event of removed.events) context.record(about, event);
@@ -126,6 +132,8 @@ function unchanged<Status extends TenantStatus>(status: Status, ready: Finding, 
 /** Classifies an error from the cluster, including whether it requires an administrator. Rethrows all other errors. */
 function explain(error: unknown): [Finding, boolean] {
   if (error instanceof NoAnswer) return [no('StorageUnavailable', error.message), false];
+  // A quota or an admission policy can refuse a user's Secret.
+  if (isForbidden(error) || isRefused(error)) return [no('ChildRefused', error.message), true];
   if (!(error instanceof AwsError)) throw error;
   if (error.status === 501) return [no('NodesTooOld', `the cluster's nodes do not support this request: ${error.message}`), true];
   return error.status >= 500 ? [no('StorageUnavailable', error.message), false] : [no('RequestRefused', error.message), true];

@@ -16,6 +16,7 @@ import { type Change, type Informer, startInformer } from '../kube/informer.ts';
 import { createQueue, type WorkResult } from '../kube/queue.ts';
 import { type Resource, resources } from '../kube/resources.ts';
 import { type BucketContext, bucketKind, bucketNameOf } from './bucket/bucket.ts';
+import { activeFields } from './bucket/omitted-settings.ts';
 import { reachCluster } from './find-cluster.ts';
 import { type PassContext, type PassOf, runPass } from './run-pass.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
@@ -120,6 +121,7 @@ export function startTenants(options: TenantOptions): Tenants {
         onError,
         onChange: (change) => {
           if (change.after !== undefined && !isLinkReport(change)) add(resources.buckets, change.after);
+          if (change.after === undefined && change.before !== undefined && isWorking) reportRetained(change.before, options);
           // Users may name it.
           if (affectsUsers(change)) addUsers(namespace);
         },
@@ -185,6 +187,17 @@ export function startTenants(options: TenantOptions): Tenants {
       await Promise.all([...buckets.values(), ...users.values()].map((informer) => informer.stop()));
     },
   };
+}
+
+/** A pruned resource leaves no status that could say what its bucket goes on doing. */
+function reportRetained(bucket: RawBucket, { record }: TenantOptions): void {
+  const { spec, status } = bucket;
+  const fields = status?.bucketName === undefined || spec.deletionPolicy === 'Delete' ? [] : activeFields(spec);
+  if (fields.length === 0) return;
+  const remedy = 'apply the resource without them and with spec.omittedSettings: Remove, and then delete it';
+  const message = `bucket ${status?.bucketName} is retained with these settings in effect: ${fields.join(', ')}. To remove them, ${remedy}`;
+  const { apiVersion, kind } = resources.buckets;
+  record({ ...bucket, apiVersion, kind }, { type: 'Warning', reason: 'BucketRetained', message });
 }
 
 /** A cluster that is not ready is swept when it becomes ready. */

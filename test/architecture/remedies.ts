@@ -7,6 +7,7 @@ type Proof = readonly [file: string, name: string] | { readonly neverRun: string
 
 const plan = (name: string): Proof => ['test/operator/plan/remedies.test.ts', name];
 const operator = (name: string): Proof => ['test/operator/main/operator.test.ts', name];
+const protection = (name: string): Proof => ['test/kube/protection.test.ts', name];
 const move = (name: string): Proof => ['native/simulation/tests/rebalancing.rs', name];
 const loss = (name: string): Proof => ['native/simulation/tests/rebalancing/unrecoverable.rs', name];
 
@@ -154,6 +155,8 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
       writtenOff,
     ],
     '`RolloutStuck`': [['test/kube/rollout.test.ts', 'the correction replaces the broken pod first']],
+    '`PodCannotReturn`': [protection('a tainted node keeps its pod'), protection('a pod that admission would refuse')],
+    '`ProgressDeadlineExceeded`': [['test/operator/plan/progress.test.ts', 'a wait is Stalled at the deadline']],
     '`SecretMissing`': [secretCorrected],
     '`CertificateMissing`': [
       ['test/operator/plan/peer-tls/pass.process.test.ts', 'a new cluster that asks for TLS waits for its Secret'],
@@ -164,6 +167,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
     '`ChildRefused`': [operator('what the API server refuses is Stalled')],
     '`ChildNotOurs`': [operator('an object in the place of a child')],
   },
+  'Drains are not guarded': { text: [protection('guards that admission refuses')] },
   'The operator is down or failing': {
     '`waiting`': [operator('an operator waits for a CRD')],
     '`reconcile failed`': [operator('whichever write fails, the end is the same')],

@@ -23,7 +23,7 @@ const spec = (change: object = {}): object => ({
 });
 
 const isWhole = (status: ClusterStatus): boolean =>
-  condition(status, 'Ready').status === 'True' && condition(status, 'Degraded').status === 'False' && status.membersReady === '4/4';
+  condition(status, 'Ready').status === 'True' && condition(status, 'Degraded').reason === 'AllHealthy' && status.membersReady === '4/4';
 
 describe('begin and end', () => {
   let cluster: KubeCluster;

@@ -70,7 +70,7 @@ export function condition(
 
 /** Whether the cluster is Ready and every member serves. Ready alone holds before the last node has opened its S3 port. */
 export function allMembersServe(status: ClusterStatus): boolean {
-  return condition(status, 'Ready').status === 'True' && condition(status, 'Degraded').status === 'False';
+  return condition(status, 'Ready').status === 'True' && condition(status, 'Degraded').reason === 'AllHealthy';
 }
 
 /**

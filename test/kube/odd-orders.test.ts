@@ -35,7 +35,7 @@ const spec = (repository: string, memory = '128Mi'): object => ({
 const isWhole = (status: ClusterStatus): boolean =>
   condition(status, 'Ready').status === 'True' &&
   status.membersReady === '4/4' &&
-  condition(status, 'Degraded').status === 'False' &&
+  condition(status, 'Degraded').reason === 'AllHealthy' &&
   condition(status, 'Stalled').status === 'False' &&
   condition(status, 'Reconciling').status === 'False';
 

@@ -17,7 +17,7 @@ function spec(env: readonly { readonly name: string; readonly value: string }[])
 
 const isWhole = (status: ClusterStatus): boolean =>
   condition(status, 'Ready').status === 'True' &&
-  condition(status, 'Degraded').status === 'False' &&
+  condition(status, 'Degraded').reason === 'AllHealthy' &&
   condition(status, 'Reconciling').status === 'False';
 
 describe('a rolling restart that goes wrong', () => {

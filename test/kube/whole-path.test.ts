@@ -75,7 +75,7 @@ function places(status: ClusterStatus | undefined): unknown {
 }
 
 const isWhole = (status: ClusterStatus): boolean =>
-  condition(status, 'Ready').status === 'True' && status.setsHealthy === '1/1' && condition(status, 'Degraded').status === 'False';
+  condition(status, 'Ready').status === 'True' && status.setsHealthy === '1/1' && condition(status, 'Degraded').reason === 'AllHealthy';
 
 describe('a cluster on Kubernetes', () => {
   before(async () => {

@@ -13,6 +13,9 @@ end
 local function holds(name)
   return seen[name] ~= nil and seen[name].status == "True"
 end
+if holds("Stalled") and seen["Stalled"].reason == "WaitingForApproval" and not holds("Degraded") then
+  return { status = "Suspended", message = seen["Stalled"].message }
+end
 if holds("Stalled") then
   return { status = "Degraded", message = seen["Stalled"].message }
 end
@@ -23,7 +26,7 @@ if holds("Reconciling") then
   return { status = "Progressing", message = seen["Reconciling"].message }
 end
 if holds("Ready") then
-  return { status = "Healthy", message = seen["Ready"].message }
+  return { status = "Healthy", message = seen[holds("Rebalancing") and "Rebalancing" or "Ready"].message }
 end
 if seen["Ready"] ~= nil then
   health.message = seen["Ready"].message

@@ -42,13 +42,25 @@ groups:
           summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: the health of {{ $value }} erasure sets is unknown"
           runbook_url: RUNBOOK_URL#the-health-of-sets-is-not-known
       - alert: OpenLakeClusterStalled
-        expr: max by (exported_namespace, name, reason) (openlake_operator_condition{type="Stalled", status="True"}) == 1
+        # A wait for approval is no fault, and the other causes have alerts of their own.
+        expr: |
+          max by (exported_namespace, name, reason) (openlake_operator_condition{type="Stalled", status="True", reason!="WaitingForApproval"}) == 1
+            unless on (exported_namespace, name, reason)
+              openlake_operator_condition{type=~"Ready|MembershipStable|Rebalancing|DrainProtected", reason!="NodeGone"}
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }} is stalled and requires intervention: {{ $labels.reason }}"
           runbook_url: RUNBOOK_URL#the-operator-waits-for-a-person
+      - alert: OpenLakeDrainsUnguarded
+        expr: max by (exported_namespace, name) (openlake_operator_condition{type="DrainProtected", reason=~"GuardsMissing|GuardsRefused"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: drain guards are missing, so drains can take erasure sets offline"
+          runbook_url: RUNBOOK_URL#drains-are-not-guarded
       - alert: OpenLakeReplacementBlocked
         expr: |
           max by (exported_namespace, name, reason) (openlake_operator_condition{type="MembershipStable",

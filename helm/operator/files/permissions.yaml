@@ -49,6 +49,7 @@ watched:
       - get
       - list
       - watch
+      - create
       - patch
       - delete
   - apiGroups:

@@ -23,7 +23,7 @@ const GOOD: Readonly<Partial<Record<ConditionType, Condition['status']>>> = {
   UpgradeSafe: 'True',
 };
 /** Reasons that are shown although the status is good. */
-const ALSO_SHOWN: readonly string[] = ['Paused', 'CertificateExpiresSoon', 'LinksNotEncrypted'];
+const ALSO_SHOWN: readonly string[] = ['Paused', 'CertificateExpiresSoon', 'LinksNotEncrypted', 'GuardsMissing', 'GuardsRefused'];
 
 export function describeCluster({ metadata, status }: RawCluster, warnings: readonly string[]): string {
   const title = `cluster ${metadata?.namespace}/${metadata?.name}`;
@@ -62,6 +62,7 @@ function summary({ phase, membersReady, setsHealthy, writable, version }: Cluste
 
 function isNotable({ type, status, reason }: Condition): boolean {
   if (type === 'Rebalancing') return !reasons[reason as Reason]?.impact.startsWith('none') && reason !== 'Paused';
+  if (reason === 'NotEvaluated') return false;
   const good = GOOD[type as ConditionType];
   return ALSO_SHOWN.includes(reason) || (good !== undefined && status !== good);
 }

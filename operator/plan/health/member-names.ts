@@ -13,3 +13,7 @@ export function nameMembers(observed: readonly { readonly member: Named }[]): st
 export function listMembers(members: readonly Named[]): string {
   return members.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ');
 }
+
+export function describeStates(members: readonly MemberStatus[]): string {
+  return members.map(({ id, nodeName, state, message }) => `member ${id} (${nodeName}) is ${state}: ${message ?? ''}`).join('; ');
+}

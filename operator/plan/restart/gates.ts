@@ -6,10 +6,11 @@
  * | mayAct | the resource is neither paused nor deleted, and this operator certainly still holds the Lease |
  * | agreement | nodes agree on the state of the member's sets |
  * | previousBack | the previously restarted member has been serving with all its drives for `update.minReadySeconds` |
+ * | canReturn | no taint, lack of resources or admission rule would keep the new pod from starting (obstacles.ts) |
  * | safety | the safety rule (node/layout/safety.ts) allows it, with the write or read quorum by `update.availability` |
  *
  * Gates consider only the member's own sets, so failures elsewhere block nothing. Deleting a pod whose container is not running does not
- * reduce availability, so it needs only mayAct.
+ * reduce availability, so it needs only mayAct and canReturn.
  */
 import { whyNotStopped } from '../../../node/layout/safety.ts';
 import type { ClusterSpec } from '../../api/cluster.ts';
@@ -32,6 +33,8 @@ export type GateInput = {
   readonly layout: LayoutStatus;
   readonly sets: readonly SetHealth[];
   readonly members: readonly ObservedMember[];
+  /** Why members would get no new pod, by ID. */
+  readonly obstacles?: ReadonlyMap<number, string>;
   /** The member that was restarted last. */
   readonly previous: Previous | undefined;
 };
@@ -56,7 +59,7 @@ const shut = (reason: Reason, message: string): GateResult => ({ allowed: false,
 
 /** The first closed gate, if any. */
 export function mayRestart(target: ObservedMember, input: GateInput): GateResult {
-  const gates: readonly Gate[] = target.pod?.running === false ? [mayAct] : [mayAct, agreement, previousBack, safety];
+  const gates: readonly Gate[] = target.pod?.running === false ? [mayAct, canReturn] : [mayAct, agreement, previousBack, canReturn, safety];
   for (const gate of gates) {
     const result = gate(target, input);
     if (!result.allowed) return result;
@@ -69,6 +72,11 @@ function mayAct(_target: ObservedMember, input: GateInput): GateResult {
   if (input.deleting) return shut('RolloutPaused', 'the resource is being deleted');
   if (input.leaseAgeMs > MAX_LEASE_AGE_MS) return shut('LeaseTooOld', `the Lease was renewed ${Math.round(input.leaseAgeMs / 1000)} s ago`);
   return open;
+}
+
+function canReturn({ member }: ObservedMember, { obstacles }: GateInput): GateResult {
+  const obstacle = obstacles?.get(member.id);
+  return obstacle === undefined ? open : shut('PodCannotReturn', `member ${member.id} is not restarted, because ${obstacle}`);
 }
 
 function agreement({ member }: ObservedMember, { layout, sets }: GateInput): GateResult {

@@ -1,18 +1,23 @@
 /** The restart step: whether pods need a restart, which one is next, and how the status reports it. */
-import { APPROVE_ROLLOUT, RESTART_FIELDS, REVISION } from '../../api/annotations.ts';
+import type { V1DaemonSet, V1Pod } from '@kubernetes/client-node';
+import { APPROVE_ROLLOUT, RESTART_FIELDS, REVISION, SKIP_ADMISSION_CHECK } from '../../api/annotations.ts';
 import type { RolloutStatus } from '../../api/status.ts';
 import { no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft, STEADY_MS } from '../draft.ts';
 import { withObjects } from '../health/sets.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
+import type { Snapshot } from '../snapshot.ts';
 import { lastTemplates } from '../templates.ts';
+import { findObstacle } from './obstacles.ts';
 import { planRollout, type Restart } from './rollout.ts';
 
 /** The next member may restart as soon as the previous one is back, so a rollout is polled more often. */
 const ROLLING_MS = 200;
 
+type CheckedRestart = Restart & { readonly successor: V1Pod | undefined };
+
 /** The pod to restart now, if there is one. */
-export function planRestart(draft: Draft, { resource, layout, children, devices }: PlacedCluster): Restart | undefined {
+export function planRestart(draft: Draft, { resource, layout, children, devices }: PlacedCluster): CheckedRestart | undefined {
   const { snapshot, status, findings } = draft;
   const { nowMs, leaseAgeMs, cluster } = snapshot;
   const templates = Object.fromEntries(
@@ -23,6 +28,17 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
       return [pool.name, { revision: annotations[REVISION] ?? '', restartFields: annotations[RESTART_FIELDS] ?? '', capabilities }];
     }),
   );
+  const templateOf = (pool: string): V1DaemonSet | undefined =>
+    children.daemonSets[resource.spec.pools.findIndex(({ name }) => name === pool)];
+  const obstacles = status.members.flatMap((observed) => {
+    const { id, pool } = observed.member;
+    const obstacle = findObstacle(observed, {
+      spec: resource.spec,
+      template: templateOf(pool)?.spec?.template.spec,
+      refusal: snapshot.podRefusal,
+    });
+    return obstacle === undefined ? [] : [[id, obstacle] as const];
+  });
   const { rollout, restart, stuck, active } = planRollout({
     nowMs,
     leaseAgeMs,
@@ -38,6 +54,7 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
     lastTemplates: lastTemplates(resource, snapshot),
     configHashes: children.configHashes,
     devices,
+    obstacles: new Map(obstacles),
     recorded: cluster.status.rollout,
   });
   status.rollout = rollout;
@@ -50,11 +67,23 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
   const isBusy = active || !status.bootstrapped || findings.ConfigApplied !== undefined || findings.Reconciling !== undefined;
   const isRolling = active && rollout?.blockedReason === undefined && restart === undefined;
   draft.requeueAfterMs = isRolling ? ROLLING_MS : isBusy ? BUSY_MS : STEADY_MS;
-  return restart;
+  const isChecked = cluster.annotations[SKIP_ADMISSION_CHECK] !== 'true';
+  return restart && { ...restart, successor: isChecked ? successorOf(templateOf(restart.pod.pool), snapshot) : undefined };
+}
+
+/** The pod that a DaemonSet creates, as admission sees it. */
+function successorOf({ metadata, spec }: V1DaemonSet = {}, { children }: Snapshot): V1Pod {
+  const { name = '', namespace = '' } = metadata ?? {};
+  const owners = children.filter((child) => child.kind === 'DaemonSet' && child.name === name);
+  const ownerReferences = owners.map(({ uid }) => ({ apiVersion: 'apps/v1', kind: 'DaemonSet', name, uid, controller: true }));
+  // A fixed name, because the message of a refusal has it.
+  const own = { name: `${name}-dry-run`, namespace, ownerReferences };
+  return { apiVersion: 'v1', kind: 'Pod', ...spec?.template, metadata: { ...spec?.template.metadata, ...own } };
 }
 
 /** Deletes the member's pod. Its DaemonSet recreates it from the latest template. */
-export function restartPod(draft: Draft, { pod, message }: Restart): void {
+export function restartPod(draft: Draft, { pod, message, successor }: CheckedRestart): void {
+  draft.successor = successor;
   draft.actions.push({ kind: 'delete-pod', name: pod.name, uid: pod.uid });
   draft.events.push({ type: 'Normal', reason: 'RestartingPod', message });
 }

@@ -160,8 +160,9 @@ function finish(rollout: RolloutStatus): RolloutStatus {
   return { ...rest, done: rest.total };
 }
 
-/** Pods that are not running go first, at no cost to availability. Nodes that are being drained go last: a restart may hang there. */
-function rank({ pod, node }: ObservedMember): number {
+/** Pods that are not running go first, at no cost to availability. Nodes that are being drained go late: a restart may hang there. */
+function rank({ member, pod, node }: ObservedMember, { obstacles }: RolloutInput): number {
+  if (obstacles?.has(member.id) === true) return 4;
   if (pod?.running === false) return 0;
   if (whyLeaving(node) !== undefined) return 3;
   return pod?.ready === false ? 1 : 2;
@@ -176,7 +177,8 @@ function findNext(
   stale: readonly ObservedMember[],
   context: RolloutContext,
 ): { readonly target?: WithPod; readonly blocked?: Blocked | undefined } {
-  const order = stale.filter(hasPod).toSorted((left, right) => rank(left) - rank(right) || right.member.id - left.member.id);
+  const { input } = context;
+  const order = stale.filter(hasPod).toSorted((left, right) => rank(left, input) - rank(right, input) || right.member.id - left.member.id);
   let first: ReturnType<typeof findNext> = {};
   for (const target of order) {
     const blocked = whyBlocked(target, context);

@@ -1,9 +1,10 @@
 /** The console's OIDC client secret, from the Secret that the resource references. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
+import { no } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 
-/** An unusable Secret gets only a Warning, because a console setting must not stop restarts and replacements. No message shows a value. */
-export function findConsoleSecret({ snapshot, events }: Draft, { spec, metadata }: OpenLakeCluster): string | undefined {
+/** An unusable Secret is only reported, because a console setting must not stop restarts and replacements. No message shows a value. */
+export function findConsoleSecret({ snapshot, events, status }: Draft, { spec, metadata }: OpenLakeCluster): string | undefined {
   const reference = spec.console.enabled ? spec.console.oidc?.clientSecretRef : undefined;
   if (reference === undefined) return undefined;
   const found = snapshot.secrets.find(({ name }) => name === reference.name);
@@ -14,6 +15,8 @@ export function findConsoleSecret({ snapshot, events }: Draft, { spec, metadata 
     found === undefined
       ? `${place} does not exist, expected a client secret in its key ${reference.key}`
       : `${place}: key ${reference.key} is not a client secret of 1 to 4096 printable ASCII characters`;
-  events.push({ type: 'Warning', reason: 'ConsoleOidcDisabled', message: `spec.console.oidc.clientSecretRef: ${problem}` });
+  const message = `spec.console.oidc.clientSecretRef: ${problem}`;
+  events.push({ type: 'Warning', reason: 'ConsoleOidcDisabled', message });
+  status.unmet = [...status.unmet, no('ConsoleOidcDisabled', message)];
   return undefined;
 }

@@ -66,6 +66,19 @@ function driftHash(document: string, found: string): string {
   return hashOf([document, found]).slice(0, 16);
 }
 
+/** Whether the mark is that of a deletion, and the setting has not changed since. */
+export function isRemoved(mark: string | undefined, found: string): boolean {
+  return mark === driftHash('', found);
+}
+
+/** Undefined if a bucket policy denies this read, as it can even to the root user. */
+export async function readIfAllowed(storage: StorageClient, bucket: string, parameter: string): Promise<string | undefined> {
+  return await readSetting(storage, bucket, parameter).catch((error: unknown) => {
+    if (error instanceof AwsError && error.code === 'AccessDenied') return undefined;
+    throw error;
+  });
+}
+
 /** The setting as the cluster returns it; empty if the bucket has none. */
 export async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
   try {

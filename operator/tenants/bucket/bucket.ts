@@ -11,16 +11,17 @@ import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../../n
 import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
 import { checkCache } from '../../api/bucket-rules.ts';
 import { GROUP } from '../../api/cluster.ts';
-import { no, yes } from '../../plan/conditions.ts';
+import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { FoundCluster } from '../find-cluster.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantKind } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
-import { applySettings } from './apply-settings.ts';
+import { type AppliedSettings, applySettings } from './apply-settings.ts';
 import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
 import { isCacheBucket } from './cache.ts';
 import { holdUnderLink } from './hold-settings.ts';
 import { applyLink, type LinkPass, releaseLink } from './link.ts';
+import { completeSpec, describeRetained, findRetained } from './omitted-settings.ts';
 import { restrictSettings } from './restrict-settings.ts';
 
 type Bucket = Tenant<BucketSpec, BucketStatus>;
@@ -54,7 +55,7 @@ export function bucketKind({ findRival, nowMs }: BucketContext): TenantKind<Buck
       const rival = findRival(bucket);
       if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster);
       const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
-      return { ready: no('NameTaken', message), isStalled: true, status: {} };
+      return { ready: no('NameTaken', message), isStalled: true, status: { settings: bucket.status.settings ?? {} } };
     },
     remove: async (bucket, cluster) => {
       const pass = passOf(bucket, cluster);
@@ -95,19 +96,19 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   if (problems.length > 0)
     return { ready: no('SettingRefused', problems.map(describeProblem).join('; ')), isStalled: true, status: { endpoint } };
   const conflict = await claimBucket(bucket, owner, cluster);
-  if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint } };
+  if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint, settings } };
 
-  const { wanted, denied, repair } = await restrictSettings(storage, { name, spec: bucket.spec }, cluster.deniesComplianceLock === true);
+  const spec = await completeSpec(storage, { name, spec: bucket.spec });
+  const { wanted, denied, repair } = await restrictSettings(storage, { name, spec }, cluster.deniesComplianceLock === true);
   // An unlink comes first, as the link may exclude versioning. A new link comes last, so that nothing is fetched before encryption is on.
   const unlinked = bucket.spec.remote === undefined ? await applyLink(pass, false) : undefined;
   // First, as a new policy that is refused leaves the old one in place.
   const repaired = await applySettings(asNamespace, { name, wanted: repair, marks: {} });
-  const {
-    marks,
-    restored,
-    refused: rejected,
-    held,
-  } = await applySettings(asNamespace, { name, wanted, marks: settings }, holdUnderLink(pass));
+  const { marks, restored, held, ...applied } = await applySettings(asNamespace, { name, wanted, marks: settings }, holdUnderLink(pass));
+  // A namespace omits a setting in order to leave it to an administrator.
+  const enforced = applied.refused.filter(({ field, message }) => !(field in bucket.spec) && message.includes(SET_BY_ADMINISTRATOR));
+  const rejected = applied.refused.filter((refusal) => !enforced.includes(refusal));
+  const retained = await findRetained(storage, { name, spec: bucket.spec, marks: settings });
   const hasUnwantedRules = 'lifecycle' in settings && [...denied, ...rejected, ...held].some(({ field }) => field === 'lifecycle');
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   // What an administrator's own policy grants is their decision.
@@ -115,17 +116,12 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   const refused = [...denied, ...rejected, ...unrepaired];
   const unapplied = [...refused, ...held];
   // The status keeps recording that the resource applied a setting, even while a change of it is rejected or held back.
-  const kept = Object.entries(settings).filter(([field]) => unapplied.some((one) => one.field === field));
-  const messages = [
-    ...unapplied.map(({ field, message }) => `spec.${field}: ${message}`),
-    ...(link.waitsFor ? [link.waitsFor.message] : []),
-  ];
+  const kept = Object.entries(settings).filter(([field]) => retained.includes(field) || unapplied.some((one) => one.field === field));
   const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
-  const reason = refused.length > 0 ? 'SettingRefused' : isOnlyHeld ? 'SettingHeld' : link.waitsFor?.reason;
-  const ready = reason === undefined ? yes('InForce', `bucket ${name} matches the spec`) : no(reason, messages.join('; '));
   return {
-    ready,
-    isStalled: refused.length > 0 || link.isStalled === true,
+    ready: readiness(name, { refused, held, enforced, retained, waitsFor: link.waitsFor }),
+    // Nodes refuse a link until they have loaded its remote, which the same commit may have added.
+    isStalled: refused.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
     requeueAfterMs: isOnlyHeld ? HELD_MS : link.requeueAfterMs,
     status: {
       bucketName: name,
@@ -146,6 +142,25 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
       ),
     ],
   };
+}
+
+type Shortfalls = Readonly<Record<'refused' | 'held' | 'enforced', AppliedSettings['refused']>> & {
+  readonly retained: readonly string[];
+  readonly waitsFor: Finding | undefined;
+};
+
+function readiness(name: string, { refused, held, enforced, retained, waitsFor }: Shortfalls): Finding {
+  const message = [
+    ...[...refused, ...held].map((one) => `spec.${one.field}: ${one.message}`),
+    ...(waitsFor ? [waitsFor.message] : []),
+    ...describeRetained(retained),
+  ].join('; ');
+  const reason = refused.length > 0 ? 'SettingRefused' : (waitsFor?.reason ?? (held.length > 0 ? 'SettingHeld' : undefined));
+  if (reason !== undefined) return no(reason, message);
+  // All that the spec says is applied, and programs wait for that.
+  if (retained.length > 0) return yes('SettingRetained', message);
+  const exceptions = enforced.length === 0 ? '' : `, apart from an administrator's ${enforced.map(({ field }) => field).join(', ')}`;
+  return yes('InForce', `bucket ${name} matches the spec${exceptions}`);
 }
 
 /** Creates or adopts the bucket for the namespace, unless it owns it already. Returns why that is impossible, if it is. */

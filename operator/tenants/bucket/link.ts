@@ -1,8 +1,8 @@
 /**
  * Reconciles `spec.remote`, the link of a bucket to a remote bucket.
  *
- * The operator ends only a link that the resource's status records, so one that an administrator made is left alone. A pass takes one step
- * of an unlink, because all buckets and users share one worker.
+ * Unless `spec.omittedSettings` is `Remove`, the operator ends only a link that the resource's status records, so one that an administrator
+ * made is left alone. A pass takes one step of an unlink, because all buckets and users share one worker.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { AwsError } from '../../../node/client/aws-client.ts';
@@ -72,13 +72,15 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
   const { bucket, name } = pass;
   const { spec, status } = bucket;
   const problems = checkLinkSpec(spec).map(describeProblem).join('; ');
-  if (spec.remote === undefined && status.remote === undefined) return { status: undefined, events: [] };
+  const removesAny = spec.remote === undefined && spec.omittedSettings === 'Remove' && spec.cache === undefined;
+  if (spec.remote === undefined && status.remote === undefined && !removesAny) return { status: undefined, events: [] };
   let known = status.remote;
   try {
     let found = await readLink(sender(pass), name);
     const wanted = spec.remote === undefined || problems !== '' ? undefined : wantedLink(spec.remote, found);
     const target = found && targetOf(found.link);
-    known = found && [status.remote?.target, wanted && targetOf(wanted)].includes(target) ? describeLink(found, pass) : undefined;
+    const isManaged = removesAny || [status.remote?.target, wanted && targetOf(wanted)].includes(target);
+    known = found && isManaged ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
     if (wanted === undefined) return known === undefined ? { status: undefined, events: [] } : await unlink(known, pass);
     // Linking again cancels an unlink that has begun.
@@ -94,11 +96,19 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
     const message = `linked the bucket ${name} to ${targetOf(wanted)} as ${wanted.mode}`;
     return { ...outcomeOf(found, pass), events: [{ type: 'Normal', reason: 'BucketLinked', message }] };
   } catch (error) {
-    // The resource only described an administrator's link, and no longer does.
-    if (spec.remote === undefined && messageOf(error).includes(SET_BY_ADMINISTRATOR)) return { status: undefined, events: [] };
-    const [waitsFor, requeueAfterMs] = explain(error, spec);
-    return { status: known, waitsFor, isStalled: true, events: [], requeueAfterMs };
+    return failureOf(error, { spec, known });
   }
+}
+
+function failureOf(error: unknown, { spec, known }: { readonly spec: BucketSpec; readonly known: LinkStatus | undefined }): LinkOutcome {
+  // The link is an administrator's, or the nodes are too old to have one.
+  const isNoneOfOurs =
+    messageOf(error).includes(SET_BY_ADMINISTRATOR) || (error instanceof AwsError && TOO_OLD.includes(error.code) && !known);
+  if (spec.remote === undefined && isNoneOfOurs) return { status: undefined, events: [] };
+  // A node that restarts is no reason to report a link that nothing has shown.
+  if (spec.remote === undefined && known === undefined && !(error instanceof AwsError && error.status < 500)) throw error;
+  const [waitsFor, requeueAfterMs] = explain(error, spec);
+  return { status: known, waitsFor, isStalled: waitsFor.reason !== 'RemoteUnavailable', events: [], requeueAfterMs };
 }
 
 function refuseNewDeletes(wanted: Link, found: LinkedBucket | undefined): void {

@@ -1,11 +1,9 @@
 /** Restricts the desired settings of a bucket to what the cluster allows its namespace. */
 
-import { AwsError } from '../../../node/client/aws-client.ts';
-import type { BucketSpec } from '../../api/bucket.ts';
 import type { StorageClient } from '../storage-client.ts';
-import { type AppliedSettings, readSetting } from './apply-settings.ts';
+import { type AppliedSettings, readIfAllowed, readSetting } from './apply-settings.ts';
 import { COMPLIANCE_DENIED, isNewComplianceLock, withComplianceRule } from './compliance-lock.ts';
-import { type WantedSetting, wantedSettings } from './wanted-settings.ts';
+import { type CompleteSpec, type WantedSetting, wantedSettings } from './wanted-settings.ts';
 
 export type RestrictedSettings = {
   readonly wanted: readonly WantedSetting[];
@@ -16,7 +14,7 @@ export type RestrictedSettings = {
 
 export async function restrictSettings(
   storage: StorageClient,
-  { name, spec }: { readonly name: string; readonly spec: BucketSpec },
+  { name, spec }: { readonly name: string; readonly spec: CompleteSpec },
   isDenied: boolean,
 ): Promise<RestrictedSettings> {
   const wanted: WantedSetting[] = [];
@@ -25,19 +23,15 @@ export async function restrictSettings(
     const { field, parameter } = setting;
     const document = field === 'policy' ? withComplianceRule(setting.document, { bucket: name, isDenied }) : setting.document;
     if (document === undefined) denied.push({ field, message: 'expected a JSON object' });
-    else if (field === 'objectLock' && isDenied && isNewComplianceLock(spec.objectLock, await readIfAllowed(storage, name, parameter)))
+    else if (
+      field === 'objectLock' &&
+      isDenied &&
+      isNewComplianceLock(spec.objectLock, (await readIfAllowed(storage, name, parameter)) ?? '')
+    )
       denied.push({ field, message: COMPLIANCE_DENIED });
     else wanted.push({ ...setting, document });
   }
   const present = await readSetting(storage, name, 'policy');
   const document = withComplianceRule(present, { bucket: name, isDenied }) ?? present;
   return { wanted, denied, repair: document === present ? [] : [{ field: 'policy', parameter: 'policy', document }] };
-}
-
-/** A bucket policy can deny even the root user this read. */
-async function readIfAllowed(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
-  return await readSetting(storage, bucket, parameter).catch((error: unknown) => {
-    if (error instanceof AwsError && error.code === 'AccessDenied') return '';
-    throw error;
-  });
 }

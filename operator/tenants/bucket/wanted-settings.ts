@@ -18,34 +18,50 @@ export type WantedSetting = {
   readonly document: string;
 };
 
+/** The subresource of each field. */
+export const PARAMETERS = {
+  cache: 'cache',
+  versioning: 'versioning',
+  objectLock: 'object-lock',
+  encryption: 'encryption',
+  quota: 'quota',
+  etag: 'etagConfiguration',
+  lifecycle: 'lifecycle',
+  cors: 'cors',
+  tags: 'tagging',
+  policy: 'policy',
+} as const;
+
+/** With an empty value for `etag`, which a resource cannot have. */
+export type CompleteSpec = Omit<BucketSpec, 'etag'> & { readonly etag?: BucketSpec['etag'] | 'none' };
+
 /** In the order in which they are to be written. */
-export function wantedSettings(spec: BucketSpec): readonly WantedSetting[] {
+export function wantedSettings(spec: CompleteSpec): readonly WantedSetting[] {
   const { cache, versioning, objectLock, encryption, quota, etag, lifecycle, cors, tags, policy } = spec;
   const settings: WantedSetting[] = [];
-  const want = (field: string, parameter: string, document: string): void => {
-    settings.push({ field, parameter, document });
+  const want = (field: keyof typeof PARAMETERS, document: string): void => {
+    settings.push({ field, parameter: PARAMETERS[field], document });
   };
-  if (cache !== undefined) want('cache', 'cache', xmlElement('CacheConfiguration', cacheLimits(cache)));
+  if (cache !== undefined) want('cache', xmlElement('CacheConfiguration', cacheLimits(cache)));
   const status = versioning ?? (objectLock === undefined ? undefined : 'Enabled');
-  if (status !== undefined) want('versioning', 'versioning', xmlElement('VersioningConfiguration', { Status: status }));
-  if (objectLock !== undefined) want('objectLock', 'object-lock', lockDocument(objectLock));
-  if (encryption !== undefined) want('encryption', 'encryption', encryptionDocument(encryption));
+  if (status !== undefined) want('versioning', xmlElement('VersioningConfiguration', { Status: status }));
+  if (objectLock !== undefined) want('objectLock', lockDocument(objectLock));
+  if (encryption !== undefined) want('encryption', encryptionDocument(encryption));
   if (quota !== undefined) {
     const { maxBytes, maxObjects } = quota;
     // The cluster reports an amount that is too large.
     const limits = { MaxBytes: maxBytes && (readSize(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
-    want('quota', 'quota', maxBytes === undefined && maxObjects === undefined ? '' : xmlElement('QuotaConfiguration', limits));
+    want('quota', maxBytes === undefined && maxObjects === undefined ? '' : xmlElement('QuotaConfiguration', limits));
   }
-  if (etag !== undefined) want('etag', 'etagConfiguration', xmlElement('ETagConfiguration', { Algorithm: etag.toUpperCase() }));
-  if (lifecycle !== undefined)
-    want('lifecycle', 'lifecycle', rulesDocument('LifecycleConfiguration', 'Rule', lifecycle.map(lifecycleRule)));
-  if (cors !== undefined) want('cors', 'cors', rulesDocument('CORSConfiguration', 'CORSRule', cors.map(corsRule)));
+  if (etag !== undefined) want('etag', etag === 'none' ? '' : xmlElement('ETagConfiguration', { Algorithm: etag.toUpperCase() }));
+  if (lifecycle !== undefined) want('lifecycle', rulesDocument('LifecycleConfiguration', 'Rule', lifecycle.map(lifecycleRule)));
+  if (cors !== undefined) want('cors', rulesDocument('CORSConfiguration', 'CORSRule', cors.map(corsRule)));
   if (tags !== undefined) {
     const set = tagList(tags);
-    want('tags', 'tagging', set.length === 0 ? '' : xmlElement('Tagging', { TagSet: { Tag: set } }));
+    want('tags', set.length === 0 ? '' : xmlElement('Tagging', { TagSet: { Tag: set } }));
   }
   // The last one, as it may forbid to change the others.
-  if (policy !== undefined) want('policy', 'policy', policyText(policy));
+  if (policy !== undefined) want('policy', policyText(policy));
   return settings;
 }
 

@@ -115,8 +115,20 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeClusterStalled'],
   },
   {
+    name: 'guards that admission refuses',
+    samples: {
+      [condition('DrainProtected', 'False', 'GuardsRefused')]: steady(1),
+      [condition('Stalled', 'True', 'GuardsRefused')]: steady(1),
+    },
+    fires: ['OpenLakeDrainsUnguarded'],
+  },
+  { name: 'a rollout that waits for approval', samples: { [condition('Stalled', 'True', 'WaitingForApproval')]: steady(1) }, fires: [] },
+  {
     name: 'a node that is down without a spare',
-    samples: { [condition('MembershipStable', 'False', 'NoEligibleSpare')]: steady(1) },
+    samples: {
+      [condition('MembershipStable', 'False', 'NoEligibleSpare')]: steady(1),
+      [condition('Stalled', 'True', 'NoEligibleSpare')]: steady(1),
+    },
     fires: ['OpenLakeReplacementBlocked'],
   },
   {

@@ -25,8 +25,14 @@ function health(options: {
   readonly conditions?: Readonly<Record<string, 'True' | 'False'>>;
   readonly observed?: number;
   readonly paused?: boolean;
+  readonly reason?: string;
 }): string {
-  const conditions = Object.entries(options.conditions ?? {}).map(([type, status]) => ({ type, status, message: `${type} is ${status}` }));
+  const conditions = Object.entries(options.conditions ?? {}).map(([type, status]) => ({
+    type,
+    status,
+    reason: options.reason ?? '',
+    message: `${type} is ${status}`,
+  }));
   const object: Value = {
     metadata: { generation: 2 },
     spec: { paused: options.paused ?? false },
@@ -48,6 +54,8 @@ test('Argo CD sees what kstatus sees', () => {
   assert.match(health({ conditions: { Ready: 'False', Reconciling: 'True', Stalled: 'True' } }), /^Degraded: Stalled/);
   assert.match(health({ conditions: { Ready: 'False' } }), /^Progressing: Ready is False/);
   assert.match(health({ conditions: { Ready: 'True' }, paused: true }), /^Suspended/);
+  assert.match(health({ conditions: { Ready: 'True', Stalled: 'True' }, reason: 'WaitingForApproval' }), /^Suspended/);
+  assert.match(health({ conditions: { Ready: 'True', Stalled: 'True' }, reason: 'SettingRetained' }), /^Degraded/);
 });
 
 test('the ConfigMap patch carries the very script', () => {

@@ -107,14 +107,14 @@ export async function startFakeKube(): Promise<FakeKube> {
       if (url.searchParams.get('watch') === 'true') return startWatch(collection, { url, response });
       return reply(response, 200, listPage(collection, url));
     }
+    // A dry run is accepted, and stores nothing.
+    if (url.searchParams.get('dryRun') === 'All') return reply(response, 200, body);
     if (method === 'POST') {
       const generated = body?.metadata?.generateName === undefined ? undefined : `${body.metadata.generateName}${store.version}`;
       const place = { collection, name: body?.metadata?.name ?? generated ?? '' };
       const object = { ...body, metadata: { ...body?.metadata, name: place.name, namespace: namespaceOf(collection) } } as Stored;
       return reply(response, 201, store.put(place, object, { create: true }));
     }
-    // A dry run is accepted, and stores nothing.
-    if (url.searchParams.get('dryRun') === 'All') return reply(response, 200, body);
     return handleOne({ collection, name: name ?? '' }, { method, part, body, response, isApply: url.searchParams.get('force') === 'true' });
   };
 

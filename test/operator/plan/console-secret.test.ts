@@ -16,18 +16,24 @@ function passWith(console: object, data?: Record<string, string>): Pass {
   return planPass({ ...snapshot, secrets: [...snapshot.secrets, ...(data === undefined ? [] : [{ name: 'sso', labels: {}, data }])] });
 }
 
+/** The sample's nodes are too old for a console. */
 const warnings = ({ events }: Pass): string[] =>
-  events.filter(({ type }) => type === 'Warning').map(({ reason, message }) => `${reason} ${message}`);
+  events
+    .filter(({ type, reason }) => type === 'Warning' && reason !== 'ConfigNotUnderstood')
+    .map(({ reason, message }) => `${reason} ${message}`);
 
 const unusable = { 'is missing': undefined, 'lacks the key': { other: 'hidden' }, 'is malformed': { clientSecret: 'hidden\nvalue' } };
 
 for (const [how, data] of Object.entries(unusable)) {
-  test(`if the Secret ${how}, the pass is that of a cluster without OIDC, and has a Warning`, () => {
+  test(`if the Secret ${how}, the pass is that of a cluster without OIDC, and is Stalled with a Warning`, () => {
     const [pass, without] = [passWith({ oidc }, data), passWith({})];
     assert.ok(kinds(pass).includes('apply Secret sample-config'));
-    assert.deepEqual([pass.actions, pass.status], [without.actions, without.status]);
+    assert.deepEqual(
+      [pass.actions, pass.status.phase, condition(pass.status, 'Stalled')],
+      [without.actions, 'Ready', 'True ConsoleOidcDisabled'],
+    );
     assert.equal(condition(pass.status, 'CredentialsValid'), 'True CredentialsFound');
-    assert.match(warnings(pass).join('\n'), /^ConsoleOidcDisabled .*Secret ns\/sso.*key clientSecret.*$/);
+    assert.match(warnings(pass).join('\n'), /^ConsoleOidcDisabled .*Secret ns\/sso.*key clientSecret.*$/m);
     assert.doesNotMatch(JSON.stringify(pass), /hidden/);
   });
 }

@@ -381,6 +381,13 @@ spec:
                     - name
                     - bucket
                     - mode
+                omittedSettings:
+                  type: string
+                  enum:
+                    - Remove
+                    - Warn
+                    - Keep
+                  description: "`Remove` deletes each setting that this spec omits. `Warn`, the default, leaves it, and reports one that the resource had applied. `Keep` leaves it without a report."
                 deletionPolicy:
                   type: string
                   enum:
@@ -530,3 +537,5 @@ spec:
                     type: string
                     maxLength: 64
                   description: Hash of the desired and the stored value of each setting, used to detect drift.
+              default:
+                observedGeneration: -1
