@@ -58,7 +58,7 @@ const ROTATING_RUST = [
 /** Every name that this file mentions, for the test that each is a job. */
 export const NAMED_JOBS: readonly string[] = [...QUICK, ...STANDARD, ...EVERY_SYSTEM_RUN, ...ROTATING_RUST];
 
-const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'older releases'];
+const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'older releases', 'gitops tools'];
 
 /**
  * The share of a job, by its name; the first match counts. Each slow installation belongs to one share, and the tests that need none are

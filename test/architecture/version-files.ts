@@ -18,6 +18,7 @@ const PLACES: readonly (readonly [files: RegExp, before: RegExp])[] = [
   [/^Dockerfile\./, /^ARG VERSION=|openlake\/\w+:/],
   [/^helm\/manifests\/operator\.yaml$/, /kubernetes\.io\/version: "|chart: openlake-operator-|openlake\/operator:/],
   [/^(helm\/examples\/[\w-]+|crds\/examples\/(?!team)[\w-]+)\.yaml$/, /^ {2}version: "/],
+  [/^helm\/examples\/(argocd\/application|repository\/(cluster|flux)\/\w+)\.yaml$/, /^ +(?:version|tag|targetRevision): "/],
 ];
 
 /** In commands and examples of the manual: image tags, release files, and the version of a resource or chart. */

@@ -12,10 +12,11 @@ export const CERT_MANAGER = 'github.com/cert-manager/cert-manager@v1.21.3';
 /**
  * The folder of a module. It comes into Go's own cache once, before the tests: their network reaches nothing.
  * @param {string} module
+ * @param {string} toolchain A version of Go that the module needs.
  * @returns {string}
  */
-function folderOf(module) {
-  const env = { ...process.env, GOTOOLCHAIN: 'local', GOFLAGS: '-modcacherw' };
+export function folderOf(module, toolchain = 'local') {
+  const env = { ...process.env, GOTOOLCHAIN: toolchain, GOFLAGS: '-modcacherw' };
   const answer = spawnSync('go', ['mod', 'download', '-json', module], { encoding: 'utf8', env });
   const { Dir: folder, Error: reason } = JSON.parse(answer.stdout || '{}');
   if (folder === undefined) throw new Error(`Cannot fetch ${module}: ${reason ?? answer.stderr}`);

@@ -89,6 +89,7 @@ export const NEEDS = {
     commands: ['kube-definitions.mjs', 'promtool.mjs'].map(script),
   },
   'cert-manager': { ...withGo('cert-manager.mjs'), whyNot: whyNoGo },
+  'gitops tools': { ...withGo('gitops-tools.mjs'), whyNot: () => whyNoGo() ?? whyNoCommand('apt-get') },
   'release tools': {
     whyNot: () => whyNoCommand('apt-get') ?? whyNoCommand('micromamba'),
     after: ['python'],

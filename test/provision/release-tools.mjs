@@ -20,9 +20,13 @@ const OLD_LINUX = ['sysroot_linux-64=2.28', 'nodejs=20', 'python=3.10', 'pip', '
 /** A conda environment without compilers. Its programs run on any glibc. */
 export const oldLinux = cachedFolder('conda', OLD_LINUX.join(' '));
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  // Installing the package would start a registry on all addresses of this machine.
+/** Installing the package would start a registry on all addresses of this machine. */
+export function installRegistry() {
   unpackDebianPackages(registryFolder, ['docker-registry'], 'a registry to push a release to');
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  installRegistry();
   makePythonEnvironment(VALIDATOR, 'validates the SBOM');
   if (!existsSync(join(oldLinux, 'ready'))) {
     console.log(`provision: ${OLD_LINUX.join(', ')}: an old machine to install a release on`);

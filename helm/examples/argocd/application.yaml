@@ -1,55 +1,70 @@
-# Installs the operator with Argo CD from this repository. Server-side apply is required because the CRD is too large for the last-applied
-# annotation. The sync wave installs the operator before the clusters that need its CRD.
+# Has Argo CD apply the directories of helm/examples/repository from your Git repository: docs/operating/gitops.md. The last two
+# Applications retry until the first has created the namespaces and CRDs. Server-side diff accounts for the defaults of the API server.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:
   name: openlake-operator
   namespace: argocd
   annotations:
-    argocd.argoproj.io/sync-wave: "-1"
+    argocd.argoproj.io/compare-options: ServerSideDiff=true
 spec:
   project: default
-  source:
-    repoURL: https://git.example.com/storage/openlake.git
-    targetRevision: main
-    path: helm/operator
-    helm:
-      valuesObject:
-        image:
-          repository: registry.example.com/openlake/operator
+  sources:
+    - repoURL: https://git.example.com/storage/openlake.git
+      targetRevision: main
+      path: namespaces
+    # The chart that push.sh has published.
+    - repoURL: registry.example.com/openlake
+      chart: openlake-operator
+      targetRevision: "0.3.0"
+      helm:
+        valuesObject:
+          tenantNamespaces: [vision]
   destination:
     server: https://kubernetes.default.svc
     namespace: openlake
   syncPolicy:
-    automated:
-      prune: true
-      selfHeal: true
-    syncOptions:
-      - CreateNamespace=true
-      - ServerSideApply=true
+    automated: { prune: true, selfHeal: true }
+    syncOptions: [ServerSideApply=true]
+    retry: { limit: 10, refresh: true, backoff: { duration: 5s, factor: 2, maxDuration: 1m } }
 ---
-# The clusters: plain resources in your own repository. Child objects have no tracking label, so they never show as out of sync. Server-side
-# diff accounts for the defaults that the API server fills in. Pruning is disabled, so that removing a file from Git cannot delete a
-# cluster.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:
-  name: openlake-clusters
+  name: openlake-cluster
   namespace: argocd
   annotations:
     argocd.argoproj.io/compare-options: ServerSideDiff=true
 spec:
   project: default
   source:
-    repoURL: https://git.example.com/storage/clusters.git
+    repoURL: https://git.example.com/storage/openlake.git
     targetRevision: main
-    path: openlake
+    path: cluster
   destination:
     server: https://kubernetes.default.svc
-    namespace: openlake
   syncPolicy:
-    automated:
-      prune: false
-      selfHeal: true
-    syncOptions:
-      - ServerSideApply=true
+    automated: { prune: true, selfHeal: true }
+    syncOptions: [ServerSideApply=true]
+    retry: { limit: 10, refresh: true, backoff: { duration: 5s, factor: 2, maxDuration: 1m } }
+---
+# An Application of its own, so that a key can be revoked during a rollout or while a node is down.
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata:
+  name: openlake-teams
+  namespace: argocd
+  annotations:
+    argocd.argoproj.io/compare-options: ServerSideDiff=true
+spec:
+  project: default
+  source:
+    repoURL: https://git.example.com/storage/openlake.git
+    targetRevision: main
+    path: teams
+  destination:
+    server: https://kubernetes.default.svc
+  syncPolicy:
+    automated: { prune: true, selfHeal: true, allowEmpty: true }
+    syncOptions: [ServerSideApply=true]
+    retry: { limit: 10, refresh: true, backoff: { duration: 5s, factor: 2, maxDuration: 1m } }

@@ -1,61 +1,72 @@
-# Installs the operator and the clusters with Flux. The status of an OpenLakeCluster follows kstatus, so `wait: true` succeeds when every
-# cluster is Ready and fails immediately when one is Stalled.
+# Has Flux apply the directories of helm/examples/repository from your Git repository: docs/operating/gitops.md.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
 metadata:
   name: openlake
   namespace: flux-system
 spec:
-  interval: 10m
+  interval: 1m
   url: https://git.example.com/storage/openlake.git
   ref:
     branch: main
 ---
-apiVersion: helm.toolkit.fluxcd.io/v2
-kind: HelmRelease
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata:
+  name: openlake-namespaces
+  namespace: flux-system
+spec:
+  sourceRef: { kind: GitRepository, name: openlake }
+  path: ./namespaces
+  interval: 10m
+  retryInterval: 30s
+  timeout: 5m
+  prune: true
+  wait: true
+---
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
 metadata:
   name: openlake-operator
   namespace: flux-system
 spec:
+  sourceRef: { kind: GitRepository, name: openlake }
+  path: ./flux
+  dependsOn: [{ name: openlake-namespaces }]
   interval: 10m
-  targetNamespace: openlake
-  install:
-    createNamespace: true
-  chart:
-    spec:
-      chart: helm/operator
-      reconcileStrategy: Revision
-      sourceRef:
-        kind: GitRepository
-        name: openlake
-  values:
-    image:
-      repository: registry.example.com/openlake/operator
+  retryInterval: 30s
+  timeout: 5m
+  prune: true
+  wait: true
 ---
-apiVersion: source.toolkit.fluxcd.io/v1
-kind: GitRepository
-metadata:
-  name: clusters
-  namespace: flux-system
-spec:
-  interval: 10m
-  url: https://git.example.com/storage/clusters.git
-  ref:
-    branch: main
----
-# Pruning is disabled, so that removing a file from Git cannot delete a cluster.
+# The timeout must cover a rolling restart: about a minute for each node.
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata:
-  name: openlake-clusters
+  name: openlake-cluster
   namespace: flux-system
 spec:
+  sourceRef: { kind: GitRepository, name: openlake }
+  path: ./cluster
+  dependsOn: [{ name: openlake-operator }]
   interval: 10m
+  retryInterval: 30s
   timeout: 15m
-  prune: false
+  prune: true
   wait: true
-  sourceRef:
-    kind: GitRepository
-    name: clusters
-  path: ./openlake
-  targetNamespace: openlake
+---
+# It does not depend on the cluster, so that a key can be revoked during a rollout or while a node is down.
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata:
+  name: openlake-teams
+  namespace: flux-system
+spec:
+  sourceRef: { kind: GitRepository, name: openlake }
+  path: ./teams
+  dependsOn: [{ name: openlake-operator }]
+  interval: 10m
+  retryInterval: 30s
+  timeout: 5m
+  prune: true
+  wait: true

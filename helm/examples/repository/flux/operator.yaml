@@ -1,0 +1,33 @@
+# The operator, from the chart that push.sh has published. Only Flux reads this directory.
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: OCIRepository
+metadata:
+  name: openlake-operator
+  namespace: openlake
+spec:
+  interval: 1h
+  url: oci://registry.example.com/openlake/openlake-operator
+  ref:
+    tag: "0.3.0"
+  layerSelector:
+    mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip
+    operation: copy
+---
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata:
+  name: openlake-operator
+  namespace: openlake
+spec:
+  interval: 10m
+  releaseName: openlake-operator
+  chartRef:
+    kind: OCIRepository
+    name: openlake-operator
+  # Such as after a commit that lists a tenant namespace before it exists.
+  install:
+    remediation: { retries: 3 }
+  upgrade:
+    remediation: { retries: 3 }
+  values:
+    tenantNamespaces: [vision]
