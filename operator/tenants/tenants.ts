@@ -63,6 +63,12 @@ export function startTenants(options: TenantOptions): Tenants {
     for (const user of users.get(namespace)?.list() ?? []) if (isMeant(user)) add(resources.users, user);
   };
 
+  const addRivals = (bucket: RawBucket): void => {
+    const nameOf = ({ metadata, spec }: RawBucket): string => bucketNameOf({ name: metadata?.name ?? '', spec });
+    for (const other of buckets.get(bucket.metadata?.namespace ?? '')?.list() ?? [])
+      if (nameOf(other) === nameOf(bucket)) add(resources.buckets, other);
+  };
+
   const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) =>
     addUsers(namespace, (user) => (user.spec.secretName ?? user.metadata?.name) === name);
   const addSweep = (clusterKey: string): void => {
@@ -75,7 +81,7 @@ export function startTenants(options: TenantOptions): Tenants {
     const same = (buckets.get(bucket.namespace)?.list() ?? []).filter(
       ({ metadata, spec }) => identity({ name: metadata?.name ?? '', spec }) === identity(bucket),
     );
-    const [first] = same.toSorted((left, right) => ageKey(left).localeCompare(ageKey(right)));
+    const [first] = same.toSorted((left, right) => rankOf(left).localeCompare(rankOf(right)));
     return first === undefined || first.metadata?.uid === bucket.uid ? undefined : first.metadata?.name;
   };
   const bucketPass: PassOf<BucketSpec, BucketStatus> = {
@@ -122,6 +128,7 @@ export function startTenants(options: TenantOptions): Tenants {
         onChange: (change) => {
           if (change.after !== undefined && !isLinkReport(change)) add(resources.buckets, change.after);
           if (change.after === undefined && change.before !== undefined && isWorking) reportRetained(change.before, options);
+          if (change.before !== undefined && isLive(change.before) && !isLive(change.after)) addRivals(change.before);
           // Users may name it.
           if (affectsUsers(change)) addUsers(namespace);
         },
@@ -192,7 +199,7 @@ export function startTenants(options: TenantOptions): Tenants {
 /** A pruned resource leaves no status that could say what its bucket goes on doing. */
 function reportRetained(bucket: RawBucket, { record }: TenantOptions): void {
   const { spec, status } = bucket;
-  const fields = status?.bucketName === undefined || spec.deletionPolicy === 'Delete' ? [] : activeFields(spec);
+  const fields = status?.bucketName === undefined || spec.deletionPolicy === 'Delete' ? [] : activeFields(spec, status);
   if (fields.length === 0) return;
   const remedy = 'apply the resource without them and with spec.omittedSettings: Remove, and then delete it';
   const message = `bucket ${status?.bucketName} is retained with these settings in effect: ${fields.join(', ')}. To remove them, ${remedy}`;
@@ -231,9 +238,13 @@ function secretsOf(users: readonly RawUser[]): readonly { readonly namespace: st
   });
 }
 
-/** Sorts resources by creation time. */
-function ageKey({ metadata }: KubernetesObject): string {
-  return `${new Date(metadata?.creationTimestamp ?? 0).toISOString()} ${metadata?.uid}`;
+/** Sorts resources by creation time. Deleted ones come last, so that they leave their bucket to a resource that still declares it. */
+function rankOf({ metadata }: KubernetesObject): string {
+  return `${metadata?.deletionTimestamp === undefined ? 0 : 1} ${new Date(metadata?.creationTimestamp ?? 0).toISOString()} ${metadata?.uid}`;
+}
+
+function isLive(object: KubernetesObject | undefined): boolean {
+  return object !== undefined && object.metadata?.deletionTimestamp === undefined;
 }
 
 /** Whether only the status of a linked bucket changed. Its numbers differ in every pass, so each would cause the next. */

@@ -59,7 +59,17 @@ export async function applySettings(
       refused.push({ field, message: error.message });
     }
   }
-  return { marks, restored, refused, held };
+  const hasNewPolicy = 'policy' in marks && marks['policy'] !== bucket.marks['policy'];
+  if (!hasNewPolicy || refused.length === 0) return { marks, restored, refused, held };
+  // The previous policy may have denied them.
+  const wanted = bucket.wanted.filter(({ field }) => refused.some((one) => one.field === field));
+  const again = await applySettings(storage, { ...bucket, wanted }, hold);
+  return {
+    marks: { ...marks, ...again.marks },
+    restored: [...restored, ...again.restored],
+    refused: again.refused,
+    held: [...held, ...again.held],
+  };
 }
 
 function driftHash(document: string, found: string): string {

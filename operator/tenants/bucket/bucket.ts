@@ -34,7 +34,7 @@ export function bucketNameOf(bucket: { readonly name: string; readonly spec: Pic
 }
 
 export type BucketContext = {
-  /** The name of an older resource in the namespace that manages the same bucket. */
+  /** The name of another resource in the namespace that manages the same bucket: the oldest that is not being deleted. */
   readonly findRival: (bucket: Bucket) => string | undefined;
   readonly nowMs: () => number;
 };
@@ -108,7 +108,10 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   // A namespace omits a setting in order to leave it to an administrator.
   const enforced = applied.refused.filter(({ field, message }) => !(field in bucket.spec) && message.includes(SET_BY_ADMINISTRATOR));
   const rejected = applied.refused.filter((refusal) => !enforced.includes(refusal));
-  const retained = await findRetained(storage, { name, spec: bucket.spec, marks: settings });
+  // Object Lock implies versioning.
+  const excused = enforced.flatMap(({ field }) => (field === 'objectLock' ? [field, 'versioning'] : [field]));
+  const omitted = await findRetained(storage, { name, spec: bucket.spec, marks: settings });
+  const retained = omitted.filter((field) => !excused.includes(field));
   const hasUnwantedRules = 'lifecycle' in settings && [...denied, ...rejected, ...held].some(({ field }) => field === 'lifecycle');
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   // What an administrator's own policy grants is their decision.

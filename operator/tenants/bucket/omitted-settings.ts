@@ -1,5 +1,5 @@
 /** What becomes of the settings that a bucket's spec omits, by `spec.omittedSettings`. */
-import type { BucketSpec } from '../../api/bucket.ts';
+import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
 import { policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { isRemoved, readIfAllowed } from './apply-settings.ts';
@@ -57,7 +57,13 @@ export function describeRetained(fields: readonly string[]): readonly string[] {
 }
 
 /** The fields of a deleted resource that go on exposing, deleting or transferring the objects of its retained bucket. */
-export function activeFields({ lifecycle = [], policy = {}, remote }: BucketSpec): readonly string[] {
-  const active = { lifecycle: lifecycle.length > 0, policy: policyText(policy) !== '', remote: remote !== undefined };
+export function activeFields({ lifecycle = [], policy = {}, remote }: BucketSpec, status: BucketStatus): readonly string[] {
+  // The status also has settings that left the spec, but not the bucket.
+  const isApplied = (field: string): boolean => status.settings?.[field] !== undefined && !isRemoved(status.settings[field], '');
+  const active = {
+    lifecycle: lifecycle.length > 0 || isApplied('lifecycle'),
+    policy: policyText(policy) !== '' || isApplied('policy'),
+    remote: (remote ?? status.remote) !== undefined,
+  };
   return Object.entries(active).flatMap(([field, isActive]) => (isActive ? [field] : []));
 }

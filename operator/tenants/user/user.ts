@@ -155,7 +155,7 @@ async function applyKeys(user: User, context: Context): Promise<KeysResult> {
     });
     return { secret, plan };
   };
-  const remove = async ({ remove: ended }: KeysPlan): Promise<void> => {
+  const remove = async (ended: readonly string[]): Promise<void> => {
     for (const AccessKeyId of ended) {
       await unlessMissing(storage.iam('DeleteAccessKey', { UserName, AccessKeyId }));
       if (AccessKeyId === oldKey?.accessKeyId || AccessKeyId === last)
@@ -166,15 +166,21 @@ async function applyKeys(user: User, context: Context): Promise<KeysResult> {
   let { secret, plan } = await look();
   if (secret.kind === 'taken') {
     const message = `Secret ${secretName} exists and is not owned by this resource: delete it, or set spec.secretName to another name`;
-    return { problem: no('SecretTaken', message), note: '', status: { secretName }, events };
+    // The current key stays, as no other can replace it. The previous one still ends on time.
+    const leftMs = oldKey === undefined ? 0 : Date.parse(oldKey.until) - nowMs();
+    if (oldKey !== undefined && leftMs <= 0) await remove([oldKey.accessKeyId]);
+    const status = { secretName, ...(last !== undefined && { accessKeyId: last }), ...(oldKey !== undefined && leftMs > 0 && { oldKey }) };
+    return { problem: no('SecretTaken', message), note: '', status, events, requeueAfterMs: leftMs > 0 ? leftMs : undefined };
   }
-  await remove(plan);
+  // The API server may refuse a Secret of another name, so the key in use ends only after the write.
+  const isMoving = plan.isNewWanted && user.status.secretName !== secretName;
+  await remove(plan.remove.filter((key) => !(isMoving && key === last)));
   if (plan.isNewWanted) {
     const keys = await createKeys(storage, UserName);
     await writeKeysSecret(client, place, { seen: secret, content: { ...keys, rotation, endpoint, region, caBundle } });
     events.push({ type: 'Normal', reason: 'KeysMade', message: `Secret ${secretName} has the new access key ${keys.accessKeyId}` });
     ({ secret, plan } = await look());
-    await remove(plan);
+    await remove(plan.remove);
   } else if (secret.kind === 'ours' && secret.keys !== undefined) {
     await writeKeysSecret(client, place, { seen: secret, content: { ...secret.keys, endpoint, region, caBundle } });
   }

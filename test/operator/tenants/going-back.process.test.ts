@@ -1,0 +1,96 @@
+/** Reverts, prunes and renames of buckets and users. On a real node. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
+import { eventually } from '../../support/wait.ts';
+import { bucket, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
+
+const REMOVE = { omittedSettings: 'Remove' };
+const SECRETS = '/api/v1/namespaces/team/secrets';
+const READER = { buckets: [{ name: 'data', access: 'ReadOnly' }] };
+const RETENTION =
+  '<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>' +
+  '<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>';
+const policyOf = (statement: object): object => ({ Version: '2012-10-17', Statement: [{ Principal: '*', ...statement }] });
+const publicPolicy = (name: string): object => policyOf({ Effect: 'Allow', Action: 's3:GetObject', Resource: `arn:aws:s3:::${name}/*` });
+
+describe('going back', { concurrency: true }, () => {
+  let tenants: RunningTenants;
+  before(async () => {
+    tenants = await runTenants(['team', 'renamed-retain', 'renamed-delete', 'refusing']);
+    await tenants.apply(bucket('team', 'data'), {});
+  });
+  after(() => tenants?.[Symbol.asyncDispose]());
+
+  for (const deletionPolicy of ['Retain', 'Delete'])
+    test(`a renamed resource takes over its bucket at once, with ${deletionPolicy}`, async () => {
+      const bucketName = `renamed-${deletionPolicy.toLowerCase()}`;
+      const [former, renamed] = [bucket(bucketName, 'former'), bucket(bucketName, 'renamed')];
+      const spec = { ...REMOVE, bucketName, deletionPolicy };
+      await tenants.apply(former, { ...spec, policy: publicPolicy(bucketName) });
+      await tenants.storage.s3({ method: 'PUT', path: `/${bucketName}/object`, body: 'content' });
+      tenants.kube.store.put(renamed, {
+        apiVersion: 'openlake.dev/v1alpha2',
+        kind: renamed.kind,
+        metadata: { namespace: bucketName, name: renamed.name, creationTimestamp: new Date('2100-01-01') },
+        spec: { clusterRef: { name: 'lake', namespace: 'home' }, ...spec },
+      });
+      await tenants.waitFor(renamed, 'NameTaken');
+      // The status that it has just written brings one more pass.
+      await tenants.apply(bucket(bucketName, `after-${bucketName}`), {});
+      tenants.kube.store.remove(former);
+      await tenants.waitFor(renamed, 'InForce');
+      await eventually(() => tenants.kube.store.get(former) === undefined);
+      assert.equal(await readSetting(tenants.storage, bucketName, 'policy'), '');
+      assert.equal(await tenants.storage.s3({ method: 'GET', path: `/${bucketName}/object` }), 'content');
+    });
+
+  test('a setting goes together with the policy that protected it', async () => {
+    const policy = policyOf({ Effect: 'Deny', Action: 's3:PutLifecycleConfiguration', Resource: 'arn:aws:s3:::guarded' });
+    await tenants.apply(bucket('team', 'guarded'), { ...REMOVE, lifecycle: [{ expiration: { days: 1 } }], policy });
+    await tenants.apply(bucket('team', 'guarded'), REMOVE);
+    assert.equal(await readSetting(tenants.storage, 'guarded', 'lifecycle'), '');
+    assert.ok(!tenants.events.some((event) => event.startsWith('SettingRefused: spec.lifecycle')));
+  });
+
+  test('a prune names a setting that had already left the spec', async () => {
+    await tenants.apply(bucket('team', 'left'), { policy: publicPolicy('left'), lifecycle: [] });
+    await tenants.apply(bucket('team', 'left'), { lifecycle: [] }, 'SettingRetained');
+    tenants.kube.store.remove(bucket('team', 'left'));
+    await eventually(() => tenants.events.some((event) => /^BucketRetained: bucket left .*: policy\./.test(event)));
+  });
+
+  test("an administrator's default retention does not stall a bucket with Remove", async () => {
+    await tenants.apply(bucket('team', 'locked'), { versioning: 'Enabled' });
+    await tenants.storage.s3({ method: 'PUT', path: '/locked', query: 'object-lock', body: RETENTION });
+    const { conditions } = await tenants.apply(bucket('team', 'locked'), REMOVE);
+    assert.match(conditions?.[0]?.message ?? '', /apart from an administrator's objectLock/);
+  });
+
+  test('a grace period ends while the Secret is taken, and a revert does not begin another', async () => {
+    const job = user('team', 'rotated');
+    await tenants.apply(job, READER);
+    const first = tenants.clientOf(job);
+    tenants.kube.store.put({ collection: SECRETS, name: 'foreign' }, { metadata: { namespace: 'team', name: 'foreign' } });
+    const rotated = { ...READER, keys: { rotation: '2', gracePeriodSeconds: 8 } };
+    const { accessKeyId } = await tenants.apply(job, rotated);
+    await tenants.apply(job, { ...rotated, secretName: 'foreign' }, 'SecretTaken');
+    await eventually(async () => !(await mayList(first, 'data').catch(() => false)));
+    assert.ok(await mayList(tenants.clientOf(job), 'data'));
+    const reverted = await tenants.apply(job, rotated);
+    assert.deepEqual([reverted.accessKeyId, reverted.oldKey], [accessKeyId, undefined]);
+  });
+
+  test('the key stays valid while a Secret of another name is refused', async () => {
+    const job = user('refusing', 'job');
+    const spec = { buckets: [{ name: 'kept', access: 'ReadOnly' }], keys: { gracePeriodSeconds: 0 } };
+    await tenants.apply(bucket('refusing', 'kept'), {});
+    await tenants.apply(job, spec);
+    const client = tenants.clientOf(job);
+    tenants.kube.fail('POST /api/v1/namespaces/refusing/secrets', { status: 403, reason: 'Forbidden', times: 1000 });
+    await tenants.apply(job, { ...spec, secretName: 'other' }, 'ChildRefused');
+    assert.ok(await mayList(client, 'kept'));
+    await tenants.apply(job, spec);
+    assert.ok(await mayList(client, 'kept'));
+  });
+});
