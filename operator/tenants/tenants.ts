@@ -234,7 +234,8 @@ function secretsOf(users: readonly RawUser[]): readonly { readonly namespace: st
   return users.flatMap((user) => {
     const { secretName } = (user as { readonly status?: UserStatus }).status ?? {};
     const isUsed = secretName !== undefined && readyOf(user)?.reason !== 'NamespaceNotAllowed';
-    return isUsed ? [{ namespace: user.metadata?.namespace ?? '', name: secretName }] : [];
+    // Not the one in the status, which differs while the wanted one is taken.
+    return isUsed ? [{ namespace: user.metadata?.namespace ?? '', name: user.spec.secretName ?? user.metadata?.name ?? secretName }] : [];
   });
 }
 

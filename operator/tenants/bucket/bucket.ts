@@ -55,7 +55,7 @@ export function bucketKind({ findRival, nowMs }: BucketContext): TenantKind<Buck
       const rival = findRival(bucket);
       if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster);
       const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
-      return { ready: no('NameTaken', message), isStalled: true, status: { settings: bucket.status.settings ?? {} } };
+      return { ready: no('NameTaken', message), isStalled: true, status: recordOf(bucket) };
     },
     remove: async (bucket, cluster) => {
       const pass = passOf(bucket, cluster);
@@ -86,6 +86,11 @@ export function bucketKind({ findRival, nowMs }: BucketContext): TenantKind<Buck
   };
 }
 
+/** What the resource has applied. A pass that changes nothing keeps it, or a later spec could not end those settings or the link. */
+function recordOf({ status: { settings = {}, remote } }: Bucket): BucketStatus {
+  return { settings, ...(remote && { remote }) };
+}
+
 async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outcome<BucketStatus>> {
   const { storage, endpoint } = cluster;
   const { bucket, name, storage: asNamespace } = pass;
@@ -96,7 +101,7 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   if (problems.length > 0)
     return { ready: no('SettingRefused', problems.map(describeProblem).join('; ')), isStalled: true, status: { endpoint } };
   const conflict = await claimBucket(bucket, owner, cluster);
-  if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint, settings } };
+  if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint, ...recordOf(bucket) } };
 
   const spec = await completeSpec(storage, { name, spec: bucket.spec });
   const { wanted, denied, repair } = await restrictSettings(storage, { name, spec }, cluster.deniesComplianceLock === true);

@@ -2,7 +2,8 @@
  * Reconciles `spec.remote`, the link of a bucket to a remote bucket.
  *
  * Unless `spec.omittedSettings` is `Remove`, the operator ends only a link that the resource's status records, so one that an administrator
- * made is left alone. A pass takes one step of an unlink, because all buckets and users share one worker.
+ * made is left alone. With `Keep`, it begins no unlink.
+ * A pass takes one step of an unlink, because all buckets and users share one worker.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { AwsError } from '../../../node/client/aws-client.ts';
@@ -82,11 +83,12 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
     const isManaged = removesAny || [status.remote?.target, wanted && targetOf(wanted)].includes(target);
     known = found && isManaged ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
-    if (wanted === undefined) return known === undefined ? { status: undefined, events: [] } : await unlink(known, pass);
+    const isKept = spec.omittedSettings === 'Keep' && found?.status.state !== 'Unlinking';
+    if (wanted === undefined) return known === undefined || isKept ? { status: undefined, events: [] } : await unlink(known, pass);
     // Linking again cancels an unlink that has begun.
     if (found !== undefined && isDeepStrictEqual(found.link, wanted) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
     if (target !== undefined && target !== targetOf(wanted)) {
-      const remedy = known === undefined ? `ask an administrator to run 'openlake remote unlink ${name}'` : 'remove spec.remote first';
+      const remedy = howToUnlink(pass, known);
       throw new AwsError({ status: 409, code: 'InvalidBucketState', message: `the bucket is linked to ${target}: ${remedy}` });
     }
     if (hasUnwantedRules) refuseNewDeletes(wanted, found);
@@ -98,6 +100,11 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
   } catch (error) {
     return failureOf(error, { spec, known });
   }
+}
+
+function howToUnlink({ bucket, name }: LinkPass, known: LinkStatus | undefined): string {
+  if (known === undefined) return `ask an administrator to run 'openlake remote unlink ${name}'`;
+  return `remove spec.remote first${bucket.spec.omittedSettings === 'Keep' ? ', with spec.omittedSettings set to Warn' : ''}`;
 }
 
 function failureOf(error: unknown, { spec, known }: { readonly spec: BucketSpec; readonly known: LinkStatus | undefined }): LinkOutcome {

@@ -169,7 +169,12 @@ async function applyKeys(user: User, context: Context): Promise<KeysResult> {
     // The current key stays, as no other can replace it. The previous one still ends on time.
     const leftMs = oldKey === undefined ? 0 : Date.parse(oldKey.until) - nowMs();
     if (oldKey !== undefined && leftMs <= 0) await remove([oldKey.accessKeyId]);
-    const status = { secretName, ...(last !== undefined && { accessKeyId: last }), ...(oldKey !== undefined && leftMs > 0 && { oldKey }) };
+    // The status goes on naming the Secret that has the key, so that a later pass knows that the key has yet to move.
+    const status = {
+      secretName: user.status.secretName ?? secretName,
+      ...(last !== undefined && { accessKeyId: last }),
+      ...(oldKey !== undefined && leftMs > 0 && { oldKey }),
+    };
     return { problem: no('SecretTaken', message), note: '', status, events, requeueAfterMs: leftMs > 0 ? leftMs : undefined };
   }
   // The API server may refuse a Secret of another name, so the key in use ends only after the write.

@@ -1,8 +1,10 @@
 /** Reverts, prunes and renames of buckets and users. On a real node. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { readLink } from '../../../node/client/link-requests.ts';
 import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
 import { eventually } from '../../support/wait.ts';
+import { type Origin, startOrigin } from './origin.ts';
 import { bucket, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
 const REMOVE = { omittedSettings: 'Remove' };
@@ -16,11 +18,42 @@ const publicPolicy = (name: string): object => policyOf({ Effect: 'Allow', Actio
 
 describe('going back', { concurrency: true }, () => {
   let tenants: RunningTenants;
+  let origin: Origin;
+  const linkTo = (prefix: string): object => ({ remote: { name: 'origin', bucket: 'corp', prefix, mode: 'Backup' } });
+  const isLinked = async (name: string): Promise<boolean> =>
+    (await readLink(async (request) => ({ body: await tenants.storage.s3(request) }), name)) !== undefined;
   before(async () => {
-    tenants = await runTenants(['team', 'renamed-retain', 'renamed-delete', 'refusing']);
+    origin = await startOrigin();
+    const remote = { name: 'origin', endpoint: origin.endpoint, ...origin.keys, allow: [{ namespace: 'team', bucket: 'corp' }] };
+    tenants = await runTenants(['team', 'renamed-retain', 'renamed-delete', 'refusing'], [remote]);
     await tenants.apply(bucket('team', 'data'), {});
   });
-  after(() => tenants?.[Symbol.asyncDispose]());
+  after(() => Promise.all([tenants, origin].map((running) => running?.[Symbol.asyncDispose]())));
+
+  for (const omittedSettings of ['Remove', 'Warn', 'Keep'])
+    test(`only Keep leaves a link that has left the spec: ${omittedSettings}`, async () => {
+      const name = `link-${omittedSettings.toLowerCase()}`;
+      await tenants.apply(bucket('team', name), { omittedSettings, ...linkTo(name) });
+      await tenants.apply(bucket('team', name), { omittedSettings });
+      assert.equal(await isLinked(name), omittedSettings === 'Keep');
+    });
+
+  test('a resource still ends its link after its bucket has been in another namespace', async () => {
+    const linked = bucket('team', 'interrupted');
+    await tenants.apply(linked, linkTo('interrupted'));
+    const moveTo = (namespace: string): Promise<string> =>
+      tenants.storage.s3({
+        method: 'PUT',
+        path: '/interrupted',
+        query: 'namespace',
+        body: `<BucketNamespace><Name>${namespace}</Name></BucketNamespace>`,
+      });
+    await moveTo('other');
+    await tenants.apply(linked, { ...linkTo('interrupted'), tags: {} }, 'NameTaken');
+    await moveTo('team');
+    await tenants.apply(linked, {});
+    assert.equal(await isLinked('interrupted'), false);
+  });
 
   for (const deletionPolicy of ['Retain', 'Delete'])
     test(`a renamed resource takes over its bucket at once, with ${deletionPolicy}`, async () => {
@@ -81,13 +114,17 @@ describe('going back', { concurrency: true }, () => {
     assert.deepEqual([reverted.accessKeyId, reverted.oldKey], [accessKeyId, undefined]);
   });
 
-  test('the key stays valid while a Secret of another name is refused', async () => {
+  test('the key stays valid while a Secret of another name is taken, and then refused', async () => {
     const job = user('refusing', 'job');
     const spec = { buckets: [{ name: 'kept', access: 'ReadOnly' }], keys: { gracePeriodSeconds: 0 } };
     await tenants.apply(bucket('refusing', 'kept'), {});
     await tenants.apply(job, spec);
     const client = tenants.clientOf(job);
+    const foreign = { collection: '/api/v1/namespaces/refusing/secrets', name: 'other' };
+    tenants.kube.store.put(foreign, { metadata: { namespace: 'refusing', name: 'other' } });
+    await tenants.apply(job, { ...spec, secretName: 'other' }, 'SecretTaken');
     tenants.kube.fail('POST /api/v1/namespaces/refusing/secrets', { status: 403, reason: 'Forbidden', times: 1000 });
+    tenants.kube.store.remove(foreign);
     await tenants.apply(job, { ...spec, secretName: 'other' }, 'ChildRefused');
     assert.ok(await mayList(client, 'kept'));
     await tenants.apply(job, spec);

@@ -50,13 +50,13 @@ export type RunningTenants = AsyncDisposable & {
   readonly clientOf: (resource: Resource) => S3Client;
 };
 
-export async function runTenants(namespaces: readonly string[]): Promise<RunningTenants> {
+export async function runTenants(namespaces: readonly string[], remotes?: NodeProcess['config']['remotes']): Promise<RunningTenants> {
   await using started = new AsyncDisposableStack();
   const folder = started.use(temporaryFolder());
   const [config] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   const [root] = config?.credentials ?? [];
   if (config === undefined || root === undefined) throw new Error('the sample has no node with keys');
-  const node = started.use(new NodeProcess(folder.path, config));
+  const node = started.use(new NodeProcess(folder.path, { ...config, ...(remotes && { remotes }) }));
   await node.ready();
   const kube = started.use(await startFakeKube());
   const allow = (from: string, more: ClusterChange = {}): void => putCluster(kube, node, { from, ...more });
