@@ -3,7 +3,7 @@
  *
  * A child is written only if its desired-hash annotation differs. An object of the same name with another owner is never modified.
  */
-import type { KubernetesObject } from '@kubernetes/client-node';
+import type { KubernetesObject, V1PodDisruptionBudget } from '@kubernetes/client-node';
 import { messageOf } from '../../node/text/message-of.ts';
 import { DESIRED_HASH, FINALIZER } from '../api/annotations.ts';
 import { KIND } from '../api/cluster.ts';
@@ -115,8 +115,13 @@ async function applyChild(action: Extract<Action, { kind: 'apply' }>, context: A
     throw isLeft ? new ChildLeaving(object) : new ChildNotOurs(object);
   }
   const hash = metadata?.annotations?.[DESIRED_HASH];
-  if (!context.isFullPass && known?.metadata?.annotations?.[DESIRED_HASH] === hash) return;
+  if (!context.isFullPass && known?.metadata?.annotations?.[DESIRED_HASH] === hash && budgetOf(known) === budgetOf(object)) return;
   await applyObject(context.client, object);
+}
+
+/** An edit keeps the hash. Other drift can wait for the next full pass, but a raised budget lets drains stop too many nodes. */
+function budgetOf(object: KubernetesObject | undefined): unknown {
+  return (object as V1PodDisruptionBudget | undefined)?.spec?.maxUnavailable;
 }
 
 async function tryApply({ objects, reason }: Extract<Action, { kind: 'try-apply' }>, context: ApplyContext): Promise<void> {

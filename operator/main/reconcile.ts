@@ -41,6 +41,8 @@ const FULL_PASS_MS = 600_000;
 const FAILURES_TO_REPORT = 3;
 /** The retry interval for errors that require an administrator. */
 const STALLED_RETRY_MS = 15_000;
+/** Quotas, webhooks and admission policies answer 403, as RBAC does. */
+const ADMISSION = /(?:exceeded|failed) quota|denied (?:the )?request/;
 
 export function createReconciler(options: ReconcileOptions): (key: string) => Promise<WorkResult> {
   const failures = new Map<string, number>();
@@ -175,7 +177,7 @@ function hasMembers(caches: Caches, key: string): boolean {
 }
 
 function findingsOf(error: unknown, count: number): Findings | undefined {
-  if (isForbidden(error)) return { Stalled: yes('Forbidden', error.message) };
+  if (isForbidden(error)) return { Stalled: yes(ADMISSION.test(error.detail) ? 'ChildRefused' : 'Forbidden', error.message) };
   if (error instanceof ChildNotOurs) return { Stalled: yes('ChildNotOurs', error.message) };
   if (isRefused(error)) return { Stalled: yes('ChildRefused', error.message) };
   if (error instanceof ChildLeaving) return { Reconciling: yes('Progressing', error.message) };

@@ -3,6 +3,7 @@ import type { V1Pod, V1PodSpec } from '@kubernetes/client-node';
 import { CONFIG_NEWS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
 import { readQuantity } from '../api/quantity.ts';
+import type { Toleration } from '../desired/tolerations.ts';
 import type { ObservedPod } from '../plan/snapshot.ts';
 
 const DEFAULT_ADMIN_PORT = 9002;
@@ -31,6 +32,7 @@ export function observePod(pod: V1Pod): ObservedPod {
     capabilities: spec?.containers[0]?.securityContext?.capabilities?.add ?? [],
     devices: devicesOf(spec),
     usage: usageOf(spec),
+    tolerations: (spec?.tolerations ?? []) as Toleration[],
     createdAtMs: asMs(metadata?.creationTimestamp ?? new Date(0)),
   };
 }

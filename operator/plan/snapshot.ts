@@ -9,7 +9,7 @@ import type { SlotReport } from '../../node/layout/slot-reports.ts';
 import type { ClusterStatus } from '../api/status.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { Platform } from '../desired/platform.ts';
-import type { Taint } from '../desired/tolerations.ts';
+import type { Taint, Toleration } from '../desired/tolerations.ts';
 import type { Finding } from './conditions.ts';
 
 /** The resource as the API server has it, not validated. */
@@ -79,6 +79,7 @@ export type ObservedPod = {
   readonly devices?: readonly string[];
   /** What a ResourceQuota charges for it, by names such as `limits.cpu`. */
   readonly usage?: Readonly<Record<string, number>>;
+  readonly tolerations?: readonly Toleration[];
   readonly createdAtMs?: number;
 };
 

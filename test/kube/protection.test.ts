@@ -62,4 +62,34 @@ describe('protection', () => {
     await kubectl(`taint node ${tainted} example.com/gpu-unhealthy-`);
     assert.equal((await settled()).rollout?.done, 4);
   });
+
+  test('a revert of a toleration deletes neither the storage pods nor the guards under its NoExecute taint', async () => {
+    const names = cluster.nodes.slice(1).map(({ name }) => name);
+    await kubectl('delete quota pods');
+    await cluster.apply({ ...SPEC, pod: { tolerations: [{ key: 'dedicated', operator: 'Exists' }] } });
+    await settled();
+    await kubectl('rollout status deployment/minimal-guard');
+    await kubectl(`taint node ${names.join(' ')} dedicated=storage:NoExecute`);
+    const pods = (): Promise<string[]> =>
+      Promise.all(names.map((name) => kubectl(`get pods --output=name --field-selector=spec.nodeName=${name}`)));
+    const earlier = await pods();
+    await cluster.apply(SPEC);
+    const status = await stalled('PodCannotReturn');
+    assert.deepEqual([await pods(), status.membersReady, condition(status, 'DrainProtected').status], [earlier, '4/4', 'True']);
+    await kubectl(`taint node ${names.join(' ')} dedicated-`);
+    await settled();
+    await kubectl('rollout status deployment/minimal-guard');
+    assert.doesNotMatch(await kubectl('get daemonsets,deployments --output=jsonpath={..tolerations}'), /dedicated/);
+  });
+
+  test('a raised budget is restored', async () => {
+    await kubectl('patch pdb minimal-guard --type=merge --patch={"spec":{"maxUnavailable":4}}');
+    await kubectl('wait pdb/minimal-guard --for=jsonpath={.spec.maxUnavailable}=1 --timeout=60s');
+  });
+
+  test('a quota that refuses an object is not reported as a missing permission', async () => {
+    await kubectl('create quota balancers --hard=services.loadbalancers=0');
+    await cluster.apply({ ...SPEC, service: { type: 'LoadBalancer' } });
+    assert.match(condition(await stalled('ChildRefused'), 'Stalled').message, /quota: balancers/);
+  });
 });

@@ -6,13 +6,15 @@ import type { PlacedCluster } from '../members/place-members.ts';
 import { identitySecret } from '../secrets/identity.ts';
 import { childActions, heldTemplates } from './children.ts';
 import { notifyKubelets } from './config-refresh.ts';
+import { spareTaintedNodes } from './tainted-nodes.ts';
 
 export function writeChildren(draft: Draft, { identity, members, layout, children }: PlacedCluster): void {
   const { snapshot, actions, status } = draft;
   const recorded = { members, layout, bootstrapped: status.bootstrapped };
   status.config = { hash: sumOfHashes([...children.configHashes.values()]), bytes: bytesOf(children.config.stringData) };
   actions.push({ kind: 'apply', object: identitySecret(snapshot.cluster, { ...identity, recorded }), owned: false });
-  actions.push(...childActions(children, snapshot.children, heldTemplates(children, snapshot.children, status)));
+  const spared = spareTaintedNodes(children, { members: status.members, guards: snapshot.guards ?? [] });
+  actions.push(...childActions(spared, snapshot.children, heldTemplates(spared, snapshot.children, status)));
   // After the configuration Secret, so that a kubelet that syncs immediately finds the new content.
   actions.push(...notifyKubelets(status.members, { nowMs: snapshot.nowMs, newest: children }));
 }

@@ -22,7 +22,7 @@ export function findObstacle({ node, pod }: ObservedMember, { spec, template, re
   const pressure = stallingTaint(taints, spec);
   if (pressure !== undefined) return `node ${node.name} has the taint ${taintText(pressure)}, under which no new pod starts`;
   const shortage = findShortage(node, { spec, template });
-  if (shortage !== undefined || refusal === undefined || fitsQuota(refusal, pod)) return shortage;
+  if (shortage !== undefined || refusal === undefined || fitsQuota(refusal, pod, template)) return shortage;
   return `the API server refuses the new pod (annotation ${SKIP_ADMISSION_CHECK}=true skips this check): ${refusal}`;
 }
 
@@ -39,10 +39,17 @@ function findShortage({ name, allocatable }: ObservedNode, { spec, template }: O
 }
 
 /** A dry run is charged to a ResourceQuota in addition to the pod that it would replace. */
-function fitsQuota(refusal: string, { usage = {} }: ObservedPod): boolean {
+function fitsQuota(refusal: string, { usage = {} }: ObservedPod, template: V1PodSpec | undefined): boolean {
   const [, ...lists] = /exceeded quota: .*, requested: (\S+), used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
   const [requested, used, limited] = lists.map((list) => new Map(list.split(',').map((entry) => entry.split('=') as [string, string])));
   if (requested === undefined) return false;
+  // The answer names only the first quota that is exceeded. Another one may limit what the pod needs more of.
+  const grown = (['requests', 'limits'] as const).flatMap((kind) =>
+    Object.entries(template?.containers[0]?.resources?.[kind] ?? {})
+      .filter(([name, amount]) => readQuantity(amount) > (usage[`${kind}.${name}`] ?? Number.POSITIVE_INFINITY))
+      .map(([name]) => `${kind}.${name}`),
+  );
+  if (grown.some((name) => !requested.has(name) && !requested.has(name.replace(/^requests\./, '')))) return false;
   return [...requested].every(([name, amount]) => {
     const freed = name.endsWith('pods') ? 1 : (usage[name] ?? usage[`requests.${name}`] ?? 0);
     const total = readQuantity(amount) + readQuantity(used?.get(name) ?? '0') - freed;

@@ -129,6 +129,16 @@ test('a quota counts without the pod that is replaced', () => {
   assert.deepEqual(['cpu=1,limits.memory=1Gi', 'cpu=1001m', 'limits.memory=1025Mi'].map(isRestarted), [true, false, false]);
 });
 
+test('a quota that is used up may hide another one, so a pod that grows is not deleted', () => {
+  const marked = next(restarting());
+  const podRefusal = 'pods "a" is forbidden: exceeded quota: count, requested: pods=1, used: pods=8, limited: pods=8';
+  const isRestarted = (cpu: number): boolean => {
+    const pods = marked.pods.map((pod) => ({ ...pod, usage: { 'requests.cpu': cpu } }));
+    return kinds(planPass({ ...marked, pods, podRefusal })).includes('delete-pod');
+  };
+  assert.deepEqual([1, 0.5].map(isRestarted), [true, false]);
+});
+
 test('quantities have the values that Kubernetes gives them', () => {
   assert.deepEqual(['500m', '2', '1.5Gi', '1k', '1Ki', '1e3', '2E', '0'].map(readQuantity), [
     0.5,
@@ -140,4 +150,14 @@ test('quantities have the values that Kubernetes gives them', () => {
     2e18,
     0,
   ]);
+});
+
+test('pods under a taint that the spec no longer tolerates are not left to their controllers', () => {
+  const tainted = withNodes(restarting(), /[123]/, { taints: [{ key: 'dedicated', effect: 'NoExecute' }] });
+  const guards = tainted.nodes.map(({ name }) => samplePod(name));
+  const pods = tainted.pods.map((pod) => ({ ...pod, tolerations: [{ operator: 'Exists' as const }] }));
+  const actions = (snapshot: Snapshot): string => JSON.stringify(planPass(snapshot).actions);
+  assert.match(actions({ ...tainted, pods }), /"key":"dedicated","operator":"Exists","effect":"NoExecute"/);
+  assert.match(actions({ ...tainted, guards }), /"paused":true/);
+  assert.doesNotMatch(actions(tainted), /"dedicated"|"paused":true/);
 });
