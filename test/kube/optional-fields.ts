@@ -87,7 +87,9 @@ export const CLUSTER_SAMPLES: readonly object[] = [
         name: 'd',
         provider: 'AWS',
         region: 'us-east-1',
-        credentials: { webIdentity: { roleArn: 'arn:aws:iam::123456789012:role/a', tokenFile: '/a' } },
+        credentials: {
+          webIdentity: { roleArn: 'arn:aws:iam::123456789012:role/a', stsEndpoint: 'https://sts.example.com', tokenFile: '/a' },
+        },
       },
       { name: 'c', provider: 'AWS', region: 'us-east-1', credentials: { anonymous: true } },
     ],
