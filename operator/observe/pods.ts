@@ -29,11 +29,17 @@ export function observePod(pod: V1Pod): ObservedPod {
     trouble: troubleOf(pod),
     terminationMessage: terminationMessageOf(pod),
     unschedulableSinceMs: unschedulableSince(pod),
+    ...demandsOf(spec),
+    createdAtMs: asMs(metadata?.creationTimestamp ?? new Date(0)),
+  };
+}
+
+function demandsOf(spec: V1PodSpec | undefined): Pick<ObservedPod, 'capabilities' | 'devices' | 'usage' | 'tolerations'> {
+  return {
     capabilities: spec?.containers[0]?.securityContext?.capabilities?.add ?? [],
     devices: devicesOf(spec),
     usage: usageOf(spec),
     tolerations: (spec?.tolerations ?? []) as Toleration[],
-    createdAtMs: asMs(metadata?.creationTimestamp ?? new Date(0)),
   };
 }
 

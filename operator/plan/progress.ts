@@ -64,7 +64,7 @@ const LASTING: readonly Reason[] = [
   'ConfigNotUnderstood',
 ];
 
-/** These usually end by themselves, but the operator cannot know. */
+/** These usually end automatically, but the operator cannot know. */
 const AWAITED: readonly Reason[] = [
   'ConfigPending',
   'CertificateRequested',

@@ -35,6 +35,7 @@ export async function startHosting(folder: string): Promise<Hosting> {
   const env = { SSL_CERT_FILE: authority.file, GIT_SSL_CAINFO: authority.file, HOME: folder };
 
   await using started = new AsyncDisposableStack();
+  started.defer(() => void execFileSync('umount', ['/etc/hosts']));
   const tls = { certificate: files.certificate_file, key: files.key_file };
   const registry = await startRegistry(folder, { address: `${REGISTRY_ADDRESS}:443`, tls });
   started.defer(() => registry.stop('SIGKILL'));

@@ -23,6 +23,8 @@ export type Tool = {
 
 const namespace = (name: string): object => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
 
+const metadata = (name: string): object => ({ name, namespace: 'argocd', labels: { 'app.kubernetes.io/part-of': 'argocd' } });
+
 async function installCrds(plane: ControlPlane, files: readonly string[]): Promise<void> {
   const options = files.flatMap((file) => ['-f', file]);
   await plane.kubectlMust('apply', '--server-side', ...options);
@@ -47,7 +49,6 @@ export const argoCd: Tool = {
       plane,
       ['application', 'appproject'].map((name) => join(sources, `manifests/crds/${name}-crd.yaml`)),
     );
-    const metadata = (name: string): object => ({ name, namespace: 'argocd', labels: { 'app.kubernetes.io/part-of': 'argocd' } });
     const spec = {
       sourceRepos: ['*'],
       destinations: [{ server: '*', namespace: '*' }],

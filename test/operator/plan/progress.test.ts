@@ -26,6 +26,10 @@ const answering = (snapshot: Snapshot, away: readonly number[], healing: readonl
   return { ...snapshot, answers: answersOf(snapshot.cluster.status, from) };
 };
 
+const protection = (snapshot: Snapshot): string => conditionText(planPass(snapshot).status, 'DrainProtected');
+
+const actions = (snapshot: Snapshot): string => JSON.stringify(planPass(snapshot).actions);
+
 test('the member that a rollout restarts is progress, and a second one that is down is not', () => {
   const deleted = next(next(restarting()));
   assert.equal(deleted.pods.length, 3);
@@ -87,7 +91,6 @@ test('a node without a running guard shows, unless it is being drained', () => {
   const whole = runningSnapshot();
   const children = [{ kind: 'PodDisruptionBudget', name: 'sample-guard', uid: 'budget' }];
   const guards = whole.nodes.map(({ name }) => samplePod(name));
-  const protection = (snapshot: Snapshot): string => conditionText(planPass(snapshot).status, 'DrainProtected');
   assert.equal(protection({ ...whole, children, guards }), 'True Guarded: ');
   assert.match(protection({ ...whole, guards }), /^False GuardsMissing: PodDisruptionBudget sample-guard does not exist/);
   const pending = { ...whole, children, guards: [samplePod('node-0', { running: false, trouble: 'ErrImagePull' }), ...guards.slice(1)] };
@@ -156,7 +159,6 @@ test('pods under a taint that the spec no longer tolerates are not left to their
   const tainted = withNodes(restarting(), /[123]/, { taints: [{ key: 'dedicated', effect: 'NoExecute' }] });
   const guards = tainted.nodes.map(({ name }) => samplePod(name));
   const pods = tainted.pods.map((pod) => ({ ...pod, tolerations: [{ operator: 'Exists' as const }] }));
-  const actions = (snapshot: Snapshot): string => JSON.stringify(planPass(snapshot).actions);
   assert.match(actions({ ...tainted, pods }), /"key":"dedicated","operator":"Exists","effect":"NoExecute"/);
   assert.match(actions({ ...tainted, guards }), /"paused":true/);
   assert.doesNotMatch(actions(tainted), /"dedicated"|"paused":true/);

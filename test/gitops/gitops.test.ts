@@ -1,4 +1,4 @@
-/** The life of a cluster that is managed from Git. The tests build on each other, in this order. */
+/** The life of a cluster that is managed from Git, under the real Argo CD and Flux. The tests build on each other, in this order. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { GetBucketLifecycleConfigurationCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
@@ -10,7 +10,7 @@ import { proxyService, type ServiceProxy } from '../kube/kubelet/service-proxy.t
 import { createLoad, type VerifiedLoad } from '../kube/verified-load.ts';
 import { waitUntil } from '../support/wait.ts';
 import { type Installation, install } from './installation.ts';
-import { PARTS, type Report, type Tool } from './tools.ts';
+import { argoCd, flux, PARTS, type Report } from './tools.ts';
 
 const [CLUSTER, TEAM, Bucket] = ['cluster/lake.yaml', 'teams/vision.yaml', 'checkpoints'];
 const PUBLIC = {
@@ -20,7 +20,7 @@ const PUBLIC = {
 
 const failures = (reports: readonly Report[]): readonly Report[] => reports.filter(({ health }) => health === 'Failed');
 
-export function describeGitOps(tool: Tool): void {
+for (const tool of [argoCd, flux]) {
   let site: Installation;
   let proxy: ServiceProxy;
   let client: S3Client;
@@ -32,7 +32,7 @@ export function describeGitOps(tool: Tool): void {
     site.machines.plane.admin.must('GET', '/apis/openlake.dev/v1alpha1/namespaces/openlake/openlakeclusters/lake');
   const readAnonymously = async (): Promise<number> => (await fetch(`${proxy.url}/${Bucket}/page`)).status;
 
-  void describe(tool.name, () => {
+  describe(tool.name, () => {
     before(async () => {
       site = await install(tool);
     });
@@ -43,7 +43,7 @@ export function describeGitOps(tool: Tool): void {
       await site?.[Symbol.asyncDispose]();
     });
 
-    void test('installs the operator, the cluster, a bucket and a user, whose keys work once it says so', async () => {
+    test('installs the operator, the cluster, a bucket and a user, whose keys work once it says so', async () => {
       for (const part of PARTS) await site.waitFor(part, 'Healthy');
       const { plane } = site.machines;
       await plane.kubectlMust('-n', 'openlake', 'get', 'deployment/openlake-operator');
@@ -60,7 +60,7 @@ export function describeGitOps(tool: Tool): void {
       load = createLoad(Bucket, { accessKey: accessKeyId, secretKey: secretAccessKey });
     });
 
-    void test('a rolling restart under load is in progress until it is complete, and never fails', async () => {
+    test('a rolling restart under load is in progress until it is complete, and never fails', async () => {
       const earlier = storagePodUids(site.machines);
       load.start(proxy.url);
       editCluster('spec.pod', { annotations: { restart: 'once' } });
@@ -73,7 +73,7 @@ export function describeGitOps(tool: Tool): void {
       assert.deepEqual(load.failures, []);
     });
 
-    void test('a revert takes a public policy and an expiration away', async () => {
+    test('a revert takes a public policy and an expiration away', async () => {
       site.edit(TEAM, ([bucket]) => {
         bucket?.setIn(['spec', 'policy'], PUBLIC);
         bucket?.setIn(['spec', 'lifecycle'], [{ expiration: { days: 1 } }]);
@@ -87,7 +87,7 @@ export function describeGitOps(tool: Tool): void {
       await assert.rejects(client.send(new GetBucketLifecycleConfigurationCommand({ Bucket })), { name: 'NoSuchLifecycleConfiguration' });
     });
 
-    void test('without omittedSettings, a setting that stays is a failure, until the field returns', async () => {
+    test('without omittedSettings, a setting that stays is a failure, until the field returns', async () => {
       site.edit(TEAM, ([bucket]) => ['omittedSettings', 'quota'].map((field) => bucket?.deleteIn(['spec', field])));
       await commit('Remove the quota');
       await site.waitFor('teams', 'Failed');
@@ -95,7 +95,7 @@ export function describeGitOps(tool: Tool): void {
       await site.waitFor('teams', 'Healthy');
     });
 
-    void test('a pool is added and the first one decommissioned and removed, under load', async () => {
+    test('a pool is added and the first one decommissioned and removed, under load', async () => {
       load.start(proxy.url);
       const drives = { directories: { parent: '/mnt/openlake', names: ['d0'], mountCheck: 'Directory' } };
       editCluster('spec.pools.1', { name: 'p1', nodes: { count: 3 }, drives, erasure: { setSize: 3, parity: 1 } });
@@ -112,13 +112,15 @@ export function describeGitOps(tool: Tool): void {
       assert.deepEqual([load.failures, await load.verify(proxy.url), (await lake()).status?.membersReady], [[], [], '3/3']);
     });
 
-    void test('pruning revokes a user, and spares the cluster', async () => {
+    test('pruning revokes a user, and spares the cluster', async () => {
       site.edit(TEAM, (documents) => documents.pop());
       // Git has no empty directories.
       site.edit(CLUSTER, (documents) => documents.pop());
       await commit('Remove the user and the cluster');
-      const list = (): Promise<unknown> => client.send(new ListObjectsV2Command({ Bucket })).catch((error: Error) => error.name);
-      await waitUntil('the keys to be revoked', async () => (await list()) === 'InvalidAccessKeyId');
+      await waitUntil('the keys to be revoked', async () => {
+        const outcome = await client.send(new ListObjectsV2Command({ Bucket })).catch((error: Error) => error.name);
+        return outcome === 'InvalidAccessKeyId';
+      });
       for (const part of PARTS) await site.waitFor(part, 'Healthy');
       const { metadata, status = { observedGeneration: -1 } } = await lake();
       assert.deepEqual(['deletionTimestamp' in metadata, condition(status, 'Ready').status], [false, 'True']);
