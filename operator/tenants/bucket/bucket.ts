@@ -117,7 +117,8 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   const excused = enforced.flatMap(({ field }) => (field === 'objectLock' ? [field, 'versioning'] : [field]));
   const omitted = await findRetained(storage, { name, spec: bucket.spec, marks: settings });
   const retained = omitted.filter((field) => !excused.includes(field));
-  const hasUnwantedRules = 'lifecycle' in settings && [...denied, ...rejected, ...held].some(({ field }) => field === 'lifecycle');
+  const outdated = [...retained, ...[...denied, ...rejected, ...held].map(({ field }) => field)];
+  const hasUnwantedRules = 'lifecycle' in settings && outdated.includes('lifecycle');
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   // What an administrator's own policy grants is their decision.
   const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ message }) => !message.includes(SET_BY_ADMINISTRATOR));

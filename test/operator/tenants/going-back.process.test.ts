@@ -38,6 +38,18 @@ describe('going back', { concurrency: true }, () => {
       assert.equal(await isLinked(name), omittedSettings === 'Keep');
     });
 
+  for (const [name, deleting] of Object.entries({ 'write-back': { mode: 'WriteBack' }, mirror: { mode: 'Backup', deletes: 'Mirror' } }))
+    test(`a link that deletes waits for the end of lifecycle rules that have left the spec: ${name}`, async () => {
+      const swapped = bucket('team', name);
+      const remote = { name: 'origin', bucket: 'corp', prefix: name, ...deleting };
+      await tenants.apply(swapped, { lifecycle: [{ expiration: { days: 1 } }] });
+      const { conditions } = await tenants.apply(swapped, { remote }, 'SettingRefused');
+      assert.match(conditions?.[0]?.message ?? '', /could delete objects at the remote; spec.lifecycle is omitted/);
+      assert.equal(await isLinked(name), false);
+      await tenants.apply(swapped, { ...REMOVE, remote });
+      assert.deepEqual([await isLinked(name), await readSetting(tenants.storage, name, 'lifecycle')], [true, '']);
+    });
+
   test('a resource still ends its link after its bucket has been in another namespace', async () => {
     const linked = bucket('team', 'interrupted');
     await tenants.apply(linked, linkTo('interrupted'));
