@@ -119,7 +119,9 @@ function failureOf(error: unknown, { spec, known }: { readonly spec: BucketSpec;
 }
 
 function refuseNewDeletes(wanted: Link, found: LinkedBucket | undefined): void {
-  if (!wanted.mirrorsDeletes || found?.link.mirrorsDeletes === true) return;
+  // Unlike a Backup, WriteBack also expires objects that others wrote to the remote.
+  const deletesAsMuch = found?.link.mirrorsDeletes === true && (imports(found.link) || !imports(wanted));
+  if (!wanted.mirrorsDeletes || deletesAsMuch) return;
   const message = 'held back until spec.lifecycle is applied, because the earlier rules could delete objects at the remote';
   throw new AwsError({ status: 409, code: 'InvalidBucketState', message });
 }

@@ -50,6 +50,14 @@ describe('going back', { concurrency: true }, () => {
       assert.deepEqual([await isLinked(name), await readSetting(tenants.storage, name, 'lifecycle')], [true, '']);
     });
 
+  test('a mirroring Backup does not become WriteBack under lifecycle rules that have left the spec', async () => {
+    const remote = { name: 'origin', bucket: 'corp', prefix: 'widened' };
+    const lifecycle = [{ expiration: { days: 1 } }];
+    await tenants.apply(bucket('team', 'widened'), { lifecycle, remote: { ...remote, mode: 'Backup', deletes: 'Mirror' } });
+    const { conditions } = await tenants.apply(bucket('team', 'widened'), { remote: { ...remote, mode: 'WriteBack' } }, 'SettingRefused');
+    assert.match(conditions?.[0]?.message ?? '', /could delete objects at the remote/);
+  });
+
   test('a resource still ends its link after its bucket has been in another namespace', async () => {
     const linked = bucket('team', 'interrupted');
     await tenants.apply(linked, linkTo('interrupted'));
