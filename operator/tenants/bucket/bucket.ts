@@ -118,7 +118,7 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   const omitted = await findRetained(storage, { name, spec: bucket.spec, marks: settings });
   const retained = omitted.filter((field) => !excused.includes(field));
   const outdated = [...retained, ...[...denied, ...rejected, ...held].map(({ field }) => field)];
-  const hasUnwantedRules = 'lifecycle' in settings && outdated.includes('lifecycle');
+  const hasUnwantedRules = ('lifecycle' in settings || bucket.spec.lifecycle === undefined) && outdated.includes('lifecycle');
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   // What an administrator's own policy grants is their decision.
   const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ message }) => !message.includes(SET_BY_ADMINISTRATOR));

@@ -73,7 +73,7 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
   const { bucket, name } = pass;
   const { spec, status } = bucket;
   const problems = checkLinkSpec(spec).map(describeProblem).join('; ');
-  const removesAny = spec.remote === undefined && spec.omittedSettings === 'Remove' && spec.cache === undefined;
+  const removesAny = removesAnyLink(spec);
   if (spec.remote === undefined && status.remote === undefined && !removesAny) return { status: undefined, events: [] };
   let known = status.remote;
   try {
@@ -83,8 +83,7 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
     const isManaged = removesAny || [status.remote?.target, wanted && targetOf(wanted)].includes(target);
     known = found && isManaged ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
-    const isKept = spec.omittedSettings === 'Keep' && found?.status.state !== 'Unlinking';
-    if (wanted === undefined) return known === undefined || isKept ? { status: undefined, events: [] } : await unlink(known, pass);
+    if (wanted === undefined) return await unlinkUnlessKept(known, pass);
     // Linking again cancels an unlink that has begun.
     if (found !== undefined && isDeepStrictEqual(found.link, wanted) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
     if (target !== undefined && target !== targetOf(wanted)) {
@@ -100,6 +99,10 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
   } catch (error) {
     return failureOf(error, { spec, known });
   }
+}
+
+function removesAnyLink({ remote, omittedSettings, cache }: BucketSpec): boolean {
+  return remote === undefined && omittedSettings === 'Remove' && cache === undefined;
 }
 
 function howToUnlink({ bucket, name }: LinkPass, known: LinkStatus | undefined): string {
@@ -180,7 +183,9 @@ export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> 
   }
 }
 
-async function unlink(status: LinkStatus, pass: LinkPass): Promise<LinkOutcome> {
+async function unlinkUnlessKept(status: LinkStatus | undefined, pass: LinkPass): Promise<LinkOutcome> {
+  const isKept = pass.bucket.spec.omittedSettings === 'Keep' && status?.state !== 'Unlinking';
+  if (status === undefined || isKept) return { status: undefined, events: [] };
   const what = `the bucket ${pass.name} from ${status.target}`;
   if (!(await step(pass, { operation: 'unlink' }))) return { status, waitsFor: no('Unlinking', `unlinking ${what}`), events: [] };
   return { status: undefined, events: [{ type: 'Normal', reason: 'BucketUnlinked', message: `unlinked ${what}` }] };

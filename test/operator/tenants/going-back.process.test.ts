@@ -16,10 +16,11 @@ const RETENTION =
 const policyOf = (statement: object): object => ({ Version: '2012-10-17', Statement: [{ Principal: '*', ...statement }] });
 const publicPolicy = (name: string): object => policyOf({ Effect: 'Allow', Action: 's3:GetObject', Resource: `arn:aws:s3:::${name}/*` });
 
+const linkTo = (prefix: string): object => ({ remote: { name: 'origin', bucket: 'corp', prefix, mode: 'Backup' } });
+
 describe('going back', { concurrency: true }, () => {
   let tenants: RunningTenants;
   let origin: Origin;
-  const linkTo = (prefix: string): object => ({ remote: { name: 'origin', bucket: 'corp', prefix, mode: 'Backup' } });
   const isLinked = async (name: string): Promise<boolean> =>
     (await readLink(async (request) => ({ body: await tenants.storage.s3(request) }), name)) !== undefined;
   before(async () => {
