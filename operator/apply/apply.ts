@@ -161,11 +161,11 @@ function childResource(kind: string): Resource {
   return found;
 }
 
-/** Without the permission to patch pods, kubelets pick up the changed Secret at their next periodic sync. */
+/** If RBAC or an admission policy refuses the patch, kubelets pick up the changed Secret at their next periodic sync. */
 async function notifyKubelet(
   { name, annotations }: Extract<Action, { kind: 'annotate-pod' }>,
   { client, cluster }: ApplyContext,
 ): Promise<void> {
   const change = { namespace: cluster.namespace, name, body: { metadata: { annotations } } };
-  await unless([...GONE, isForbidden], mergeObject(client, resources.pods, change));
+  await unless([...GONE, isForbidden, isRefused], mergeObject(client, resources.pods, change));
 }
