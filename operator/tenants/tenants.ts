@@ -4,6 +4,7 @@
  * It has one worker, so that no user is granted a permission while the bucket changes its owner. The queue is separate from that of the
  * clusters, so that a slow cluster does not delay the reconciliation of others.
  */
+
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { BucketSchema, type BucketSpec, type BucketStatus } from '../api/bucket.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
@@ -18,6 +19,7 @@ import { type Resource, resources } from '../kube/resources.ts';
 import { type BucketContext, bucketKind, bucketNameOf } from './bucket/bucket.ts';
 import { activeFields } from './bucket/omitted-settings.ts';
 import { reachCluster } from './find-cluster.ts';
+import { policyText } from './policy-text.ts';
 import { type PassContext, type PassOf, runPass } from './run-pass.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
 import { type RawUser, sweepUsers } from './user/sweep-users.ts';
@@ -67,6 +69,13 @@ export function startTenants(options: TenantOptions): Tenants {
     const nameOf = ({ metadata, spec }: RawBucket): string => bucketNameOf({ name: metadata?.name ?? '', spec });
     for (const other of buckets.get(bucket.metadata?.namespace ?? '')?.list() ?? [])
       if (nameOf(other) === nameOf(bucket)) add(resources.buckets, other);
+  };
+
+  /** A bucket policy is bound to the ID of a user, so neither its Allow nor its Deny covers a recreated one until it is written again. */
+  const addBucketsNaming = (arn: string | undefined): void => {
+    if (arn === undefined || !isWorking) return;
+    for (const bucket of [...buckets.values()].flatMap((informer) => informer.list()))
+      if (policyText(bucket.spec.policy).includes(arn)) add(resources.buckets, bucket);
   };
 
   const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) =>
@@ -142,6 +151,8 @@ export function startTenants(options: TenantOptions): Tenants {
         onError,
         onChange: ({ before, after }) => {
           if (after !== undefined) add(resources.users, after);
+          if (after?.status?.arn !== before?.status?.arn || after?.metadata?.uid !== before?.metadata?.uid)
+            addBucketsNaming(after?.status?.arn);
           // Its finalizer may have been removed by hand.
           const { clusterRef } = before?.spec ?? {};
           if (clusterRef !== undefined && before?.metadata?.uid !== after?.metadata?.uid)

@@ -15,13 +15,14 @@ export type Grant = {
   readonly remainder?: (before: string) => string;
 };
 
+export const DENY_ALL: string = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Deny', Action: '*', Resource: '*' }] });
+
 /**
  * Denies the user everything. Policies of buckets and roles can name them, and an administrator can attach others, so it is not enough to
  * remove ours. Throws if the cluster refuses.
  */
 export async function lockOut(storage: StorageClient, name: string): Promise<void> {
-  const document = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Deny', Action: '*', Resource: '*' }] });
-  const [refusal] = await writeGrants(storage, { name, grants: [{ name: LOCKOUT_POLICY, document }] });
+  const [refusal] = await writeGrants(storage, { name, grants: [{ name: LOCKOUT_POLICY, document: DENY_ALL }] });
   if (refusal !== undefined) throw new Error(`user ${name} is not locked out: ${refusal}`);
 }
 
@@ -75,7 +76,7 @@ export async function readPolicy(storage: StorageClient, place: PolicyPlace): Pr
 }
 
 /** Returns why the cluster rejects it, if it does. */
-async function putPolicy(storage: StorageClient, place: PolicyPlace, PolicyDocument: string): Promise<string | undefined> {
+export async function putPolicy(storage: StorageClient, place: PolicyPlace, PolicyDocument: string): Promise<string | undefined> {
   try {
     await storage.iam('PutUserPolicy', { ...place, PolicyDocument });
     return undefined;

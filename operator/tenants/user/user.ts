@@ -18,7 +18,8 @@ import { policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantEvent, TenantKind } from '../tenant.ts';
 import type { BucketAccess } from './access-policy.ts';
-import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing, writeGrants } from './grants.ts';
+import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing } from './grants.ts';
+import { changeGrants } from './hold-denials.ts';
 import { type KeyPair, readKeysSecret, type SecretPlace, writeKeysSecret } from './keys-secret.ts';
 import { type KeysPlan, planKeys } from './plan-keys.ts';
 import { userNameOf } from './user-name.ts';
@@ -89,7 +90,7 @@ async function applyPermissions(user: User, context: Context): Promise<Finding |
   // Moving a bucket changes its namespace, and then revokes the grants. This write can land after that revocation, so check again.
   do {
     granted = owned;
-    refused = await writeGrants(storage, { name: userNameOf(user), grants: grantsOf(granted, own) });
+    refused = await changeGrants(storage, { name: userNameOf(user), grants: grantsOf(granted, own) });
     const entries = granted.map(({ entry }) => entry);
     owned = await ownedBuckets(user, context, entries);
   } while (owned.length < granted.length);

@@ -1,0 +1,65 @@
+/** A Deny holds through changes, reverts and prunes of a user. On a real node. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
+import { eventually } from '../../support/wait.ts';
+import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
+
+const policyOf = (statement: object): object => ({ Version: '2012-10-17', Statement: [statement] });
+const DENIAL = { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::secret' };
+const ALLOW = policyOf({ Effect: 'Allow', Action: 's3:*', Resource: '*' });
+const DENY = policyOf(DENIAL);
+
+describe('denials', { concurrency: true }, () => {
+  let tenants: RunningTenants;
+  before(async () => {
+    tenants = await runTenants(['team']);
+    for (const name of ['secret', 'open']) await tenants.apply(bucket(HOME, name), {});
+  });
+  after(() => tenants?.[Symbol.asyncDispose]());
+
+  test('a mistake in a Deny does not lift it', async () => {
+    const job = user(HOME, 'mistaken');
+    await tenants.apply(job, { policies: [ALLOW, DENY] });
+    const client = tenants.clientOf(job);
+    for (const mistake of [{ Conditon: {} }, { Effect: 'Denny' }]) {
+      await tenants.apply(job, { policies: [ALLOW, policyOf({ ...DENIAL, ...mistake })] }, 'PolicyRefused');
+      assert.equal(await mayList(client, 'secret'), false);
+    }
+    await tenants.apply(job, { policies: [ALLOW, DENY] });
+    assert.deepEqual([await mayList(client, 'secret'), await mayList(client, 'open')], [false, true]);
+    await tenants.apply(job, { policies: [ALLOW] });
+    assert.ok(await mayList(client, 'secret'));
+  });
+
+  test('a Deny holds while it moves in the list', async () => {
+    const job = user(HOME, 'moved');
+    await tenants.apply(job, { policies: [ALLOW, DENY] });
+    const client = tenants.clientOf(job);
+    const answers = new Set<string>();
+    let isChanging = true;
+    const poll = async (): Promise<void> => {
+      while (isChanging) answers.add(`${await mayList(client, 'secret')} ${await mayList(client, 'open')}`);
+    };
+    const change = async (): Promise<void> => {
+      await tenants.apply(job, { policies: [ALLOW, ALLOW, DENY] });
+      await tenants.apply(job, { policies: [ALLOW, DENY] });
+    };
+    await Promise.all([poll(), change().finally(() => (isChanging = false))]);
+    assert.deepEqual([...answers], ['false true']);
+  });
+
+  test('a bucket policy covers a user who was pruned and restored', async () => {
+    const job = user('team', 'restored');
+    const spec = { secretName: 'first', buckets: [{ name: 'data', access: 'ReadWrite' }] };
+    await tenants.apply(bucket('team', 'data'), {});
+    const { arn = '' } = await tenants.apply(job, spec);
+    const policy = policyOf({ ...DENIAL, Principal: { AWS: arn }, Resource: 'arn:aws:s3:::data' });
+    await tenants.apply(bucket('team', 'data'), { policy });
+    tenants.kube.store.remove(job);
+    await eventually(() => tenants.kube.store.get(job) === undefined);
+    await tenants.apply(job, { buckets: spec.buckets });
+    await eventually(async () => (await readSetting(tenants.storage, 'data', 'policy')).includes(arn));
+    assert.equal(await mayList(tenants.clientOf(job), 'data'), false);
+  });
+});
