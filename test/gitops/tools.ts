@@ -1,8 +1,8 @@
 /** The real controllers of Argo CD and Flux as processes, and what each says about a part of the examples. */
-import { mkdtempSync, readdirSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ControlPlane } from '../kube/control-plane.ts';
-import { type Service, startService } from '../kube/service.ts';
+import { type Service, startService, waitForService } from '../kube/service.ts';
 import { gitopsTool, redis } from '../provision/gitops-tools.mjs';
 import { toolPath } from '../provision/kubernetes.mjs';
 import { reservePort } from '../support/ports.ts';
@@ -72,11 +72,15 @@ export const argoCd: Tool = {
     const start = (name: string, command: string, line: string): Service =>
       startService(name, { command, args: line.split(' '), env, logFile: join(plane.folder, `${name}.log`) });
     const shared = (index: number): string => `--redis 127.0.0.1:${cache} --metrics-port ${metrics[index]}`;
-    return [
+    const servers = [
       start('redis', redis.program, `--bind 127.0.0.1 --port ${cache} --dir ${plane.folder}`),
       start('repo-server', program, `argocd-repo-server --address 127.0.0.1 --port ${repositories} ${shared(0)}`),
-      start('controller', program, `argocd-application-controller --namespace argocd --repo-server 127.0.0.1:${repositories} ${shared(1)}`),
     ];
+    // An Application whose first comparison fails waits minutes for the next.
+    for (const server of servers)
+      await waitForService(server, async () => /Ready to accept|is listening on/.test(readFileSync(server.logFile, 'utf8')) || undefined);
+    const line = `argocd-application-controller --namespace argocd --repo-server 127.0.0.1:${repositories} ${shared(1)}`;
+    return [...servers, start('controller', program, line)];
   },
   notify: (plane) =>
     plane.kubectlMust('-n', 'argocd', 'annotate', '--overwrite', '--all', 'application', 'argocd.argoproj.io/refresh=normal'),

@@ -26,7 +26,7 @@ export function checkGuards({ snapshot, status }: Draft, { children }: PlacedClu
   const refusal = snapshot.children.find(({ kind, failure }) => kind === 'Deployment' && failure !== undefined)?.failure;
   const isStarting =
     cluster.status.observedGeneration !== cluster.generation || living.some(({ createdAtMs = 0 }) => nowMs - createdAtMs < STARTING_MS);
-  if (refusal !== undefined && !isStarting) return no('GuardsRefused', `${effect}; adjust spec.disruption.guardPod: ${refusal}`);
+  if (refusal !== undefined && !isStarting) return no('GuardsRefused', `${effect}: ${refusal}; see spec.disruption.guardPod`);
   const trouble = living.find((pod) => !pod.running && pod.trouble !== '')?.trouble ?? refusal;
   return no('GuardsMissing', trouble === undefined ? effect : `${effect}: ${trouble}`);
 }
