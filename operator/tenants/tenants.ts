@@ -71,13 +71,6 @@ export function startTenants(options: TenantOptions): Tenants {
       if (nameOf(other) === nameOf(bucket)) add(resources.buckets, other);
   };
 
-  /** A bucket policy is bound to the ID of a user, so neither its Allow nor its Deny covers a recreated one until it is written again. */
-  const addBucketsNaming = (arn: string | undefined): void => {
-    if (arn === undefined || !isWorking) return;
-    for (const bucket of [...buckets.values()].flatMap((informer) => informer.list()))
-      if (policyText(bucket.spec.policy).includes(arn)) add(resources.buckets, bucket);
-  };
-
   const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) =>
     addUsers(namespace, (user) => (user.spec.secretName ?? user.metadata?.name) === name);
   const addSweep = (clusterKey: string): void => {
@@ -102,10 +95,18 @@ export function startTenants(options: TenantOptions): Tenants {
     const found = buckets.get(namespace)?.get(name);
     return found === undefined ? undefined : { name, spec: found.spec };
   };
+  const applyBucketsNaming = async (arn: string): Promise<void> => {
+    for (const { metadata, spec } of [...buckets.values()].flatMap((informer) => informer.list())) {
+      const place = { namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' };
+      // Another namespace can name any user, so its failure must not keep them from their keys.
+      if (policyText(spec.policy).includes(arn))
+        await runPass(bucketPass, place, options).catch((error: unknown) => options.onError(arn, error));
+    }
+  };
   const userPass: PassOf<UserSpec, UserStatus> = {
     resource: resources.users,
     schema: UserSchema,
-    kind: userKind({ client, nowMs: options.nowMs, findBucket }),
+    kind: userKind({ client, nowMs: options.nowMs, findBucket, applyBucketsNaming }),
   };
   const failedLockouts = new Map<string, Set<string>>();
   const work = async (key: string): Promise<WorkResult> => {
@@ -151,8 +152,6 @@ export function startTenants(options: TenantOptions): Tenants {
         onError,
         onChange: ({ before, after }) => {
           if (after !== undefined) add(resources.users, after);
-          if (after?.status?.arn !== before?.status?.arn || after?.metadata?.uid !== before?.metadata?.uid)
-            addBucketsNaming(after?.status?.arn);
           // Its finalizer may have been removed by hand.
           const { clusterRef } = before?.spec ?? {};
           if (clusterRef !== undefined && before?.metadata?.uid !== after?.metadata?.uid)

@@ -6,7 +6,7 @@
  */
 import type { KubernetesListObject, KubernetesObject } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { UserSpec, UserStatus } from '../../api/user.ts';
+import type { UserSpec } from '../../api/user.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
 import { isAllowed } from '../find-cluster.ts';
@@ -20,7 +20,7 @@ const USERS_PER_SWEEP = 200;
 /** In an outage every user fails, each after a timeout. */
 const FAILURES_PER_STEP = 5;
 
-export type RawUser = KubernetesObject & { readonly spec: UserSpec; readonly status?: UserStatus };
+export type RawUser = KubernetesObject & { readonly spec: UserSpec };
 
 export type SweepContext = {
   readonly client: KubeClient;

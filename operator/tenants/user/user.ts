@@ -32,6 +32,8 @@ export type UserContext = {
   readonly nowMs: () => number;
   /** The bucket resource of this name in the namespace. One that is being deleted counts, as it may wait for users to empty the bucket. */
   readonly findBucket: (namespace: string, name: string) => { readonly name: string; readonly spec: BucketSpec } | undefined;
+  /** Reconciles the buckets whose policies name this principal. */
+  readonly applyBucketsNaming: (arn: string) => Promise<void>;
 };
 
 export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus> {
@@ -67,6 +69,8 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
     return { ready: no('NameTaken', message), isStalled: true, status: {} };
   }
   const arn = seen?.arn ?? (await createUser(storage, { name: userName, namespace: user.namespace }));
+  // A bucket policy is bound to the ID of a user, so its Deny covers a recreated one only once it is written again.
+  if (seen === undefined || user.status.accessKeyId === undefined) await context.applyBucketsNaming(arn);
   const permissions = await applyPermissions(user, context);
   const keys = await applyKeys(user, context);
   const ready = keys.problem ?? permissions ?? yes('InForce', keys.note);

@@ -1,7 +1,6 @@
 /** A Deny holds through changes, reverts and prunes of a user. On a real node. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
 import { eventually } from '../../support/wait.ts';
 import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
@@ -59,7 +58,6 @@ describe('denials', { concurrency: true }, () => {
     tenants.kube.store.remove(job);
     await eventually(() => tenants.kube.store.get(job) === undefined);
     await tenants.apply(job, { buckets: spec.buckets });
-    await eventually(async () => (await readSetting(tenants.storage, 'data', 'policy')).includes(arn));
     assert.equal(await mayList(tenants.clientOf(job), 'data'), false);
   });
 });
