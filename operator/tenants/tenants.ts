@@ -23,6 +23,7 @@ import { policyText } from './policy-text.ts';
 import { type PassContext, type PassOf, runPass } from './run-pass.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
 import { type RawUser, sweepUsers } from './user/sweep-users.ts';
+import type { NamingBucket } from './user/unbound-denials.ts';
 import { userKind } from './user/user.ts';
 
 export type Tenants = {
@@ -95,13 +96,16 @@ export function startTenants(options: TenantOptions): Tenants {
     const found = buckets.get(namespace)?.get(name);
     return found === undefined ? undefined : { name, spec: found.spec };
   };
-  const applyBucketsNaming = async (arn: string): Promise<void> => {
+  const applyBucketsNaming = async (arn: string): Promise<readonly NamingBucket[]> => {
+    const naming: NamingBucket[] = [];
     for (const { metadata, spec } of [...buckets.values()].flatMap((informer) => informer.list())) {
       const place = { namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' };
+      if (!policyText(spec.policy).includes(arn)) continue;
+      naming.push({ ...place, spec });
       // Another namespace can name any user, so its failure must not keep them from their keys.
-      if (policyText(spec.policy).includes(arn))
-        await runPass(bucketPass, place, options).catch((error: unknown) => options.onError(arn, error));
+      await runPass(bucketPass, place, options).catch((error: unknown) => options.onError(arn, error));
     }
+    return naming;
   };
   const userPass: PassOf<UserSpec, UserStatus> = {
     resource: resources.users,

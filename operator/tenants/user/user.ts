@@ -22,6 +22,7 @@ import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing }
 import { changeGrants } from './hold-denials.ts';
 import { type KeyPair, readKeysSecret, type SecretPlace, writeKeysSecret } from './keys-secret.ts';
 import { type KeysPlan, planKeys } from './plan-keys.ts';
+import { findUnboundDenials, type NamingBucket } from './unbound-denials.ts';
 import { userNameOf } from './user-name.ts';
 import { createUser, findUser } from './user-owner.ts';
 
@@ -32,8 +33,8 @@ export type UserContext = {
   readonly nowMs: () => number;
   /** The bucket resource of this name in the namespace. One that is being deleted counts, as it may wait for users to empty the bucket. */
   readonly findBucket: (namespace: string, name: string) => { readonly name: string; readonly spec: BucketSpec } | undefined;
-  /** Reconciles the buckets whose policies name this principal. */
-  readonly applyBucketsNaming: (arn: string) => Promise<void>;
+  /** Reconciles and returns the buckets whose policies name this principal. */
+  readonly applyBucketsNaming: (arn: string) => Promise<readonly NamingBucket[]>;
 };
 
 export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus> {
@@ -70,7 +71,13 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
   }
   const arn = seen?.arn ?? (await createUser(storage, { name: userName, namespace: user.namespace }));
   // A bucket policy is bound to the ID of a user, so its Deny covers a recreated one only once it is written again.
-  if (seen === undefined || user.status.accessKeyId === undefined) await context.applyBucketsNaming(arn);
+  const naming = seen === undefined || user.status.accessKeyId === undefined ? await context.applyBucketsNaming(arn) : [];
+  const namespaces = [user.namespace, user.spec.clusterRef.namespace ?? user.namespace];
+  const unbound = await findUnboundDenials(storage, { arn, namespaces }, naming);
+  if (unbound.length > 0) {
+    const message = `the user gets no keys until the Deny that names them is in effect: see the status of OpenLakeBucket ${unbound.join(', ')}`;
+    return { ready: no('BucketsMissing', message), status: { userName, arn } };
+  }
   const permissions = await applyPermissions(user, context);
   const keys = await applyKeys(user, context);
   const ready = keys.problem ?? permissions ?? yes('InForce', keys.note);

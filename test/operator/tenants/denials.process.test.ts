@@ -60,4 +60,19 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(job, { buckets: spec.buckets });
     assert.equal(await mayList(tenants.clientOf(job), 'data'), false);
   });
+
+  test('a restored user gets no keys while the policy with their Deny names a user who is still missing', async () => {
+    const [denied, other, shared] = [user('team', 'denied'), user('team', 'other'), bucket('team', 'shared')];
+    const buckets = [{ name: 'shared', access: 'ReadWrite' }];
+    await tenants.apply(shared, {});
+    const AWS: (string | undefined)[] = [];
+    for (const job of [denied, other]) AWS.push((await tenants.apply(job, { secretName: `first-${job.name}`, buckets })).arn);
+    await tenants.apply(shared, { policy: policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::shared' }) });
+    for (const job of [denied, other]) tenants.kube.store.remove(job);
+    await eventually(() => [denied, other].every((job) => tenants.kube.store.get(job) === undefined));
+    assert.equal((await tenants.apply(denied, { buckets }, 'BucketsMissing')).accessKeyId, undefined);
+    await tenants.apply(other, { buckets });
+    await tenants.waitFor(denied, 'InForce');
+    for (const job of [denied, other]) assert.equal(await mayList(tenants.clientOf(job), 'shared'), false);
+  });
 });
