@@ -43,15 +43,15 @@ export async function reportOutcome<Status extends TenantStatus>(
   outcome: Outcome<Status>,
   { client, nowMs, record }: ReportContext,
 ): Promise<WorkResult> {
-  const { ready } = outcome;
+  const { ready, stalledFor: reason = ready.reason } = outcome;
   const from = { previous: previous.conditions ?? [], generation, nowMs: nowMs() };
   const [was, wasStalled] = ['Ready', 'Stalled'].map((wanted) => from.previous.find(({ type }) => type === wanted));
   const isWaiting = AWAITED.includes(ready.reason) && was?.reason === ready.reason && was.observedGeneration === generation;
   const isStalled = outcome.isStalled === true || (isWaiting && from.nowMs - Date.parse(was.lastTransitionTime) > DEADLINE_MS);
   for (const event of outcome.events ?? []) record(about, event);
-  if (isStalled && (wasStalled?.reason !== ready.reason || wasStalled.observedGeneration !== generation))
-    record(about, { type: 'Warning', reason: ready.reason, message: ready.message });
-  const stalled: Finding = isStalled ? { ...ready, status: true } : no('NotStalled');
+  if (isStalled && (wasStalled?.reason !== reason || wasStalled.observedGeneration !== generation))
+    record(about, { type: 'Warning', reason, message: ready.message });
+  const stalled: Finding = isStalled ? { ...ready, reason, status: true } : no('NotStalled');
   const conditions = [writeCondition('Ready', ready, from), writeCondition('Stalled', stalled, from)];
   const status = { ...outcome.status, observedGeneration: generation, conditions };
   const { name, namespace } = about.metadata;

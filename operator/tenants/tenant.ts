@@ -20,6 +20,8 @@ export type Outcome<Status> = {
   readonly ready: Finding;
   /** Whether an administrator must intervene. */
   readonly isStalled?: boolean;
+  /** The reason of Stalled, if it is not that of Ready. */
+  readonly stalledFor?: Reason | undefined;
   readonly status: Omit<Status, 'conditions' | 'observedGeneration'>;
   readonly events?: readonly TenantEvent[];
   /** Sooner than the next regular pass. */

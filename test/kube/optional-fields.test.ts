@@ -83,6 +83,9 @@ async function childrenOf({ plane, namespace }: KubeCluster): Promise<unknown> {
   });
 }
 
+const outcomeOf = (status: ClusterStatus): string =>
+  condition(status, condition(status, 'Stalled').status === 'True' ? 'Stalled' : 'Ready').reason;
+
 const names = (paths: readonly Path[]): string[] => paths.map((path) => path.filter((key) => !/^\d+$/.test(key)).join('.'));
 
 test('the samples have every field that can change', () => {
@@ -138,11 +141,11 @@ test('a bucket and a user are applied after each field has come and gone, or nam
   const outcomes: string[] = [];
   for (const [index, sample] of BUCKET_SAMPLES.entries()) {
     const subject = { kind: 'OpenLakeBucket', name: `sample-${index}`, schema: BucketSpecSchema as Schema, base };
-    outcomes.push(condition(await addAndRemove(cluster, subject, sample), 'Ready').reason);
+    outcomes.push(outcomeOf(await addAndRemove(cluster, subject, sample)));
   }
   for (const sample of USER_SAMPLES) {
     const subject = { kind: 'OpenLakeUser', name: 'user', schema: UserSpecSchema as Schema, base };
-    outcomes.push(condition(await addAndRemove(cluster, subject, sample), 'Ready').reason);
+    outcomes.push(outcomeOf(await addAndRemove(cluster, subject, sample)));
   }
   assert.deepEqual(outcomes, ['InForce', 'InForce', 'SettingRetained', 'SettingRetained', 'InForce']);
 });

@@ -127,8 +127,10 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   // The status keeps recording that the resource applied a setting, even while a change of it is rejected or held back.
   const kept = Object.entries(settings).filter(([field]) => retained.includes(field) || unapplied.some((one) => one.field === field));
   const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
+  const ready = readiness(name, { refused, held, enforced, retained, waitsFor: link.waitsFor });
   return {
-    ready: readiness(name, { refused, held, enforced, retained, waitsFor: link.waitsFor }),
+    ready,
+    stalledFor: ready.status === true ? 'SettingRetained' : undefined,
     // Nodes refuse a link until they have loaded its remote, which the same commit may have added.
     isStalled: refused.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
     requeueAfterMs: isOnlyHeld ? HELD_MS : link.requeueAfterMs,
@@ -167,7 +169,7 @@ function readiness(name: string, { refused, held, enforced, retained, waitsFor }
   const reason = refused.length > 0 ? 'SettingRefused' : (waitsFor?.reason ?? (held.length > 0 ? 'SettingHeld' : undefined));
   if (reason !== undefined) return no(reason, message);
   // All that the spec says is applied, and programs wait for that.
-  if (retained.length > 0) return yes('SettingRetained', message);
+  if (retained.length > 0) return yes('InForce', message);
   const exceptions = enforced.length === 0 ? '' : `, apart from an administrator's ${enforced.map(({ field }) => field).join(', ')}`;
   return yes('InForce', `bucket ${name} matches the spec${exceptions}`);
 }

@@ -49,12 +49,12 @@ describe('omitted settings', () => {
     assert.ok(tenants.events.includes(`SettingRetained: ${message}`));
     await tenants.apply(bucket('team', 'reverted'), REMOVE);
     assert.deepEqual(await stored('reverted'), await stored('plain'));
-    await tenants.apply(bucket('team', 'reverted'), {});
+    await tenants.apply(bucket('team', 'reverted'), {}, 'NotStalled');
   });
 
   test('Keep releases a setting', async () => {
     await tenants.apply(bucket('team', 'kept'), { tags: { a: 'b' } });
-    for (const spec of [{ omittedSettings: 'Keep' }, {}]) await tenants.apply(bucket('team', 'kept'), spec);
+    for (const spec of [{ omittedSettings: 'Keep' }, {}]) await tenants.apply(bucket('team', 'kept'), spec, 'NotStalled');
     assert.match(await readSetting(tenants.storage, 'kept', 'tagging'), /<Key>a</);
   });
 
@@ -73,11 +73,11 @@ describe('omitted settings', () => {
   test('what cannot be disabled is reported until it is declared, and loses its default retention', async () => {
     await tenants.apply(bucket('team', 'versioned'), { ...REMOVE, versioning: 'Enabled' });
     assert.match(await report('versioned', REMOVE), /^spec.versioning is omitted, but versioning cannot be disabled/);
-    await tenants.apply(bucket('team', 'versioned'), { ...REMOVE, versioning: 'Suspended' });
+    await tenants.apply(bucket('team', 'versioned'), { ...REMOVE, versioning: 'Suspended' }, 'NotStalled');
     await tenants.apply(bucket('team', 'locked'), { ...REMOVE, objectLock: { mode: 'GOVERNANCE', days: 1 } });
     assert.match(await report('locked', REMOVE), /^spec.objectLock is omitted[^;]*$/);
     assert.doesNotMatch(await readSetting(tenants.storage, 'locked', 'object-lock'), /Rule/);
-    await tenants.apply(bucket('team', 'locked'), { ...REMOVE, objectLock: {} });
+    await tenants.apply(bucket('team', 'locked'), { ...REMOVE, objectLock: {} }, 'NotStalled');
   });
 
   test('a cache bucket accepts Remove', async () => {

@@ -43,7 +43,7 @@ export type RunningTenants = AsyncDisposable & {
   readonly region: string;
   /** Each Event so far, as `reason: message`. */
   readonly events: readonly string[];
-  /** Creates or changes a resource, and waits until its condition Ready has this reason. */
+  /** Creates or changes a resource, and waits until one of its conditions has this reason. */
   readonly apply: (resource: Resource, spec: object, reason?: string) => Promise<UserStatus>;
   readonly waitFor: (resource: Resource, reason: string) => Promise<UserStatus>;
   /** A client with the keys in the Secret of a user. */
@@ -68,7 +68,9 @@ export async function runTenants(namespaces: readonly string[], remotes?: NodePr
     const status = (): UserStatus => kube.store.get(resource)?.status ?? {};
     const ready = (): Ready | undefined => status().conditions?.find(({ type }) => type === 'Ready');
     await eventually(
-      () => ready()?.reason === reason && status().observedGeneration === kube.store.get(resource)?.metadata?.generation,
+      () =>
+        status().conditions?.some((one) => one.reason === reason) === true &&
+        status().observedGeneration === kube.store.get(resource)?.metadata?.generation,
       () => `${resource.name} to be ${reason}: it is ${ready()?.reason}, ${ready()?.message}`,
     );
     return status();
