@@ -27,6 +27,8 @@ test('a grant that is written after the revocation is removed in the same reconc
   };
   const clusterRef = { name: 'lake', namespace: HOME };
   const spec: UserSpec = { clusterRef, buckets: names.map((name) => ({ name, access: 'ReadOnly' })), keys: { gracePeriodSeconds: 0 } };
+  // Without a resource, the operator's sweep would lock the user out.
+  tenants.kube.store.put(user('team', 'job'), { metadata: { namespace: 'team', name: 'job' }, spec });
   const { ready } = await userKind({
     client: createClient(tenants.kube.config),
     nowMs: Date.now,
