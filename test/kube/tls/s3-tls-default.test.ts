@@ -77,7 +77,8 @@ describe('TLS with S3 clients by default', () => {
 
   test('a new cluster serves before cert-manager answers', async () => {
     await cluster.apply(spec(1), 'later');
-    const status = await cluster.waitFor('the new cluster to be Ready', isReady, 'later');
+    const status = await cluster.waitFor('the new cluster to serve', allMembersServe, 'later');
+    assert.equal(condition(status, 'Reconciling').status, 'True');
     assert.equal(status.s3Certificate, 'CertManager');
     assert.equal(condition(status, 'CertificatesValid').reason, 'CertificateRequested');
     assert.equal(condition(status, 'Stalled').status, 'False');
