@@ -78,7 +78,7 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
     const message = `the user gets no keys until the Deny that names them is in effect: see the status of OpenLakeBucket ${unbound.join(', ')}`;
     return { ready: no('BucketsMissing', message), status: { userName, arn } };
   }
-  const permissions = await applyPermissions(user, context);
+  const permissions = await applyPermissions(user, arn, context);
   const keys = await applyKeys(user, context);
   const ready = keys.problem ?? permissions ?? yes('InForce', keys.note);
   return {
@@ -91,11 +91,13 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
 }
 
 /** Grants the permissions in the spec, as far as the namespace may. Returns what could not be granted. */
-async function applyPermissions(user: User, context: Context): Promise<Finding | undefined> {
+async function applyPermissions(user: User, arn: string, context: Context): Promise<Finding | undefined> {
   const { storage, isHome } = context.cluster;
   const { buckets, policies = [] } = user.spec;
   const own = isHome ? policies.map(policyText) : [];
-  let owned = await ownedBuckets(user, context, buckets);
+  const withheld = await withheldBuckets(user, arn, context);
+  const allowed = buckets.filter(({ name }) => !withheld.includes(name));
+  let owned = await ownedBuckets(user, context, allowed);
   let granted: readonly OwnedBucket[];
   let refused: readonly string[];
   // Moving a bucket changes its namespace, and then revokes the grants. This write can land after that revocation, so check again.
@@ -108,9 +110,28 @@ async function applyPermissions(user: User, context: Context): Promise<Finding |
   if (refused.length > 0) return no('PolicyRefused', refused.join('; '));
   if (!isHome && policies.length > 0)
     return no('PolicyRefused', 'spec.policies: expected none, because they are allowed only in the namespace of the cluster');
+  if (withheld.length > 0) {
+    const names = withheld.join(', ');
+    return no(
+      'BucketsMissing',
+      `spec.buckets: no access until the Deny that names the user is in effect: see the status of OpenLakeBucket ${names}`,
+    );
+  }
   const missing = buckets.filter((wanted) => !granted.some(({ entry }) => entry === wanted)).map(({ name }) => name);
   if (missing.length === 0) return undefined;
   return no('BucketsMissing', `spec.buckets: this namespace has no ready OpenLakeBucket named ${missing.join(', ')}`);
+}
+
+/** The resources in `spec.buckets` whose Deny for the user is not in effect. A bucket or a grant can arrive after the user has keys. */
+async function withheldBuckets(user: User, arn: string, context: Context): Promise<readonly string[]> {
+  const { namespace } = user;
+  const buckets = user.spec.buckets.flatMap(({ name }) => context.findBucket(namespace, name) ?? []).map((one) => ({ ...one, namespace }));
+  const find = (): Promise<readonly string[]> => findUnboundDenials(context.cluster.storage, { arn, namespaces: [namespace] }, buckets);
+  if ((await find()).length === 0) return [];
+  // The bucket's own pass may only be later in the queue.
+  await context.applyBucketsNaming(arn);
+  const unbound = await find();
+  return buckets.map(({ name }) => name).filter((name) => unbound.includes(`${namespace}/${name}`));
 }
 
 /** `entry` is from `spec.buckets`, and names the resource instead of the bucket. */

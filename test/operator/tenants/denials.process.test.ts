@@ -75,4 +75,22 @@ describe('denials', { concurrency: true }, () => {
     await tenants.waitFor(denied, 'InForce');
     for (const job of [denied, other]) assert.equal(await mayList(tenants.clientOf(job), 'shared'), false);
   });
+
+  test('a user who is restored before their bucket gets no access to it while its Deny is rejected', async () => {
+    const [early, late, retained] = [user('team', 'early'), user('team', 'late'), bucket('team', 'retained')];
+    const buckets = [{ name: 'retained', access: 'ReadWrite' }];
+    const AWS: (string | undefined)[] = [];
+    for (const job of [early, late]) AWS.push((await tenants.apply(job, { secretName: `first-${job.name}` })).arn);
+    const spec = { policy: policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::retained' }) };
+    await tenants.apply(retained, spec);
+    for (const one of [retained, early, late]) tenants.kube.store.remove(one);
+    await eventually(() => [retained, early, late].every((one) => tenants.kube.store.get(one) === undefined));
+    await tenants.apply(early, {});
+    await tenants.apply(retained, spec, 'SettingRefused');
+    await tenants.apply(early, { buckets }, 'BucketsMissing');
+    assert.equal(await mayList(tenants.clientOf(early), 'retained'), false);
+    await tenants.apply(late, {});
+    await tenants.waitFor(early, 'InForce');
+    assert.equal(await mayList(tenants.clientOf(early), 'retained'), false);
+  });
 });
