@@ -31,7 +31,7 @@ export type Progress = {
   readonly Stalled: Finding;
   /** Whether the cause of Stalled keeps the operator from applying changes. */
   readonly isBlocked: boolean;
-  readonly waiting?: ClusterStatus['waiting'];
+  readonly waiting?: NonNullable<ClusterStatus['waiting']>;
 };
 
 /** Nothing that the operator is doing will end these. */

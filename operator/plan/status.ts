@@ -45,8 +45,8 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const healthy = sets.filter((set) => set.state === 'Healthy').length;
   const unhealthy = sets.filter((set) => set.state !== 'Healthy').slice(0, 50);
   const parts = findConditions(input, members);
-  const { waiting, isBlocked, ...progress } = assessProgress(input, parts);
-  const conditions = { ...parts, ...progress };
+  const { Reconciling, Stalled, isBlocked, ...deadline } = assessProgress(input, parts);
+  const conditions = { ...parts, Reconciling, Stalled };
   const previous = cluster.status;
   const versions = [...new Set(input.members.flatMap(({ answer }) => (answer?.info === undefined ? [] : [answer.info.version])))];
   const current = versions.length === 1 ? versions[0] : previous.version?.current;
@@ -54,7 +54,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   const scheme = input.isS3Private ? 'https' : 'http';
   return {
     observedGeneration: cluster.generation,
-    phase: isBlocked ? 'Failed' : phaseOf(input, conditions),
+    phase: phaseOf(input, conditions, isBlocked),
     bootstrapped: input.bootstrapped,
     ...(spec === undefined ? {} : { poolNames: spec.pools.map((pool) => pool.name).join(', ') }),
     ...(input.clusterId === undefined ? {} : { clusterId: input.clusterId }),
@@ -69,7 +69,7 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...(spec === undefined ? {} : { version: { target: spec.version, ...(current === undefined ? {} : { current }) } }),
     ...(input.candidates.length === 0 ? {} : { candidates: [...input.candidates].slice(0, 50) }),
     ...linksOf(input),
-    ...(waiting && { waiting }),
+    ...deadline,
     ...(input.rollout === undefined ? {} : { rollout: input.rollout }),
     ...(members.length === 0 ? {} : { rdma: input.rdma }),
     ...(input.certificates.length === 0 ? {} : { certificates: input.certificates }),
@@ -180,7 +180,12 @@ function degradation(input: StatusInput, members: readonly MemberStatus[]): Find
   return isStarting ? no('NodesStarting', finding.message) : finding;
 }
 
-function phaseOf(input: StatusInput, conditions: Readonly<Record<ConditionType, Finding>>): NonNullable<ClusterStatus['phase']> {
+function phaseOf(
+  input: StatusInput,
+  conditions: Readonly<Record<ConditionType, Finding>>,
+  isBlocked: boolean,
+): NonNullable<ClusterStatus['phase']> {
+  if (isBlocked) return 'Failed';
   if (input.members.length === 0) return 'Pending';
   if (!input.bootstrapped) return 'Starting';
   if (conditions.Ready.status !== true && conditions.Ready.reason !== 'SetsFull') return 'Failed';

@@ -36,15 +36,15 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(job, { policies: [ALLOW, DENY] });
     const client = tenants.clientOf(job);
     const answers = new Set<string>();
-    let isChanging = true;
+    const changed = new AbortController();
     const poll = async (): Promise<void> => {
-      while (isChanging) answers.add(`${await mayList(client, 'secret')} ${await mayList(client, 'open')}`);
+      while (!changed.signal.aborted) answers.add(`${await mayList(client, 'secret')} ${await mayList(client, 'open')}`);
     };
     const change = async (): Promise<void> => {
       await tenants.apply(job, { policies: [ALLOW, ALLOW, DENY] });
       await tenants.apply(job, { policies: [ALLOW, DENY] });
     };
-    await Promise.all([poll(), change().finally(() => (isChanging = false))]);
+    await Promise.all([poll(), change().finally(() => changed.abort())]);
     assert.deepEqual([...answers], ['false true']);
   });
 
