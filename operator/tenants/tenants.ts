@@ -24,7 +24,7 @@ import { type PassContext, type PassOf, runPass } from './run-pass.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
 import { type RawUser, sweepUsers } from './user/sweep-users.ts';
 import type { NamingBucket } from './user/unbound-denials.ts';
-import { userKind } from './user/user.ts';
+import { type UserContext, userKind } from './user/user.ts';
 
 export type Tenants = {
   /** Starts the worker. Until then, changes are only queued. */
@@ -96,11 +96,11 @@ export function startTenants(options: TenantOptions): Tenants {
     const found = buckets.get(namespace)?.get(name);
     return found === undefined ? undefined : { name, spec: found.spec };
   };
-  const applyBucketsNaming = async (arn: string): Promise<readonly NamingBucket[]> => {
+  const applyBucketsNaming: UserContext['applyBucketsNaming'] = async (arn, isMeant) => {
     const naming: NamingBucket[] = [];
     for (const { metadata, spec } of [...buckets.values()].flatMap((informer) => informer.list())) {
       const place = { namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' };
-      if (!policyText(spec.policy).includes(arn)) continue;
+      if (!policyText(spec.policy).includes(arn) || (await isMeant?.({ ...place, spec })) === false) continue;
       naming.push({ ...place, spec });
       // Another namespace can name any user, so its failure must not keep them from their keys.
       await runPass(bucketPass, place, options).catch((error: unknown) => options.onError(arn, error));

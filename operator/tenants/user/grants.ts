@@ -1,7 +1,7 @@
 /** Manages the inline policies that a resource grants its user. The user's other policies are not modified. */
 
 import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
-import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
+import { BUCKETS_POLICY, bucketArns, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
 import { unless } from '../../kube/errors.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { accessPolicy, type BucketAccess } from './access-policy.ts';
@@ -40,6 +40,13 @@ export function grantsOf(buckets: readonly BucketAccess[], policies: readonly st
     field: `spec.policies[${index}]`,
   }));
   return [forBuckets, ...own].filter(({ document }) => document !== '');
+}
+
+/** Denies all access to these buckets, whichever policy allows it. */
+export function withholdingGrants(buckets: readonly string[]): readonly Grant[] {
+  const Statement = [{ Effect: 'Deny', Action: 's3:*', Resource: buckets.flatMap((name) => bucketArns(name)) }];
+  const document = JSON.stringify({ Version: '2012-10-17', Statement });
+  return buckets.length === 0 ? [] : [{ name: `${RESOURCE_POLICY_PREFIX}withheld-buckets`, document }];
 }
 
 /** Sets exactly these policies on the user. Returns why some were rejected; the user then has only their retained part. */

@@ -14,15 +14,15 @@ export async function findUnboundDenials(
   storage: StorageClient,
   user: { readonly arn: string; readonly namespaces: readonly string[] },
   buckets: readonly NamingBucket[],
-): Promise<readonly string[]> {
-  const unbound: string[] = [];
+): Promise<readonly NamingBucket[]> {
+  const unbound: NamingBucket[] = [];
   for (const bucket of buckets) {
     if (!user.namespaces.includes(bucket.namespace) || !denies(policyText(bucket.spec.policy), user.arn)) continue;
     const name = bucketNameOf(bucket);
     const owner = await findOwner(storage, name);
     if (owner.kind !== 'present' || owner.namespace !== bucket.namespace) continue;
     // The stored policy shows the ID of a deleted user instead of their ARN.
-    if (!denies(await readSetting(storage, name, 'policy'), user.arn)) unbound.push(`${bucket.namespace}/${bucket.name}`);
+    if (!denies(await readSetting(storage, name, 'policy'), user.arn)) unbound.push(bucket);
   }
   return unbound;
 }

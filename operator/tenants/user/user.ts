@@ -18,7 +18,7 @@ import { policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantEvent, TenantKind } from '../tenant.ts';
 import type { BucketAccess } from './access-policy.ts';
-import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing } from './grants.ts';
+import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing, withholdingGrants } from './grants.ts';
 import { changeGrants } from './hold-denials.ts';
 import { type KeyPair, readKeysSecret, type SecretPlace, writeKeysSecret } from './keys-secret.ts';
 import { type KeysPlan, planKeys } from './plan-keys.ts';
@@ -33,8 +33,8 @@ export type UserContext = {
   readonly nowMs: () => number;
   /** The bucket resource of this name in the namespace. One that is being deleted counts, as it may wait for users to empty the bucket. */
   readonly findBucket: (namespace: string, name: string) => { readonly name: string; readonly spec: BucketSpec } | undefined;
-  /** Reconciles and returns the buckets whose policies name this principal. */
-  readonly applyBucketsNaming: (arn: string) => Promise<readonly NamingBucket[]>;
+  /** Reconciles and returns the buckets whose policies name this principal, or those of them that `isMeant` selects. */
+  readonly applyBucketsNaming: (arn: string, isMeant?: (bucket: NamingBucket) => Promise<boolean>) => Promise<readonly NamingBucket[]>;
 };
 
 export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus> {
@@ -72,10 +72,9 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
   const arn = seen?.arn ?? (await createUser(storage, { name: userName, namespace: user.namespace }));
   // A bucket policy is bound to the ID of a user, so its Deny covers a recreated one only once it is written again.
   const naming = seen === undefined || user.status.accessKeyId === undefined ? await context.applyBucketsNaming(arn) : [];
-  const namespaces = [user.namespace, user.spec.clusterRef.namespace ?? user.namespace];
-  const unbound = await findUnboundDenials(storage, { arn, namespaces }, naming);
+  const unbound = await findUnboundDenials(storage, { arn, namespaces: trustedNamespaces(user) }, naming);
   if (unbound.length > 0) {
-    const message = `the user gets no keys until the Deny that names them is in effect: see the status of OpenLakeBucket ${unbound.join(', ')}`;
+    const message = `the user gets no keys until the Deny that names them is in effect: see the status of OpenLakeBucket ${namesOf(unbound)}`;
     return { ready: no('BucketsMissing', message), status: { userName, arn } };
   }
   const permissions = await applyPermissions(user, arn, context);
@@ -96,14 +95,15 @@ async function applyPermissions(user: User, arn: string, context: Context): Prom
   const { buckets, policies = [] } = user.spec;
   const own = isHome ? policies.map(policyText) : [];
   const withheld = await withheldBuckets(user, arn, context);
-  const allowed = buckets.filter(({ name }) => !withheld.includes(name));
-  let owned = await ownedBuckets(user, context, allowed);
+  // To omit the grant is not enough: `spec.policies` and the bucket's previous policy can allow access too.
+  const denials = withholdingGrants(withheld.map(bucketNameOf));
+  let owned = await ownedBuckets(user, context, buckets);
   let granted: readonly OwnedBucket[];
   let refused: readonly string[];
   // Moving a bucket changes its namespace, and then revokes the grants. This write can land after that revocation, so check again.
   do {
     granted = owned;
-    refused = await changeGrants(storage, { name: userNameOf(user), grants: grantsOf(granted, own) });
+    refused = await changeGrants(storage, { name: userNameOf(user), grants: [...denials, ...grantsOf(granted, own)] });
     const entries = granted.map(({ entry }) => entry);
     owned = await ownedBuckets(user, context, entries);
   } while (owned.length < granted.length);
@@ -111,10 +111,10 @@ async function applyPermissions(user: User, arn: string, context: Context): Prom
   if (!isHome && policies.length > 0)
     return no('PolicyRefused', 'spec.policies: expected none, because they are allowed only in the namespace of the cluster');
   if (withheld.length > 0) {
-    const names = withheld.join(', ');
+    const names = namesOf(withheld);
     return no(
       'BucketsMissing',
-      `spec.buckets: no access until the Deny that names the user is in effect: see the status of OpenLakeBucket ${names}`,
+      `no access to the bucket until the Deny that names the user is in effect: see the status of OpenLakeBucket ${names}`,
     );
   }
   const missing = buckets.filter((wanted) => !granted.some(({ entry }) => entry === wanted)).map(({ name }) => name);
@@ -122,16 +122,20 @@ async function applyPermissions(user: User, arn: string, context: Context): Prom
   return no('BucketsMissing', `spec.buckets: this namespace has no ready OpenLakeBucket named ${missing.join(', ')}`);
 }
 
-/** The resources in `spec.buckets` whose Deny for the user is not in effect. A bucket or a grant can arrive after the user has keys. */
-async function withheldBuckets(user: User, arn: string, context: Context): Promise<readonly string[]> {
-  const { namespace } = user;
-  const buckets = user.spec.buckets.flatMap(({ name }) => context.findBucket(namespace, name) ?? []).map((one) => ({ ...one, namespace }));
-  const find = (): Promise<readonly string[]> => findUnboundDenials(context.cluster.storage, { arn, namespaces: [namespace] }, buckets);
-  if ((await find()).length === 0) return [];
+/** The buckets whose Deny for the user is not in effect. A bucket or a grant can arrive after the user has keys. */
+async function withheldBuckets(user: User, arn: string, context: Context): Promise<readonly NamingBucket[]> {
+  const find = (buckets: readonly NamingBucket[]): Promise<readonly NamingBucket[]> =>
+    findUnboundDenials(context.cluster.storage, { arn, namespaces: trustedNamespaces(user) }, buckets);
   // The bucket's own pass may only be later in the queue.
-  await context.applyBucketsNaming(arn);
-  const unbound = await find();
-  return buckets.map(({ name }) => name).filter((name) => unbound.includes(`${namespace}/${name}`));
+  return await find(await context.applyBucketsNaming(arn, async (bucket) => (await find([bucket])).length > 0));
+}
+
+function trustedNamespaces({ namespace, spec }: User): readonly string[] {
+  return [namespace, spec.clusterRef.namespace ?? namespace];
+}
+
+function namesOf(buckets: readonly NamingBucket[]): string {
+  return buckets.map(({ namespace, name }) => `${namespace}/${name}`).join(', ');
 }
 
 /** `entry` is from `spec.buckets`, and names the resource instead of the bucket. */

@@ -5,7 +5,7 @@ import { readLink } from '../../../node/client/link-requests.ts';
 import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
 import { eventually } from '../../support/wait.ts';
 import { type Origin, startOrigin } from './origin.ts';
-import { bucket, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
+import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
 const REMOVE = { omittedSettings: 'Remove' };
 const SECRETS = '/api/v1/namespaces/team/secrets';
@@ -98,6 +98,26 @@ describe('going back', { concurrency: true }, () => {
       assert.equal(await readSetting(tenants.storage, bucketName, 'policy'), '');
       assert.equal(await tenants.storage.s3({ method: 'GET', path: `/${bucketName}/object` }), 'content');
     });
+
+  test("a restored user's own policies do not open a bucket while its Deny is rejected", async () => {
+    const [early, late, retained] = [user(HOME, 'early'), user(HOME, 'late'), bucket(HOME, 'retained')];
+    const policies = [{ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:*', Resource: '*' }] }];
+    const AWS: (string | undefined)[] = [];
+    for (const job of [early, late]) AWS.push((await tenants.apply(job, { secretName: `first-${job.name}` })).arn);
+    const denial = { Effect: 'Deny', Principal: { AWS }, Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::retained/*' };
+    const spec = { ...REMOVE, policy: policyOf(denial) };
+    await tenants.apply(retained, spec);
+    for (const one of [retained, early, late]) tenants.kube.store.remove(one);
+    await eventually(() => [retained, early, late].every((one) => tenants.kube.store.get(one) === undefined));
+    await tenants.apply(early, { policies });
+    await tenants.apply(retained, spec, 'SettingRefused');
+    await tenants.waitFor(early, 'BucketsMissing');
+    const client = tenants.clientOf(early);
+    assert.deepEqual([await mayList(client, 'retained'), await mayList(client, 'data')], [false, true]);
+    await tenants.apply(late, {});
+    await tenants.waitFor(early, 'InForce');
+    assert.ok(await mayList(client, 'retained'));
+  });
 
   test('a setting goes together with the policy that protected it', async () => {
     const policy = policyOf({ Effect: 'Deny', Action: 's3:PutLifecycleConfiguration', Resource: 'arn:aws:s3:::guarded' });
