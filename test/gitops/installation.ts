@@ -15,6 +15,8 @@ import { waitUntil } from '../support/wait.ts';
 import { startHosting } from './hosting.ts';
 import type { Part, Report, Tool } from './tools.ts';
 
+const REFRESH_MS = 30_000;
+
 export type Installation = AsyncDisposable & {
   readonly machines: KubeCluster;
   /** Changes the YAML documents of a file in the work tree. */
@@ -59,7 +61,13 @@ export async function install(tool: Tool): Promise<Installation> {
     waitFor: async (part, health) => {
       const revision = git('rev-parse', 'HEAD');
       const seen: Report[] = [];
+      let notifiedMs = performance.now();
       const isThere = async (): Promise<boolean> => {
+        // Argo CD reports a CRD that it saw before it was established as Degraded, until it is asked to refresh.
+        if (performance.now() - notifiedMs > REFRESH_MS) {
+          await tool.notify(plane);
+          notifiedMs = performance.now();
+        }
         for (const service of services) assert.equal(service.ended(), undefined, logTail(service));
         const report = await tool.report(plane, part);
         if (JSON.stringify(report) !== JSON.stringify(seen.at(-1))) seen.push(report);
