@@ -230,7 +230,7 @@ function systemTests(): readonly Defined[] {
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'kubeconform'), /^test\/kube\/chart\/chart-install\./),
-    ...files({ ...withNodes('gitops', 'root', 'kubernetes', 'gitops tools'), usesAllCores: true }, /^test\/gitops\//),
+    ...files({ ...withReleaseBuild('gitops', 'root', 'kubernetes', 'gitops tools'), usesAllCores: true }, /^test\/gitops\//),
     ...files(withNodes('faults', 'root', 'firewall'), /^test\/faults\//),
     ...files(withNodes('drive', 'root', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
     ...files(withReleaseBuild('drive', 'root', 'rust tests', 'block devices', 'virtual machine'), virtualMachines),
