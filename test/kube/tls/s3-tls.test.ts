@@ -77,7 +77,10 @@ describe('TLS with S3 clients', () => {
       io: { memory: '128Mi', cores: 2 },
       tls: { s3: { mode: 'Require', secretRef: { name: 'lake-s3' } } },
     });
-    const waiting = await cluster.waitFor('the missing Secret to be reported', (seen) => !isValid(seen) && seen.conditions !== undefined);
+    const waiting = await cluster.waitFor(
+      'the missing Secret to be reported',
+      (seen) => condition(seen, 'CertificatesValid').status === 'False',
+    );
     assert.equal(condition(waiting, 'CertificatesValid').message, `Secret ${cluster.namespace}/lake-s3 does not exist`);
     assert.deepEqual(storagePodUids(cluster), []);
     const certificate = await certify();
