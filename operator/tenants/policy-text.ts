@@ -1,10 +1,17 @@
 /** Normalizes a policy in a resource, which may be a JSON string or an object. */
-import { isObject } from '../../node/text/json.ts';
+import { isObject, parseJson } from '../../node/text/json.ts';
 
 /** The text of a policy; empty if there is none. */
 export function policyText(policy: unknown): string {
   const text = typeof policy === 'string' ? policy.trim() : JSON.stringify(withPlainVersion(policy ?? {}));
   return text === '{}' || text === 'null' ? '' : text;
+}
+
+/** The statements whose effect is not Allow, which includes a misspelled Deny. Undefined if the text has no statements to read. */
+export function denyStatements(document: string): readonly Record<string, unknown>[] | undefined {
+  const policy = parseJson(document);
+  const statements = [isObject(policy) ? policy['Statement'] : undefined].flat().filter(isObject);
+  return statements.length === 0 ? undefined : statements.filter((statement) => statement['Effect'] !== 'Allow');
 }
 
 /** Kustomize, and so Flux, takes the unquoted `Version: 2012-10-17` for a timestamp, and adds a time. */

@@ -3,7 +3,7 @@
  * others would allow more than both the previous and the new spec do.
  */
 import { BUCKETS_POLICY, LOCKOUT_POLICY, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
-import { isObject } from '../../../node/text/json.ts';
+import { denyStatements } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { DENY_ALL, type Grant, listPolicies, putPolicy, readPolicy, removePolicy, writeGrants } from './grants.ts';
 
@@ -41,12 +41,5 @@ async function changingDocuments(storage: StorageClient, { name: UserName, grant
 /** A malformed Deny yields a statement that the cluster rejects. A Sid must be unique, so it is dropped. */
 function denialsOf(document: string): readonly object[] {
   const malformed = /deny/i.test(document) ? [{}] : [];
-  try {
-    const policy: unknown = JSON.parse(document);
-    const statements = [isObject(policy) ? policy['Statement'] : undefined].flat().filter(isObject);
-    if (statements.length === 0) return malformed;
-    return statements.filter((statement) => statement['Effect'] !== 'Allow').map((statement) => ({ ...statement, Sid: undefined }));
-  } catch {
-    return malformed;
-  }
+  return denyStatements(document)?.map((statement) => ({ ...statement, Sid: undefined })) ?? malformed;
 }

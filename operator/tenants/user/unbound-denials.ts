@@ -1,10 +1,10 @@
 /** A bucket policy is rejected as a whole, for example while another user that it names is missing. Its Deny then misses a new user. */
-import { isObject } from '../../../node/text/json.ts';
+import { parseJson } from '../../../node/text/json.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { readSetting } from '../bucket/apply-settings.ts';
 import { bucketNameOf } from '../bucket/bucket.ts';
 import { findOwner } from '../bucket/bucket-owner.ts';
-import { policyText } from '../policy-text.ts';
+import { denyStatements, policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 
 export type NamingBucket = { readonly namespace: string; readonly name: string; readonly spec: BucketSpec };
@@ -29,11 +29,6 @@ export async function findUnboundDenials(
 
 function denies(document: string, arn: string): boolean {
   const names = (text: string): boolean => text.includes(`"${arn}"`);
-  try {
-    const policy: unknown = JSON.parse(document);
-    const statements = [isObject(policy) ? policy['Statement'] : undefined].flat().filter(isObject);
-    return statements.some((statement) => statement['Effect'] !== 'Allow' && names(JSON.stringify(statement['Principal'] ?? '')));
-  } catch {
-    return names(document) && /deny/i.test(document);
-  }
+  if (parseJson(document) === undefined) return names(document) && /deny/i.test(document);
+  return (denyStatements(document) ?? []).some((statement) => names(JSON.stringify(statement['Principal'] ?? '')));
 }
