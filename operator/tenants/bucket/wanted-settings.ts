@@ -1,7 +1,7 @@
 /**
  * Converts the settings in a bucket's spec to S3 configuration documents. Pure.
  *
- * A setting that the spec omits is not managed. An empty value is managed: the setting is deleted.
+ * An empty value deletes its setting. omitted-settings.ts decides about those that the spec omits.
  */
 import { readCacheAge, readCacheSize } from '../../../node/text/cache-limits.ts';
 import { readSize } from '../../../node/text/size.ts';
