@@ -13,6 +13,8 @@ export const LOCKOUT_POLICY: string = `${RESOURCE_POLICY_PREFIX}closed`;
 export const ON_BEHALF_OF = 'x-openlake-namespace';
 /** A second query parameter: the settings that the namespace's resource has applied before, separated by dots. */
 export const APPLIED_SETTINGS = 'x-openlake-applied';
+/** Query parameter of PutBucketPolicy: a deleted principal stays valid if the bucket's current policy names it. Older nodes ignore it. */
+export const KEEP_DELETED_PRINCIPALS = 'x-openlake-keep-deleted-principals';
 
 /** The refusal of a change that would lift a restriction begins with this. */
 export const SET_BY_ADMINISTRATOR = 'An administrator has set the';

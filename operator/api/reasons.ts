@@ -176,7 +176,7 @@ const table = {
   Unlinking: { place: 'Bucket', impact: 'none' },
   UnlinkRefused: { place: 'Bucket', impact: 'the bucket stays linked; the operator retries' },
   BucketStillLinked: { place: 'Bucket', impact: 'the bucket and the resource remain; deleting objects may delete them at the remote' },
-  BucketsMissing: { place: 'User', impact: 'the user lacks the listed buckets; a new user whom one denies gets no keys yet' },
+  BucketsMissing: { place: 'User', impact: 'the user lacks the listed buckets' },
   PolicyRefused: { place: 'User', impact: 'a rejected policy grants nothing; if bucket grants are rejected, previous ones remain' },
   SecretTaken: { place: 'User', impact: 'no access key is created; the Secret is not modified' },
   BucketCreated: { place: 'Event', impact: 'none' },

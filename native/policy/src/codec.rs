@@ -135,7 +135,8 @@ fn add<T>(terms: &mut Option<Terms<T>>, all_but: bool, one: T) -> Result<(), &'s
 
 fn decode_who(text: &str, ids: &BTreeMap<&str, &str>) -> Option<Who> {
     if let Some(id) = ids.get(text) {
-        return Some(Who::Id((*id).to_owned()));
+        let (id, user) = ((*id).to_owned(), text.strip_prefix("user ").map(str::to_owned));
+        return Some(Who::Id { id, user });
     }
     match text.split_once(' ') {
         Some(("user", name)) => Some(Who::User(name.to_owned())),

@@ -6,6 +6,9 @@ use crate::prefix_key::{PrefixFilter, PrefixKey};
 use crate::request::{AccessRequest, LEGACY_NAME, Principal};
 use std::cell::OnceCell;
 
+/// The context key of the tag that the operator gives its users (node/names/namespace-protocol.ts).
+const NAMESPACE_TAG: &str = "aws:principaltag/openlake.dev/namespace";
+
 /// The result of evaluating one policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PolicyDecision {
@@ -56,8 +59,11 @@ pub(crate) struct Terms<T> {
 pub(crate) enum Who {
     Everyone,
     Root,
-    /// A user, a role or one session of a role, as `aws:userid` has it.
-    Id(String),
+    /// A user, a role or one session of a role, as `aws:userid` has it. `user` is the name that a user had when the policy was saved.
+    Id {
+        id: String,
+        user: Option<String>,
+    },
     /// A user by legacy name, in a record without bindings.
     User(String),
     Role(String),
@@ -123,9 +129,9 @@ impl Statement {
     fn is_for(&self, request: &AccessRequest<'_>) -> bool {
         let Some(who) = &self.who else { return true };
         let is_of_account = !matches!(request.principal, Principal::Anonymous);
-        let represents = |named: &Who| *named == Who::Root && is_of_account && self.denies && !who.all_but;
+        let is_denied_with = |named: &Who| (*named == Who::Root && is_of_account) || named.is_recreated_as(request);
         let caller = CallerNames::default();
-        who.hold(|named| named.is(request, &caller) || represents(named))
+        who.hold(|named| named.is(request, &caller) || (self.denies && !who.all_but && is_denied_with(named)))
     }
     fn applies_to(&self, request: &AccessRequest<'_>) -> bool {
         self.is_for(request)
@@ -157,10 +163,17 @@ struct CallerNames {
 }
 
 impl Who {
+    /// The user of an OpenLakeUser gets a new id whenever the resource is pruned and restored, which must not lift a Deny.
+    fn is_recreated_as(&self, request: &AccessRequest<'_>) -> bool {
+        let (Who::Id { user: Some(name), .. } | Who::User(name)) = self else {
+            return false;
+        };
+        request.principal == Principal::User(name) && !request.context.values(NAMESPACE_TAG).is_empty()
+    }
     fn is(&self, request: &AccessRequest<'_>, caller: &CallerNames) -> bool {
         match (self, request.principal) {
             (Who::Everyone, _) | (Who::Root, Principal::Root) => true,
-            (Who::Id(id), Principal::User(_) | Principal::Role(_)) => {
+            (Who::Id { id, .. }, Principal::User(_) | Principal::Role(_)) => {
                 let own = caller.id.get_or_init(|| request.context.values("aws:userid").pop());
                 let rest = own.as_ref().and_then(|own| own.strip_prefix(id.as_str()));
                 rest.is_some_and(|session| session.is_empty() || session.starts_with(':'))

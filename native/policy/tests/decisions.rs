@@ -65,6 +65,23 @@ fn principals_match_by_unique_id_or_else_by_legacy_name() {
     }
 }
 
+#[test]
+fn only_a_deny_covers_the_recreated_user_of_a_resource() {
+    const RECREATED: Known = Known(&[("aws:userid", "AIDA2"), ("aws:principaltag/openlake.dev/namespace", "team")]);
+    const UNMANAGED: Known = Known(&[("aws:userid", "AIDA2")]);
+    for (statement, name, context, expected) in [
+        ("deny\nwho", "team.job", RECREATED, PolicyDecision::ExplicitDeny),
+        ("deny\nwho", "team.other", RECREATED, PolicyDecision::ImplicitDeny),
+        ("deny\nwho", "team.job", UNMANAGED, PolicyDecision::ImplicitDeny),
+        ("deny\nwho-not", "team.job", RECREATED, PolicyDecision::ExplicitDeny),
+        ("allow\nwho", "team.job", RECREATED, PolicyDecision::ImplicitDeny),
+    ] {
+        let text = format!("bound AIDA1 arn user team.job\n{statement} user team.job\naction *\nresource *\n");
+        let decision = evaluate(&text, Principal::User(name), ("s3:getobject", "b/k"), &context);
+        assert_eq!(decision, expected, "{statement} {name}");
+    }
+}
+
 /// Statements over so few names that many are about the same request.
 const STATEMENT: &str = "(allow|deny)\n(who(-not)? (\\*|root|user a|role a)\n)?action(-not)? s3:(\\*|get\\*|getobject|putobject)\n\
                          resource(-not)? (\\*|arn:aws:s3:::[ab*?]{1,2}(/[ab*?]{0,2})?)\n(if String(Not)?Like aws:referer\nis [ab*]\n)?";

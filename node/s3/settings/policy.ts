@@ -1,13 +1,14 @@
 /** The bucket policy. The stored text has the user's document, and the compiled statements that the data plane evaluates. */
 import { nobody } from '../../identity/identities.ts';
 import { BINDING_VERSION, type Bindings, findPrincipal, type Person, withCurrentPrincipals } from '../../identity/people.ts';
+import { KEEP_DELETED_PRINCIPALS } from '../../names/namespace-protocol.ts';
 import { accountIdOf } from '../../policy/account-id.ts';
 import { readBucketPolicy } from '../../policy/bucket-policy.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import type { Name, People } from '../../policy/principals.ts';
 import { isPublic } from '../../policy/public.ts';
 import { requireAllNodesEvaluate } from '../../policy/rolling-upgrade.ts';
-import { encodeStatements, type Statement } from '../../policy/statement.ts';
+import { encodeStatements, type Statement, type Who } from '../../policy/statement.ts';
 import { escapedLines, hasLine, type Line } from '../../text/lines.ts';
 import { buildXml } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
@@ -66,8 +67,16 @@ async function toText(request: BucketRequest, service: S3Service): Promise<strin
 async function currentDocument(record: string, { owner, identities }: S3Service): Promise<string> {
   const source = escapedLines.value(record, 'source') ?? '';
   if (identities === undefined || !/^who(-not)? (user|role) /m.test(record)) return source;
-  const bindings: Bindings = Object.fromEntries(escapedLines.values(record, BOUND).map((line) => line.split(' ', 2).toReversed()));
+  const bindings: Bindings = Object.fromEntries([...boundIn(record)].map(([principal, { id }]) => [principal, id]));
   return withCurrentPrincipals({ identities: await identities.read(), account: accountIdOf(owner.id) }, source, bindings);
+}
+
+type Bound = Pick<Person, 'id' | 'who'>;
+
+/** By the principal as the document has it. */
+function boundIn(record: string): ReadonlyMap<string, Bound> {
+  const lines = escapedLines.values(record, BOUND).map((line) => line.split(' '));
+  return new Map(lines.map(([id = '', principal = '', ...who]) => [principal, { id, who: who.join(' ') as Who }]));
 }
 
 function readText(body: Buffer): string {
@@ -80,18 +89,20 @@ function readText(body: Buffer): string {
 
 async function readStatements(
   source: string,
-  { bucket, accessKey, principal }: BucketRequest,
+  { bucket, accessKey, principal, query }: BucketRequest,
   { owner, identities, primitives }: S3Service,
-): Promise<{ readonly statements: readonly Statement[]; readonly people: ReadonlyMap<string, Person> }> {
+): Promise<{ readonly statements: readonly Statement[]; readonly people: ReadonlyMap<string, Bound> }> {
   const directory = { identities: (await identities?.read()) ?? nobody, account: accountIdOf(owner.id) };
   // Older nodes would ignore a Deny for a session.
   const knowsSessions = identities !== undefined && (await primitives.clusterVersion()) >= BINDING_VERSION;
-  const people = new Map<string, Person>();
+  const people = new Map<string, Bound>();
+  const current = query.has(KEEP_DELETED_PRINCIPALS) ? await primitives.readBucketSettings(bucket, SETTING) : undefined;
+  const kept = boundIn(current?.text ?? '');
   // The only root access key that is known here is the one that signed this request.
   const isOwners = ({ kind, name }: Name): boolean => kind === 'id' && name === accessKey && principal === 'root';
   const find: People['find'] = (name, spelled) => {
     if (isOwners(name)) return 'root';
-    const person = name.kind === 'session' && !knowsSessions ? undefined : findPrincipal(directory, name);
+    const person = name.kind === 'session' && !knowsSessions ? undefined : (findPrincipal(directory, name) ?? kept.get(spelled));
     if (person !== undefined) people.set(spelled, person);
     return person?.who;
   };

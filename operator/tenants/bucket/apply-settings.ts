@@ -6,9 +6,12 @@
  */
 
 import { AwsError } from '../../../node/client/aws-client.ts';
+import { KEEP_DELETED_PRINCIPALS } from '../../../node/names/namespace-protocol.ts';
 import { hashOf } from '../../desired/hash.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { WantedSetting } from './wanted-settings.ts';
+
+const DELETED_PRINCIPAL = 'The rest of the policy is in effect: restore the deleted principal, or remove it from the policy.';
 
 type Hashes = Readonly<Record<string, string>>;
 
@@ -55,8 +58,9 @@ export async function applySettings(
       marks[field] = driftHash(document, await readSetting(storage, bucket.name, parameter));
       if (known === marks[field]) restored.push(field);
     } catch (error) {
-      if (!(error instanceof AwsError) || error.status === 503 || error.code === 'NoSuchBucket') throw error;
-      refused.push({ field, message: error.message });
+      if (!isRefusal(error)) throw error;
+      const isInEffect = error.code === 'MalformedPolicy' && (await applyWithDeletedPrincipals(storage, bucket.name, document));
+      refused.push({ field, message: isInEffect ? `${error.message} ${DELETED_PRINCIPAL}` : error.message });
     }
   }
   const hasNewPolicy = 'policy' in marks && marks['policy'] !== bucket.marks['policy'];
@@ -70,6 +74,24 @@ export async function applySettings(
     refused: again.refused,
     held: [...held, ...again.held],
   };
+}
+
+function isRefusal(error: unknown): error is AwsError {
+  return error instanceof AwsError && error.status !== 503 && error.code !== 'NoSuchBucket';
+}
+
+/**
+ * A pruned user must not keep the previous policy in effect, which may be public. The setting still counts as refused, so that it is
+ * written again once the user is restored.
+ */
+async function applyWithDeletedPrincipals(storage: StorageClient, bucket: string, body: string): Promise<boolean> {
+  try {
+    await storage.s3({ method: 'PUT', path: `/${bucket}`, query: `policy&${KEEP_DELETED_PRINCIPALS}=true`, body });
+    return true;
+  } catch (error) {
+    if (isRefusal(error)) return false;
+    throw error;
+  }
 }
 
 function driftHash(document: string, found: string): string {

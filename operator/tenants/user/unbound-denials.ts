@@ -1,4 +1,4 @@
-/** A bucket policy is rejected as a whole, for example while another user that it names is missing. Its Deny then misses a new user. */
+/** A bucket policy is rejected as a whole, for example while another user that it names has yet to be created. Its new Deny is then missing. */
 import { parseJson } from '../../../node/text/json.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { readSetting } from '../bucket/apply-settings.ts';
@@ -9,7 +9,7 @@ import type { StorageClient } from '../storage-client.ts';
 
 export type NamingBucket = { readonly namespace: string; readonly name: string; readonly spec: BucketSpec };
 
-/** The buckets that deny this user something in their spec, but not in the cluster. Other tenants must not keep a user from their keys. */
+/** The buckets that deny this user something in their spec, but not in the cluster. Those of other tenants are not trusted. */
 export async function findUnboundDenials(
   storage: StorageClient,
   user: { readonly arn: string; readonly namespaces: readonly string[] },

@@ -70,13 +70,8 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
     return { ready: no('NameTaken', message), isStalled: true, status: {} };
   }
   const arn = seen?.arn ?? (await createUser(storage, { name: userName, namespace: user.namespace }));
-  // A bucket policy is bound to the ID of a user, so its Deny covers a recreated one only once it is written again.
-  const naming = seen === undefined || user.status.accessKeyId === undefined ? await context.applyBucketsNaming(arn) : [];
-  const unbound = await findUnboundDenials(storage, { arn, namespaces: trustedNamespaces(user) }, naming);
-  if (unbound.length > 0) {
-    const message = `the user gets no keys until the Deny that names them is in effect: see the status of OpenLakeBucket ${namesOf(unbound)}`;
-    return { ready: no('BucketsMissing', message), status: { userName, arn } };
-  }
+  // An Allow is bound to the ID of a user, so it covers a recreated one only once it is written again.
+  if (seen === undefined || user.status.accessKeyId === undefined) await context.applyBucketsNaming(arn);
   const permissions = await applyPermissions(user, arn, context);
   const keys = await applyKeys(user, context);
   const ready = keys.problem ?? permissions ?? yes('InForce', keys.note);

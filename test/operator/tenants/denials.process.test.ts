@@ -61,7 +61,7 @@ describe('denials', { concurrency: true }, () => {
     assert.equal(await mayList(tenants.clientOf(job), 'data'), false);
   });
 
-  test('a restored user gets no keys while the policy with their Deny names a user who is still missing', async () => {
+  test('a restored user is denied while the policy names a user who is still missing', async () => {
     const [denied, other, shared] = [user('team', 'denied'), user('team', 'other'), bucket('team', 'shared')];
     const buckets = [{ name: 'shared', access: 'ReadWrite' }];
     await tenants.apply(shared, {});
@@ -70,27 +70,38 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(shared, { policy: policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::shared' }) });
     for (const job of [denied, other]) tenants.kube.store.remove(job);
     await eventually(() => [denied, other].every((job) => tenants.kube.store.get(job) === undefined));
-    assert.equal((await tenants.apply(denied, { buckets }, 'BucketsMissing')).accessKeyId, undefined);
+    await tenants.apply(denied, { buckets });
+    assert.equal(await mayList(tenants.clientOf(denied), 'shared'), false);
     await tenants.apply(other, { buckets });
-    await tenants.waitFor(denied, 'InForce');
-    for (const job of [denied, other]) assert.equal(await mayList(tenants.clientOf(job), 'shared'), false);
+    assert.equal(await mayList(tenants.clientOf(other), 'shared'), false);
   });
 
-  test('a user who is restored before their bucket gets no access to it while its Deny is rejected', async () => {
-    const [early, late, retained] = [user('team', 'early'), user('team', 'late'), bucket('team', 'retained')];
-    const buckets = [{ name: 'retained', access: 'ReadWrite' }];
-    const AWS: (string | undefined)[] = [];
-    for (const job of [early, late]) AWS.push((await tenants.apply(job, { secretName: `first-${job.name}` })).arn);
-    const spec = { policy: policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::retained' }) };
-    await tenants.apply(retained, spec);
-    for (const one of [retained, early, late]) tenants.kube.store.remove(one);
-    await eventually(() => [retained, early, late].every((one) => tenants.kube.store.get(one) === undefined));
-    await tenants.apply(early, {});
-    await tenants.apply(retained, spec, 'SettingRefused');
-    await tenants.apply(early, { buckets }, 'BucketsMissing');
-    assert.equal(await mayList(tenants.clientOf(early), 'retained'), false);
-    await tenants.apply(late, {});
-    await tenants.waitFor(early, 'InForce');
-    assert.equal(await mayList(tenants.clientOf(early), 'retained'), false);
+  test('the Deny of a retained bucket covers a user who is restored without it', async () => {
+    const [job, retained] = [user(HOME, 'alone'), bucket(HOME, 'retained')];
+    const { arn: AWS } = await tenants.apply(job, { secretName: 'first-alone' });
+    await tenants.apply(retained, { policy: policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::retained' }) });
+    for (const one of [retained, job]) tenants.kube.store.remove(one);
+    await eventually(() => [retained, job].every((one) => tenants.kube.store.get(one) === undefined));
+    await tenants.apply(job, { policies: [ALLOW] });
+    const client = tenants.clientOf(job);
+    assert.deepEqual([await mayList(client, 'retained'), await mayList(client, 'open')], [false, true]);
+  });
+
+  test('a pruned user does not keep a reverted Allow in effect, and a misspelled one lifts no Deny', async () => {
+    const [pruned, reader, reverted] = [user('team', 'pruned'), user('team', 'reader'), bucket('team', 'reverted')];
+    const { arn = '' } = await tenants.apply(pruned, { secretName: 'first-pruned' });
+    const Resource = 'arn:aws:s3:::reverted';
+    const allow = { Effect: 'Allow', Principal: { AWS: (await tenants.apply(reader, {})).arn }, Action: 's3:ListBucket', Resource };
+    const deny = (AWS: string): object => ({ ...DENIAL, Principal: { AWS }, Resource });
+    await tenants.apply(reverted, { policy: { Version: '2012-10-17', Statement: [deny(arn), allow] } });
+    tenants.kube.store.remove(pruned);
+    await eventually(() => tenants.kube.store.get(pruned) === undefined);
+    assert.ok(await mayList(tenants.clientOf(reader), 'reverted'));
+    await tenants.apply(reverted, { policy: policyOf(deny(arn)) }, 'SettingRefused');
+    assert.equal(await mayList(tenants.clientOf(reader), 'reverted'), false);
+
+    await tenants.apply(reverted, { policy: policyOf(deny(`${arn}x`)) }, 'SettingRefused');
+    await tenants.apply(pruned, { buckets: [{ name: 'reverted', access: 'ReadWrite' }] });
+    assert.equal(await mayList(tenants.clientOf(pruned), 'reverted'), false);
   });
 });

@@ -99,18 +99,13 @@ describe('going back', { concurrency: true }, () => {
       assert.equal(await tenants.storage.s3({ method: 'GET', path: `/${bucketName}/object` }), 'content');
     });
 
-  test("a restored user's own policies do not open a bucket while its Deny is rejected", async () => {
+  test("a user's own policies do not open a bucket while its Deny is rejected", async () => {
     const [early, late, retained] = [user(HOME, 'early'), user(HOME, 'late'), bucket(HOME, 'retained')];
     const policies = [{ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:*', Resource: '*' }] }];
-    const AWS: (string | undefined)[] = [];
-    for (const job of [early, late]) AWS.push((await tenants.apply(job, { secretName: `first-${job.name}` })).arn);
+    const { arn = '' } = await tenants.apply(early, { policies });
+    const AWS = [arn, arn.replace('early', 'late')];
     const denial = { Effect: 'Deny', Principal: { AWS }, Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::retained/*' };
-    const spec = { ...REMOVE, policy: policyOf(denial) };
-    await tenants.apply(retained, spec);
-    for (const one of [retained, early, late]) tenants.kube.store.remove(one);
-    await eventually(() => [retained, early, late].every((one) => tenants.kube.store.get(one) === undefined));
-    await tenants.apply(early, { policies });
-    await tenants.apply(retained, spec, 'SettingRefused');
+    await tenants.apply(retained, { ...REMOVE, policy: policyOf(denial) }, 'SettingRefused');
     await tenants.waitFor(early, 'BucketsMissing');
     const client = tenants.clientOf(early);
     assert.deepEqual([await mayList(client, 'retained'), await mayList(client, 'data')], [false, true]);
