@@ -1,4 +1,5 @@
 /** Normalizes a policy in a resource, which may be a JSON string or an object. */
+import { isDeepStrictEqual } from 'node:util';
 import { isObject, parseJson } from '../../node/text/json.ts';
 
 /** The text of a policy; empty if there is none. */
@@ -12,6 +13,11 @@ export function denyStatements(document: string): readonly Record<string, unknow
   const policy = parseJson(document);
   const statements = [isObject(policy) ? policy['Statement'] : undefined].flat().filter(isObject);
   return statements.length === 0 ? undefined : statements.filter((statement) => statement['Effect'] !== 'Allow');
+}
+
+export function liftsDenial(before: string, after: string): boolean {
+  const kept = denyStatements(after) ?? [];
+  return (denyStatements(before) ?? []).some((denial) => !kept.some((other) => isDeepStrictEqual(denial, other)));
 }
 
 /** Kustomize, and so Flux, takes the unquoted `Version: 2012-10-17` for a timestamp, and adds a time. */

@@ -5,6 +5,7 @@
  * clusters, so that a slow cluster does not delay the reconciliation of others.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { BucketSchema, type BucketSpec, type BucketStatus } from '../api/bucket.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
@@ -19,9 +20,9 @@ import { type Resource, resources } from '../kube/resources.ts';
 import { type BucketContext, bucketKind, bucketNameOf } from './bucket/bucket.ts';
 import { activeFields } from './bucket/omitted-settings.ts';
 import { reachCluster } from './find-cluster.ts';
-import { policyText } from './policy-text.ts';
 import { type PassContext, type PassOf, runPass } from './run-pass.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
+import { mayHaveStaleGrants } from './user/stale-grants.ts';
 import { type RawUser, sweepUsers } from './user/sweep-users.ts';
 import type { NamingBucket } from './user/unbound-denials.ts';
 import { type UserContext, userKind } from './user/user.ts';
@@ -44,6 +45,7 @@ export type TenantOptions = PassContext & {
   readonly isLeader: () => boolean;
 };
 
+type Place = { readonly namespace: string; readonly name: string };
 type RawBucket = KubernetesObject & { readonly spec: BucketSpec; readonly status?: BucketStatus };
 const LONGEST_RETRY_MS = 60_000;
 /** How often the users of a cluster are swept, and how long a sweep waits for further changes. */
@@ -87,30 +89,45 @@ export function startTenants(options: TenantOptions): Tenants {
     const [first] = same.toSorted((left, right) => rankOf(left).localeCompare(rankOf(right)));
     return first === undefined || first.metadata?.uid === bucket.uid ? undefined : first.metadata?.name;
   };
+  const reportFor =
+    ({ namespace, name }: Place) =>
+    (error: unknown): void =>
+      options.onError(`${namespace}/${name}`, error);
+  /** The user whom the worker has taken from the queue. */
+  let currentUser: Place | undefined;
+  let isRevoking = false;
+  const revokeGrants = async (): Promise<void> => {
+    // The pass of a user can apply buckets in turn.
+    if (isRevoking) return;
+    isRevoking = true;
+    for (const place of [...users.values()].flatMap((informer) => informer.list().filter(mayHaveStaleGrants).map(placeOf)))
+      if (!isDeepStrictEqual(place, currentUser)) await runPass(userPass, place, options).catch(reportFor(place));
+    isRevoking = false;
+  };
   const bucketPass: PassOf<BucketSpec, BucketStatus> = {
     resource: resources.buckets,
     schema: BucketSchema,
-    kind: bucketKind({ findRival, nowMs: options.nowMs }),
+    kind: bucketKind({ findRival, revokeGrants, nowMs: options.nowMs }),
   };
   const findBucket = (namespace: string, name: string): { readonly name: string; readonly spec: BucketSpec } | undefined => {
     const found = buckets.get(namespace)?.get(name);
     return found === undefined ? undefined : { name, spec: found.spec };
   };
-  const applyBucketsNaming: UserContext['applyBucketsNaming'] = async (arn, isMeant) => {
-    const naming: NamingBucket[] = [];
-    for (const { metadata, spec } of [...buckets.values()].flatMap((informer) => informer.list())) {
-      const place = { namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' };
-      if (!policyText(spec.policy).includes(arn) || (await isMeant?.({ ...place, spec })) === false) continue;
-      naming.push({ ...place, spec });
+  const applyBuckets: UserContext['applyBuckets'] = async (isMeant) => {
+    const applied: NamingBucket[] = [];
+    for (const bucket of [...buckets.values()].flatMap((informer) => informer.list())) {
+      const place = placeOf(bucket);
+      if (!(await isMeant({ ...place, spec: bucket.spec }))) continue;
+      applied.push({ ...place, spec: bucket.spec });
       // Another namespace can name any user, so its failure must not keep them from their keys.
-      await runPass(bucketPass, place, options).catch((error: unknown) => options.onError(arn, error));
+      await runPass(bucketPass, place, options).catch(reportFor(place));
     }
-    return naming;
+    return applied;
   };
   const userPass: PassOf<UserSpec, UserStatus> = {
     resource: resources.users,
     schema: UserSchema,
-    kind: userKind({ client, nowMs: options.nowMs, findBucket, applyBucketsNaming }),
+    kind: userKind({ client, nowMs: options.nowMs, findBucket, applyBuckets }),
   };
   const failedLockouts = new Map<string, Set<string>>();
   const work = async (key: string): Promise<WorkResult> => {
@@ -123,7 +140,8 @@ export function startTenants(options: TenantOptions): Tenants {
         failedLockouts.set(key, failed);
         return await sweep(place, options, { users, failed });
       }
-      return await (plural === resources.buckets.plural ? runPass(bucketPass, place, options) : runPass(userPass, place, options));
+      currentUser = plural === resources.users.plural ? place : undefined;
+      return await (currentUser === undefined ? runPass(bucketPass, place, options) : runPass(userPass, place, options));
     } catch (error) {
       options.onError(key, error);
       return { kind: 'failed' };
@@ -223,7 +241,7 @@ function reportRetained(bucket: RawBucket, { record }: TenantOptions): void {
 
 /** A cluster that is not ready is swept when it becomes ready. */
 async function sweep(
-  { namespace, name }: { readonly namespace: string; readonly name: string },
+  { namespace, name }: Place,
   options: TenantOptions,
   { users, failed }: { readonly users: ReadonlyMap<string, Informer<RawUser>>; readonly failed: Set<string> },
 ): Promise<WorkResult> {
@@ -256,6 +274,10 @@ function secretsOf(users: readonly RawUser[]): readonly { readonly namespace: st
 /** Sorts resources by creation time. Deleted ones come last, so that they leave their bucket to a resource that still declares it. */
 function rankOf({ metadata }: KubernetesObject): string {
   return `${metadata?.deletionTimestamp === undefined ? 0 : 1} ${new Date(metadata?.creationTimestamp ?? 0).toISOString()} ${metadata?.uid}`;
+}
+
+function placeOf({ metadata }: KubernetesObject): Place {
+  return { namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' };
 }
 
 function isLive(object: KubernetesObject | undefined): boolean {

@@ -12,6 +12,8 @@ import type { StorageClient } from '../storage-client.ts';
 import type { WantedSetting } from './wanted-settings.ts';
 
 const DELETED_PRINCIPAL = 'The rest of the policy is in effect: restore the deleted principal, or remove it from the policy.';
+/** Records that the resource applied such a policy. It equals no hash, so the policy is written again. */
+const UNBOUND_MARK = 'unbound';
 
 type Hashes = Readonly<Record<string, string>>;
 
@@ -60,10 +62,11 @@ export async function applySettings(
     } catch (error) {
       if (!isRefusal(error)) throw error;
       const isInEffect = error.code === 'MalformedPolicy' && (await applyWithDeletedPrincipals(storage, bucket.name, document));
+      if (isInEffect) marks[field] = UNBOUND_MARK;
       refused.push({ field, message: isInEffect ? `${error.message} ${DELETED_PRINCIPAL}` : error.message });
     }
   }
-  const hasNewPolicy = 'policy' in marks && marks['policy'] !== bucket.marks['policy'];
+  const hasNewPolicy = ![undefined, UNBOUND_MARK, bucket.marks['policy']].includes(marks['policy']);
   if (!hasNewPolicy || refused.length === 0) return { marks, restored, refused, held };
   // The previous policy may have denied them.
   const wanted = bucket.wanted.filter(({ field }) => refused.some((one) => one.field === field));

@@ -13,10 +13,11 @@ import { checkCache } from '../../api/bucket-rules.ts';
 import { GROUP } from '../../api/cluster.ts';
 import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { FoundCluster } from '../find-cluster.ts';
+import { liftsDenial } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantKind } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
-import { type AppliedSettings, applySettings } from './apply-settings.ts';
+import { type AppliedSettings, applySettings, type Hold } from './apply-settings.ts';
 import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
 import { isCacheBucket } from './cache.ts';
 import { holdUnderLink } from './hold-settings.ts';
@@ -36,10 +37,12 @@ export function bucketNameOf(bucket: { readonly name: string; readonly spec: Pic
 export type BucketContext = {
   /** The name of another resource in the namespace that manages the same bucket: the oldest that is not being deleted. */
   readonly findRival: (bucket: Bucket) => string | undefined;
+  /** Reconciles the users whose resources have changed. */
+  readonly revokeGrants?: () => Promise<void>;
   readonly nowMs: () => number;
 };
 
-export function bucketKind({ findRival, nowMs }: BucketContext): TenantKind<BucketSpec, BucketStatus> {
+export function bucketKind({ findRival, revokeGrants, nowMs }: BucketContext): TenantKind<BucketSpec, BucketStatus> {
   const tokens = new Map<string, string>();
   const passOf = (bucket: Bucket, cluster: FoundCluster): LinkPass => ({
     bucket,
@@ -53,7 +56,7 @@ export function bucketKind({ findRival, nowMs }: BucketContext): TenantKind<Buck
     needsCleanup: ({ deletionPolicy }) => deletionPolicy === 'Delete',
     apply: async (bucket, cluster) => {
       const rival = findRival(bucket);
-      if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster);
+      if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster, revokeGrants);
       const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
       return { ready: no('NameTaken', message), isStalled: true, status: recordOf(bucket) };
     },
@@ -91,7 +94,11 @@ function recordOf({ status: { settings = {}, remote } }: Bucket): BucketStatus {
   return { settings, ...(remote && { remote }) };
 }
 
-async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outcome<BucketStatus>> {
+async function applyBucket(
+  pass: LinkPass,
+  cluster: FoundCluster,
+  revokeGrants: BucketContext['revokeGrants'],
+): Promise<Outcome<BucketStatus>> {
   const { storage, endpoint } = cluster;
   const { bucket, name, storage: asNamespace } = pass;
   const { settings = {} } = bucket.status;
@@ -109,7 +116,13 @@ async function applyBucket(pass: LinkPass, cluster: FoundCluster): Promise<Outco
   const unlinked = bucket.spec.remote === undefined ? await applyLink(pass, false) : undefined;
   // First, as a new policy that is refused leaves the old one in place.
   const repaired = await applySettings(asNamespace, { name, wanted: repair, marks: {} });
-  const { marks, restored, held, ...applied } = await applySettings(asNamespace, { name, wanted, marks: settings }, holdUnderLink(pass));
+  const underLink = holdUnderLink(pass);
+  const hold: Hold = async (setting, found) => {
+    // A commit can remove a grant together with the Deny that limited it.
+    if (setting.field === 'policy' && liftsDenial(found, setting.document)) await revokeGrants?.();
+    return await underLink(setting, found);
+  };
+  const { marks, restored, held, ...applied } = await applySettings(asNamespace, { name, wanted, marks: settings }, hold);
   // A namespace omits a setting in order to leave it to an administrator.
   const enforced = applied.refused.filter(({ field, message }) => !(field in bucket.spec) && message.includes(SET_BY_ADMINISTRATOR));
   const rejected = applied.refused.filter((refusal) => !enforced.includes(refusal));

@@ -1,4 +1,5 @@
 /** A bucket policy is rejected as a whole, for example while another user that it names has yet to be created. Its new Deny is then missing. */
+import { isDeepStrictEqual } from 'node:util';
 import { parseJson } from '../../../node/text/json.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { readSetting } from '../bucket/apply-settings.ts';
@@ -9,26 +10,41 @@ import type { StorageClient } from '../storage-client.ts';
 
 export type NamingBucket = { readonly namespace: string; readonly name: string; readonly spec: BucketSpec };
 
-/** The buckets that deny this user something in their spec, but not in the cluster. Those of other tenants are not trusted. */
-export async function findUnboundDenials(
-  storage: StorageClient,
-  user: { readonly arn: string; readonly namespaces: readonly string[] },
-  buckets: readonly NamingBucket[],
-): Promise<readonly NamingBucket[]> {
-  const unbound: NamingBucket[] = [];
-  for (const bucket of buckets) {
-    if (!user.namespaces.includes(bucket.namespace) || !denies(policyText(bucket.spec.policy), user.arn)) continue;
-    const name = bucketNameOf(bucket);
-    const owner = await findOwner(storage, name);
-    if (owner.kind !== 'present' || owner.namespace !== bucket.namespace) continue;
-    // The stored policy shows the ID of a deleted user instead of their ARN.
-    if (!denies(await readSetting(storage, name, 'policy'), user.arn)) unbound.push(bucket);
-  }
-  return unbound;
+type User = {
+  readonly arn: string;
+  /** Whether the user's own spec may grant access to the bucket. Otherwise only a Deny that names them counts. */
+  readonly mayHaveGrant: boolean;
+};
+
+/** Whether the bucket denies this user something in its spec, but not in the cluster. */
+export async function hasUnboundDenial(storage: StorageClient, bucket: NamingBucket, user: User): Promise<boolean> {
+  const wanted = denialsFor(policyText(bucket.spec.policy), user);
+  if (wanted.length === 0) return false;
+  const name = bucketNameOf(bucket);
+  const owner = await findOwner(storage, name);
+  if (owner.kind !== 'present' || owner.namespace !== bucket.namespace) return false;
+  // The stored policy shows the ID of a deleted user instead of their ARN.
+  const stored = denialsFor(await readSetting(storage, name, 'policy'), { ...user, mayHaveGrant: true });
+  return wanted.some((denial) => !stored.some((other) => isDeepStrictEqual(denial, other)));
 }
 
-function denies(document: string, arn: string): boolean {
-  const names = (text: string): boolean => text.includes(`"${arn}"`);
-  if (parseJson(document) === undefined) return names(document) && /deny/i.test(document);
-  return (denyStatements(document) ?? []).some((statement) => names(JSON.stringify(statement['Principal'] ?? '')));
+/** The Deny statements for the user, without their principals. The policy may be malformed, so these are searched for in its text. */
+function denialsFor(document: string, { arn, mayHaveGrant }: User): readonly unknown[] {
+  const account = arn.split(':')[4];
+  const everyone = ['*', account, `arn:aws:iam::${account}:root`];
+  if (parseJson(document) === undefined) {
+    const isCovered = names(document, mayHaveGrant ? [arn, ...everyone, 'NotPrincipal'] : [arn]);
+    return isCovered && isDenial(document) ? [document] : [];
+  }
+  return (denyStatements(document) ?? []).flatMap((statement) => {
+    const { Sid: _sid, Principal, NotPrincipal, ...denial } = statement;
+    const named = JSON.stringify(Principal ?? NotPrincipal ?? '*');
+    const isNamed = NotPrincipal === undefined && names(named, [arn]);
+    const isAmongAll = NotPrincipal === undefined ? names(named, everyone) : !names(named, [arn]);
+    // A misspelled Allow for everyone must not cost all users the bucket.
+    return isNamed || (mayHaveGrant && isAmongAll && isDenial(JSON.stringify(statement))) ? [denial] : [];
+  });
 }
+
+const isDenial = (text: string): boolean => /"den/i.test(text);
+const names = (text: string, principals: readonly unknown[]): boolean => principals.some((one) => text.includes(`"${one}"`));

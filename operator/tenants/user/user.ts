@@ -22,7 +22,7 @@ import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing, 
 import { changeGrants } from './hold-denials.ts';
 import { type KeyPair, readKeysSecret, type SecretPlace, writeKeysSecret } from './keys-secret.ts';
 import { type KeysPlan, planKeys } from './plan-keys.ts';
-import { findUnboundDenials, type NamingBucket } from './unbound-denials.ts';
+import { hasUnboundDenial, type NamingBucket } from './unbound-denials.ts';
 import { userNameOf } from './user-name.ts';
 import { createUser, findUser } from './user-owner.ts';
 
@@ -33,8 +33,8 @@ export type UserContext = {
   readonly nowMs: () => number;
   /** The bucket resource of this name in the namespace. One that is being deleted counts, as it may wait for users to empty the bucket. */
   readonly findBucket: (namespace: string, name: string) => { readonly name: string; readonly spec: BucketSpec } | undefined;
-  /** Reconciles and returns the buckets whose policies name this principal, or those of them that `isMeant` selects. */
-  readonly applyBucketsNaming: (arn: string, isMeant?: (bucket: NamingBucket) => Promise<boolean>) => Promise<readonly NamingBucket[]>;
+  /** Reconciles and returns the buckets that `isMeant` selects. */
+  readonly applyBuckets: (isMeant: (bucket: NamingBucket) => boolean | Promise<boolean>) => Promise<readonly NamingBucket[]>;
 };
 
 export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus> {
@@ -71,7 +71,8 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
   }
   const arn = seen?.arn ?? (await createUser(storage, { name: userName, namespace: user.namespace }));
   // An Allow is bound to the ID of a user, so it covers a recreated one only once it is written again.
-  if (seen === undefined || user.status.accessKeyId === undefined) await context.applyBucketsNaming(arn);
+  if (seen === undefined || user.status.accessKeyId === undefined)
+    await context.applyBuckets(({ spec }) => policyText(spec.policy).includes(arn));
   const permissions = await applyPermissions(user, arn, context);
   const keys = await applyKeys(user, context);
   const ready = keys.problem ?? permissions ?? yes('InForce', keys.note);
@@ -109,7 +110,7 @@ async function applyPermissions(user: User, arn: string, context: Context): Prom
     const names = namesOf(withheld);
     return no(
       'BucketsMissing',
-      `no access to the bucket until the Deny that names the user is in effect: see the status of OpenLakeBucket ${names}`,
+      `no access to the bucket until its Deny for the user is in effect: see the status of OpenLakeBucket ${names}`,
     );
   }
   const missing = buckets.filter((wanted) => !granted.some(({ entry }) => entry === wanted)).map(({ name }) => name);
@@ -119,14 +120,27 @@ async function applyPermissions(user: User, arn: string, context: Context): Prom
 
 /** The buckets whose Deny for the user is not in effect. A bucket or a grant can arrive after the user has keys. */
 async function withheldBuckets(user: User, arn: string, context: Context): Promise<readonly NamingBucket[]> {
-  const find = (buckets: readonly NamingBucket[]): Promise<readonly NamingBucket[]> =>
-    findUnboundDenials(context.cluster.storage, { arn, namespaces: trustedNamespaces(user) }, buckets);
+  const isUnbound = async (bucket: NamingBucket): Promise<boolean> =>
+    isTrusted(bucket, user) &&
+    (await hasUnboundDenial(context.cluster.storage, bucket, { arn, mayHaveGrant: mayGrant(user, bucket, context) }));
+  const withheld: NamingBucket[] = [];
   // The bucket's own pass may only be later in the queue.
-  return await find(await context.applyBucketsNaming(arn, async (bucket) => (await find([bucket])).length > 0));
+  for (const bucket of await context.applyBuckets(isUnbound)) if (await isUnbound(bucket)) withheld.push(bucket);
+  return withheld;
 }
 
-function trustedNamespaces({ namespace, spec }: User): readonly string[] {
-  return [namespace, spec.clusterRef.namespace ?? namespace];
+/** Another tenant must not be able to change a user's permissions or status. */
+function isTrusted(bucket: NamingBucket, user: User): boolean {
+  return [user.namespace, user.spec.clusterRef.namespace].includes(bucket.namespace) && clusterOf(bucket) === clusterOf(user);
+}
+
+function mayGrant({ namespace, spec }: User, bucket: NamingBucket, { cluster }: Context): boolean {
+  const hasPolicies = cluster.isHome && (spec.policies ?? []).length > 0;
+  return bucket.namespace === namespace && (hasPolicies || spec.buckets.some(({ name }) => name === bucket.name));
+}
+
+function clusterOf({ namespace, spec: { clusterRef } }: NamingBucket | User): string {
+  return `${clusterRef.namespace ?? namespace}/${clusterRef.name}`;
 }
 
 function namesOf(buckets: readonly NamingBucket[]): string {
@@ -142,12 +156,10 @@ async function ownedBuckets(
   { cluster, findBucket }: Context,
   entries: readonly BucketAccess[],
 ): Promise<readonly OwnedBucket[]> {
-  const { clusterRef } = user.spec;
   const owned: OwnedBucket[] = [];
   for (const entry of entries) {
     const bucket = findBucket(user.namespace, entry.name);
-    const isHere = (bucket?.spec.clusterRef.namespace ?? user.namespace) === (clusterRef.namespace ?? user.namespace);
-    if (bucket === undefined || !isHere || bucket.spec.clusterRef.name !== clusterRef.name) continue;
+    if (bucket === undefined || clusterOf({ ...bucket, namespace: user.namespace }) !== clusterOf(user)) continue;
     const name = bucketNameOf(bucket);
     // The resource's status is not trusted: the cluster must confirm that the namespace owns the bucket.
     const owner = await findOwner(cluster.storage, name);

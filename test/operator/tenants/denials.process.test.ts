@@ -9,6 +9,16 @@ const DENIAL = { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::secret'
 const ALLOW = policyOf({ Effect: 'Allow', Action: 's3:*', Resource: '*' });
 const DENY = policyOf(DENIAL);
 
+async function answersDuring<Answer>(change: () => Promise<void>, ask: () => Promise<Answer>): Promise<readonly Answer[]> {
+  const answers = new Set<Answer>();
+  const changed = new AbortController();
+  const poll = async (): Promise<void> => {
+    while (!changed.signal.aborted) answers.add(await ask());
+  };
+  await Promise.all([poll(), change().finally(() => changed.abort())]);
+  return [...answers];
+}
+
 describe('denials', { concurrency: true }, () => {
   let tenants: RunningTenants;
   before(async () => {
@@ -35,17 +45,12 @@ describe('denials', { concurrency: true }, () => {
     const job = user(HOME, 'moved');
     await tenants.apply(job, { policies: [ALLOW, DENY] });
     const client = tenants.clientOf(job);
-    const answers = new Set<string>();
-    const changed = new AbortController();
-    const poll = async (): Promise<void> => {
-      while (!changed.signal.aborted) answers.add(`${await mayList(client, 'secret')} ${await mayList(client, 'open')}`);
-    };
     const change = async (): Promise<void> => {
       await tenants.apply(job, { policies: [ALLOW, ALLOW, DENY] });
       await tenants.apply(job, { policies: [ALLOW, DENY] });
     };
-    await Promise.all([poll(), change().finally(() => changed.abort())]);
-    assert.deepEqual([...answers], ['false true']);
+    const ask = async (): Promise<string> => `${await mayList(client, 'secret')} ${await mayList(client, 'open')}`;
+    assert.deepEqual(await answersDuring(change, ask), ['false true']);
   });
 
   test('a bucket policy covers a user who was pruned and restored', async () => {
@@ -104,4 +109,86 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(pruned, { buckets: [{ name: 'reverted', access: 'ReadWrite' }] });
     assert.equal(await mayList(tenants.clientOf(pruned), 'reverted'), false);
   });
+
+  const REJECTED: Readonly<Record<string, (arn: string, deny: object) => object | string>> = {
+    everyone: (_arn, deny) => ({ ...deny, Principal: '*' }),
+    account: (arn, deny) => ({ ...deny, Principal: { AWS: arn.replace(/user\/.*/, 'root') } }),
+    others: (arn, deny) => ({ ...deny, NotPrincipal: { AWS: `${arn}-missing` } }),
+    second: (arn, deny) => ({ ...deny, Principal: { AWS: arn } }),
+    misspelled: (arn, deny) => ({ ...deny, Principle: { AWS: arn } }),
+    truncated: (_arn, deny) => JSON.stringify(policyOf({ ...deny, Principal: '*' })).slice(0, -1),
+  };
+  for (const [name, denialOf] of Object.entries(REJECTED))
+    test(`a grant waits for a rejected Deny, however that covers the user: ${name}`, async () => {
+      const [job, limited] = [user('team', name), bucket('team', name)];
+      const { arn = '' } = await tenants.apply(job, {});
+      const Resource = `arn:aws:s3:::${name}`;
+      const first = { Effect: 'Deny', Principal: { AWS: arn }, Action: 's3:DeleteObject', Resource: `${Resource}/*` };
+      await tenants.apply(limited, { policy: policyOf(first) });
+      const denial = denialOf(arn, { Effect: 'Deny', Action: 's3:ListBucket', Resource });
+      const Statement = [first, denial, { ...first, Principal: { AWS: `${arn}-missing` } }];
+      await tenants.apply(limited, { policy: typeof denial === 'string' ? denial : { Statement } }, 'SettingRefused');
+      const { conditions } = await tenants.apply(job, { buckets: [{ name, access: 'ReadWrite' }] }, 'NotStalled');
+      assert.deepEqual([await mayList(tenants.clientOf(job), name), conditions?.[0]?.reason], [false, 'BucketsMissing']);
+    });
+
+  test('a rejected policy takes nothing from users for whom it has no new Deny', async () => {
+    const [reader, bystander, spared] = [user('team', 'spared'), user('team', 'bystander'), bucket('team', 'spared')];
+    const { arn = '' } = await tenants.apply(reader, {});
+    const kept = { Effect: 'Deny', Principal: '*', Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::spared/*' };
+    await tenants.apply(spared, { policy: policyOf(kept) });
+    const Statement = [
+      { ...kept, Sid: 'Renamed' },
+      { ...kept, Effect: 'Alow', Action: 's3:GetObject' },
+      { ...DENIAL, NotPrincipal: { AWS: arn }, Resource: kept.Resource },
+    ];
+    await tenants.apply(spared, { policy: { Statement } }, 'SettingRefused');
+    await tenants.apply(bystander, {});
+    await tenants.apply(reader, { buckets: [{ name: 'spared', access: 'ReadOnly' }] });
+    assert.ok(await mayList(tenants.clientOf(reader), 'spared'));
+  });
+
+  test('a policy that took effect despite a pruned user is reported once it is omitted', async () => {
+    const [job, restored] = [user('team', 'gone'), bucket('team', 'unmarked')];
+    const { arn: AWS } = await tenants.apply(job, {});
+    const policy = policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::unmarked' });
+    await tenants.apply(restored, { policy });
+    for (const one of [restored, job]) tenants.kube.store.remove(one);
+    await eventually(() => [restored, job].every((one) => tenants.kube.store.get(one) === undefined));
+    await tenants.apply(restored, { policy }, 'SettingRefused');
+    const { conditions } = await tenants.apply(restored, {});
+    assert.match(conditions?.[1]?.message ?? '', /^spec.policy is omitted/);
+  });
+});
+
+describe('a reverted commit', () => {
+  let tenants: RunningTenants;
+  before(async () => {
+    tenants = await runTenants(['team']);
+  });
+  after(() => tenants?.[Symbol.asyncDispose]());
+
+  for (const name of ['revoked', 'deleted'])
+    test(`a Deny outlasts the grant that goes with it: ${name}`, async () => {
+      const [job, limited] = [user('team', name), bucket('team', name)];
+      const { arn: AWS } = await tenants.apply(job, {});
+      const denial = { Effect: 'Deny', Principal: { AWS }, Action: 's3:ListBucket', Resource: `arn:aws:s3:::${name}` };
+      await tenants.apply(limited, { policy: policyOf(denial) });
+      await tenants.apply(job, { buckets: [{ name, access: 'ReadOnly' }] });
+      const client = tenants.clientOf(job);
+      // Both changes wait, so that neither is ahead by chance.
+      tenants.allow('All', { notReady: 'restarting' });
+      await tenants.waitFor(job, 'ClusterNotReady');
+      await tenants.apply(limited, { policy: {} }, 'ClusterNotReady');
+      if (name === 'revoked') await tenants.apply(job, {}, 'ClusterNotReady');
+      else tenants.kube.store.remove(job);
+      // Each status that was written brings one more pass.
+      for (const turn of [1, 2]) await tenants.apply(bucket(HOME, `${name}-${turn}`), {}, 'ClusterNotReady');
+      const revert = async (): Promise<void> => {
+        tenants.allow('All');
+        await tenants.waitFor(limited, 'InForce');
+        await (name === 'revoked' ? tenants.waitFor(job, 'InForce') : eventually(() => tenants.kube.store.get(job) === undefined));
+      };
+      assert.deepEqual(await answersDuring(revert, () => mayList(client, name).catch(() => false)), [false]);
+    });
 });

@@ -33,7 +33,7 @@ test('a grant that is written after the revocation is removed in the same reconc
     client: createClient(tenants.kube.config),
     nowMs: Date.now,
     findBucket: (_namespace, name) => ({ name, spec: { clusterRef } as BucketSpec }),
-    applyBucketsNaming: async () => [],
+    applyBuckets: async () => [],
   }).apply(
     { namespace: 'team', name: 'job', uid: 'uid', resourceVersion: '1', finalizers: [], spec, status: {} },
     { storage, isHome: false, endpoint: `http://127.0.0.1:${tenants.port}`, region: tenants.region, caBundle: undefined },
