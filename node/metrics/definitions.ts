@@ -58,7 +58,7 @@ export const metricDefinitions = {
     ['direction'],
     'Shard bytes of direct transfers, by direction: sent, received.',
   ),
-  directHandovers: counter('openlake_direct_handovers_total', [], 'Connections that moved to the core that owns the requested drive.'),
+  directHandovers: counter('openlake_direct_handovers_total', [], 'Connections that moved to a core with fewer direct transfers.'),
   connections: gauge('openlake_s3_connections', [], 'Open connections on the S3 port.'),
   connectionsTotal: counter('openlake_s3_connections_total', [], 'Connections accepted on the S3 port.'),
   requests: counter('openlake_s3_requests_total', ['operation'], 'S3 requests.'),

@@ -204,10 +204,19 @@ pub fn plan_layout(config: &LayoutConfig) -> Result<ClusterLayout, String> {
             })
             .collect();
         let (data, parity) = (byte("layout.sets.data", set.data)?, byte("layout.sets.parity", set.parity)?);
+        let write_quorum = set
+            .write_quorum
+            .map(|quorum| byte("layout.sets.write_quorum", quorum))
+            .transpose()?;
+        let (least, most) = ((set.data + 1).max((set.data + set.parity) / 2 + 1), set.data + set.parity);
+        if let Some(quorum) = set.write_quorum.filter(|quorum| !(least..=most).contains(quorum)) {
+            return Err(format!("layout.sets.write_quorum is {quorum}, expected {least} to {most}"));
+        }
         Ok(SetLayout {
             id: set.id,
             data,
             parity,
+            write_quorum,
             weight: set.weight,
             slots,
         })

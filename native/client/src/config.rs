@@ -5,7 +5,7 @@ use openlake_tls::CaBundle;
 use std::time::Duration;
 
 /// The scheme, host and port of a server.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Endpoint {
     pub is_secure: bool,
     /// A DNS name or an IP address, without brackets.
@@ -141,6 +141,8 @@ pub struct Config {
     pub upload_checksums: bool,
     /// Parallel requests of one operation.
     pub concurrency: usize,
+    /// `None`: with an OpenLake cluster 64, two for each node, or twice the concurrency, whichever is most.
+    pub max_connections: Option<usize>,
     /// The longest time without progress on a connection.
     pub timeout: Duration,
     pub max_attempts: u32,
@@ -200,6 +202,7 @@ mod tests {
                 virtual_host: None,
                 upload_checksums: true,
                 concurrency: 1,
+                max_connections: None,
                 timeout: Duration::ZERO,
                 max_attempts: 1,
             };

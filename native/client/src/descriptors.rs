@@ -1,7 +1,7 @@
-//! Keeps the connections of all clients of a process within half of its limit for file descriptors.
+//! Bounds the connections of a process: by the sum of its clients' allowances, and by half of its limit for file descriptors.
 //!
-//! A request waits for a permit, and an idle connection is closed when a new one needs its place. Connections to holders have permits of
-//! their own: a transfer takes them all at once while it has that of its request, and never the other way round.
+//! A request waits for a permit, and an idle connection is closed when a new one needs its place. Connections to holders have a queue of
+//! their own: a transfer takes them all at once, perhaps while it has the permit of its request, and never the other way round.
 
 use crate::call::{Call, lock};
 use crate::error::{Error, Result};
@@ -11,8 +11,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
-/// More would not be faster, and they count against `limits.max_connections` of the nodes.
-const MAX_HOLDER_CONNECTIONS: usize = 1024;
+/// More than any process may open.
+pub(crate) const UNLIMITED: usize = 1 << 20;
+/// Requests leave this many connections to holders: those of one transfer with 12 + 4.
+const LEFT_FOR_HOLDERS: usize = 16;
+/// Beyond this many, half of all connections stay idle. Otherwise a transfer with another set would have to replace most of its own.
+const BUSY_HOLDERS: usize = 48;
 /// A callback of a request may wait for another request. So if no permit is taken or returned for this long, one more is granted. Each
 /// further one takes longer, because the cause may also be a server that hangs.
 const REQUEST_STALL: Duration = Duration::from_secs(1);
@@ -61,8 +65,11 @@ pub(crate) struct Descriptors {
     parent: Option<&'static Descriptors>,
     child: OnceLock<Box<Descriptors>>,
     budget: AtomicUsize,
+    allowances: AtomicUsize,
     open: AtomicUsize,
-    queues: [(Mutex<Queue>, Condvar); 2],
+    /// By purpose.
+    queues: Mutex<[Queue; 2]>,
+    changed: Condvar,
     /// Oldest first.
     idle: Mutex<VecDeque<Weak<dyn Closable>>>,
 }
@@ -76,19 +83,57 @@ impl Drop for Descriptor {
     }
 }
 
+/// The connections that one client adds to the budget of its process.
+pub(crate) struct Allowance {
+    descriptors: &'static Descriptors,
+    count: AtomicUsize,
+}
+
+impl Allowance {
+    pub(crate) fn set(&self, count: usize) {
+        let count = count.min(UNLIMITED);
+        self.descriptors.allowances.fetch_add(count, Ordering::Relaxed);
+        self.descriptors
+            .allowances
+            .fetch_sub(self.count.swap(count, Ordering::Relaxed), Ordering::Relaxed);
+        self.descriptors.read_budget();
+    }
+}
+
+impl Drop for Allowance {
+    fn drop(&mut self) {
+        self.set(0);
+    }
+}
+
 pub(crate) struct Permit {
-    queue: &'static (Mutex<Queue>, Condvar),
+    descriptors: &'static Descriptors,
+    purpose: Purpose,
     count: usize,
+}
+
+impl Permit {
+    /// Returns the connections beyond `count`.
+    pub(crate) fn shrink_to(&mut self, count: usize) {
+        let mut queues = lock(&self.descriptors.queues);
+        let (queue, returned) = (&mut queues[self.purpose as usize], self.count.saturating_sub(count));
+        (queue.taken, self.count) = (queue.taken - returned, self.count - returned);
+        if !queue.waiting.is_empty() {
+            queue.moved_at = blocking::now();
+        }
+        if queues.iter().any(|queue| !queue.waiting.is_empty()) {
+            self.descriptors.changed.notify_all();
+        }
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.count
+    }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        let mut queue = lock(&self.queue.0);
-        queue.taken -= self.count;
-        if !queue.waiting.is_empty() {
-            queue.moved_at = blocking::now();
-            self.queue.1.notify_all();
-        }
+        self.shrink_to(0);
     }
 }
 
@@ -105,19 +150,32 @@ impl Descriptors {
                 })
             });
             if found.pid == pid && found.child.get().is_none() {
-                found.read_budget();
                 return found;
             }
             (link, parent) = (&found.child, Some(found));
         }
     }
 
-    /// A program may change its limit at any time.
-    fn read_budget(&self) -> usize {
-        let limit = blocking::open_files_limit().min(1 << 20) as usize;
+    /// For a new client, which does not know its server yet.
+    pub(crate) fn allowance(&'static self) -> Allowance {
+        let allowance = Allowance {
+            descriptors: self,
+            count: AtomicUsize::new(0),
+        };
+        allowance.set(UNLIMITED);
+        allowance
+    }
+
+    /// What the limit of open files leaves. A program may change that at any time.
+    fn open_files(&self) -> usize {
+        let limit = blocking::open_files_limit().min(UNLIMITED as u64) as usize;
         let ancestors = std::iter::successors(self.parent, |parent| parent.parent);
         let inherited: usize = ancestors.map(|parent| parent.open.load(Ordering::Relaxed)).sum();
-        let budget = (limit / 2).saturating_sub(inherited).max(limit / 8).max(2);
+        (limit / 2).saturating_sub(inherited).max(limit / 8)
+    }
+
+    fn read_budget(&self) -> usize {
+        let budget = self.open_files().min(self.allowances.load(Ordering::Relaxed)).max(2);
         self.budget.store(budget, Ordering::Relaxed);
         budget
     }
@@ -125,55 +183,63 @@ impl Descriptors {
     /// The most connections that may be in use for a purpose.
     pub(crate) fn capacity(&self, purpose: Purpose) -> usize {
         let budget = self.budget.load(Ordering::Relaxed);
-        let for_holders = (budget * 3 / 4).min(MAX_HOLDER_CONNECTIONS);
         match purpose {
-            Purpose::Request => budget - for_holders,
-            Purpose::Holders => for_holders,
+            Purpose::Request => budget - LEFT_FOR_HOLDERS.min(budget * 3 / 4),
+            Purpose::Holders => (budget * 3 / 4).min(BUSY_HOLDERS.max(budget / 2)),
         }
     }
 
     /// Waits until `count` more connections may be in use.
     pub(crate) fn permit(&'static self, call: &Call<'_>, purpose: Purpose, count: usize) -> Result<Permit> {
-        let pair = &self.queues[purpose as usize];
-        let mut queue = lock(&pair.0);
-        if !queue.waiting.is_empty() || !self.fits(&queue, purpose, count) {
-            if queue.waiting.is_empty() {
-                queue.moved_at = blocking::now();
+        let (mut queues, own) = (lock(&self.queues), purpose as usize);
+        if !queues[own].waiting.is_empty() || !self.fits(&queues, purpose, count) {
+            if queues[own].waiting.is_empty() {
+                queues[own].moved_at = blocking::now();
             }
-            queue.tickets += 1;
-            let ticket = queue.tickets;
-            queue.waiting.push_back(ticket);
+            queues[own].tickets += 1;
+            let ticket = queues[own].tickets;
+            queues[own].waiting.push_back(ticket);
             let outcome = loop {
-                if queue.waiting[0] == ticket && self.fits(&queue, purpose, count) {
+                if queues[own].waiting[0] == ticket && self.fits(&queues, purpose, count) {
                     break Ok(());
                 }
                 let (stall, excess) = (
-                    blocking::now().since(queue.moved_at),
-                    queue.taken.saturating_sub(self.capacity(purpose)),
+                    blocking::now().since(queues[own].moved_at),
+                    queues[own].taken.saturating_sub(self.capacity(purpose)),
                 );
                 match purpose {
                     Purpose::Request if stall >= REQUEST_STALL * (1 + excess as u32) => break Ok(()),
                     Purpose::Holders if stall >= HOLDERS_STALL => break Err(Error::shortage("all connections for shards are in use")),
-                    _ => drop(pair.1.wait_timeout(queue, blocking::TICK).unwrap_or_else(PoisonError::into_inner)),
+                    _ => drop(
+                        self.changed
+                            .wait_timeout(queues, blocking::TICK)
+                            .unwrap_or_else(PoisonError::into_inner),
+                    ),
                 }
                 // Without the lock, because it may run the caller's code.
                 let checked = call.check();
-                queue = lock(&pair.0);
+                queues = lock(&self.queues);
                 if checked.is_err() {
                     break checked;
                 }
             };
-            queue.waiting.retain(|other| *other != ticket);
-            pair.1.notify_all();
+            queues[own].waiting.retain(|other| *other != ticket);
+            self.changed.notify_all();
             outcome?;
-            queue.moved_at = blocking::now();
+            queues[own].moved_at = blocking::now();
         }
-        queue.taken += count;
-        Ok(Permit { queue: pair, count })
+        queues[own].taken += count;
+        Ok(Permit {
+            descriptors: self,
+            purpose,
+            count,
+        })
     }
 
-    fn fits(&self, queue: &Queue, purpose: Purpose, count: usize) -> bool {
-        queue.taken == 0 || queue.taken + count <= self.capacity(purpose)
+    /// The first of each purpose always fits, so that neither can wait for the other for ever.
+    fn fits(&self, queues: &[Queue; 2], purpose: Purpose, count: usize) -> bool {
+        let (own, all) = (queues[purpose as usize].taken, queues[0].taken + queues[1].taken);
+        own == 0 || own + count <= self.capacity(purpose) && all + count <= self.budget.load(Ordering::Relaxed)
     }
 
     /// Makes room for a new connection.

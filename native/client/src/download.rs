@@ -37,6 +37,18 @@ pub(crate) struct Downloaded {
     pub(crate) crc64: u64,
 }
 
+/// What a response has brought.
+enum Received {
+    Bytes(Downloaded),
+    /// Shard maps for `length` bytes. They are read once the connection of the request is free for that.
+    Maps {
+        info: ObjectInfo,
+        length: u64,
+        maps: Vec<u8>,
+        crc64: Option<u64>,
+    },
+}
+
 /// Where the bytes of a piece go, and whether they may come from their holders.
 struct Reception<'a, 'memory> {
     piece: &'a mut Piece<'memory>,
@@ -112,19 +124,21 @@ fn download_as_batch(
             _ => return Ok(None),
         };
         check_length(reception.piece, length, &info)?;
-        if let Some(crc64) = reception.read_shards(session, call, maps, length, None)? {
-            return Ok(Some(Downloaded { info, length, crc64 }));
+        if let Some(maps) = maps {
+            let crc64 = None;
+            return Ok(Some(Received::Maps { info, length, maps, crc64 }));
         }
+        reception.note_relayed(session, length);
         let mut crc = Crc64::new();
         reception.receive(length, &mut |slice| response.fill(slice, &mut |bytes| crc.update(bytes)))?;
         batch::verify(response, &crc)?;
         session.counters.received_over_http(length, true);
         let crc64 = crc.finish();
-        Ok(Some(Downloaded { info, length, crc64 }))
+        Ok(Some(Received::Bytes(Downloaded { info, length, crc64 })))
     });
     match result {
         Err(error) if batch::needs_fallback(&error) => Ok(None),
-        result => result,
+        result => result?.map(|received| reception.complete(session, call, received)).transpose(),
     }
 }
 
@@ -152,12 +166,13 @@ fn download_as_get(
     if reception.piece.start == 0 && !source.is_combined {
         request = request.with_checksum_mode();
     }
-    session.send(call, &request, &mut |response| {
+    let received = session.send(call, &request, &mut |response| {
         let (length, info) = checked_range(&response.head, source, reception.piece)?;
-        let whole_crc64 = info.crc64.filter(|_| length == info.size);
-        if let Some(crc64) = reception.read_shards(session, call, response.shard_maps()?, length, whole_crc64)? {
-            return Ok(Downloaded { info, length, crc64 });
+        if let Some(maps) = response.shard_maps()? {
+            let crc64 = info.crc64.filter(|_| length == info.size);
+            return Ok(Received::Maps { info, length, maps, crc64 });
         }
+        reception.note_relayed(session, length);
         let mut verifier = Verifier::new(&response.head, length == info.size && !source.is_combined);
         let mut crc = Crc64::new();
         let mut digest = |bytes: &[u8]| {
@@ -176,8 +191,9 @@ fn download_as_get(
             .counters
             .received_over_http(length, verifier.finish()? || source.is_combined);
         let crc64 = crc.finish();
-        Ok(Downloaded { info, length, crc64 })
-    })
+        Ok(Received::Bytes(Downloaded { info, length, crc64 }))
+    })?;
+    reception.complete(session, call, received)
 }
 
 fn checked_range(head: &Head, source: Source<'_>, piece: &Piece<'_>) -> Result<(u64, ObjectInfo)> {
@@ -223,24 +239,22 @@ impl Reception<'_, '_> {
         if self.offers_direct { request.offering_direct() } else { request }
     }
 
-    /// Reads the `length` bytes that `maps` stand for, and returns their CRC. `None`: the response has the bytes themselves.
-    fn read_shards(
-        &mut self,
-        session: &Session,
-        call: &Call<'_>,
-        maps: Option<Vec<u8>>,
-        length: u64,
-        crc64: Option<u64>,
-    ) -> Result<Option<u64>> {
-        let Some(maps) = maps else {
-            if self.offers_direct && length >= MIN_BYTES {
-                direct::note_relayed(session);
+    fn note_relayed(&self, session: &Session, length: u64) {
+        if self.offers_direct && length >= MIN_BYTES {
+            direct::note_relayed(session);
+        }
+    }
+
+    /// Reads the bytes that shard maps stand for.
+    fn complete(&mut self, session: &Session, call: &Call<'_>, received: Received) -> Result<Downloaded> {
+        match received {
+            Received::Bytes(downloaded) => Ok(downloaded),
+            Received::Maps { info, length, maps, crc64 } => {
+                let mut body = DirectBody::new(session, call, &maps, length)?;
+                self.receive(length, &mut |slice| body.fill(slice))?;
+                body.finish(crc64).map(|crc64| Downloaded { info, length, crc64 })
             }
-            return Ok(None);
-        };
-        let mut body = DirectBody::new(session, call, &maps, length)?;
-        self.receive(length, &mut |slice| body.fill(slice))?;
-        body.finish(crc64).map(Some)
+        }
     }
 
     /// Passes the memory for the first `length` bytes of the piece to `fill`, in order.

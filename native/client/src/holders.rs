@@ -1,22 +1,17 @@
-//! The drives that a client transfers shards with: their addresses, health and idle connections, and the pacing of their responses.
-//!
-//! A connection stays with one drive, because the node moves it to the core that owns that drive.
+//! The nodes that a client transfers shards with: their addresses, health and idle connections, and the pacing of their responses.
 
 use crate::call::{Call, lock};
 use crate::cluster::{Cluster, ClusterIdentity};
 use crate::config::Endpoint;
-use crate::connection::{Connection, MAX_IDLE};
-use crate::descriptors::Parked;
 use crate::error::Result;
+use crate::pool::Pool;
 use openlake_direct::{Holder, Pacer, Turn};
 use openlake_io::{Instant, blocking};
-use std::collections::{HashMap, VecDeque};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Condvar, Mutex, PoisonError};
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-/// For all drives together.
-const MAX_IDLE_CONNECTIONS: usize = 384;
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,14 +35,19 @@ struct State {
     cluster: ClusterIdentity,
     /// By node ID.
     addresses: HashMap<u32, Endpoint>,
-    /// Oldest first.
-    idle: VecDeque<(Holder, Instant, Parked<Connection>)>,
+    pools: HashMap<Endpoint, Arc<Pool>>,
     /// By node ID: consecutive failures, and the end of the pause after the last one.
     failed: HashMap<u32, (u32, Instant)>,
     /// The running mean of the time until a response begins.
     latency: Duration,
     /// By direction.
     pauses: [Pause; 2],
+}
+
+impl State {
+    fn pool_of(&self, holder: Holder) -> Option<&Arc<Pool>> {
+        self.pools.get(self.addresses.get(&holder.node)?)
+    }
 }
 
 #[derive(Default)]
@@ -57,6 +57,8 @@ pub(crate) struct Holders {
     pacer: Mutex<(Pacer, usize)>,
     turn_ended: Condvar,
     rotation: AtomicU64,
+    /// The number of shards of the last direct upload; 0 before the first.
+    pub(crate) upload_shards: AtomicUsize,
     /// Why the last transfer that should have been direct was not.
     pub(crate) unavailable: Mutex<Option<String>>,
 }
@@ -74,7 +76,11 @@ impl Holders {
         let addresses = cluster.nodes.iter().filter_map(by_id).collect();
         let mut state = lock(&self.state);
         if (&state.cluster, &state.addresses) != (&cluster.identity, &addresses) {
+            let mut kept = std::mem::take(&mut state.pools);
+            kept.retain(|_, _| state.cluster == cluster.identity);
+            let with_pool = |(_, address): &(String, Endpoint)| (address.clone(), kept.remove(address).unwrap_or_default());
             *state = State {
+                pools: cluster.nodes.iter().map(with_pool).collect(),
                 cluster: cluster.identity.clone(),
                 addresses,
                 ..State::default()
@@ -100,7 +106,7 @@ impl Holders {
     /// Avoids a holder's node for 1 to 64 seconds. Failures of parallel requests count once.
     pub(crate) fn record_failure(&self, holder: Holder) {
         let (mut state, now) = (lock(&self.state), blocking::now());
-        state.idle.retain(|(other, ..)| other.node != holder.node);
+        state.pool_of(holder).inspect(|pool| pool.close());
         let (failures, until) = state.failed.entry(holder.node).or_insert((0, now));
         if *until <= now {
             *until = now.after(Duration::from_secs(1 << (*failures).min(6)));
@@ -147,30 +153,22 @@ impl Holders {
         lock(&self.state).latency
     }
 
-    pub(crate) fn take_connection(&self, holder: Holder) -> Option<Connection> {
-        let (mut state, now) = (lock(&self.state), blocking::now());
-        let expired = state.idle.partition_point(|(_, since, _)| now.since(*since) >= MAX_IDLE);
-        state.idle.drain(..expired);
-        loop {
-            let index = state.idle.iter().rposition(|(other, ..)| *other == holder)?;
-            if let Some(connection) = Connection::unpark(state.idle.remove(index)?.2) {
-                return Some(connection);
-            }
-        }
+    /// The idle connections to a holder's node.
+    pub(crate) fn pool(&self, holder: Holder) -> Option<Arc<Pool>> {
+        lock(&self.state).pool_of(holder).cloned()
     }
 
-    /// Takes a connection whose last request has succeeded.
-    pub(crate) fn keep_connection(&self, holder: Holder, connection: Parked<Connection>) {
-        let mut state = lock(&self.state);
-        state.failed.remove(&holder.node);
-        if state.idle.len() == MAX_IDLE_CONNECTIONS {
-            state.idle.pop_front();
-        }
-        state.idle.push_back((holder, blocking::now(), connection));
+    pub(crate) fn pool_at(&self, address: &Endpoint) -> Option<Arc<Pool>> {
+        lock(&self.state).pools.get(address).cloned()
+    }
+
+    /// A holder has served a request.
+    pub(crate) fn record_response(&self, holder: Holder) {
+        lock(&self.state).failed.remove(&holder.node);
     }
 
     pub(crate) fn close_connections(&self) {
-        lock(&self.state).idle.clear();
+        lock(&self.state).pools.values().for_each(|pool| pool.close());
     }
 
     /// A number that rises with each call, and selects the shards of a read.

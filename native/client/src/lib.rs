@@ -44,6 +44,7 @@ mod many;
 mod nodes;
 mod object;
 mod pieces;
+mod pool;
 mod rdma;
 mod read;
 mod request;

@@ -6,10 +6,9 @@
 use crate::call::lock;
 use crate::cluster::{Cluster, ClusterIdentity};
 use crate::config::Endpoint;
-use crate::connection::{Connection, MAX_IDLE};
-use crate::descriptors::Parked;
 use crate::error::Error;
 use crate::holders::Holders;
+use crate::pool::Pool;
 use crate::stats::{Counter, NodeStats};
 use openlake_direct::Holder;
 use openlake_io::{Instant, blocking};
@@ -19,15 +18,8 @@ use std::time::Duration;
 
 /// Bounds the connections and probes of a large job on a large cluster. Each client selects its own random subset.
 const MAX_NODES: usize = 64;
-const MAX_IDLE_CONNECTIONS: usize = 64;
 /// How long a transfer that could be direct waits for the first probe of a node to connect.
 const FIRST_CONNECT: Duration = Duration::from_millis(600);
-
-struct Idle {
-    server_name: String,
-    since: Instant,
-    connection: Parked<Connection>,
-}
 
 #[derive(Default)]
 struct Health {
@@ -53,7 +45,7 @@ pub(crate) struct Target {
     pub(crate) is_reached: AtomicBool,
     is_up: AtomicBool,
     health: Mutex<Health>,
-    idle: Mutex<Vec<Idle>>,
+    pub(crate) pool: Arc<Pool>,
 }
 
 impl Target {
@@ -66,35 +58,8 @@ impl Target {
         self.is_up() || self.is_reached.load(Ordering::Relaxed) && lock(&self.health).failures == 0
     }
 
-    pub(crate) fn take_connection(&self, server_name: &str) -> Option<Connection> {
-        let (mut idle, now) = (lock(&self.idle), blocking::now());
-        idle.retain(|entry| now.since(entry.since) < MAX_IDLE);
-        loop {
-            let index = idle.iter().rposition(|entry| entry.server_name == server_name)?;
-            if let Some(connection) = Connection::unpark(idle.remove(index).connection) {
-                return Some(connection);
-            }
-        }
-    }
-
-    pub(crate) fn keep_connection(&self, server_name: &str, connection: Parked<Connection>) {
-        let mut idle = lock(&self.idle);
-        if idle.len() == MAX_IDLE_CONNECTIONS {
-            idle.remove(0);
-        }
-        idle.push(Idle {
-            server_name: server_name.to_owned(),
-            since: blocking::now(),
-            connection,
-        });
-    }
-
-    pub(crate) fn close_connections(&self) {
-        lock(&self.idle).clear();
-    }
-
     pub(crate) fn record_failure(&self, error: &Error) {
-        self.close_connections();
+        self.pool.close();
         let mut health = lock(&self.health);
         health.failed_at = Some(blocking::now());
         health.last_error = Some(error.to_string());
@@ -168,6 +133,7 @@ impl Nodes {
             let (name, address) = listed.swap_remove(blocking::random_u64() as usize % listed.len());
             nodes.push(Arc::new(Target {
                 name,
+                pool: self.holders.pool_at(&address).unwrap_or_default(),
                 address: Some(address),
                 cluster: identity.clone(),
                 ..Target::default()
@@ -222,10 +188,10 @@ impl Nodes {
     }
 
     pub(crate) fn close_connections(&self) {
-        self.endpoint.close_connections();
+        self.endpoint.pool.close();
         self.holders.close_connections();
         for node in lock(&self.nodes).iter() {
-            node.close_connections();
+            node.pool.close();
         }
     }
 

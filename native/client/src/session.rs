@@ -4,10 +4,11 @@ use crate::call::{Call, lock};
 use crate::cluster::{Cluster, ClusterIdentity, description_request, read_description};
 use crate::config::{Config, Credentials, Endpoint};
 use crate::connection::{Connection, Wait};
-use crate::descriptors::{Descriptors, Purpose};
+use crate::descriptors::{Allowance, Descriptors, Purpose};
 use crate::error::{Error, Kind, Result};
 use crate::exchange::exchange;
 use crate::nodes::{Nodes, Target};
+use crate::pool::Reuse;
 use crate::request::{REQUEST_ID_HEADER, Request};
 use crate::response::Response;
 use crate::stats::Counters;
@@ -53,6 +54,7 @@ pub(crate) struct Session {
     /// With the time at which they were last requested.
     pub(crate) features: Mutex<Option<(Features, Instant)>>,
     pub(crate) descriptors: &'static Descriptors,
+    pub(crate) allowance: Allowance,
     /// The last `get` has abandoned the body of a large object.
     pub(crate) expects_large: AtomicBool,
     has_seen_request_id: AtomicBool,
@@ -63,13 +65,15 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) fn new(config: Config) -> Session {
+        let descriptors = Descriptors::of_process();
         Session {
             config,
             nodes: Nodes::default(),
             transports: Transports::new(),
             counters: Counters::default(),
             features: Mutex::default(),
-            descriptors: Descriptors::of_process(),
+            descriptors,
+            allowance: descriptors.allowance(),
             expects_large: AtomicBool::new(false),
             has_seen_request_id: AtomicBool::new(false),
             identity: Mutex::default(),
@@ -164,7 +168,7 @@ impl Session {
             let result = self.check_status(request, &mut response).and_then(|()| read(&mut response));
             let is_intact = is_sent && !result.as_ref().is_err_and(|error| error.status == 0);
             if is_intact && response.finish() {
-                target.keep_connection(&server.name, self.descriptors.park(connection));
+                target.pool.keep(&server.name, self.descriptors.park(connection));
             } else {
                 connection.abort();
             }
@@ -215,10 +219,10 @@ impl Session {
         request: &Request<'_>,
         head: &str,
     ) -> Result<(Connection, Head, bool)> {
-        if let Some(connection) = target.take_connection(&server.name) {
+        if let Some(connection) = target.pool.take(&server.name, Reuse::Newest) {
             match exchange(wait, connection, request, head) {
                 // A server may close an idle connection at any time, which is not a failure.
-                Err(error) if error.kind == Kind::Disconnected && !request.has_token => target.close_connections(),
+                Err(error) if error.kind == Kind::Disconnected && !request.has_token => target.pool.close(),
                 result => return result,
             }
         }
@@ -236,7 +240,8 @@ impl Session {
         self.identify(wait, (address, cluster), self.connect(wait, address, &self.config.endpoint)?)
     }
 
-    fn connect(&self, wait: Wait<'_>, address: &Endpoint, server: &Endpoint) -> Result<Connection> {
+    /// A new connection to whatever server is at `address`.
+    pub(crate) fn connect(&self, wait: Wait<'_>, address: &Endpoint, server: &Endpoint) -> Result<Connection> {
         let ca_bundle = self.config.ca_bundle.as_ref().filter(|_| server.is_secure);
         Connection::open(wait, self.descriptors, address, &server.name, ca_bundle).inspect(|_| self.counters.connections.add(1))
     }

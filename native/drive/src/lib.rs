@@ -82,7 +82,7 @@ pub use offline::verify::Verification;
 pub use parts::memory::DriveMemory;
 pub use parts::status::Over;
 pub use protocol::cache::{CacheRoute, CacheUsage, MAX_LOOKUPS, cache_key, cache_slot};
-pub use protocol::client_request::ClientRequest;
+pub use protocol::client_request::{ClientRequest, SuppliedBlocks, Verifier};
 pub use protocol::handoff::{Cursors, HandoffState, HandoffStatus, MAX_MOVES, Position, Residence, Route, Seal, handoff_key, is_pinned};
 pub use protocol::intake::{ExpectedShard, ShardDigests};
 pub use protocol::metadata::{FETCHED, LINK_MARK, is_stub_mark, pairs_of, split_link_mark, value_of};
@@ -94,8 +94,10 @@ pub use protocol::{
     ShardBytes, ShardName, Shows, SlotOwner, Space, StagePart, Step, Want, WriteId, behind_prefix, common_prefix_bytes,
     may_be_delete_marker,
 };
+pub use repair::change_log::{LogPosition, changes_in};
 pub use repair::gaps::HealProgress;
 pub use repair::scrub_progress::ScrubProgress;
+pub use repair::sync_point::SyncPoint;
 pub use versions::ReplacedManifest;
 
 #[cfg(test)]

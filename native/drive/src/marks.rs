@@ -13,6 +13,7 @@ use crate::index::OpenIndex;
 use crate::log::writer::LogWriter;
 use crate::marks::waiting::{Backlog, SWEEP_LENGTH, WaitingMarks};
 use crate::protocol::Key;
+use crate::repair::change_log::ChangeLog;
 use crate::shards::read::ShardReader;
 use crate::versions::{Entry, ReplacedManifests};
 use crate::volume::{DeviceParts, Volume};
@@ -37,6 +38,7 @@ pub(crate) struct Marks {
     unresolved: RefCell<VecDeque<Weak<Entry>>>,
     sweep_at: Cell<usize>,
     backlog: Backlog,
+    pub changes: ChangeLog,
     /// Manifests whose parts are to be removed.
     pub replaced: RefCell<ReplacedManifests>,
     /// Keys of which the log holds nothing but the trace of a collected tombstone.
@@ -61,6 +63,7 @@ impl Marks {
             unresolved: RefCell::default(),
             sweep_at: Cell::new(SWEEP_LENGTH),
             backlog: Backlog::default(),
+            changes: ChangeLog::new(records.index.borrow().limit_bytes()),
             replaced: RefCell::default(),
             traces: RefCell::default(),
             traces_due: Cell::new(false),

@@ -23,7 +23,7 @@ pub mod usage;
 pub use ballot::{Ballot, WriteId};
 pub use cache::{CacheRoute, CacheUsage, MAX_LOOKUPS};
 pub use chunk::{Block, Chunk};
-pub use client_request::ClientRequest;
+pub use client_request::{ClientRequest, SuppliedBlocks, Verifier};
 pub(crate) use common_prefix::put_behind_prefix;
 pub use common_prefix::{behind_prefix, common_prefix_bytes};
 pub use handoff::{HandoffState, HandoffStatus, Residence, Route};

@@ -27,12 +27,23 @@ impl Fingerprint {
 
     /// All shards of a payload need the same seed.
     pub fn new(seed: [u8; 16]) -> Fingerprint {
+        Fingerprint::at(seed, 0)
+    }
+
+    /// For the bytes of a shard from `offset` on, which is a multiple of 4 KiB. [`Fingerprint::merge`] joins such pieces.
+    pub fn at(seed: [u8; 16], offset: u64) -> Fingerprint {
+        let chunks = offset / CHUNK_BYTES as u64;
         Fingerprint {
             seed,
-            chunks: 0,
-            offsets: [0; 32],
+            chunks,
+            offsets: offsets_of(seed, chunks),
             sums: Box::new([ShiftedSum::ZERO; SUMS]),
         }
+    }
+
+    /// Adds the fingerprint of other bytes of the same shard.
+    pub fn merge(&mut self, piece: &Fingerprint) {
+        self.sums.iter_mut().zip(piece.sums.iter()).for_each(|(sum, other)| sum.add(other));
     }
 
     /// Adds the next bytes. Their length must be a multiple of 4 KiB, unless they are the last.
@@ -53,15 +64,41 @@ impl Fingerprint {
 
     fn add(&mut self, chunk: &Chunk) {
         let place = (self.chunks % CHUNKS_PER_DIGEST) as usize;
-        if place == 0 {
-            let mut message = [0; 24];
-            message[..16].copy_from_slice(&self.seed);
-            message[16..].copy_from_slice(&self.chunks.to_le_bytes());
-            self.offsets = digest(&message);
-        }
         self.chunks += 1;
         let words = self.offsets.as_chunks().0;
         let shifts = std::array::from_fn(|sum| usize::from(u16::from_le_bytes(words[place * SUMS + sum])) % SHIFTS);
         add_to_all(&mut self.sums, chunk, shifts);
+        if self.chunks.is_multiple_of(CHUNKS_PER_DIGEST) {
+            self.offsets = offsets_of(self.seed, self.chunks);
+        }
+    }
+}
+
+/// The digest that has the offsets of a chunk.
+fn offsets_of(seed: [u8; 16], chunk: u64) -> [u8; 32] {
+    let mut message = [0; 24];
+    message[..16].copy_from_slice(&seed);
+    message[16..].copy_from_slice(&(chunk - chunk % CHUNKS_PER_DIGEST).to_le_bytes());
+    digest(&message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn merged_pieces_give_the_fingerprint_of_the_whole() {
+        let bytes: Vec<u8> = (0..12 * CHUNK_BYTES as u32 + 7)
+            .map(|at| (at.wrapping_mul(2_654_435_761) >> 24) as u8)
+            .collect();
+        let mut whole = Fingerprint::new([7; 16]);
+        whole.update(&bytes);
+        for cut in (0..=12).map(|chunks| chunks * CHUNK_BYTES) {
+            let (mut first, mut rest) = (Fingerprint::new([7; 16]), Fingerprint::at([7; 16], cut as u64));
+            first.update(&bytes[..cut]);
+            rest.update(&bytes[cut..]);
+            first.merge(&rest);
+            assert!(first.finish() == whole.finish(), "cut at {cut}");
+        }
     }
 }

@@ -19,6 +19,7 @@ use crate::objects::Objects;
 use crate::server::log_delivery::{deliver_rest, keep_delivering};
 use crate::state::ServerState;
 use crate::state::rdma_sessions::Sessions;
+use crate::state::transfer_cores::TransferCores;
 use crate::{Control, SlowRequest, Tables};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
@@ -49,7 +50,7 @@ trait Port {
     fn set_regions(&self, regions: Rc<dyn Regions>);
     fn set_address_credits(&self, credits: Arc<AddressCredits>);
     fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>);
-    fn set_digest_cores(&self, cores: DigestCores, own: usize);
+    fn set_cores(&self, cores: (DigestCores, TransferCores), own: usize);
     fn counters(&self) -> ServerCounters;
     /// Accepts connections from one more listener.
     fn accept_from(self: Rc<Self>, listener: Listener);
@@ -78,8 +79,10 @@ impl<O: Objects> Port for ServerState<O> {
     fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
         *self.queue_pairs.borrow_mut() = (pairs, sessions);
     }
-    fn set_digest_cores(&self, cores: DigestCores, own: usize) {
-        self.digester.join(&self.runtime, cores, own);
+    fn set_cores(&self, (digests, transfers): (DigestCores, TransferCores), own: usize) {
+        self.digester.join(&self.runtime, digests, own);
+        transfers.join(&self.runtime, own);
+        self.transfer_cores.get_or_init(|| (transfers, own));
     }
     fn counters(&self) -> ServerCounters {
         self.counters.snapshot()
@@ -171,9 +174,9 @@ impl Server {
     pub fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
         self.port.set_queue_pairs(pairs, sessions);
     }
-    /// Lets the cores of a node hash large bodies for each other. This server runs on core `own`.
-    pub fn set_digest_cores(&self, cores: DigestCores, own: usize) {
-        self.port.set_digest_cores(cores, own);
+    /// Lets the cores of a node share the hashing of large bodies, and direct transfers. This server runs on core `own`.
+    pub fn set_cores(&self, cores: (DigestCores, TransferCores), own: usize) {
+        self.port.set_cores(cores, own);
     }
     /// Marks the node as not ready. It continues to serve, but every reply has `Connection: close`.
     pub fn leave(&self) {

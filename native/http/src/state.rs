@@ -6,6 +6,7 @@ pub(crate) mod lifecycle_rules;
 pub(crate) mod rdma_sessions;
 pub(crate) mod settings;
 pub(crate) mod signers;
+pub(crate) mod transfer_cores;
 
 use crate::Control;
 use crate::Tables;
@@ -19,12 +20,13 @@ use crate::state::lifecycle_rules::KnownLifecycleRules;
 use crate::state::rdma_sessions::Sessions;
 use crate::state::settings::Settings;
 use crate::state::signers::KnownSigners;
+use crate::state::transfer_cores::TransferCores;
 use crate::transport::timer::{Timer, Timers};
 use openlake_fabric::{QueuePairs, Regions, Unreachable};
 use openlake_io::Runtime;
 use openlake_io::http_date::http_date;
 use openlake_object::AddressCredits;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -48,6 +50,8 @@ pub(crate) struct ServerState<O> {
     pub excess: Timers,
     /// Hashes large bodies side by side, or on an idle core.
     pub digester: Digester,
+    /// With the index of this core.
+    pub transfer_cores: OnceCell<(TransferCores, usize)>,
     /// Whether S3 requests are served.
     pub open: Cell<bool>,
     pub drain: Drain,
@@ -88,6 +92,7 @@ impl<O> ServerState<O> {
             timers: Timers::default(),
             excess: Timers::default(),
             digester: Digester::default(),
+            transfer_cores: OnceCell::new(),
             open: Cell::new(false),
             drain: Drain::default(),
             regions: RefCell::new(Rc::new(no_rdma())),
@@ -119,6 +124,14 @@ impl<O> ServerState<O> {
     pub(crate) fn give_place(&self, timer: &Timer) -> bool {
         let limit = u64::from(self.settings.borrow().tables.limits.connections);
         self.timers.give_place(timer, limit, self.runtime.now())
+    }
+    /// Notes whose request a connection serves. Returns whether it is still beyond the limit, if it was.
+    pub(crate) fn is_excess_for(&self, timer: &Timer, owner: u64, excess: bool) -> bool {
+        timer.owner.set(owner);
+        excess
+            && !self
+                .timers
+                .give_reserved_place(timer, self.settings.borrow().tables.limits.connections.into())
     }
     /// Sixteen hex digits, different for every request of a core: a counter with an odd step takes every value before it repeats one.
     pub(crate) fn new_request_id(&self) -> RequestId {

@@ -13,7 +13,7 @@ use crate::data_core::{self, Serving};
 use crate::node::drive_record::DriveRecord;
 use crate::node::places::Places;
 use crate::plan::NodePlan;
-use openlake_http::{ControlReply, DigestCores, LogCollector, Tables};
+use openlake_http::{ControlReply, DigestCores, LogCollector, Tables, TransferCores};
 use openlake_io::{RemoteHandle, Runtime};
 use openlake_object::{MasterKey, NodeLinks, NodeState, RebalanceOptions};
 use openlake_peer::{AddressCredits, Clock, ClusterLayout, Fences, IncarnationMap, PeerTls, SharedPort};
@@ -55,6 +55,7 @@ pub struct Node {
     /// Lines that wait for their delivery into buckets.
     pub(crate) logs: Arc<LogCollector>,
     pub(crate) digest_cores: DigestCores,
+    pub(crate) transfer_cores: TransferCores,
     /// Paces the RDMA clients that state no credit.
     pub(crate) address_credits: Arc<AddressCredits>,
     pub(crate) node_state: Arc<NodeState>,
@@ -83,6 +84,7 @@ impl Node {
             port: SharedPort::new(plan.settings.receive_window_bytes),
             logs: Arc::default(),
             digest_cores: DigestCores::new(plan.cores),
+            transfer_cores: TransferCores::new(plan.cores),
             address_credits: Arc::default(),
             tables: Mutex::new(Arc::new(divide_limits(tables, plan.cores))),
             state: Mutex::new(State {

@@ -28,6 +28,7 @@ fn joining(folder: &Folder, before: &ClusterLayout, weight: u32) -> NodePlan {
         id: 1,
         data: 3,
         parity: 1,
+        write_quorum: None,
         weight,
         slots: (0..4).map(|drive| SlotPlace { node: 1, drive }).collect(),
     });

@@ -3,13 +3,14 @@
 //! The node that holds a drive fetches what the drive lacks from the others. So each drive has one healer, without any election; bytes
 //! cross the network once; and the pace follows the load of the drive that is written to.
 //!
-//! A healer (`schedule.rs`) has three sources of work: a drive to backfill (all keys in order), hints and damaged blocks (single keys),
-//! and a periodic anti-entropy comparison with the other drives (everything else).
+//! A healer (`schedule.rs`) has four sources of work: a drive to backfill (all keys in order), hints and damaged blocks (single keys),
+//! the changes of the other drives during an outage, and a periodic anti-entropy comparison (everything else).
 
 mod adoption;
 mod backfill;
 mod barrier;
 mod batch;
+mod catch_up;
 mod collect;
 mod compare;
 pub(crate) mod context;

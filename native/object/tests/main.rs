@@ -17,6 +17,7 @@ mod lifecycle;
 mod linearizable;
 mod list_costs;
 mod lists;
+mod load_spread;
 mod lost_slots;
 mod manifest_pages;
 mod metadata_changes;

@@ -46,6 +46,7 @@ fn layout(placements: Placements) -> Arc<ClusterLayout> {
         id,
         data: 2,
         parity: 2,
+        write_quorum: None,
         weight: if id == weighted { 100 } else { 0 },
         slots: (0..4).map(|node| SlotPlace { node, drive: id }).collect(),
     };

@@ -51,6 +51,7 @@ fn layout(addresses: &[SocketAddr]) -> Arc<ClusterLayout> {
         id: 0,
         data: 1,
         parity: 1,
+        write_quorum: None,
         weight: 1,
         slots,
     }];

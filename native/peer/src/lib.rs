@@ -34,7 +34,6 @@ pub use event::PeerEvent;
 pub use flow::credit::DEFAULT_BUDGET_BYTES;
 pub use handshake::Versions;
 pub use local::{Answering, LocalDrive, SlotServer};
-pub use mesh::direct::DriveOwner;
 pub use mesh::{Mesh, MeshOptions};
 pub use port::{Grant, GrantCounts, Port, PortStatus, SharedPort, Urgency};
 pub use rdma::client_credit::{AddressCredits, ClientCredit};

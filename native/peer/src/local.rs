@@ -6,7 +6,7 @@ use crate::SlotId;
 use crate::codec::RequestEnvelope;
 use foldhash::HashMap;
 use futures_channel::oneshot;
-use openlake_drive::{Answer, ClientRequest, Drive, Request, Route};
+use openlake_drive::{Answer, ClientRequest, Drive, ExpectedShard, Request, Route, WriteId};
 use openlake_io::{RemoteHandle, Runtime};
 use std::cell::RefCell;
 use std::future::Future;
@@ -29,6 +29,10 @@ pub trait SlotServer {
     fn serve_client(&self, _route: Route, _request: ClientRequest) -> Answering {
         Box::pin(std::future::ready(Answer::Gone))
     }
+    /// The shard that such a client may supply.
+    fn expected_shard(&self, _write_id: WriteId) -> Option<ExpectedShard> {
+        None
+    }
     /// The drive's generation: counts the drives that the slot has had.
     fn generation(&self) -> u32;
 }
@@ -42,6 +46,9 @@ impl SlotServer for Drive {
     }
     fn serve_client(&self, route: Route, request: ClientRequest) -> Answering {
         Drive::serve_client(self, route, request)
+    }
+    fn expected_shard(&self, write_id: WriteId) -> Option<ExpectedShard> {
+        Drive::expected_shard(self, write_id)
     }
     fn generation(&self) -> u32 {
         self.identity().generation
@@ -89,7 +96,8 @@ pub fn unregister(address: &Address, server: &Rc<dyn SlotServer>) {
     });
 }
 
-fn find(address: &Address) -> Option<Rc<dyn SlotServer>> {
+/// A drive of this core.
+pub fn find(address: &Address) -> Option<Rc<dyn SlotServer>> {
     REGISTER.with_borrow(|register| register.get(address).and_then(Weak::upgrade))
 }
 
@@ -110,9 +118,12 @@ pub fn start(
     drive: &LocalDrive,
     address: Address,
     envelope: &RequestEnvelope,
-    request: Request,
+    mut request: Request,
     done: impl FnOnce(Reply) + 'static,
 ) {
+    if let Request::OpenIntake(shard) = &mut request {
+        shard.signer = envelope.fence.and_then(|fence| fence.signer).map_or(0, |signer| signer.id);
+    }
     let RequestEnvelope { generation, route, .. } = *envelope;
     if let Some(server) = &drive.drive {
         let own = server.generation();

@@ -82,6 +82,7 @@ impl Client {
             virtual_host: settings.virtual_host,
             upload_checksums: settings.upload_checksums,
             concurrency: settings.concurrency,
+            max_connections: None,
             timeout: Duration::from_millis(settings.timeout_ms),
             max_attempts: settings.max_attempts,
         };

@@ -104,8 +104,9 @@ pub fn parse() -> Result<Arguments, String> {
 }
 
 fn parse_shape(text: &str) -> Result<Shape, String> {
-    let wrong = || format!("--shape needs K+M@NODES or K+M@NODESxSETS, not '{text}'");
+    let wrong = || format!("--shape needs K+M@NODES or K+M@NODESxSETS, with K+Mmin for a write quorum of K + 1, not '{text}'");
     let (coding, places) = text.split_once('@').ok_or_else(wrong)?;
+    let (coding, has_minimal_quorum) = coding.strip_suffix("min").map_or((coding, false), |coding| (coding, true));
     let (data, parity) = coding.split_once('+').ok_or_else(wrong)?;
     let (nodes, sets) = places.split_once('x').unwrap_or((places, "1"));
     let parse = |text: &str| text.parse::<u8>().ok().filter(|number| *number > 0).ok_or_else(wrong);
@@ -114,6 +115,7 @@ fn parse_shape(text: &str) -> Result<Shape, String> {
         parity: parse(parity)?,
         nodes: usize::from(parse(nodes)?),
         sets: usize::from(parse(sets)?),
+        has_minimal_quorum,
     })
 }
 

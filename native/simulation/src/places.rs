@@ -32,6 +32,7 @@ pub fn layout(shape: Shape) -> ClusterLayout {
         id: set as u32,
         data: shape.data,
         parity: shape.parity,
+        write_quorum: shape.has_minimal_quorum.then(|| shape.write_quorum() as u8),
         weight: 1,
         slots: (0..shape.slots()).map(|slot| place(set, slot)).collect(),
     });

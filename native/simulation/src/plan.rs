@@ -64,6 +64,7 @@ impl Plan {
             parity: 2,
             nodes: 4,
             sets: 1,
+            has_minimal_quorum: false,
         });
         let shape = shape.unwrap_or(drawn);
         let mix = Mix {
@@ -179,6 +180,7 @@ mod tests {
                 parity,
                 nodes: usize::from(data + parity),
                 sets: 1,
+                has_minimal_quorum: false,
             };
             assert_eq!((shape.write_quorum(), shape.read_quorum()), (write, read), "{shape:?}");
         }

@@ -7,11 +7,19 @@ pub struct Shape {
     pub parity: u8,
     pub nodes: usize,
     pub sets: usize,
+    /// The write quorum is k + 1.
+    pub has_minimal_quorum: bool,
 }
 
 impl Shape {
     pub const fn new(data: u8, parity: u8, nodes: usize, sets: usize) -> Shape {
-        Shape { data, parity, nodes, sets }
+        Shape {
+            data,
+            parity,
+            nodes,
+            sets,
+            has_minimal_quorum: false,
+        }
     }
     /// One set with a node for each slot.
     pub const fn one_set(data: u8, parity: u8) -> Shape {
@@ -23,7 +31,8 @@ impl Shape {
     }
     /// W (protocol.md, "Quorums").
     pub fn write_quorum(self) -> usize {
-        (self.slots() - usize::from(self.parity).div_ceil(2)).max(self.slots() / 2 + 1)
+        let spare = if self.has_minimal_quorum { 1 } else { self.parity / 2 };
+        usize::from(self.data + spare).max(self.slots() / 2 + 1)
     }
     /// Where a slot lives. Sets are laid out one behind the other around the ring of nodes.
     pub fn node_of(self, set: usize, slot: usize) -> usize {
@@ -39,7 +48,7 @@ impl Shape {
     }
     /// How many nodes may be lost at any time without losing an acknowledged write.
     pub fn losable(self) -> usize {
-        usize::from(self.parity / 2) / self.slots_per_node()
+        usize::from(self.parity / 2).min(self.write_quorum() - usize::from(self.data)) / self.slots_per_node()
     }
     /// R (protocol.md, "Quorums").
     pub fn read_quorum(self) -> usize {
@@ -60,6 +69,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 2,
             nodes: 4,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -69,6 +79,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 1,
             nodes: 3,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -78,6 +89,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 2,
             nodes: 6,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -87,6 +99,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 2,
             nodes: 4,
             sets: 3,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -96,6 +109,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 2,
             nodes: 3,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -105,6 +119,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 1,
             nodes: 2,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -114,6 +129,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 1,
             nodes: 4,
             sets: 2,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -123,6 +139,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 1,
             nodes: 5,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -132,6 +149,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 1,
             nodes: 4,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -141,6 +159,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 4,
             nodes: 8,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -150,6 +169,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 2,
             nodes: 3,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -159,6 +179,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 3,
             nodes: 9,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -168,6 +189,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 4,
             nodes: 12,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -177,6 +199,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 2,
             nodes: 1,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -186,6 +209,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 4,
             nodes: 16,
             sets: 1,
+            has_minimal_quorum: false,
         },
     ),
     (
@@ -195,6 +219,7 @@ pub const SHAPES: &[(u64, Shape)] = &[
             parity: 2,
             nodes: 24,
             sets: 6,
+            has_minimal_quorum: false,
         },
     ),
 ];

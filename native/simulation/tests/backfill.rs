@@ -22,6 +22,7 @@ const FOUR: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 1,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(600);
 const SCRUB_EVERY: Duration = Duration::from_secs(100);

@@ -18,6 +18,7 @@ const SHAPE: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 1,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(60);
 

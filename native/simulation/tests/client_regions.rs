@@ -45,6 +45,7 @@ impl Stored {
             parity: 2,
             nodes: NODES,
             sets: 1,
+            has_minimal_quorum: false,
         };
         let (mut cluster, memory) = (
             Cluster::new(seed, (shape, 1), SimOptions::default(), History::default()),

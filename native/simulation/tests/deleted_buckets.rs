@@ -17,6 +17,7 @@ const SHAPE: Shape = Shape {
     parity: 1,
     nodes: 3,
     sets: 1,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(60);
 

@@ -20,6 +20,7 @@ const SHAPE: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 1,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(1200);
 /// The smallest drive there is, and so the smallest reserve.

@@ -1,5 +1,6 @@
 //! Healing on a quiet cluster, step by step: a replaced drive, a fill that is interrupted, hints, rot, tombstones.
 
+mod catching_up;
 mod missed_writes;
 
 use bytes::Bytes;
@@ -21,6 +22,7 @@ const FOUR: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 1,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(60);
 /// Small ones, and one that travels in several stripes.
@@ -218,6 +220,7 @@ fn a_damaged_drive_without_others_in_its_set_does_not_wait() {
         parity: 0,
         nodes: 1,
         sets: 1,
+        has_minimal_quorum: false,
     };
     let is_backfilling = |cluster: &Cluster| {
         cluster

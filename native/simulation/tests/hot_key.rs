@@ -19,6 +19,7 @@ const FOUR: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 1,
+    has_minimal_quorum: false,
 };
 /// Coordinators of a node: 32 in all.
 const CORES: usize = 8;

@@ -17,6 +17,7 @@ const TWICE_FOUR: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 2,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(600);
 const ROUNDS: u64 = 120;

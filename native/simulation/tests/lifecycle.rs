@@ -19,6 +19,7 @@ const SHAPE: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 1,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(60);
 const OBJECTS: usize = 120;

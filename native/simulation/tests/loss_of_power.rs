@@ -30,6 +30,7 @@ fn read_what_is_left(data: u8, parity: u8) {
         parity,
         nodes,
         sets: 1,
+        has_minimal_quorum: false,
     };
     let mut cluster = Cluster::new(7, (shape, 1), SimOptions::default(), History::default());
     cluster.start_all();

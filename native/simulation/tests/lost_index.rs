@@ -16,6 +16,7 @@ const TWICE_FOUR: Shape = Shape {
     parity: 2,
     nodes: 4,
     sets: 2,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(120);
 const BEFORE: u64 = 120;

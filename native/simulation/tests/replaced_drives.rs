@@ -20,6 +20,7 @@ const THREE: Shape = Shape {
     parity: 2,
     nodes: 3,
     sets: 1,
+    has_minimal_quorum: false,
 };
 const LIMIT: Duration = Duration::from_secs(60);
 const OLD: &[u8] = b"the version before";

@@ -192,7 +192,9 @@ fn machines_replaced_all_the_time() {
         Shape::new(4, 2, 6, 1),
     ]) {
         let report = run(&Plan::of_theme(Theme::Machines, seed, Some(shape)), false);
-        let Shape { data, parity, nodes, sets } = shape;
+        let Shape {
+            data, parity, nodes, sets, ..
+        } = shape;
         assert!(
             report.problems.is_empty(),
             "{}\nreplay: npm run simulate -- --theme Machines --seed {seed} --seeds 1 --shape {data}+{parity}@{nodes}x{sets} --verbose",

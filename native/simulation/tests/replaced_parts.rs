@@ -23,6 +23,7 @@ fn with_objects(count: u64) -> (Cluster, BucketView) {
         parity: 2,
         nodes: 4,
         sets: 1,
+        has_minimal_quorum: false,
     };
     let mut cluster = Cluster::new(5, (shape, 1), SimOptions::default(), History::default());
     cluster.set_healing(HealOptions::default());

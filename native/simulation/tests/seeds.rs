@@ -9,10 +9,13 @@ use openlake_simulation::theme::Theme;
 fn hold(shape: Shape, seeds: std::ops::Range<u64>) {
     for seed in seeds {
         let report = run(&Plan::from_seed(seed, Some(shape)), false);
-        let Shape { data, parity, nodes, sets } = shape;
+        let Shape {
+            data, parity, nodes, sets, ..
+        } = shape;
+        let quorum = if shape.has_minimal_quorum { "min" } else { "" };
         assert!(
             report.problems.is_empty(),
-            "{}\nreplay: npm run simulate -- --seed {seed} --seeds 1 --shape {data}+{parity}@{nodes}x{sets} --verbose",
+            "{}\nreplay: npm run simulate -- --seed {seed} --seeds 1 --shape {data}+{parity}{quorum}@{nodes}x{sets} --verbose",
             report.problems.join("\n")
         );
     }
@@ -26,6 +29,7 @@ fn four_nodes_two_and_two() {
             parity: 2,
             nodes: 4,
             sets: 1,
+            has_minimal_quorum: false,
         },
         1..13,
     );
@@ -39,6 +43,7 @@ fn three_nodes_two_and_one() {
             parity: 1,
             nodes: 3,
             sets: 1,
+            has_minimal_quorum: false,
         },
         101..113,
     );
@@ -52,6 +57,7 @@ fn six_nodes_four_and_two() {
             parity: 2,
             nodes: 6,
             sets: 1,
+            has_minimal_quorum: false,
         },
         201..207,
     );
@@ -65,6 +71,7 @@ fn four_nodes_three_sets() {
             parity: 2,
             nodes: 4,
             sets: 3,
+            has_minimal_quorum: false,
         },
         301..305,
     );
@@ -77,6 +84,7 @@ fn links_over_tls() {
         parity: 2,
         nodes: 4,
         sets: 1,
+        has_minimal_quorum: false,
     };
     for seed in 501..507 {
         let plan = || Plan {
@@ -103,6 +111,7 @@ fn drives_replaced_all_the_time() {
             parity: 2,
             nodes: 4,
             sets: 1,
+            has_minimal_quorum: false,
         };
         let report = run(&Plan::of_theme(Theme::Replacing, seed, Some(shape)), false);
         assert!(
@@ -123,6 +132,7 @@ fn a_seed_replays_to_the_same_events() {
                 parity: 2,
                 nodes: 4,
                 sets: 1,
+                has_minimal_quorum: false,
             }),
         );
         assert_eq!(run(&plan, false).hash, run(&plan, false).hash, "seed {seed}");
@@ -153,4 +163,13 @@ fn features_meet_events() {
         assert!(report.problems.is_empty(), "{}\n{replay}", report.problems.join("\n"));
         assert!(seed > 1 || run(&plan, false).hash == report.hash, "seed {seed} does not replay");
     }
+}
+
+#[test]
+fn a_write_quorum_of_one_more_than_the_data_shards() {
+    let shape = Shape {
+        has_minimal_quorum: true,
+        ..Shape::one_set(4, 4)
+    };
+    hold(shape, 901..904);
 }

@@ -73,6 +73,7 @@ fn bodies_of_slow_clients_stay_within_the_budget() {
         parity: 2,
         nodes: 4,
         sets: 1,
+        has_minimal_quorum: false,
     };
     let mut cluster = Cluster::new(3, (shape, 1), SimOptions::default(), history.clone());
     cluster.start_all();

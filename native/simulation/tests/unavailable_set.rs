@@ -32,6 +32,7 @@ fn separate_sets(sets: usize) -> Shape {
         parity: 2,
         nodes: 4 * sets,
         sets,
+        has_minimal_quorum: false,
     }
 }
 

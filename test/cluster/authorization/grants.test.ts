@@ -136,7 +136,7 @@ async function handovers(): Promise<number> {
   return pages.reduce((sum, page) => sum + Number(/^openlake_direct_handovers_total\S* (\d+)/m.exec(page)?.[1]), 0);
 }
 
-test('a connection moves to the core of its drive once, and stays there', async () => {
+test('a connection moves to a core with fewer at most once', async () => {
   await scene('cores');
   const map = await mapOf('cores', root);
   const [earlier, connections] = [await handovers(), 32];

@@ -30,6 +30,8 @@ pub struct SetConfig {
     pub id: u32,
     pub data: u32,
     pub parity: u32,
+    /// Absent: the default for its coding.
+    pub write_quorum: Option<u32>,
     pub weight: u32,
     pub slots: Vec<SlotConfig>,
 }

@@ -87,6 +87,7 @@ mod tests {
             id,
             data: 2,
             parity: 2,
+            write_quorum: None,
             weight,
             slots: Vec::new(),
         };

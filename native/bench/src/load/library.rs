@@ -52,6 +52,8 @@ impl<'step> Streams<'step> {
             virtual_host: Some(false),
             upload_checksums: true,
             concurrency: 1,
+            // Each stream stands for a process.
+            max_connections: Some(usize::MAX),
             timeout: TIMEOUT,
             max_attempts: MAX_ATTEMPTS,
         };

@@ -4,11 +4,13 @@ use crate::body::Body;
 use crate::call::Call;
 use crate::connection::{Connection, Wait};
 use crate::error::{Error, Kind, Result};
+use crate::pool::{Pool, Reuse};
 use crate::response::{Response, read_continue, read_final_head};
 use crate::session::Session;
 use openlake_codec::Head;
 use openlake_direct::{BLOCKS_HEADER, GRANT_HEADER, Holder, SHARD_PATH, ShardMap};
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Dropping it aborts its connection, unless [`Channel::release`] has returned that to the pool.
@@ -20,6 +22,7 @@ pub(super) struct Channel<'a> {
     start_timeout: Duration,
     pub(super) shard: usize,
     holder: Holder,
+    pool: Arc<Pool>,
     connection: Option<Connection>,
     /// The head of the request in flight, if the server may have closed the connection before it.
     repeatable: Option<String>,
@@ -31,13 +34,15 @@ impl<'a> Channel<'a> {
     pub(super) fn new(session: &'a Session, call: &'a Call<'a>, map: &ShardMap, shard: usize) -> Result<Channel<'a>> {
         let holder = map.holders[shard].ok_or_else(|| Error::malformed(format!("shard {shard} has no holder")))?;
         let timeout = session.config.timeout / 6;
+        let pool = session.nodes.holders.pool(holder).unwrap_or_default();
         Ok(Channel {
             session,
             wait: Wait { call, timeout },
             start_timeout: timeout,
             shard,
             holder,
-            connection: session.nodes.holders.take_connection(holder),
+            connection: pool.take(&session.config.endpoint.name, Reuse::Oldest),
+            pool,
             repeatable: None,
             body: None,
         })
@@ -88,7 +93,12 @@ impl<'a> Channel<'a> {
         let (address, cluster) = self.session.nodes.holders.address(self.holder).ok_or_else(unknown)?;
         // A handshake and the check of the cluster take several round trips.
         let timeout = self.wait.timeout.min(self.start_timeout * 4);
-        let connected = self.session.connect_to_node(Wait { timeout, ..self.wait }, &address, &cluster);
+        let (session, wait) = (self.session, Wait { timeout, ..self.wait });
+        // Only a node of the cluster can serve a grant, so a read needs no check. A write must not send its bytes to another server.
+        let connected = match head.starts_with("GET") {
+            true => session.connect(wait, &address, &session.config.endpoint),
+            false => session.connect_to_node(wait, &address, &cluster),
+        };
         self.connection = Some(connected.map_err(|error| self.blame(error))?);
         self.with_connection(|connection, wait| connection.send(wait, head.as_bytes(), &[]))
     }
@@ -144,8 +154,9 @@ impl<'a> Channel<'a> {
     pub(super) fn release(mut self) {
         self.finish_response();
         if let Some(connection) = self.connection.take() {
-            let connection = self.session.descriptors.park(connection);
-            self.session.nodes.holders.keep_connection(self.holder, connection);
+            self.session.nodes.holders.record_response(self.holder);
+            self.pool
+                .keep(&self.session.config.endpoint.name, self.session.descriptors.park(connection));
         }
     }
 

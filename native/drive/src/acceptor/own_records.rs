@@ -9,6 +9,7 @@
 //! irreparable   unrecoverable keys: for each the ballot up to which it is unknown 16, bucket 8, space 1, name length 2, name
 //! irreparable/N further pages of the same, numbered from 1 without gaps; from cluster version 4
 //! scrub         when the scrub is due, in ms since 1970, 8; while it runs, the key at which it continues: bucket 8, space 1, name
+//! sync          when the last comparison ended, in ms since 1970, 8; then for each other drive: slot 1, log 8, offset 8
 //! ```
 
 use crate::acceptor::Acceptor;

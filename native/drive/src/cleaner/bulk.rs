@@ -11,7 +11,7 @@ use crate::cleaner::relocate::Moving;
 use crate::cleaner::{Cleaner, LOOK_AGAIN};
 use crate::format::{RecordParts, RecordType};
 use crate::index::{MergeCursor, decode_key, decode_row};
-use crate::protocol::{Answer, Key};
+use crate::protocol::{Answer, Key, Verifier};
 use crate::space::{ExtentSet, ShardStart};
 use crate::versions::{Effect, Entry, Repair, Row};
 use crate::volume::blob::BlobWriter;
@@ -173,7 +173,7 @@ impl Cleaner {
         let mut writer = BlobWriter::within(&self.volume, extents);
         let step = (STEP_BYTES >> entry.head.coding.block_shift).max(1);
         for first in (0..entry.blocks() as u32).step_by(step) {
-            for block in self.reader.read_blocks(&entry, first, step as u32).await.blocks {
+            for block in self.reader.read_blocks(&entry, (first, step as u32), Verifier::Drive).await.blocks {
                 let Some(block) = block else { return Ok(None) };
                 writer.append(&block.bytes).await?;
                 pace.after(block.bytes.len() * 2).await;

@@ -7,7 +7,9 @@ use crate::health::Health;
 use crate::protocol::{Answer, Ballot, Key, Record, ShardName, Want, WriteId};
 use crate::repair::gaps::HealProgress;
 use crate::repair::scrub_progress::ScrubProgress;
+use crate::repair::sync_point::SyncPoint;
 use crate::versions::ReplacedManifest;
+use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use openlake_io::Instant;
 use std::rc::Rc;
@@ -92,12 +94,26 @@ impl Drive {
     /// What [`Drive::store_scrub_progress`] stored last, also before a restart.
     pub fn scrub_progress(&self) -> LocalBoxFuture<'_, Result<Option<ScrubProgress>, Answer>> {
         Box::pin(async move {
-            self.refuse_unless_serving().map_err(Answer::Failed)?;
-            match self.parts().queries.read(&ScrubProgress::key(), Want::Heads).await {
-                Answer::State { state, .. } => Ok(state.records.first().and_then(|head| ScrubProgress::decode(&head.metadata))),
-                other => Err(other),
-            }
+            Ok(self
+                .local(ScrubProgress::key())
+                .await?
+                .and_then(|bytes| ScrubProgress::decode(&bytes)))
         })
+    }
+    /// What [`Drive::store_sync_point`] stored last, also before a restart.
+    pub fn sync_point(&self) -> LocalBoxFuture<'_, Result<Option<SyncPoint>, Answer>> {
+        Box::pin(async move { Ok(self.local(SyncPoint::key()).await?.and_then(|bytes| SyncPoint::decode(&bytes))) })
+    }
+    /// Stores it durably.
+    pub fn store_sync_point(&self, point: &SyncPoint) -> LocalBoxFuture<'_, Result<(), Answer>> {
+        self.if_serving(self.parts().acceptor.keep_local(SyncPoint::key(), point.encode()))
+    }
+    async fn local(&self, key: Key) -> Result<Option<Bytes>, Answer> {
+        self.refuse_unless_serving().map_err(Answer::Failed)?;
+        match self.parts().queries.read(&key, Want::Heads).await {
+            Answer::State { state, .. } => Ok(state.records.first().map(|head| head.metadata.clone())),
+            other => Err(other),
+        }
     }
     /// Stores the scrub's schedule and position durably.
     pub fn store_scrub_progress(&self, progress: &ScrubProgress) -> LocalBoxFuture<'_, Result<(), Answer>> {
@@ -135,13 +151,21 @@ impl Drive {
     pub fn note_lost(&self) {
         self.parts().repairs.note_missed(Vec::new(), true);
     }
-    /// Whether keys were missed that no queue holds.
-    pub fn has_lost(&self) -> bool {
-        self.parts().repairs.has_lost()
+    /// The drive was cut off from its set.
+    pub fn note_outage(&self) {
+        self.parts().repairs.had_outage.set(true);
     }
-    /// The same; the flag is cleared.
+    /// Whether either was noted, and not taken yet.
+    pub fn has_lost(&self) -> bool {
+        self.parts().repairs.has_lost() || self.parts().repairs.had_outage.get()
+    }
+    /// Whether keys were missed that no queue holds; the flag is cleared.
     pub fn take_lost(&self) -> bool {
         self.parts().repairs.take_lost()
+    }
+    /// Whether the drive was cut off; the flag is cleared.
+    pub fn take_outage(&self) -> bool {
+        self.parts().repairs.had_outage.take()
     }
     /// Begins background work such as healing; it ends when the guard is dropped. Latencies with and without such work are compared, see
     /// [`Drive::is_strained`].

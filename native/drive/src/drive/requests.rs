@@ -3,8 +3,9 @@
 use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::handoff::gate::{PageRequest, omitting};
-use crate::protocol::{Answer, ClientRequest, Key, MAX_READ_NAMES, Request, Route, Space, Want};
+use crate::protocol::{Answer, ClientRequest, ExpectedShard, Key, MAX_READ_NAMES, Request, Route, Space, Verifier, Want, WriteId};
 use crate::queries::copy::HeldBlocks;
+use crate::repair::change_log::CHANGE_LOG;
 use bytes::Bytes;
 use futures_util::future::{LocalBoxFuture, join_all, ready};
 
@@ -68,21 +69,29 @@ impl Drive {
     }
     /// Decides one request (atomically per key) and answers when the answer is durable where it must be.
     pub fn handle_routed(&self, route: Route, request: Request) -> LocalBoxFuture<'static, Answer> {
+        self.answer_client(route, request, Verifier::Drive)
+    }
+    fn answer_client(&self, route: Route, request: Request, verifier: Verifier) -> LocalBoxFuture<'static, Answer> {
         if !self.parts().cache.serves(route, &request) {
             self.note_read(&request);
         }
-        self.answer(route, request)
+        self.answer(route, request, verifier)
+    }
+    /// The shard that a client may supply under this write id.
+    pub fn expected_shard(&self, write_id: WriteId) -> Option<ExpectedShard> {
+        self.parts().intakes.expected(write_id)
     }
     /// Serves a client that has a grant.
     pub fn serve_client(&self, route: Route, request: ClientRequest) -> LocalBoxFuture<'static, Answer> {
         match request {
-            ClientRequest::Read(request) => self.handle_routed(route, *request),
-            ClientRequest::Supply { write_id, offset, bytes } => {
+            ClientRequest::Read(request, verifier) => self.answer_client(route, *request, verifier),
+            ClientRequest::Supply(blocks) => {
                 let intakes = self.parts().intakes.clone();
-                let Some(part) = intakes.admit(write_id, offset, &bytes) else {
+                let Some(part) = intakes.admit(*blocks) else {
                     return Box::pin(ready(Answer::NotStaged));
                 };
-                let (staging, length) = (self.answer(route, Request::Stage(part)), bytes.len() as u64);
+                let (write_id, length) = (part.write_id, part.chunk.len() as u64);
+                let staging = self.answer(route, Request::Stage(part), Verifier::Drive);
                 Box::pin(async move {
                     let answer = staging.await;
                     intakes.note_staged(write_id, length, &answer);
@@ -97,7 +106,7 @@ impl Drive {
     }
     /// The same for a request of the drive's healer, whose reads of parts do not count as clients'.
     pub fn handle_own(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
-        self.answer(OWN_ROUTE, request)
+        self.answer(OWN_ROUTE, request, Verifier::Drive)
     }
     /// Each key passes the gate before and after its read, as that of a `Read` does.
     async fn read_many(&self, route: Route, bucket: u64, names: Vec<Bytes>) -> Answer {
@@ -118,7 +127,7 @@ impl Drive {
         });
         Answer::States(join_all(reads).await)
     }
-    fn answer(&self, route: Route, request: Request) -> LocalBoxFuture<'static, Answer> {
+    fn answer(&self, route: Route, request: Request, verifier: Verifier) -> LocalBoxFuture<'static, Answer> {
         let drive = self.clone();
         Box::pin(async move {
             if let Some(refusal) = drive.why_refused(&request) {
@@ -155,7 +164,7 @@ impl Drive {
                     write_id,
                     first,
                     count,
-                } => Box::pin(queries.read_by_write_id(key, write_id, first, count)).await,
+                } => Box::pin(queries.read_by_write_id(key, write_id, (first, count), verifier)).await,
                 Request::Stage(part) => Box::pin(acceptor.stage(part)).await,
                 Request::StageCopy {
                     key,
@@ -204,6 +213,17 @@ impl Drive {
                 Request::NextSpace { after } => {
                     let answer = Box::pin(queries.next_space(after)).await;
                     handoff.why_unsealed(route).unwrap_or(answer)
+                }
+                Request::HealScan {
+                    bucket,
+                    space,
+                    from,
+                    limit,
+                    ..
+                } if (bucket, space) == CHANGE_LOG => {
+                    let backfilling = acceptor.state().backfilling.is_some();
+                    let (rows, covers) = parts.marks.changes.page(&parts.runtime, &from, limit as usize);
+                    Answer::Page { rows, covers, backfilling }
                 }
                 Request::HealScan {
                     bucket,

@@ -39,6 +39,7 @@ impl Marks {
         let Some(entry) = row.committed_entry().cloned() else { return };
         let (min_ballot, superseded) = (row.min_ballot(), row.set_mark(None));
         drop(index);
+        self.changes.note(key, ballot);
         if let Some(mark) = superseded {
             self.volume.space_mut().remove_live(mark.segment(), mark_bytes(key) as u64);
         }

@@ -15,6 +15,8 @@ pub struct ExpectedShard {
     pub seed: [u8; 16],
     /// The blocks of a data shard get a CRC-32 too, which is part of the ETag.
     pub is_data: bool,
+    /// The access key or role that uploads it; 0 for the root user. The drive's node takes it from the request's fence.
+    pub signer: u64,
 }
 
 /// What a drive has computed from the bytes that it staged for a client.

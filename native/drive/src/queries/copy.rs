@@ -2,7 +2,7 @@
 //! same object it stages a reference, and copies nothing.
 
 use crate::format::Feature;
-use crate::protocol::{Answer, Chunk, Key, ShardName, StagePart, WriteId};
+use crate::protocol::{Answer, Chunk, Key, ShardName, StagePart, Verifier, WriteId};
 use crate::queries::Queries;
 use crate::space::ShardStart;
 use crate::volume::shared::SharedShard;
@@ -34,7 +34,7 @@ impl Queries {
         if bytes > MAX_BYTES {
             return Answer::Failed(format!("{bytes} bytes exceed the limit of {MAX_BYTES} for one copy request"));
         }
-        let shard = self.reader.read_blocks(&entry, source.first, source.count).await;
+        let shard = self.reader.read_blocks(&entry, (source.first, source.count), Verifier::Drive).await;
         let Some(blocks) = shard.blocks.into_iter().collect() else {
             return Answer::Gone;
         };

@@ -1,7 +1,9 @@
 //! Reading one key: what the drive knows of it, and blocks of a version.
 
 use crate::format::{PAGE_BYTES, Place};
-use crate::protocol::{Answer, Key, KeyState, Kind, MAX_INLINE_SHARDS, SMALL_PAYLOAD_BYTES, ShardBytes, ShardName, Want, WriteId};
+use crate::protocol::{
+    Answer, Key, KeyState, Kind, MAX_INLINE_SHARDS, SMALL_PAYLOAD_BYTES, ShardBytes, ShardName, Verifier, Want, WriteId,
+};
 use crate::queries::Queries;
 use crate::versions::Entry;
 use futures_util::future::join_all;
@@ -53,7 +55,7 @@ impl Queries {
         };
         let shard = match (want, newest) {
             (Want::Blocks { first, count }, Some(entry)) if comes_with_head(&entry) => {
-                Some(self.reader.read_blocks(&entry, first, count).await)
+                Some(self.reader.read_blocks(&entry, (first, count), Verifier::Drive).await)
             }
             _ => None,
         };
@@ -80,7 +82,7 @@ impl Queries {
                 first: 0,
                 blocks,
             },
-            None => Box::pin(self.reader.read_blocks(&entry, 0, 1)).await,
+            None => Box::pin(self.reader.read_blocks(&entry, (0, 1), Verifier::Drive)).await,
         };
         Some((state, Some(shard)))
     }
@@ -105,10 +107,10 @@ impl Queries {
         }
     }
     /// Blocks of a version named by its write id.
-    pub async fn read_by_write_id(&self, key: Key, write_id: WriteId, first: u32, count: u32) -> Answer {
+    pub async fn read_by_write_id(&self, key: Key, write_id: WriteId, blocks: (u32, u32), verifier: Verifier) -> Answer {
         match self.held(&key, write_id).await {
             Ok(Some(entry)) => {
-                let shard = self.reader.read_blocks(&entry, first, count).await;
+                let shard = self.reader.read_blocks(&entry, blocks, verifier).await;
                 // A missing block counts as lost for good, but a device that reads nothing at all may return.
                 if shard.blocks.iter().any(Option::is_none)
                     && let Err(error) = self.io.read(Place::new(0, 0), PAGE_BYTES).await

@@ -1,6 +1,6 @@
 //! Keys of a drive that wait to be healed: versions that it missed, blocks that it found damaged.
 //!
-//! They live in memory alone: a drive that loses them finds the same keys again by comparing digests, or by reading.
+//! They live in memory alone: a drive that loses them finds the same keys again by catching up, by comparing digests, or by reading.
 
 use crate::protocol::{Key, LOCAL_BUCKET};
 use std::cell::{Cell, RefCell};
@@ -17,6 +17,8 @@ pub(crate) struct RepairQueue {
     missed: RefCell<Waiting>,
     /// Keys were missed that did not fit into the queue.
     lost: Cell<bool>,
+    /// The drive was cut off from its set, so that hints may be missing.
+    pub had_outage: Cell<bool>,
     damaged: RefCell<Waiting>,
 }
 

@@ -5,10 +5,8 @@
 
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::chunk::STAGED_BLOCK_SHIFTS;
-use crate::protocol::{Answer, Ballot, Block, Chunk, ExpectedShard, ShardDigests, StagePart, WriteId};
+use crate::protocol::{Answer, Ballot, Chunk, ExpectedShard, ShardDigests, StagePart, SuppliedBlocks, WriteId};
 use crate::volume::Volume;
-use bytes::Bytes;
-use openlake_checksum::Crc32;
 use openlake_erasure::Fingerprint;
 use openlake_io::{Instant, Runtime};
 use std::cell::RefCell;
@@ -22,6 +20,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 const INTAKE_BYTES: usize = Fingerprint::BYTES + (18 << 10);
 /// Further uploads are relayed.
 const MIN_INTAKES: usize = 16;
+/// A signer may have this many intakes for each that is free: seven eighths of all, if it is alone.
+const OWN_PER_FREE: usize = 7;
 
 struct Intake {
     shard: ExpectedShard,
@@ -59,6 +59,12 @@ impl Intakes {
         if open.len() >= self.limit {
             return Answer::Failed(format!("the drive has its maximum of {} direct uploads", self.limit));
         }
+        // One signer leaves a share of what is free to the others.
+        let free = self.limit - open.len();
+        let own = || open.values().filter(|intake| intake.shard.signer == shard.signer).count();
+        if open.len() >= free * OWN_PER_FREE && own() >= free * OWN_PER_FREE {
+            return Answer::Failed("the access key has its share of the drive's direct uploads".to_owned());
+        }
         if !STAGED_BLOCK_SHIFTS.contains(&shard.block_shift) || open.contains_key(&shard.write_id) {
             return Answer::Failed("the shard is expected already, or its block size is invalid".to_owned());
         }
@@ -81,39 +87,35 @@ impl Intakes {
         open.insert(intake.shard.write_id, intake);
         Answer::Ack
     }
-    /// Digests the next blocks of a shard, and returns the part to stage. `None`: they are not expected.
-    pub fn admit(&self, write_id: WriteId, offset: u64, bytes: &Bytes) -> Option<StagePart> {
+    /// The shard that a client may supply under this write id.
+    pub fn expected(&self, write_id: WriteId) -> Option<ExpectedShard> {
+        self.open.borrow().get(&write_id).map(|intake| intake.shard.clone())
+    }
+    /// Adds the digests of the next blocks of a shard, and returns the part to stage. `None`: they are not expected.
+    pub fn admit(&self, supplied: SuppliedBlocks) -> Option<StagePart> {
         let (mut open, now) = (self.open.borrow_mut(), self.runtime.now());
-        let intake = open.get_mut(&write_id).filter(|intake| now.since(intake.touched) < IDLE_TIMEOUT)?;
-        let (shard, end) = (&intake.shard, offset.checked_add(bytes.len() as u64)?);
-        let block_bytes = 1_usize << shard.block_shift;
+        let (shard, offset, chunk) = (supplied.shard, supplied.offset, Chunk { blocks: supplied.blocks });
+        // The intake may have been opened again, with another seed, while the blocks were digested.
+        let is_open = |intake: &&mut Intake| intake.shard == shard && now.since(intake.touched) < IDLE_TIMEOUT;
+        let intake = open.get_mut(&shard.write_id).filter(is_open)?;
+        let end = offset.checked_add(chunk.len() as u64)?;
         let is_next = offset == intake.admitted_bytes;
-        let has_whole_blocks = end == shard.length || end < shard.length && bytes.len().is_multiple_of(block_bytes);
-        if !has_whole_blocks || bytes.is_empty() || !is_next && !is_on(Mutation::IntakeRewritten) {
+        let has_whole_blocks = end == shard.length || end < shard.length && chunk.len().is_multiple_of(1 << shard.block_shift);
+        if !has_whole_blocks || chunk.is_empty() || !is_next && !is_on(Mutation::IntakeRewritten) {
             return None;
         }
-        // All digests of one block follow each other, while it is in the CPU cache.
-        let digest = |block: &[u8]| {
-            let block = Block::new(bytes.slice_ref(block));
-            if is_next {
-                intake.fingerprint.update(&block.bytes);
-            }
-            if is_next && shard.is_data {
-                let mut crc32 = Crc32::new();
-                crc32.update(&block.bytes);
-                intake.checksums.push((block.checksum, crc32.finish()));
-            }
-            block
-        };
-        let blocks = bytes.chunks(block_bytes).map(digest).collect();
+        if is_next {
+            intake.fingerprint.merge(&supplied.fingerprint);
+            intake.checksums.extend(supplied.checksums);
+        }
         (intake.admitted_bytes, intake.touched) = (intake.admitted_bytes.max(end), now);
         Some(StagePart {
-            key: shard.key.clone(),
-            write_id,
+            key: shard.key,
+            write_id: shard.write_id,
             block_shift: shard.block_shift,
             shard_length: shard.length,
             offset,
-            chunk: Chunk { blocks },
+            chunk,
         })
     }
     /// Records the outcome of staging `bytes` that were admitted. After a failure the shard can never be complete.

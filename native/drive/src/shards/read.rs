@@ -1,4 +1,4 @@
-//! Reading the bytes of a version: its blocks, each verified before it is given out. A damaged one is `None`, never wrong bytes.
+//! Reading the bytes of a version: its blocks, each verified unless the caller does that. A damaged one is `None`.
 
 use crate::collections::cache::{Cache, RecordKey};
 use crate::device::io::DriveIo;
@@ -6,7 +6,7 @@ use crate::format::{PAGE_BYTES, Place, StoredRecord};
 use crate::health::Health;
 use crate::health::background_impact::Foreground;
 use crate::mutation::{Mutation, is_on};
-use crate::protocol::{Block, ShardBytes};
+use crate::protocol::{Block, ShardBytes, Verifier};
 use crate::repair::queue::RepairQueue;
 use crate::versions::Entry;
 use crate::volume::extent_io::{BULK_WORK_BYTES, Run, gather, read_runs};
@@ -100,7 +100,7 @@ impl ShardReader {
         (cache.limit_bytes(), cache.held_bytes())
     }
     /// Blocks of a version's shard; damaged ones are noted, to be healed.
-    pub async fn read_blocks(&self, entry: &Rc<Entry>, first: u32, count: u32) -> ShardBytes {
+    pub async fn read_blocks(&self, entry: &Rc<Entry>, (first, count): (u32, u32), verifier: Verifier) -> ShardBytes {
         let all = entry.blocks() as u32;
         let (first, count) = match entry.extents {
             Some(_) => (first.min(all), count.min(all.saturating_sub(first))),
@@ -108,7 +108,7 @@ impl ShardReader {
         };
         let tail = if count > 0 { self.tail(entry).await } else { Some(Bytes::new()) };
         let blocks = match (tail, &entry.extents) {
-            (Some(tail), Some(_)) => self.bulk_blocks(entry, &tail, first, count).await,
+            (Some(tail), Some(_)) => self.bulk_blocks(entry, &tail, (first, count), verifier).await,
             (Some(tail), None) => inline_blocks(entry, &tail),
             (None, _) => vec![None; count as usize],
         };
@@ -172,7 +172,13 @@ impl ShardReader {
         let tail = at + entry.tail_offset as usize..at + entry.tail_offset as usize + entry.tail_bytes();
         same.then(|| pages.slice(tail))
     }
-    async fn bulk_blocks(&self, entry: &Rc<Entry>, checksums: &Bytes, first: u32, count: u32) -> Vec<Option<Block>> {
+    async fn bulk_blocks(
+        &self,
+        entry: &Rc<Entry>,
+        checksums: &Bytes,
+        (first, count): (u32, u32),
+        verifier: Verifier,
+    ) -> Vec<Option<Block>> {
         if count == 0 {
             return Vec::new();
         }
@@ -180,7 +186,8 @@ impl ShardReader {
         let bounds = |block: u32| (u64::from(block) << shift, (u64::from(block + 1) << shift).min(entry.shard_length));
         let (start, end) = (bounds(first).0, bounds(first + count - 1).1);
         let runs = self.runs(entry, start, end - start).await;
-        if end - start > BULK_WORK_BYTES {
+        let verified = verifier == Verifier::Drive;
+        if verified && end - start > BULK_WORK_BYTES {
             self.runtime.bulk_turn().await;
         }
         let mut blocks = Vec::with_capacity(count as usize);
@@ -189,11 +196,7 @@ impl ShardReader {
             let checksum = checksum_at(checksums, block as usize);
             let good = |bytes: Bytes| {
                 let checksum = checksum?;
-                (crc64(&bytes) == checksum).then_some(Block {
-                    bytes,
-                    checksum,
-                    verified: true,
-                })
+                (!verified || crc64(&bytes) == checksum).then_some(Block { bytes, checksum, verified })
             };
             let mut found = gather(&runs, from, to - from).and_then(good);
             if found.is_none() && count > 1 {

@@ -22,6 +22,11 @@ pub(crate) struct ShiftedSum([Lane; (CHUNK_BYTES + SHIFTS) / LANE_BYTES]);
 impl ShiftedSum {
     pub(crate) const ZERO: ShiftedSum = ShiftedSum([[0; LANE_BYTES]; _]);
 
+    pub(crate) fn add(&mut self, other: &ShiftedSum) {
+        let pairs = self.0.as_flattened_mut().iter_mut().zip(other.0.as_flattened());
+        pairs.for_each(|(byte, other)| *byte ^= other);
+    }
+
     pub(crate) fn bytes(&self) -> impl Iterator<Item = u8> {
         self.0.as_flattened().iter().copied()
     }

@@ -1,4 +1,4 @@
-//! Moves the blocks of one request between a client and a drive of this core.
+//! Moves the blocks of one request between a client and a drive of this node.
 
 use crate::body::failure::body_error;
 use crate::errors::{Failure, code};
@@ -55,7 +55,6 @@ pub(crate) async fn receive_blocks(store: &Store, shard: &GrantedShard, input: &
     let turn = shard.pace().await;
     let bytes = input.next().await.map_err(|end| StoreError::Body(body_error(end)))?;
     turn.arrived();
-    input.runtime().bulk_turn().await;
     shard.write(bytes.unwrap_or_default()).await?;
     Ok(length)
 }

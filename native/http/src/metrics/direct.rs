@@ -10,7 +10,7 @@ pub struct DirectCounters {
     pub failed: u64,
     pub sent_bytes: u64,
     pub received_bytes: u64,
-    /// Connections that moved to the core which owns their drive.
+    /// Connections that moved to a core with fewer direct transfers.
     pub handovers: u64,
 }
 

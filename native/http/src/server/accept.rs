@@ -51,9 +51,9 @@ fn admit<O: Objects>(state: &Rc<ServerState<O>>, socket: Socket) {
 /// Serves the connections that other cores hand to this one.
 pub(crate) fn adopt_handovers<O: Objects>(state: &Rc<ServerState<O>>) {
     let state = Rc::downgrade(state);
-    adopt_with(Box::new(move |stream, held| {
+    adopt_with(Box::new(move |stream, held, assignment| {
         if let Some(state) = state.upgrade().filter(|state| state.is_in_use()) {
-            spawn_counted(&state, resume(state.clone(), stream, held));
+            spawn_counted(&state, resume(state.clone(), (stream, held), assignment));
         }
     }));
 }

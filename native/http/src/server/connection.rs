@@ -5,6 +5,7 @@ use crate::server::exchange::{LINGER_HEAD, Next, refuse_head, serve_request};
 use crate::server::handover::hand_over;
 use crate::server::shard_exchange::serve_shard;
 use crate::state::ServerState;
+use crate::state::transfer_cores::Assignment;
 use crate::transport::input::{HeadEnd, Input};
 use crate::transport::opening::{HeadTimeouts, open};
 use crate::transport::output::Output;
@@ -38,15 +39,21 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
         return socket.shutdown();
     };
     drop(socket);
-    serve_stream(&state, (stream, held), timer, excess).await;
+    serve_stream(&state, (stream, held), timer, excess, None).await;
 }
 
-/// Serves a connection that another core has handed over. `held` begins with the request that it could not serve.
-pub(crate) async fn resume<O: Objects>(state: Rc<ServerState<O>>, stream: Stream, held: ReadBuffer) {
-    serve_stream(&state, (stream, held), state.timers.add(), false).await;
+/// Serves a connection that another core has handed over. `held` begins with the request that it has not answered.
+pub(crate) async fn resume<O: Objects>(state: Rc<ServerState<O>>, opened: (Stream, ReadBuffer), assignment: Assignment) {
+    serve_stream(&state, opened, state.timers.add(), false, Some(assignment)).await;
 }
 
-async fn serve_stream<O: Objects>(state: &ServerState<O>, (stream, held): (Stream, ReadBuffer), timer: Rc<Timer>, mut excess: bool) {
+async fn serve_stream<O: Objects>(
+    state: &ServerState<O>,
+    (stream, held): (Stream, ReadBuffer),
+    timer: Rc<Timer>,
+    mut excess: bool,
+    mut assignment: Option<Assignment>,
+) {
     let mut input = Input::new(state.runtime.clone(), stream.clone(), timer.clone(), held);
     let output = Output::new(state.runtime.clone(), stream, timer.clone());
     let mut head = Vec::with_capacity(1024);
@@ -59,7 +66,7 @@ async fn serve_stream<O: Objects>(state: &ServerState<O>, (stream, held): (Strea
         // Another connection may have become idle, or this one may have just been evicted.
         excess = arrived.is_ok() && !state.give_place(&timer);
         let mut next = match arrived {
-            Ok(()) => serve_request(state, &mut input, &output, &mut head, excess).await,
+            Ok(()) => serve_request(state, &mut input, &output, &mut head, (&timer, excess)).await,
             Err(HeadEnd::Quiet) => {
                 output.flush().await;
                 input.end_session().await;
@@ -76,17 +83,20 @@ async fn serve_stream<O: Objects>(state: &ServerState<O>, (stream, held): (Strea
             Err(HeadEnd::Bad(error)) => refuse_head(state, &output, error.into()).await,
         };
         if matches!(next, Next::Shard) {
-            next = match Box::pin(serve_shard(state, (&mut input, &output), &mut head, excess)).await {
-                Ok(next) => next,
-                Err(core) => {
+            let cores = state.transfer_cores.get().filter(|_| assignment.is_none());
+            match cores.and_then(|(cores, own)| cores.assign(*own)) {
+                Some((assignment, Some(core))) => {
                     output.flush().await;
                     drop(output);
                     let (stream, mut held) = input.into_stream();
                     held.give_back(&head);
                     state.counters.direct.borrow_mut().handovers += 1;
-                    return Box::pin(hand_over(&core, stream, held)).await;
+                    return Box::pin(hand_over(&core, stream, held, assignment)).await;
                 }
-            };
+                Some((own, None)) => assignment = Some(own),
+                None => {}
+            }
+            next = Box::pin(serve_shard(state, (&mut input, &output), &mut head, (&timer, excess))).await;
         }
         match next {
             Next::Request => {}

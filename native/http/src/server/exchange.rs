@@ -1,6 +1,8 @@
 //! One request of a connection: it is answered and counted.
 
+use crate::auth::credential::access_key_in_header;
 use crate::auth::credential::is_query;
+use crate::direct::request::is_for_shard;
 use crate::errors::{Failure, code, no_effect};
 use crate::message::head::{Head, decode_latin1};
 use crate::message::reply::Reply;
@@ -23,11 +25,10 @@ use crate::state::settings::{Settings, failure_reply};
 use crate::tls::ClientTls;
 use crate::transport::input::Input;
 use crate::transport::output::{Output, SendError};
+use crate::transport::timer::Timer;
 use openlake_io::WRITE_BEHIND_BYTES;
 use smallvec::SmallVec;
 use std::time::Duration;
-
-use crate::direct::request::is_for_shard;
 
 /// If this much or less is left of a body that is not needed, it is read to keep the connection. For more, a new connection is cheaper.
 const DRAIN_BYTES: u64 = 1024 * 1024;
@@ -71,7 +72,7 @@ pub(super) async fn serve_request<O: Objects>(
     input: &mut Input,
     output: &Output,
     bytes: &mut Vec<u8>,
-    excess: bool,
+    (timer, excess): (&Timer, bool),
 ) -> Next {
     let started = state.runtime.now();
     let settings = state.settings();
@@ -83,6 +84,7 @@ pub(super) async fn serve_request<O: Objects>(
     if is_for_shard(&head) {
         return Next::Shard;
     }
+    let excess = state.is_excess_for(timer, claimed_key_hash(&head), excess);
     let id = state.new_request_id();
     let id = id.as_str();
     let mut log = RequestLog::begin(state, &settings, &head, id, input);
@@ -194,6 +196,20 @@ async fn answer<'r, O: Objects>(
         return (RequestKind::Refused, refusal);
     }
     operate(state, settings, head, id, input, batch).await
+}
+
+/// Tells apart the access keys that requests name, in a header or a presigned URL. A false claim gains nothing, as its request fails.
+fn claimed_key_hash(head: &Head<'_>) -> u64 {
+    let in_url = || {
+        let (_, query) = head.target.split_once('?')?;
+        let (_, rest) = query
+            .split_once("X-Amz-Credential=")
+            .or_else(|| query.split_once("AWSAccessKeyId="))?;
+        rest.split(['%', '/', '&']).next()
+    };
+    let key = access_key_in_header(head).or_else(in_url).unwrap_or_default();
+    key.bytes()
+        .fold(0, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
 }
 
 /// The answer if the port does not serve this connection now.

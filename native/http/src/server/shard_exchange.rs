@@ -1,4 +1,4 @@
-//! One request for a shard: it is answered and counted, or left to the core that owns its drive.
+//! One request for a shard: it is answered and counted.
 
 use crate::direct::request::granted_shard;
 use crate::direct::transfer::{receive_blocks, send_blocks};
@@ -11,26 +11,26 @@ use crate::state::ServerState;
 use crate::state::settings::failure_reply;
 use crate::transport::input::Input;
 use crate::transport::output::Output;
+use crate::transport::timer::Timer;
 use bytes::Bytes;
-use openlake_io::RemoteHandle;
 
-/// Answers the request whose head is `bytes`. The error is the core that must do that; nothing was consumed then.
+/// Answers the request whose head is `bytes`.
 pub(super) async fn serve_shard<O: Objects>(
     state: &ServerState<O>,
     (input, output): (&mut Input, &Output),
     bytes: &mut [u8],
-    excess: bool,
-) -> Result<Next, RemoteHandle> {
-    let Ok(head) = Head::parse(bytes) else { return Ok(Next::Close) };
+    (timer, excess): (&Timer, bool),
+) -> Next {
+    let Ok(head) = Head::parse(bytes) else { return Next::Close };
     let (settings, counters) = (state.settings(), &state.counters.direct);
-    let granted = match (refusal(state, &settings, &head, input, excess), state.objects.holder()) {
-        (None, Some(store)) => granted_shard(store, &head, input.client()).map(|shard| (store, shard)),
-        (Some(Err(failure)), _) => Err(failure),
-        _ => Err(Failure::plain(code::AccessDenied)),
+    let holder = state.objects.holder().ok_or_else(|| Failure::plain(code::AccessDenied));
+    let granted = holder.and_then(|store| Ok((store, granted_shard(store, &head, input.client())?)));
+    let signer = granted.as_ref().ok().and_then(|(_, shard)| shard.signer());
+    let excess = state.is_excess_for(timer, signer.unwrap_or_default(), excess);
+    let granted = match refusal(state, &settings, &head, input, excess) {
+        None => granted,
+        Some(refusal) => Err(refusal.err().unwrap_or_else(|| Failure::plain(code::AccessDenied))),
     };
-    if let Some(core) = granted.as_ref().ok().and_then(|(_, shard)| shard.other_core.clone()) {
-        return Err(core);
-    }
     input.begin_body(head.framing, head.expects_continue);
     let id = state.new_request_id();
     let mut close = excess || !head.keep_alive || state.drain.leaving.get();
@@ -43,10 +43,10 @@ pub(super) async fn serve_shard<O: Objects>(
         Ok((store, shard)) if input.is_done() => match send_blocks(store, shard, output, &common_lines(state, id.as_str(), close)).await {
             Ok(sent) => {
                 state.drain.last_reply.set(state.runtime.now());
-                let Ok(length) = sent else { return Ok(Next::Close) };
+                let Ok(length) = sent else { return Next::Close };
                 let mut counters = counters.borrow_mut();
                 (counters.reads, counters.sent_bytes) = (counters.reads + 1, counters.sent_bytes + length);
-                return Ok(if close { Next::Linger(LINGER) } else { Next::Request });
+                return if close { Next::Linger(LINGER) } else { Next::Request };
             }
             Err(failure) => Err(failure),
         },
@@ -66,9 +66,9 @@ pub(super) async fn serve_shard<O: Objects>(
     input.end_expectation();
     let sent = output.send(reply, &common_lines(state, id.as_str(), close)).await;
     state.drain.last_reply.set(state.runtime.now());
-    Ok(match sent {
+    match sent {
         Err(_) => Next::Close,
         Ok(()) if close => Next::Linger(LINGER),
         Ok(()) => Next::Request,
-    })
+    }
 }

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 /// The number of eviction candidates that one scan caches, so that the next new connections need no scan.
 const IDLE_CANDIDATES: usize = 64;
+const MIN_RESERVED_PLACES: u64 = 8;
 
 /// The timer of one connection.
 pub(crate) struct Timer {
@@ -22,6 +23,8 @@ pub(crate) struct Timer {
     idle_since: Cell<Option<Instant>>,
     /// The connection's place among those that may be open.
     place: RefCell<Option<Place>>,
+    /// The access key of its last request, as a number.
+    pub owner: Cell<u64>,
     /// Timeout for each piece of a body, received or sent (`limits.body_timeout_ms`).
     pub body_timeout: Cell<Duration>,
     waker: RefCell<Option<Waker>>,
@@ -108,6 +111,7 @@ impl Timers {
             expired: Cell::new(false),
             idle_since: Cell::new(None),
             place: RefCell::new(None),
+            owner: Cell::default(),
             body_timeout: Cell::default(),
             waker: RefCell::new(None),
         });
@@ -127,6 +131,18 @@ impl Timers {
         }
         timer.place.replace(Some(Place::take(&self.places)));
         true
+    }
+    /// Gives a connection a place beyond `limit`, unless its owner has many. So the busy connections of one access key lock no other key out.
+    pub(crate) fn give_reserved_place(&self, timer: &Timer, limit: u64) -> bool {
+        let reserve = (limit / 8).max(MIN_RESERVED_PLACES);
+        let all = self.all.borrow();
+        let is_owned = |other: &Rc<Timer>| other.has_place() && other.owner == timer.owner;
+        let owned = || all.iter().filter_map(Weak::upgrade).filter(is_owned).count() as u64;
+        let is_given = self.places.get() < limit + reserve && 2 * owned() < reserve.min(limit);
+        if is_given {
+            timer.place.replace(Some(Place::take(&self.places)));
+        }
+        is_given
     }
     /// Closes the connection that has been idle longest; false if none is idle.
     pub(crate) fn end_longest_idle(&self, now: Instant) -> bool {
@@ -227,6 +243,18 @@ mod tests {
         assert_eq!(timers.places.get(), limit);
         drop(connections);
         assert_eq!(timers.places.get(), 0);
+    }
+
+    #[test]
+    fn the_busy_connections_of_one_owner_leave_room_for_others() {
+        let (timers, limit) = (Timers::default(), 80);
+        let connect = |owner: u64| {
+            let timer = timers.add();
+            timer.owner.set(owner);
+            (timers.give_place(&timer, limit, Instant(0)) || timers.give_reserved_place(&timer, limit)).then_some(timer)
+        };
+        let admitted: Vec<Vec<_>> = (1..=4).map(|owner| (0..100).filter_map(|_| connect(owner)).collect()).collect();
+        assert_eq!(admitted.iter().map(Vec::len).collect::<Vec<_>>(), [80, 5, 5, 0]);
     }
 
     #[test]

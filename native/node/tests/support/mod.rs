@@ -80,6 +80,7 @@ pub fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
             id: 0,
             data: 2,
             parity: 2,
+            write_quorum: None,
             weight: 100,
             slots: (0..CORES).map(|drive| SlotPlace { node: 0, drive }).collect(),
         }],

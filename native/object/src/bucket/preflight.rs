@@ -84,7 +84,7 @@ async fn check_nodes(coordinator: &Rc<Coordinator>) -> Result<(), StoreError> {
 pub(crate) fn fence_shortfall(layout: &ClusterLayout, reached: &[u32]) -> Option<String> {
     let sets = layout.sets_with_keys().map(|position| &layout.sets[position]);
     sets.filter(|set| !layout.is_written_off(set.id)).find_map(|set| {
-        let needed = Quorum::new(set.data, set.parity).write();
+        let needed = Quorum::of(set).write();
         let silent: Vec<u32> = set
             .slots
             .iter()

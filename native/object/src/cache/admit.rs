@@ -143,6 +143,21 @@ async fn confirm(coordinator: &Rc<Coordinator>, key: &Key, terms: Terms, destina
     prove_home(&operation).await.map_err(|error| not_admitted(&operation, error))
 }
 
+/// Whether a read quorum confirms in time that a key has not left the set. A move seals and hands off keys in order, so that also holds for all
+/// later keys of the bucket that the same move takes.
+pub(super) async fn confirm_from(
+    coordinator: &Rc<Coordinator>,
+    key: Key,
+    terms: Terms,
+    destination: Destination,
+) -> Result<bool, StoreError> {
+    let confirming = Box::pin(confirm(coordinator, &key, terms, destination));
+    match coordinator.runtime.timeout(READ_TIMEOUT, confirming).await {
+        Ok(Err(NotAdmitted::Unknown(error @ StoreError::Moved) | NotAdmitted::TermsExpired(error))) => Err(error),
+        outcome => Ok(matches!(outcome, Ok(Ok(())))),
+    }
+}
+
 async fn in_time_for_a_read(coordinator: &Coordinator, proofs: impl Future<Output = RecordRead>) -> RecordRead {
     let late = |_| {
         Err(NotAdmitted::Unknown(StoreError::Unavailable(

@@ -1,6 +1,6 @@
 //! Looks up many keys of a cache bucket with one admission for each set, and one request for up to [`MAX_LOOKUPS`] keys of a drive.
 
-use crate::cache::admit::admit_set;
+use crate::cache::admit::{admit_set, confirm_from};
 use crate::error::StoreError;
 use crate::set::bucket_view::{BucketView, CacheLimits, Terms};
 use crate::set::coordinator::Coordinator;
@@ -26,18 +26,35 @@ pub(crate) async fn look_up(
     let layout = &coordinator.slots.layout();
     let (mut exists, mut groups) = (vec![Some(false); keys.len()], Groups::new());
     let routing = coordinator.routing.borrow().clone();
+    let key_of = |name: &Bytes| Key::new(terms.fence.bucket, Space::Object, name.clone());
+    // By set: the first of the keys that a move has yet to take from it, and the indexes of all of them.
+    let mut leaving: BTreeMap<usize, (&Bytes, Vec<usize>)> = BTreeMap::new();
     for (index, name) in keys.iter().enumerate().filter(|(_, name)| is_valid(name)) {
-        let key = Key::new(terms.fence.bucket, Space::Object, name.clone());
-        let home = routing.home(layout, &key).filter(|_| !routing.may_have_moved(layout, &key));
+        let key = key_of(name);
+        let may_have_moved = routing.may_have_moved(layout, &key);
+        // Several moves have a cursor each.
+        let home = routing
+            .home(layout, &key)
+            .filter(|_| !may_have_moved || layout.placements.moves.len() == 1);
         match home.and_then(|home| position_of(layout, home)) {
             Some(position) => {
                 let slots = layout.sets[position].slots.len();
                 let by_slot = groups.entry(position).or_insert_with(|| vec![Vec::new(); slots.max(1)]);
                 by_slot[usize::from(cache_slot(key.bucket, name, slots))].push(index);
+                if may_have_moved {
+                    let (first, indexes) = leaving.entry(position).or_insert((name, Vec::new()));
+                    *first = name.min(first);
+                    indexes.push(index);
+                }
             }
             None => exists[index] = None,
         }
     }
+    let confirmations = leaving.iter().map(|(position, (first, _))| {
+        let destination = Destination::at(layout.clone(), *position);
+        confirm_from(coordinator, key_of(first), terms, destination)
+    });
+    let confirmed = try_join_all(confirmations).await?;
     let sets = groups.iter().map(|(position, by_slot)| async move {
         let homes = admit_set(coordinator, layout, *position, (terms, limits)).await?;
         let mut requests = Vec::new();
@@ -49,6 +66,10 @@ pub(crate) async fn look_up(
     });
     for index in try_join_all(sets).await?.into_iter().flatten().flatten() {
         exists[index] = Some(true);
+    }
+    // Like any read that is not admitted, these miss.
+    for ((_, indexes), _) in leaving.values().zip(confirmed).filter(|(_, is_confirmed)| !is_confirmed) {
+        indexes.iter().for_each(|index| exists[*index] = Some(false));
     }
     Ok(exists)
 }

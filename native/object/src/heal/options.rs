@@ -10,9 +10,9 @@ pub(crate) const PARTS_GRACE: Duration = Duration::from_secs(60);
 pub struct HealOptions {
     /// Pause between looks for work.
     pub pause: Duration,
-    /// Time between two comparisons of a drive with the others. The first one follows the start.
+    /// Time between two comparisons of a drive with the others. A restart does not change their schedule.
     pub compare_every: Duration,
-    /// A drive that was cut off from its set for longer is compared at once. After a shorter outage it relies on hints.
+    /// A drive that was cut off from its set for longer catches up at once. After a shorter outage it relies on hints.
     pub compare_after_outage: Duration,
     /// Time between two reads of everything that a drive holds, to find damaged blocks.
     pub scrub_every: Duration,

@@ -2,6 +2,7 @@
 
 use crate::heal::adoption::{adopt, check_registration, register};
 use crate::heal::backfill::backfill;
+use crate::heal::catch_up::{CatchUp, read_ends};
 use crate::heal::collect::collect;
 use crate::heal::compare::compare;
 use crate::heal::context::DriveContext;
@@ -23,7 +24,13 @@ pub(crate) struct Schedule {
     filled_announced: bool,
     /// For a mutation: what was read from the others before the adoption.
     early: Vec<KeyStates>,
+    /// `None` until it is read from the drive.
+    catch_up: Option<CatchUp>,
+    /// The drive may lack versions for which there is no hint.
+    is_behind: bool,
     compare_at: Instant,
+    /// After a comparison that failed.
+    retry_at: Instant,
     scrub: Scrub,
     collect_at: Instant,
 }
@@ -37,7 +44,10 @@ impl Schedule {
             registered: has_joined && !is_blank,
             filled_announced: false,
             early: Vec::new(),
+            catch_up: None,
+            is_behind: true,
             compare_at: now,
+            retry_at: now,
             scrub: Scrub::new(now),
             collect_at: now.after(context.options.collect_every),
             healer: Healer::new(context),
@@ -105,7 +115,16 @@ impl Schedule {
         healer.review_unrecoverable(false).await?;
         // Single keys first: another lost drive could make them unrecoverable.
         healer.heal_waiting().await;
+        let catch_up = match &mut self.catch_up {
+            Some(catch_up) => catch_up,
+            empty => {
+                let catch_up = CatchUp::load(context).await?;
+                self.compare_at = catch_up.compare_at(context);
+                empty.insert(catch_up)
+            }
+        };
         if let Some(min_ballot) = context.drive.heal_progress().backfilling {
+            catch_up.forget(context).await;
             backfill(healer, min_ballot, &mut self.early).await?;
             self.filled_announced = false;
             return Ok(());
@@ -114,24 +133,8 @@ impl Schedule {
             announce_filled(context).await?;
             self.filled_announced = true;
         }
-        let now = context.coordinator.runtime.now();
-        let lost = context.drive.take_lost();
-        if lost {
-            context.report(|status| status.compared = false);
-        }
-        let mut compared = Ok(());
-        if lost || now >= self.compare_at {
-            compared = compare(healer).await;
-            // The comparison may have passed keys that the drive missed while it ran.
-            context.report(|status| status.compared |= compared.is_ok() && !context.drive.has_lost());
-            let is_complete = compared.is_ok();
-            let again = if is_complete {
-                context.options.compare_every
-            } else {
-                context.options.pause * 10
-            };
-            self.compare_at = context.coordinator.after(again);
-        }
+        let (now, compared) = (context.coordinator.runtime.now(), Box::pin(self.synchronize()).await);
+        let (healer, context) = (&self.healer, &self.healer.context);
         let scrubbed = self.scrub.run(healer).await;
         if matches!(scrubbed, Ok(true)) {
             // A comparison also retries the unrecoverable objects.
@@ -142,5 +145,42 @@ impl Schedule {
             collect(healer).await?;
         }
         compared.and(scrubbed.map(drop))
+    }
+
+    /// Finds what hints did not: by catching up, and by a comparison if that is impossible or one is due.
+    async fn synchronize(&mut self) -> Result<(), HealError> {
+        let (healer, context) = (&self.healer, &self.healer.context);
+        let Some(catch_up) = &mut self.catch_up else { return Ok(()) };
+        let (lost, had_outage) = (context.drive.take_lost(), context.drive.take_outage());
+        if lost || had_outage {
+            self.is_behind = true;
+            self.retry_at = Instant(0);
+            context.report(|status| status.compared = false);
+        }
+        if lost {
+            // The hints that were dropped may be older than the sync point.
+            catch_up.forget(context).await;
+        }
+        let now = context.coordinator.runtime.now();
+        if now < self.retry_at {
+            return Ok(());
+        }
+        if self.is_behind && catch_up.run(healer).await? {
+            healer.review_unrecoverable(true).await?;
+        } else if self.is_behind || now >= self.compare_at {
+            let (ends, _) = read_ends(context).await?;
+            let compared = compare(healer).await;
+            if compared.is_err() {
+                self.retry_at = context.coordinator.after(context.options.pause * 10);
+                return compared;
+            }
+            catch_up.note_compared(context, ends);
+            self.compare_at = context.coordinator.after(context.options.compare_every);
+        }
+        self.is_behind = false;
+        // The drive may have missed more meanwhile.
+        context.report_progress(0);
+        context.report(|status| status.compared |= !context.drive.has_lost());
+        catch_up.advance(healer).await
     }
 }

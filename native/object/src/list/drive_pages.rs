@@ -3,7 +3,7 @@
 use crate::error::StoreError;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit, count};
-use crate::set::slot_order::preferred;
+use crate::set::slot_order::quorum_order;
 use bytes::Bytes;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
@@ -94,7 +94,7 @@ pub fn ask(operation: &Rc<Operation>, slot: u8, request: Request) -> Reply {
 /// Pages of M drives that are not backfilling.
 pub async fn clean_pages(operation: &Rc<Operation>, request: &Request) -> Result<Vec<Page>, StoreError> {
     let needed = operation.quorum.read();
-    let mut slots: VecDeque<u8> = preferred(operation).into_iter().collect();
+    let mut slots: VecDeque<u8> = quorum_order(operation).into_iter().collect();
     let mut pending: FuturesUnordered<Reply> = FuturesUnordered::new();
     let mut pages: Vec<Page> = Vec::with_capacity(needed);
     for slot in slots.drain(..needed.min(slots.len())) {

@@ -29,6 +29,8 @@ pub(super) struct Merge {
     from: Bytes,
     /// It is complete for that name too.
     is_taken: bool,
+    /// Rows that were skipped because another set had their common prefix too.
+    pub repeated_rows: usize,
 }
 
 impl Merge {
@@ -53,6 +55,7 @@ impl Merge {
             reported: BTreeMap::new(),
             from: from.clone(),
             is_taken: false,
+            repeated_rows: 0,
         })
     }
 
@@ -69,6 +72,7 @@ impl Merge {
     /// Moves all cursors to a name. `None`: to the end.
     pub fn skip_to(&mut self, from: Option<Bytes>) {
         for cursor in &mut self.cursors {
+            self.repeated_rows += usize::from(cursor.peek().zip(from.as_ref()).is_some_and(|(name, from)| name < from));
             cursor.skip_to(from.as_ref());
         }
         if let Some(from) = from {
@@ -79,8 +83,14 @@ impl Merge {
     /// Reads until no cursor is hungry. The arguments are those of [`SetCursor::fill_or_rest`].
     pub async fn fill(&mut self, limit: usize, most: usize) -> Result<(), StoreError> {
         while self.cursors.iter().any(SetCursor::is_hungry) {
-            let hungry = self.cursors.iter_mut().filter(|cursor| cursor.is_hungry());
-            let results = join_all(hungry.map(|cursor| cursor.fill_or_rest(limit, most))).await;
+            // Sets with the same common prefixes run out one soon after the other, so they all read in this round.
+            let is_shared = self.repeated_rows > 0;
+            let reading = self.cursors.iter_mut().filter(|cursor| is_shared || cursor.is_hungry());
+            let results = join_all(reading.map(async |cursor| match cursor.is_hungry() {
+                true => cursor.fill_or_rest(limit, most).await,
+                false => cursor.read_ahead(limit).await,
+            }))
+            .await;
             results.into_iter().collect::<Result<(), StoreError>>()?;
             self.follow_handoffs();
         }

@@ -185,7 +185,9 @@ pub(crate) async fn walk_past_unknown(
     loop {
         let count = page.rows.len() + page.prefixes.len();
         let missing = listing.limit.saturating_sub(count) + 1;
-        let share = (missing / merge.cursors.len().max(1) * 5 / 4 + LEAST_ROWS)
+        // A key is in one set, but a common prefix may be in all.
+        let rows = missing.saturating_add(missing.saturating_mul(merge.repeated_rows) / count.max(1));
+        let share = (rows / merge.cursors.len().max(1) * 5 / 4 + LEAST_ROWS)
             .min(missing.max(LEAST_ROWS))
             .min(MAX_ROWS);
         match merge.fill(share, MAX_PASSED).await {

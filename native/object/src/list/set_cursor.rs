@@ -190,6 +190,15 @@ impl SetCursor {
         Ok(())
     }
 
+    /// Reads once more, if fewer than half of `limit` rows are at hand and nothing is in the way.
+    pub async fn read_ahead(&mut self, limit: usize) -> Result<(), StoreError> {
+        if self.ended || self.is_in_doubt || self.blocked.is_some() || self.rested.is_some() || self.ready.len() >= limit / 2 {
+            return Ok(());
+        }
+        self.operation.deadline.restart();
+        self.take_shown(limit - self.ready.len()).await
+    }
+
     async fn step(&mut self, limit: usize) -> Result<(), StoreError> {
         if self.is_in_doubt {
             self.is_in_doubt = false;

@@ -104,7 +104,7 @@ impl LocalDrives {
                     _ => {}
                 }
             }
-            serving >= Quorum::new(set.data, set.parity).ownership()
+            serving >= Quorum::of(set).ownership()
         })
     }
     /// Whether any drive was ever registered for a slot.

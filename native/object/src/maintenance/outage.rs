@@ -1,7 +1,7 @@
 //! Detects that a drive was cut off from its set, by the network or by a suspension of its process.
 //!
 //! Only the coordinator of a write holds its hints, and loses them when it ends. So like a drive that restarts, one that returns from an
-//! outage is not known to be fully redundant until it has been compared with the others.
+//! outage is not known to be fully redundant until it has caught up with the others.
 
 use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
@@ -12,7 +12,7 @@ use openlake_io::Instant;
 use openlake_peer::SlotId;
 use std::collections::BTreeMap;
 
-/// Orders a comparison of each drive of this core whose outage is too long. It waits for nothing but its timer, so a late turn is a stall.
+/// Has each drive of this core catch up whose outage is too long. It waits for nothing but its timer, so a late turn is a stall.
 pub(crate) async fn watch_outages(healing: &Healing, options: &HealOptions) {
     let coordinator = &healing.coordinator;
     let mut cut_off_since: BTreeMap<SlotId, Instant> = BTreeMap::new();
@@ -27,7 +27,7 @@ pub(crate) async fn watch_outages(healing: &Healing, options: &HealOptions) {
                 cut_off_since.insert(slot, since);
             }
             if now.since(since.min(due)) > options.compare_after_outage {
-                drive.note_lost();
+                drive.note_outage();
                 healing.statuses.change(slot, |status| status.compared = false);
             }
         }
@@ -38,7 +38,7 @@ pub(crate) async fn watch_outages(healing: &Healing, options: &HealOptions) {
 fn is_cut_off(coordinator: &Coordinator, own: SlotId) -> bool {
     let layout = coordinator.slots.layout();
     layout.sets.iter().find(|set| set.id == own.set).is_some_and(|set| {
-        let quorum = Quorum::new(set.data, set.parity);
+        let quorum = Quorum::of(set);
         let unreachable = (0..quorum.slots() as u8).filter(|slot| !coordinator.slots.is_reachable(SlotId { slot: *slot, ..own }));
         unreachable.count() >= quorum.write()
     })

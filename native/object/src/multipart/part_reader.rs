@@ -1,18 +1,25 @@
 //! Streams a byte range of a multipart object, part by part.
 
 use crate::body::encryption::Opening;
+use crate::body::memory::Hold;
 use crate::error::StoreError;
 use crate::multipart::manifest::Excerpt;
 use crate::multipart::part_ranges::{PartRange, find_part, part_ranges};
 use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::{MIN_DELIVERED_BYTES, Piece};
-use crate::read::version::{ReadError, Version};
+use crate::read::version::{Located, ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use bytes::Bytes;
+use futures_channel::oneshot;
 use futures_util::future::LocalBoxFuture;
 use openlake_peer::ClientRegion;
 use std::rc::Rc;
+
+/// The next part is looked up when this much is left of the current one, which is when that has no more to read ahead.
+const LOOKUP_AHEAD_BYTES: u64 = 2 << 20;
+
+type FoundPart = (Rc<Operation>, Located, Option<Hold>);
 
 pub(crate) struct PartReader {
     operation: Rc<Operation>,
@@ -25,6 +32,8 @@ pub(crate) struct PartReader {
     taken: u64,
     /// `None`: it is still to be opened.
     current: Option<PayloadReader>,
+    /// The lookup of the part after it.
+    ahead: Option<oneshot::Receiver<FoundPart>>,
     failed: bool,
     /// As for [`PayloadReader::open`].
     to_region: bool,
@@ -47,11 +56,12 @@ impl PartReader {
             index: 0,
             taken: 0,
             current: None,
+            ahead: None,
             failed: false,
             to_region,
         };
         if let Some(range) = reader.ranges.first() {
-            reader.current = Some(reader.open_range(range).await?);
+            reader.current = Some(reader.open_range(range, None).await?);
         }
         Ok(reader)
     }
@@ -63,7 +73,7 @@ impl PartReader {
     /// Bytes that are there already. `None`: ask [`PartReader::next`].
     pub fn next_ready(&mut self) -> Option<Bytes> {
         let bytes = self.current.as_mut().filter(|_| !self.failed)?.next_ready()?;
-        self.taken += bytes.len() as u64;
+        self.note_taken(bytes.len() as u64);
         Some(bytes)
     }
     pub fn coordinator(&self) -> &Coordinator {
@@ -82,7 +92,7 @@ impl PartReader {
             self.taken = self.ranges[self.index].length;
         }
         self.taken -= back;
-        self.current = None;
+        (self.current, self.ahead) = (None, None);
         true
     }
     /// The next bytes; `None` at the end or after an error.
@@ -112,7 +122,7 @@ impl PartReader {
                 };
                 match next {
                     Some(Ok(piece)) => {
-                        self.taken += piece.length();
+                        self.note_taken(piece.length());
                         return Some(Ok(piece));
                     }
                     Some(Err(error)) => {
@@ -122,8 +132,12 @@ impl PartReader {
                     None => (self.index, self.taken, self.current) = (self.index + 1, 0, None),
                 }
             }
+            let found = match self.ahead.take() {
+                Some(lookup) => lookup.await.ok(),
+                None => None,
+            };
             let range = self.ranges.get(self.index)?;
-            match self.open_range(range).await {
+            match self.open_range(range, found).await {
                 Ok(reader) => self.current = Some(reader),
                 Err(error) => {
                     let number = range.part.number;
@@ -137,20 +151,47 @@ impl PartReader {
         }
     }
 
-    /// Finds a part and opens it, behind what the caller got of it. `Vanished`: the object was replaced, and its parts were removed.
+    fn note_taken(&mut self, bytes: u64) {
+        self.taken += bytes;
+        let Some([current, next]) = self.ranges.get(self.index..self.index + 2) else {
+            return;
+        };
+        if self.ahead.is_some() || self.taken + LOOKUP_AHEAD_BYTES < current.length {
+            return;
+        }
+        let (operation, upload, part) = (self.operation.clone(), self.upload, next.part);
+        let (blocks, (sender, receiver)) = ((next.first, self.first_blocks(next.length)), oneshot::channel());
+        self.ahead = Some(receiver);
+        // A failure is reported by the lookup that repeats this one.
+        self.operation.coordinator.runtime.spawn(async move {
+            if let Ok(found) = find_part(&operation, upload, &part, blocks).await {
+                drop(sender.send(found));
+            }
+        });
+    }
+
+    /// How many blocks of each shard come with the head of a part, of which `length` bytes are read.
+    fn first_blocks(&self, length: u64) -> u32 {
+        let is_delivered = self.to_region && self.opening.is_none() && length >= MIN_DELIVERED_BYTES;
+        u32::from(!is_delivered)
+    }
+
+    /// Finds a part, unless it was `found` ahead, and opens it, behind what the caller got of it. `Vanished`: the object was replaced, and its parts were removed.
     ///
     /// Boxed here, or every caller that awaits a body would compile this again.
     #[inline(never)]
-    fn open_range<'a>(&'a self, range: &'a PartRange) -> LocalBoxFuture<'a, Result<PayloadReader, ReadError>> {
-        Box::pin(self.find_and_open(range))
+    fn open_range<'a>(&'a self, range: &'a PartRange, found: Option<FoundPart>) -> LocalBoxFuture<'a, Result<PayloadReader, ReadError>> {
+        Box::pin(self.find_and_open(range, found))
     }
-    async fn find_and_open(&self, range: &PartRange) -> Result<PayloadReader, ReadError> {
+    async fn find_and_open(&self, range: &PartRange, mut found: Option<FoundPart>) -> Result<PayloadReader, ReadError> {
         let (first, length) = (range.first + self.taken, range.length - self.taken);
-        let is_delivered = self.to_region && self.opening.is_none() && length >= MIN_DELIVERED_BYTES;
         for _ in 0..4 {
             let opening = self.opening.clone().map(|opening| (opening, Some(range.part.write_id)));
-            let found = find_part(&self.operation, self.upload, &range.part, (first, u32::from(!is_delivered))).await;
-            let (operation, located, brought) = found?;
+            let (operation, located, brought) = match found.take() {
+                Some(found) => found,
+                None => find_part(&self.operation, self.upload, &range.part, (first, self.first_blocks(length))).await?,
+            };
+            operation.deadline.restart();
             let version = Version::new(&operation, located);
             match PayloadReader::open(version, opening, (first, length), brought, self.to_region).await {
                 Ok(reader) => return Ok(reader),

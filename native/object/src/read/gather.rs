@@ -4,7 +4,7 @@ use crate::protocol::evaluate::{Finding, evaluate};
 use crate::read::fetches::Fetches;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
-use crate::set::slot_order::read_order;
+use crate::set::slot_order::{quorum_order, read_order};
 use openlake_drive::{Answer, KeyState, Request, ShardBytes, Want};
 use smallvec::SmallVec;
 use std::rc::Rc;
@@ -56,7 +56,11 @@ impl Gather {
     /// Asks up to `most` more slots. Returns how many were left to ask.
     pub fn ask_more(&mut self, most: usize) -> usize {
         let mut count = 0;
-        for slot in read_order(&self.operation) {
+        let order = match self.want {
+            Want::Blocks { .. } => read_order(&self.operation),
+            Want::Heads | Want::Base => quorum_order(&self.operation),
+        };
+        for slot in order {
             if count < most && self.asked & bit(slot) == 0 {
                 self.ask(slot);
                 count += 1;

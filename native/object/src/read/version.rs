@@ -111,7 +111,7 @@ impl Version {
         Err(ReadError::Failed(StoreError::Unavailable(text.to_owned())))
     }
 
-    /// The data slot that was not asked because a local parity shard replaces it. It probably holds the version too.
+    /// The data slot that was not asked because a parity shard replaces it. It probably holds the version too.
     pub fn skipped_slot(&self) -> SlotMask {
         let used = substitution(&self.operation).filter(|chosen| self.holders & bit(chosen.parity) != 0);
         used.map_or(0, |chosen| bit(chosen.data)) & !self.holders

@@ -91,6 +91,7 @@ pub(crate) struct Coordinator {
     boot: u32,
     ballots: Arc<Ballots>,
     cluster_version: Arc<RecordedVersion>,
+    turns: Cell<u64>,
     codes: RefCell<HashMap<(u8, u8), Rc<Code>>>,
     buckets: OnceCell<Weak<dyn BucketRevisions>>,
 }
@@ -106,6 +107,7 @@ impl Coordinator {
             routing: RefCell::default(),
             key_queue: KeyQueue::default(),
             hints: Hints::default(),
+            turns: Cell::default(),
             body_budget: BodyBudget::new(options.body_bytes),
             preserve_budget: BodyBudget::new(PRESERVE_BYTES),
             client_requests: Cell::default(),
@@ -144,6 +146,12 @@ impl Coordinator {
     }
     pub fn after(&self, duration: Duration) -> Instant {
         self.runtime.now().after(duration)
+    }
+    /// A number for each operation. A plain count would repeat with the number of sets, and give each set the same slots in every listing.
+    pub fn next_turn(&self) -> u32 {
+        self.turns.update(|turns| turns + 1);
+        let spread = (self.turns.get() ^ u64::from(self.node) << 40).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        ((spread ^ spread >> 32).wrapping_mul(0xd6e8_feb8_6659_fd93) >> 32) as u32
     }
     /// The time of day as far as it can be trusted, in milliseconds since 1970.
     pub fn wall_ms(&self) -> u64 {

@@ -31,6 +31,8 @@ pub(crate) struct Operation {
     pub router: Router,
     pub terms: ClientTerms,
     pub deadline: Deadline,
+    /// Differs between operations, which choose their slots by it.
+    pub turn: u32,
     silences: Silences,
     storing: Cell<bool>,
     refused: Cell<bool>,
@@ -68,7 +70,7 @@ impl Operation {
         let Some(set) = destination.layout.sets.get(position) else {
             return Err(StoreError::Unavailable(format!("the layout has no erasure set number {position}")));
         };
-        let quorum = Quorum::new(set.data, set.parity);
+        let quorum = Quorum::of(set);
         if set.slots.len() != quorum.slots() || quorum.slots() > 64 || set.data == 0 {
             let SetLayout { id, data, parity, .. } = set;
             let text = format!("erasure set {id} of {data}+{parity} has {} slots", set.slots.len());
@@ -82,6 +84,7 @@ impl Operation {
             router: Router::new(destination),
             terms: ClientTerms::new(terms),
             deadline: Deadline::new(&coordinator.runtime, coordinator.deadline),
+            turn: coordinator.next_turn(),
             silences: Silences::default(),
             storing: Cell::new(false),
             refused: Cell::new(false),

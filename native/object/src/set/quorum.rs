@@ -1,18 +1,29 @@
 //! Quorum sizes of an erasure set (protocol.md, "Quorums").
 //!
-//! Any two write quorums share a drive, and what they share is enough to decode: W >= k + floor(m / 2).
+//! Any two write quorums share a drive. By default, a write quorum also has half of the parity to spare: W >= k + floor(m / 2).
+
+use openlake_peer::SetLayout;
 
 /// The quorums of an erasure set of N = k + m slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quorum {
     data: u8,
     parity: u8,
+    write: u8,
 }
 
 impl Quorum {
-    /// For a set of `data` + `parity` slots.
+    /// The default for a set of `data` + `parity` slots.
     pub fn new(data: u8, parity: u8) -> Quorum {
-        Quorum { data, parity }
+        let slots = data.saturating_add(parity);
+        let write = (slots - parity.div_ceil(2)).max(slots / 2 + 1);
+        Quorum { data, parity, write }
+    }
+    /// With the write quorum that the set has chosen, if any.
+    pub fn of(set: &SetLayout) -> Quorum {
+        let default = Quorum::new(set.data, set.parity);
+        let write = set.write_quorum.unwrap_or(default.write);
+        Quorum { write, ..default }
     }
     /// k: data shards.
     pub fn data(self) -> usize {
@@ -28,8 +39,7 @@ impl Quorum {
     }
     /// W, write quorum: a version that this many drives accepted at one ballot is committed.
     pub fn write(self) -> usize {
-        let slots = self.slots();
-        (slots - self.parity().div_ceil(2)).max(slots / 2 + 1)
+        usize::from(self.write)
     }
     /// This many drives of a target must hold a copy before its source hands it off: one to spare, if the set has one.
     pub fn handoff(self) -> usize {

@@ -7,25 +7,37 @@ use smallvec::SmallVec;
 
 type SlotOrder = SmallVec<[u8; 16]>;
 
-/// All slots, in the order to ask them: data slots first, backfilling slots later, slots that recently failed last.
-pub(crate) fn preferred(operation: &Operation) -> SlotOrder {
-    if !operation.coordinator.slot_health.any_late() {
-        return operation.slots().collect();
+/// All slots, in the order to ask them for heads or pages, which any slot has: each is first in turn. A narrow set saves a good share of its
+/// calls by beginning with a slot of this node.
+pub(crate) fn quorum_order(operation: &Operation) -> SlotOrder {
+    let mut order: SlotOrder = operation.slots().collect();
+    let first = operation.turn as usize % order.len();
+    order.rotate_left(first);
+    let (set, node) = (operation.set(), operation.coordinator.node);
+    let is_local = |slot: &u8| set.slots.get(usize::from(*slot)).is_some_and(|place| place.node == node);
+    if let Some(local) = order.iter().position(is_local).filter(|_| set.data <= MAX_DATA_SHARDS) {
+        order[..=local].rotate_right(1);
     }
-    by_rank(operation.slots(), |slot| {
-        operation.coordinator.slot_health.lateness(operation.slot_id(slot))
-    })
+    late_last(operation, order)
 }
 
-/// The same with the [`substitution`], if there is one.
+/// All slots, in the order to ask them for blocks: data slots first, with the [`substitution`] if there is one.
 pub(crate) fn read_order(operation: &Operation) -> SlotOrder {
-    let mut order = preferred(operation);
+    let mut order: SlotOrder = operation.slots().collect();
     if let Some(Substitution { parity, data }) = substitution(operation) {
-        // Without late slots the order is that of their numbers. The local slot goes first, because a HEAD asks fewer than k.
         order.swap(usize::from(parity), usize::from(data));
         order.swap(usize::from(data), 0);
     }
-    order
+    late_last(operation, order)
+}
+
+/// Puts backfilling slots later, and slots that recently failed last.
+fn late_last(operation: &Operation, order: SlotOrder) -> SlotOrder {
+    let health = &operation.coordinator.slot_health;
+    if !health.any_late() {
+        return order;
+    }
+    by_rank(order.into_iter(), |slot| health.lateness(operation.slot_id(slot)))
 }
 
 /// `slots` in the order to ask them for blocks: those that answer first, and among these the holders.
@@ -35,17 +47,17 @@ pub(crate) fn likeliest_first(operation: &Operation, slots: impl Iterator<Item =
     })
 }
 
-/// Slots sorted by rank, then by number. All callers sort the same type, so that sorting is compiled once.
+/// Slots sorted by rank, and otherwise as they come. All callers sort the same type, so that sorting is compiled once.
 fn by_rank(slots: impl Iterator<Item = u8>, rank: impl Fn(u8) -> u8) -> SlotOrder {
     let mut ranked: SmallVec<[(u8, u8); 16]> = slots.map(|slot| (rank(slot), slot)).collect();
-    ranked.sort_unstable();
+    ranked.sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, slot)| slot).collect()
 }
 
 /// Reconstruction reads all k blocks of a stripe to save the transfer of one, so it does not pay in wider sets.
 const MAX_DATA_SHARDS: u8 = 4;
 
-/// A local parity slot, and the remote data slot that it replaces.
+/// A parity slot, and the data slot that it replaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Substitution {
     pub parity: u8,
@@ -54,6 +66,7 @@ pub(crate) struct Substitution {
 
 /// Lets a read use a parity shard on the coordinator's own node in place of a data shard on another node. Reconstructing a block costs
 /// less CPU time than receiving it. It also saves network traffic, and gives the parity drives of a set a share of its reads.
+/// A wide set does it for that share alone, with slots that take turns.
 ///
 /// A degraded set has no substitution, so that its reads find and count the failure.
 pub(crate) fn substitution(operation: &Operation) -> Option<Substitution> {
@@ -61,7 +74,7 @@ pub(crate) fn substitution(operation: &Operation) -> Option<Substitution> {
         return None;
     }
     let (set, coordinator) = (operation.set(), &operation.coordinator);
-    let substitution = choose(&set.slots, set.data, coordinator.node)?;
+    let substitution = choose(&set.slots, set.data, coordinator.node).or_else(|| in_turn(set.data, set.parity, operation.turn))?;
     let is_healthy = !coordinator.slot_health.any_late() && coordinator.slots.is_reachable(operation.slot_id(substitution.data));
     is_healthy.then_some(substitution)
 }
@@ -76,6 +89,15 @@ fn choose(slots: &[SlotPlace], data_shards: u8, node: u32) -> Option<Substitutio
     let remote = (0..data_shards).filter(|slot| !is_local(slot));
     let data = remote.cycle().nth(usize::from(parity - data_shards))?;
     Some(Substitution { parity, data })
+}
+
+/// For a wide set whose data drives would otherwise serve more than 1.25 times the mean.
+fn in_turn(data_shards: u8, parity_shards: u8, turn: u32) -> Option<Substitution> {
+    let (data, parity) = (u32::from(data_shards), u32::from(parity_shards));
+    (data_shards > MAX_DATA_SHARDS && 4 * parity > data).then(|| Substitution {
+        parity: (data + turn / data % parity) as u8,
+        data: (turn % data) as u8,
+    })
 }
 
 #[cfg(test)]
@@ -94,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn local_data_shards_and_wide_sets_are_read_as_they_are() {
+    fn local_data_shards_are_read_as_they_are_and_wide_sets_ignore_the_local_one() {
         assert_eq!(chosen(&[0, 0, 0, 0], 2, 0), None);
         assert_eq!(chosen(&[0, 1, 0, 1], 2, 0), Some((2, 1)));
         assert_eq!(chosen(&[0, 1, 2, 3, 4, 5], 5, 5), None);

@@ -113,7 +113,7 @@ impl Target {
     }
     pub(super) fn quorum(&self, set: &SetLayout) -> Quorum {
         match self {
-            Target::Quorum => Quorum::new(set.data, set.parity),
+            Target::Quorum => Quorum::of(set),
             Target::CacheSlot(_) => Quorum::new(1, 0),
         }
     }

@@ -5,10 +5,11 @@ use crate::error::Pending;
 use crate::read::stripe_reader::LEAST_BYTES;
 use crate::store::Store;
 use futures_util::future::LocalBoxFuture;
+use openlake_checksum::crc64;
 use openlake_direct::MAX_REQUEST_BYTES;
-use openlake_drive::{Answer, Block, ClientRequest, Request};
-use openlake_io::RemoteHandle;
-use openlake_peer::{Bearer, DriveOwner, Grant, Mesh, ShardGrant, SlotId, Urgency};
+use openlake_drive::{Answer, Block, ClientRequest, Request, ShardBytes, SuppliedBlocks, Verifier};
+use openlake_io::Runtime;
+use openlake_peer::{Bearer, Grant, Mesh, ShardGrant, SlotId, Urgency};
 use std::ops::Range;
 
 /// All clients share one sender's part of the port, and their slowness alone does not count as packet loss.
@@ -35,14 +36,13 @@ pub enum ShardRefusal {
 
 /// A request that its grant allows, for a drive of this node.
 pub struct GrantedShard {
+    runtime: Runtime,
     mesh: Mesh,
     grant: ShardGrant,
     slot: SlotId,
     shard: usize,
     /// Each has granted bytes in the shard's block.
     stripes: Range<u64>,
-    /// The core that must serve it, unless that is this one.
-    pub other_core: Option<RemoteHandle>,
 }
 
 const OUTSIDE: ShardRefusal = ShardRefusal::Denied("The grant does not cover these blocks.");
@@ -76,19 +76,17 @@ impl Store {
             slot: grant.slot.slot + request.shard,
             ..grant.slot
         };
-        let other_core = match mesh.owner_of(slot) {
-            DriveOwner::ThisCore => None,
-            DriveOwner::OtherCore(core) => Some(core),
-            DriveOwner::Nobody => return Err(ShardRefusal::Unavailable(format!("this node does not serve {slot}"))),
-        };
+        if !mesh.serves(slot) {
+            return Err(ShardRefusal::Unavailable(format!("this node does not serve {slot}")));
+        }
         self.coordinator.note_client();
         Ok(GrantedShard {
+            runtime: self.coordinator.runtime.clone(),
             mesh: mesh.clone(),
             grant,
             slot,
             shard,
             stripes,
-            other_core,
         })
     }
     /// Takes memory for bodies that no body needs, if there is that much.
@@ -102,6 +100,11 @@ impl Store {
 }
 
 impl GrantedShard {
+    /// The access key or role that got the grant; `None`: the root user.
+    pub fn signer(&self) -> Option<u64> {
+        Some(self.grant.fence?.signer?.id)
+    }
+
     /// The length of its whole blocks.
     pub fn stored_bytes(&self) -> u64 {
         let block_length = |index| self.grant.span.geometry.block_length(self.shard, index);
@@ -114,24 +117,19 @@ impl GrantedShard {
         self.stripes.end = self.stripes.end.min(self.stripes.start + count);
     }
 
-    /// The granted bytes of each block, which the drive has verified.
+    /// The granted bytes of each block, verified.
     pub fn read(&self) -> LocalBoxFuture<'_, Result<Vec<Block>, ShardRefusal>> {
         let (grant, count) = (&self.grant, self.stripes.end - self.stripes.start);
-        let request = Request::Blocks {
-            key: grant.key.clone(),
-            write_id: grant.write_id,
-            first: self.stripes.start as u32,
-            count: count as u32,
-        };
         Box::pin(async move {
-            let shard = match self
-                .mesh
-                .serve_client(grant, self.slot, ClientRequest::Read(Box::new(request)))
-                .await
-            {
-                Answer::Blocks(shard) => shard,
-                other => return Err(refusal(other)),
-            };
+            let mut shard = self.read_stored(Verifier::Caller).await?;
+            if self.stored_bytes() > LEAST_BYTES {
+                self.runtime.bulk_turn().await;
+            }
+            let is_intact = |block: &Block| block.verified || crc64(&block.bytes) == block.checksum;
+            if !shard.blocks.iter().flatten().all(is_intact) {
+                // So that the drive finds the damage, and has it healed.
+                shard = self.read_stored(Verifier::Drive).await?;
+            }
             let granted = |(index, block): (u64, Option<Block>)| {
                 let block = block.filter(|block| block.bytes.len() as u64 == grant.span.geometry.block_length(self.shard, index))?;
                 let wanted = grant.span.in_block(self.shard, index);
@@ -149,6 +147,23 @@ impl GrantedShard {
         })
     }
 
+    async fn read_stored(&self, verifier: Verifier) -> Result<ShardBytes, ShardRefusal> {
+        let request = Box::new(Request::Blocks {
+            key: self.grant.key.clone(),
+            write_id: self.grant.write_id,
+            first: self.stripes.start as u32,
+            count: (self.stripes.end - self.stripes.start) as u32,
+        });
+        match self
+            .mesh
+            .serve_client(&self.grant, self.slot, ClientRequest::Read(request, verifier))
+            .await
+        {
+            Answer::Blocks(shard) => Ok(shard),
+            other => Err(refusal(other)),
+        }
+    }
+
     /// Waits until the client may send the blocks to this node's port.
     pub fn pace(&self) -> LocalBoxFuture<'_, Grant> {
         Box::pin(self.mesh.port().request_grant(CLIENTS, Urgency::Upload, self.stored_bytes()))
@@ -160,11 +175,11 @@ impl GrantedShard {
             if bytes.len() as u64 != self.stored_bytes() {
                 return Err(OUTSIDE);
             }
-            let request = ClientRequest::Supply {
-                write_id: self.grant.write_id,
-                offset: self.stripes.start * self.grant.span.geometry.block(),
-                bytes,
-            };
+            let expected = self.mesh.expected_shard(&self.grant, self.slot).await;
+            let expected = expected.map_err(|answer| refusal(*answer))?;
+            self.runtime.bulk_turn().await;
+            let offset = self.stripes.start * self.grant.span.geometry.block();
+            let request = ClientRequest::Supply(Box::new(SuppliedBlocks::new(expected, offset, &bytes)));
             match self.mesh.serve_client(&self.grant, self.slot, request).await {
                 Answer::Staged { .. } => Ok(()),
                 other => Err(refusal(other)),

@@ -80,6 +80,7 @@ async fn open_intakes(operation: &Rc<Operation>, write_id: WriteId, geometry: Ge
             length: geometry.shard_length(usize::from(slot)),
             seed,
             is_data: usize::from(slot) < geometry.data(),
+            signer: 0,
         };
         operation.call(slot, Request::OpenIntake(Box::new(shard)))
     };

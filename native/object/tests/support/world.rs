@@ -48,6 +48,7 @@ pub struct World {
     behind: RefCell<HashMap<u32, Duration>>,
     randomness: Cell<u64>,
     pub calls: Cell<u64>,
+    pub calls_by_slot: RefCell<HashMap<u8, u64>>,
     /// After this many calls, these slots are down.
     outage: RefCell<(u64, Vec<u8>)>,
     boots: Cell<u32>,
@@ -70,6 +71,7 @@ impl World {
             id,
             data,
             parity,
+            write_quorum: None,
             weight: 100,
             slots: (0..slots)
                 .map(|slot| SlotPlace {
@@ -113,6 +115,7 @@ impl World {
             behind: RefCell::default(),
             randomness: Cell::new(seed.wrapping_mul(0x2545_f491_4f6c_dd1d) | 1),
             calls: Cell::new(0),
+            calls_by_slot: RefCell::default(),
             outage: RefCell::new((u64::MAX, Vec::new())),
             boots: Cell::new(1),
             deadline: Cell::new(Duration::from_secs(2)),

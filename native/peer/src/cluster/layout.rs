@@ -23,6 +23,8 @@ pub struct SetLayout {
     pub id: u32,
     pub data: u8,
     pub parity: u8,
+    /// `None`: the default for its coding. It never changes, because reads must intersect the quorums of all earlier writes.
+    pub write_quorum: Option<u8>,
     pub weight: u32,
     pub slots: Vec<SlotPlace>,
 }

@@ -29,6 +29,7 @@ impl Wire for ExpectedShard {
             length: cursor.u64()?,
             seed: cursor.array()?,
             is_data: cursor.flag("is data")?,
+            signer: 0,
         })
     }
 }

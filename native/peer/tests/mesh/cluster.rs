@@ -185,6 +185,7 @@ pub fn layout(addresses: &[SocketAddr]) -> Arc<ClusterLayout> {
         id: 0,
         data: 1,
         parity: 1,
+        write_quorum: None,
         weight: 1,
         slots,
     }];

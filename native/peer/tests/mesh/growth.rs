@@ -38,6 +38,7 @@ fn joining(runtime: &Runtime, before: &ClusterLayout) -> (Node, Arc<ClusterLayou
             id: ADDED.set,
             data: 1,
             parity: 0,
+            write_quorum: None,
             weight: 0,
             slots: vec![SlotPlace { node: 3, drive: 0 }],
         });
@@ -92,6 +93,7 @@ fn a_set_has_keys_while_any_placement_gives_it_a_weight() {
         id,
         data: 1,
         parity: 1,
+        write_quorum: None,
         weight,
         slots: Vec::new(),
     };

@@ -68,6 +68,7 @@ fn layout(nodes: impl Iterator<Item = u32> + Clone) -> Arc<ClusterLayout> {
         id: node,
         data: 1,
         parity: 1,
+        write_quorum: None,
         weight: 1,
         slots: vec![SlotPlace { node, drive: 0 }],
     };

@@ -31,6 +31,7 @@ const fn shape(nodes: usize) -> Shape {
         parity: 2,
         nodes,
         sets: 1,
+        has_minimal_quorum: false,
     }
 }
 

@@ -102,6 +102,7 @@ mod tests {
             id,
             data: 2,
             parity: 2,
+            write_quorum: None,
             weight: 100,
             slots: (*first..first + 4).map(|node| SlotPlace { node, drive: id }).collect(),
         };

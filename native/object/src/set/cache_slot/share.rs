@@ -54,6 +54,7 @@ mod tests {
             id,
             data: slots - 1,
             parity: 1,
+            write_quorum: None,
             weight: to[id as usize],
             slots: vec![SlotPlace { node: 0, drive: 0 }; slots.into()],
         };

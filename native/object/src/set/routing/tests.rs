@@ -19,6 +19,7 @@ fn layout(placements: &[&[u32]]) -> ClusterLayout {
         id,
         data: 2,
         parity: 2,
+        write_quorum: None,
         weight: if last.contains(&id) { 100 } else { 0 },
         slots: Vec::new(),
     };
