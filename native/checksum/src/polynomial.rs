@@ -16,7 +16,7 @@ pub(crate) type FoldPair = [u64; 2];
     not(target_arch = "x86_64"),
     allow(
         dead_code,
-        reason = "only kernels with carry-less multiplication fold, and only those of x86-64 by 256 bytes"
+        reason = "only kernels with carry-less multiplication fold, and only those of x86-64 by more than 64 bytes"
     )
 )]
 /// A reflected generator of 32 or 64 bits, and what follows from it.
@@ -29,6 +29,8 @@ pub(crate) struct Polynomial {
     pub(crate) fold_16: FoldPair,
     /// Moves a block by 64 bytes.
     pub(crate) fold_64: FoldPair,
+    /// Moves a block by 128 bytes.
+    pub(crate) fold_128: FoldPair,
     /// Moves a block by 256 bytes.
     pub(crate) fold_256: FoldPair,
     /// `byte_shifts[n]` is x^(8 * 2^n) mod P: multiplying by it appends 2^n zero bytes.
@@ -53,11 +55,13 @@ impl Polynomial {
             tables: byte_tables(reflected),
             fold_16: [0; 2],
             fold_64: [0; 2],
+            fold_128: [0; 2],
             fold_256: [0; 2],
             byte_shifts: [0; 64],
         };
         polynomial.fold_16 = polynomial.fold_pair(16);
         polynomial.fold_64 = polynomial.fold_pair(64);
+        polynomial.fold_128 = polynomial.fold_pair(128);
         polynomial.fold_256 = polynomial.fold_pair(256);
         polynomial.byte_shifts[0] = polynomial.power_of_x(8);
         let mut n = 1;

@@ -44,13 +44,18 @@ fn all_divided(bytes: &[u8]) -> (u64, u64, u64) {
 }
 
 #[test]
-fn kernels_agree_with_division_at_every_length_up_to_some_groups() {
-    let bytes: Vec<u8> = (0..1200_u32).map(|i| (i.wrapping_mul(2_654_435_761) >> 13) as u8).collect();
-    for length in 0..bytes.len() {
-        let content = &bytes[..length];
-        let expected = all_divided(content);
-        for kernel in Kernel::available() {
-            assert_eq!(all_crcs(kernel, &[content]), expected, "{} of {length} bytes", kernel.name());
+fn kernels_agree_with_division_at_every_alignment_and_length_up_to_some_groups() {
+    let bytes: Vec<u8> = (0..2600_u32).map(|i| (i.wrapping_mul(2_654_435_761) >> 13) as u8).collect();
+    let expected: Vec<_> = (0..bytes.len()).map(|length| all_divided(&bytes[..length])).collect();
+    let mut buffer = vec![0; 16 + bytes.len()];
+    for (kernel, start) in Kernel::available()
+        .into_iter()
+        .flat_map(|kernel| (0..16).map(move |start| (kernel, start)))
+    {
+        buffer[start..][..bytes.len()].copy_from_slice(&bytes);
+        for (length, expected) in expected.iter().enumerate() {
+            let found = all_crcs(kernel, &[&buffer[start..][..length]]);
+            assert_eq!(found, *expected, "{} of {length} bytes at {start}", kernel.name());
         }
     }
 }

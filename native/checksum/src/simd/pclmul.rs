@@ -1,37 +1,71 @@
-//! The CRC kernel for 128-bit carry-less multiplication. It folds four blocks of 16 bytes at a time; see `polynomial` for the arithmetic.
+//! The CRC kernel for 128-bit carry-less multiplication. It folds eight blocks of 16 bytes at a time, which hides the latency of a
+//! multiplication; see `polynomial` for the arithmetic.
 
 use std::arch::x86_64::{
-    __m128i, _mm_clmulepi64_si128, _mm_cvtsi64_si128, _mm_loadu_si128, _mm_set_epi64x, _mm_setzero_si128, _mm_storeu_si128, _mm_xor_si128,
+    __m128i, _MM_HINT_T0, _mm_clmulepi64_si128, _mm_cvtsi64_si128, _mm_loadu_si128, _mm_prefetch, _mm_set_epi64x, _mm_setzero_si128,
+    _mm_storeu_si128, _mm_xor_si128,
 };
 
 use super::scalar;
 use crate::polynomial::{FoldPair, Polynomial};
 
-/// Shorter input is computed by tables.
-const START_BYTES: usize = 64;
+/// A cache line. Shorter input is computed by tables.
+const LINE_BYTES: usize = 64;
+/// Bytes from a drive are in no cache, and the CPU's own prefetcher stops at the end of each page. So lines are prefetched this far ahead.
+const PREFETCH_LINES: usize = 32;
+/// Up to this many lines are faster one after the other than in pairs.
+const FEW_LINES: usize = 8;
+
+type Line = [u8; LINE_BYTES];
+/// The blocks of one line.
+type Lanes = [__m128i; 4];
 
 /// The remainder after `bytes`, if it was `state` before.
 #[target_feature(enable = "sse2,pclmulqdq")]
 pub(super) fn update(polynomial: &Polynomial, state: u64, bytes: &[u8]) -> u64 {
-    let (groups, tail) = bytes.as_chunks::<START_BYTES>();
-    let Some((first, groups)) = groups.split_first() else {
+    let (lines, tail) = bytes.as_chunks::<LINE_BYTES>();
+    let Some((first, mut lines)) = lines.split_first() else {
         return scalar::update(polynomial, state, bytes);
     };
     let mut lanes = load_lanes(first);
     lanes[0] = _mm_xor_si128(lanes[0], _mm_cvtsi64_si128(state.cast_signed()));
-    let multipliers = multipliers(&polynomial.fold_64);
-    for group in groups {
-        let next = load_lanes(group);
-        for (lane, block) in lanes.iter_mut().zip(next) {
-            *lane = fold(*lane, multipliers, block);
-        }
+    if lines.len() >= FEW_LINES {
+        (lanes, lines) = fold_pairs(polynomial, lanes, lines);
+    }
+    let by_line = multipliers(&polynomial.fold_64);
+    for line in lines {
+        lanes = fold_lanes(lanes, by_line, load_lanes(line));
     }
     finish(polynomial, lanes, tail)
 }
 
+/// Folds `even` and the `lines` after it, of which there must be one, two at a time. Also returns the line that may be left over.
+#[target_feature(enable = "sse2,pclmulqdq")]
+fn fold_pairs<'a>(polynomial: &Polynomial, mut even: Lanes, lines: &'a [Line]) -> (Lanes, &'a [Line]) {
+    let by_pair = multipliers(&polynomial.fold_128);
+    let mut odd = load_lanes(&lines[0]);
+    let (pairs, rest) = lines[1..].as_chunks::<2>();
+    prefetch(&lines[..lines.len().min(PREFETCH_LINES)]);
+    for (index, [first, second]) in pairs.iter().enumerate() {
+        if let Some(later) = pairs.get(index + PREFETCH_LINES / 2) {
+            prefetch(later);
+        }
+        even = fold_lanes(even, by_pair, load_lanes(first));
+        odd = fold_lanes(odd, by_pair, load_lanes(second));
+    }
+    (fold_lanes(even, multipliers(&polynomial.fold_64), odd), rest)
+}
+
+#[target_feature(enable = "sse2")]
+fn prefetch(lines: &[Line]) {
+    for line in lines {
+        _mm_prefetch::<_MM_HINT_T0>(line.as_ptr().cast());
+    }
+}
+
 /// Joins four neighbouring blocks, folds the rest of the message into them, and reduces the result to a remainder.
 #[target_feature(enable = "sse2,pclmulqdq")]
-pub(super) fn finish(polynomial: &Polynomial, lanes: [__m128i; 4], rest: &[u8]) -> u64 {
+pub(super) fn finish(polynomial: &Polynomial, lanes: Lanes, rest: &[u8]) -> u64 {
     let multipliers = multipliers(&polynomial.fold_16);
     let [first, others @ ..] = lanes;
     let mut block = first;
@@ -48,6 +82,14 @@ pub(super) fn finish(polynomial: &Polynomial, lanes: [__m128i; 4], rest: &[u8]) 
 }
 
 #[target_feature(enable = "sse2,pclmulqdq")]
+fn fold_lanes(mut lanes: Lanes, multipliers: __m128i, next: Lanes) -> Lanes {
+    for (lane, block) in lanes.iter_mut().zip(next) {
+        *lane = fold(*lane, multipliers, block);
+    }
+    lanes
+}
+
+#[target_feature(enable = "sse2,pclmulqdq")]
 fn fold(block: __m128i, multipliers: __m128i, next: __m128i) -> __m128i {
     let low = _mm_clmulepi64_si128::<0x00>(block, multipliers);
     let high = _mm_clmulepi64_si128::<0x11>(block, multipliers);
@@ -60,9 +102,9 @@ fn multipliers(pair: &FoldPair) -> __m128i {
 }
 
 #[target_feature(enable = "sse2")]
-fn load_lanes(group: &[u8; START_BYTES]) -> [__m128i; 4] {
+fn load_lanes(line: &Line) -> Lanes {
     let mut lanes = [_mm_setzero_si128(); 4];
-    for (lane, block) in lanes.iter_mut().zip(group.as_chunks::<16>().0) {
+    for (lane, block) in lanes.iter_mut().zip(line.as_chunks::<16>().0) {
         *lane = load(block);
     }
     lanes
