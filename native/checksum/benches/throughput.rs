@@ -137,6 +137,8 @@ fn main() {
     });
     print_digests(&small.0, small.1);
     let (content, openssl) = large;
+    // Enough chunks to fill the lanes of a kernel.
+    let content = Bytes::from(content.repeat(8));
     for left_out in ["", "avx512", "sha", "sha,avx512", "sha,avx512,avx2"] {
         leave_out(left_out).expect("the names are known");
         println!("without '{left_out}'");

@@ -4,12 +4,18 @@
 //! Bytes wait until every other stream has some too. A stream waits for at most [`PENDING_BYTES`] of its own, and all for
 //! [`ALL_PENDING_BYTES`] together, so a slow client holds up no other. A single stream is computed at once.
 //!
+//! Without SHA instructions, signed chunks get lanes of their own (`chunk_queue`). Within the same limits, they wait until the chunks of
+//! all streams fill a kernel.
+//!
 //! A stream can leave the lanes for a worker on another thread, and return at any time (`offload`).
 
+mod body;
+mod chunk_queue;
 pub(crate) mod chunks;
 pub(crate) mod offload;
 pub(crate) mod stream;
 
+use crate::lanes::body::{Body, Pass};
 use crate::lanes::offload::{DigestWorker, Offloaded, Shared};
 use crate::lanes::stream::{LaneDigests, Stream};
 use crate::simd::digest_kernels;
@@ -34,11 +40,11 @@ pub struct DigestLanes(Rc<RefCell<Streams>>);
 
 #[derive(Debug, Default)]
 struct Streams {
-    open: BTreeMap<u64, Stream>,
+    open: BTreeMap<u64, Body>,
     /// Streams that other threads compute. They are not in `open`, so that no other stream waits for them.
     offloaded: BTreeMap<u64, Offloaded>,
     next: u64,
-    /// The streams with pending bytes. They fit into one pass, because it is due as soon as they fill a kernel.
+    /// The streams with pending bytes. They are few, because a pass is due as soon as it fills a kernel.
     waiting: Vec<u64>,
 }
 
@@ -76,12 +82,15 @@ impl DigestLanes {
         let mut streams = self.0.borrow_mut();
         let id = streams.next;
         streams.next += 1;
-        streams.open.insert(id, Stream::new(with_sha256));
+        streams.open.insert(id, Body::new(with_sha256));
         LaneDigest { lanes: self.clone(), id }
     }
     /// Yields once if bytes of stream `id` wait for other streams.
     async fn yield_to_others(&self, id: u64) {
-        let mut waits = self.0.borrow().waiting.contains(&id);
+        let mut waits = {
+            let streams = self.0.borrow();
+            streams.open.len() > 1 && streams.waiting.contains(&id)
+        };
         std::future::poll_fn(|context| {
             if std::mem::take(&mut waits) {
                 context.waker().wake_by_ref();
@@ -97,8 +106,12 @@ impl LaneDigest {
     /// Adds `bytes`, without a copy.
     pub fn push(&mut self, bytes: Bytes) {
         let mut streams = self.lanes.0.borrow_mut();
-        if let Some(stream) = streams.open.get_mut(&self.id) {
-            stream.push(bytes);
+        // Before the new bytes and not after them, so that a caller can spread these passes over time with `compute_pass`.
+        while streams.chunks_fill_kernel() {
+            streams.pass(Pass::Chunks);
+        }
+        if let Some(body) = streams.open.get_mut(&self.id) {
+            body.push(bytes);
             streams.schedule(self.id);
         } else if let Some(offloaded) = streams.offloaded.get_mut(&self.id) {
             offloaded.push(bytes);
@@ -106,7 +119,7 @@ impl LaneDigest {
     }
     /// Leaves out the MD5. To be called before the first byte. Returns whether a SHA-256 remains, of the body or of its chunks.
     pub fn skip_md5(&mut self) -> bool {
-        self.lanes.0.borrow_mut().with_stream(self.id, Stream::skip_md5) == Some(true)
+        self.lanes.0.borrow_mut().with_body(self.id, Body::skip_md5) == Some(true)
     }
     /// Leaves the computation to the worker, until the guard is dropped or the digests are needed. `None` if it is offloaded already.
     pub fn offload(&self) -> Option<(OffloadGuard, DigestWorker)> {
@@ -146,21 +159,20 @@ impl LaneDigest {
     /// none. A stream can be 1 MiB ahead of the others, which takes milliseconds to compute.
     pub fn compute_pass(&self, is_complete: bool) -> bool {
         let mut streams = self.lanes.0.borrow_mut();
-        let is_behind = if is_complete {
-            streams.waiting.contains(&self.id)
-        } else {
-            streams.is_due()
+        let pass = match is_complete {
+            true => streams.needed_pass(self.id),
+            false => streams.due_pass().or_else(|| streams.chunks_fill_kernel().then_some(Pass::Chunks)),
         };
-        if is_behind {
-            streams.pass();
+        if let Some(pass) = pass {
+            streams.pass(pass);
         }
-        is_behind
+        pass.is_some()
     }
     /// The digests of all bytes.
     pub fn finish(self) -> LaneDigests {
         let mut streams = self.lanes.0.borrow_mut();
         streams.flush(self.id);
-        streams.open.remove(&self.id).map(Stream::finish).unwrap_or_default()
+        streams.open.remove(&self.id).map(|body| body.stream.finish()).unwrap_or_default()
     }
 }
 
@@ -174,17 +186,18 @@ impl Drop for LaneDigest {
 }
 
 impl Streams {
-    fn waiting(&self) -> impl Iterator<Item = &Stream> {
+    fn waiting(&self) -> impl Iterator<Item = &Body> {
         self.waiting.iter().map(|id| &self.open[id])
     }
-    fn pending_bytes(&self) -> usize {
-        self.waiting().map(Stream::pending_bytes).sum()
+    /// What a [`Pass::Streams`] computes.
+    fn waiting_streams(&self) -> impl Iterator<Item = &Stream> {
+        self.waiting().map(|body| &body.stream).filter(|stream| stream.pending_bytes() > 0)
     }
     /// `None` if the stream was dropped.
-    fn with_stream<T>(&mut self, id: u64, action: impl FnOnce(&mut Stream) -> T) -> Option<T> {
+    fn with_body<T>(&mut self, id: u64, action: impl FnOnce(&mut Body) -> T) -> Option<T> {
         match self.open.get_mut(&id) {
-            Some(stream) => Some(action(stream)),
-            None => self.offloaded.get(&id)?.with_stream(action),
+            Some(body) => Some(action(body)),
+            None => self.offloaded.get(&id)?.with_body(action),
         }
     }
     /// Lets the pending bytes of the open stream `id` wait, and computes what is due.
@@ -192,189 +205,102 @@ impl Streams {
         if self.open[&id].pending_bytes() > 0 && !self.waiting.contains(&id) {
             self.waiting.push(id);
         }
-        while self.is_due() {
-            self.pass();
+        while let Some(pass) = self.due_pass() {
+            self.pass(pass);
         }
     }
     fn recall(&mut self, id: u64) {
-        if let Some(stream) = self.offloaded.remove(&id).and_then(|offloaded| offloaded.recall()) {
-            self.open.insert(id, stream);
+        if let Some(body) = self.offloaded.remove(&id).and_then(|offloaded| offloaded.recall()) {
+            self.open.insert(id, body);
             self.schedule(id);
         }
     }
     /// Computes all bytes of stream `id`.
     fn flush(&mut self, id: u64) {
         self.recall(id);
-        while self.waiting.contains(&id) {
-            self.pass();
+        while let Some(pass) = self.needed_pass(id) {
+            self.pass(pass);
         }
     }
-    /// Whether to compute now: waiting would gain nothing, or take too much memory.
-    fn is_due(&self) -> bool {
-        !self.waiting.is_empty()
-            && (self.waiting.len() >= self.open.len().min(digest_kernels::most_messages())
-                || self.pending_bytes() > ALL_PENDING_BYTES
-                || self.waiting().any(|stream| stream.pending_bytes() > PENDING_BYTES))
+    /// The next pass towards the digests of stream `id`.
+    fn needed_pass(&self, id: u64) -> Option<Pass> {
+        self.waiting.contains(&id).then(|| self.open[&id].oldest_pass())
+    }
+    /// The pass to compute now, because waiting would gain nothing, or take too much memory.
+    fn due_pass(&self) -> Option<Pass> {
+        let (mut streams, mut all_bytes, mut most_bytes, mut oldest_pass) = (0, 0, 0, Pass::Streams);
+        let mut has_too_many_pieces = false;
+        for body in self.waiting() {
+            has_too_many_pieces |= body.has_too_many_pieces();
+            let bytes = body.pending_bytes();
+            streams += usize::from(body.stream.pending_bytes() > 0);
+            all_bytes += bytes;
+            if bytes > most_bytes {
+                (most_bytes, oldest_pass) = (bytes, body.oldest_pass());
+            }
+        }
+        if streams > 0 && streams >= self.open.len().min(digest_kernels::most_messages()) {
+            return Some(Pass::Streams);
+        }
+        if has_too_many_pieces {
+            return Some(Pass::Chunks);
+        }
+        (most_bytes > PENDING_BYTES || all_bytes > ALL_PENDING_BYTES).then_some(oldest_pass)
+    }
+    fn chunks_fill_kernel(&self) -> bool {
+        chunk_queue::fill_kernel(self.waiting().flat_map(Body::waiting_chunks))
+    }
+    fn pass(&mut self, pass: Pass) {
+        match pass {
+            Pass::Streams => self.compute_streams(),
+            Pass::Chunks => self.compute_chunks(),
+        }
+        self.waiting.retain(|id| self.open[id].pending_bytes() > 0);
     }
     /// Computes the same number of blocks, at least one, of every waiting stream.
-    fn pass(&mut self) {
-        self.waiting
-            .sort_unstable_by_key(|id| (!self.open[id].has_md5(), !self.open[id].has_sha256()));
+    fn compute_streams(&mut self) {
+        self.waiting.sort_unstable_by_key(|id| {
+            let stream = &self.open[id].stream;
+            (stream.pending_bytes() == 0, !stream.has_md5(), !stream.has_sha256())
+        });
         let mut all = [Lane::default(); MAX_MESSAGES];
-        let lanes = &mut all[..self.waiting.len()];
-        for (lane, stream) in lanes.iter_mut().zip(self.waiting()) {
+        let (mut used, mut md5s) = (0, 0);
+        for (lane, stream) in all.iter_mut().zip(self.waiting_streams()) {
             *lane = stream.lane();
+            used += 1;
+            md5s += usize::from(stream.has_md5());
         }
+        let lanes = &mut all[..used];
         let count = lanes.iter().map(|lane| lane.blocks.len()).fold(PASS_BLOCKS, usize::min);
         for lane in &mut *lanes {
             lane.blocks = &lane.blocks[..count];
         }
-        let (with_md5, without_md5) = lanes.split_at_mut(self.waiting().filter(|stream| stream.has_md5()).count());
+        let (with_md5, without_md5) = lanes.split_at_mut(md5s);
         digest_kernels::compress(with_md5);
         if !without_md5.is_empty() {
             digest_kernels::compress_without_md5(without_md5);
         }
         let states = all.map(|lane| (lane.md5, lane.sha256));
-        for (id, (md5, sha256)) in self.waiting.iter().zip(states) {
-            if let Some(stream) = self.open.get_mut(id) {
-                stream.advance(count, md5, sha256);
+        for (id, (md5, sha256)) in self.waiting[..used].iter().zip(states) {
+            if let Some(body) = self.open.get_mut(id) {
+                body.stream.advance(count, md5, sha256);
             }
         }
-        self.waiting.retain(|id| self.open[id].pending_bytes() > 0);
+    }
+    /// The same for the first waiting chunks.
+    fn compute_chunks(&mut self) {
+        let of_body = |id: &u64| {
+            let (id, chunks) = (*id, self.open[id].waiting_chunks());
+            chunks.map(move |(number, chunk)| ((id, number), chunk.lane()))
+        };
+        let (count, states) = chunk_queue::compress(self.waiting.iter().flat_map(of_body), PASS_BLOCKS);
+        for ((id, number), sha256) in states {
+            if let Some(Body { queue: Some(queue), .. }) = self.open.get_mut(&id) {
+                queue.advance(number, count, sha256);
+            }
+        }
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::sha256;
-    use md5::Digest;
-    use proptest::prelude::*;
-    use std::pin::pin;
-    use std::task::{Context, Waker};
-
-    fn digest(bytes: &[u8]) -> [u8; 16] {
-        md5::Md5::digest(bytes).into()
-    }
-
-    #[test]
-    fn bodies_that_arrive_together_are_computed_together() {
-        let lanes = DigestLanes::new();
-        let mut context = Context::from_waker(Waker::noop());
-        let (mut one, mut other) = (lanes.stream(true), lanes.stream(false));
-        let body = Bytes::from(vec![7; 128 << 10]);
-        one.push(body.clone());
-        {
-            let mut yielding = pin!(one.yield_to_others());
-            assert!(yielding.as_mut().poll(&mut context).is_pending());
-            assert_eq!(lanes.0.borrow().pending_bytes(), body.len());
-            other.push(body.clone());
-            assert_eq!(lanes.0.borrow().pending_bytes(), 0);
-            assert!(yielding.poll(&mut context).is_ready());
-        }
-        assert_eq!(one.finish().md5, Some(digest(&body)));
-        other.push(body);
-        assert!(
-            pin!(other.yield_to_others()).poll(&mut context).is_ready(),
-            "a lone body never waits"
-        );
-    }
-
-    #[test]
-    fn a_backlog_can_be_computed_one_pass_at_a_time() {
-        let lanes = DigestLanes::new();
-        let (mut stream, stalled) = (lanes.stream(false), lanes.stream(false));
-        let (body, pass_bytes) = (Bytes::from(vec![7; 512 << 10]), PASS_BLOCKS * 64);
-        let pending_bytes = || lanes.0.borrow().pending_bytes();
-        stream.push(body.clone());
-        assert!(!stream.compute_pass(false), "it still waits for the other stream");
-        assert!(stream.compute_pass(true));
-        assert_eq!(pending_bytes(), body.len() - pass_bytes);
-        drop(stalled);
-        assert!(stream.compute_pass(false));
-        assert_eq!(pending_bytes(), body.len() - 2 * pass_bytes);
-        while stream.compute_pass(true) {}
-        assert_eq!(pending_bytes(), 0);
-        assert_eq!(stream.finish().md5, Some(digest(&body)));
-    }
-
-    #[test]
-    fn a_stalled_body_delays_another_by_one_yield() {
-        let lanes = DigestLanes::new();
-        let mut context = Context::from_waker(Waker::noop());
-        let (mut stream, _stalled) = (lanes.stream(false), lanes.stream(false));
-        stream.push(Bytes::from(vec![7; 4096]));
-        let mut yielding = pin!(stream.yield_to_others());
-        assert!(yielding.as_mut().poll(&mut context).is_pending());
-        assert!(yielding.poll(&mut context).is_ready());
-    }
-
-    #[test]
-    fn nothing_and_a_word() {
-        let lanes = DigestLanes::new();
-        for with_sha256 in [false, true] {
-            for text in ["", "abc"] {
-                let mut stream = lanes.stream(with_sha256);
-                stream.push(Bytes::from_static(text.as_bytes()));
-                let expected = LaneDigests {
-                    md5: Some(digest(text.as_bytes())),
-                    sha256: with_sha256.then(|| sha256::digest(text.as_bytes())),
-                };
-                assert_eq!(stream.finish(), expected);
-            }
-        }
-        assert!(lanes.0.borrow().open.is_empty());
-    }
-
-    #[test]
-    fn no_stream_lags_behind_without_bounds() {
-        let lanes = DigestLanes::new();
-        let mut streams: Vec<LaneDigest> = (0..40).map(|number| lanes.stream(number % 2 == 0)).collect();
-        let piece = Bytes::from(vec![7; 200_000]);
-        for round in 0..20 {
-            for stream in streams.iter_mut().skip(round % 3) {
-                stream.push(piece.clone());
-                let held = lanes.0.borrow();
-                assert!(held.pending_bytes() <= ALL_PENDING_BYTES);
-                assert_eq!(held.pending_bytes(), held.open.values().map(Stream::pending_bytes).sum::<usize>());
-                assert!(held.open.values().all(|stream| stream.pending_bytes() <= PENDING_BYTES));
-            }
-        }
-        drop(streams);
-        assert_eq!(lanes.0.borrow().pending_bytes(), 0);
-    }
-
-    proptest! {
-        #[test]
-        fn streams_side_by_side_have_the_digests_of_each_alone(
-            steps in proptest::collection::vec((0..20usize, 0..5000usize), 1..200),
-            wanted: [bool; 20],
-            skips_md5: [bool; 20],
-            forgotten in 0..20usize,
-        ) {
-            let lanes = DigestLanes::new();
-            let mut streams: Vec<Option<(LaneDigest, Vec<u8>)>> =
-                wanted.iter().map(|with_sha256| Some((lanes.stream(*with_sha256), Vec::new()))).collect();
-            for ((stream, _), _) in streams.iter_mut().flatten().zip(skips_md5).filter(|(_, skips)| *skips) {
-                stream.skip_md5();
-            }
-            for (at, (number, length)) in steps.into_iter().enumerate() {
-                if at == 50 {
-                    streams[forgotten] = None;
-                }
-                let Some((stream, all)) = &mut streams[number] else { continue };
-                let bytes: Vec<u8> = (0..length).map(|index| (index * 31 + number * 7 + at) as u8).collect();
-                all.extend_from_slice(&bytes);
-                stream.push(bytes.into());
-            }
-            for (number, entry) in streams.into_iter().enumerate() {
-                let Some((stream, all)) = entry else { continue };
-                let expected = LaneDigests {
-                    md5: (!skips_md5[number]).then(|| digest(&all)),
-                    sha256: wanted[number].then(|| sha256::digest(&all)),
-                };
-                prop_assert_eq!(stream.finish(), expected);
-            }
-        }
-    }
-}
+mod tests;

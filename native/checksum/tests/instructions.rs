@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use md5::Digest;
-use openlake_checksum::{Crc64, DigestLanes, Kernel, LaneDigest, crc64, leave_out, sha256};
+use openlake_checksum::{ChunkDigests, Crc64, DigestLanes, Kernel, LaneDigest, crc64, leave_out, sha256};
 
 /// Bodies with lengths around the borders of blocks.
 fn bodies() -> Vec<Vec<u8>> {
@@ -65,6 +65,24 @@ fn no_instructions_change_a_digest() {
                     "{what}"
                 );
             }
+        }
+        for chunk_bytes in [1000, 8192, 70_000] {
+            let body = Bytes::copy_from_slice(&bodies[15]);
+            let mut stream = DigestLanes::new().stream(false);
+            let mut chunks = ChunkDigests::new(Some(&stream));
+            for chunk in body.chunks(chunk_bytes) {
+                for piece in chunk.chunks(3001) {
+                    chunks.update(piece);
+                    stream.push(body.slice_ref(piece));
+                }
+                chunks.end_chunk();
+            }
+            chunks.flush();
+            let what = format!("chunks of {chunk_bytes} bytes without '{names}'");
+            for chunk in body.chunks(chunk_bytes) {
+                assert_eq!(chunks.take(), Some(sha2::Sha256::digest(chunk).into()), "{what}");
+            }
+            assert_eq!(stream.finish().md5, Some(md5::Md5::digest(&body).into()), "{what}");
         }
         let short = &bodies[11][..200];
         for (length, cut) in (0..=short.len()).flat_map(|length| (0..=length).map(move |cut| (length, cut))) {

@@ -1,9 +1,10 @@
-//! The SHA-256 of each chunk of a body, for chunk signatures. In the lanes it is computed in the same pass as the body's MD5, so a digest
-//! may be available only some time after the end of its chunk.
+//! The SHA-256 of each chunk of a body, for chunk signatures. In the lanes it is computed in the same pass as the body's MD5 or, without
+//! SHA instructions, as other chunks. So a digest may be available only some time after the end of its chunk.
 
-use crate::lanes::stream::Stream;
+use crate::lanes::body::Body;
 use crate::lanes::{DigestLanes, LaneDigest};
 use crate::sha256::Sha256;
+use crate::simd::digest_kernels;
 use std::collections::VecDeque;
 
 /// Most chunks that wait for their digests. It bounds the memory for the signatures of tiny chunks.
@@ -26,10 +27,12 @@ pub struct ChunkDigests {
 impl ChunkDigests {
     /// `body`: the stream of the body, if it has one. The bytes of each chunk must also be pushed to it before the chunk ends.
     pub fn new(body: Option<&LaneDigest>) -> ChunkDigests {
-        let Some(LaneDigest { lanes, id }) = body else {
-            return ChunkDigests::default();
-        };
-        let is_in_lanes = lanes.0.borrow_mut().with_stream(*id, Stream::begin_chunks) == Some(true);
+        body.map_or_else(ChunkDigests::default, |body| {
+            ChunkDigests::of_stream(body, digest_kernels::sha256_needs_lanes())
+        })
+    }
+    pub(crate) fn of_stream(LaneDigest { lanes, id }: &LaneDigest, side_by_side: bool) -> ChunkDigests {
+        let is_in_lanes = lanes.0.borrow_mut().with_body(*id, |body| body.begin_chunks(side_by_side)) == Some(true);
         ChunkDigests {
             lanes: lanes.clone(),
             id: *id,
@@ -38,12 +41,12 @@ impl ChunkDigests {
         }
     }
     /// `None` if the stream was dropped.
-    fn with_stream<T>(&self, action: impl FnOnce(&mut Stream) -> T) -> Option<T> {
-        self.lanes.0.borrow_mut().with_stream(self.id, action)
+    fn with_body<T>(&self, action: impl FnOnce(&mut Body) -> T) -> Option<T> {
+        self.lanes.0.borrow_mut().with_body(self.id, action)
     }
     /// Adds bytes to the current chunk.
     pub fn update(&mut self, bytes: &[u8]) {
-        self.is_in_lanes = self.is_in_lanes && self.with_stream(|_| ()).is_some();
+        self.is_in_lanes = self.is_in_lanes && self.with_body(|_| ()).is_some();
         if !self.is_in_lanes {
             self.hash.update(bytes);
         }
@@ -51,7 +54,7 @@ impl ChunkDigests {
     /// Ends the current chunk and begins the next one.
     pub fn end_chunk(&mut self) {
         if self.is_in_lanes
-            && let Some(continues) = self.with_stream(Stream::end_chunk)
+            && let Some(continues) = self.with_body(Body::end_chunk)
         {
             self.is_in_lanes = continues;
             self.ended_in_lanes += 1;
@@ -67,7 +70,7 @@ impl ChunkDigests {
         if self.ended_in_lanes == 0 {
             return self.digests.pop_front();
         }
-        let digest = self.with_stream(Stream::take_chunk_digest)??;
+        let digest = self.with_body(Body::take_chunk_digest)??;
         self.ended_in_lanes -= 1;
         Some(digest)
     }
@@ -84,6 +87,8 @@ impl ChunkDigests {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::lanes::body::PENDING_PIECES;
+    use crate::lanes::{ALL_PENDING_BYTES, PENDING_BYTES};
     use bytes::Bytes;
     use proptest::prelude::*;
     use sha2::Digest;
@@ -96,7 +101,7 @@ mod tests {
     fn chunks_wait_for_another_body_but_not_without_bounds() {
         let lanes = DigestLanes::new();
         let (mut body, _stalled) = (lanes.stream(false), lanes.stream(false));
-        let mut chunks = ChunkDigests::new(Some(&body));
+        let mut chunks = ChunkDigests::of_stream(&body, false);
         for _ in 0..=PENDING_CHUNKS {
             assert_eq!(chunks.take(), None);
             chunks.update(&[7; 64]);
@@ -105,6 +110,65 @@ mod tests {
         }
         let digests: Vec<_> = std::iter::from_fn(|| chunks.take()).collect();
         assert_eq!(digests, [digest(&[7; 64]); PENDING_CHUNKS + 1]);
+    }
+
+    #[test]
+    fn the_chunks_of_a_lone_body_are_computed_when_they_fill_a_kernel() {
+        let mut body = DigestLanes::new().stream(false);
+        let mut chunks = ChunkDigests::of_stream(&body, true);
+        let pieces: Vec<Bytes> = (0..digest_kernels::most_sha256s())
+            .map(|byte| Bytes::from(vec![byte as u8; 64 << 10]))
+            .collect();
+        for piece in &pieces {
+            assert!(!body.compute_pass(false));
+            body.push(piece.clone());
+            chunks.end_chunk();
+            assert_eq!(chunks.take(), None);
+        }
+        assert_eq!(
+            std::iter::from_fn(|| body.compute_pass(false).then_some(())).count(),
+            2,
+            "half of each chunk in one pass"
+        );
+        for piece in &pieces {
+            assert_eq!(chunks.take(), Some(digest(piece)));
+            assert!(piece.is_unique());
+        }
+    }
+
+    #[test]
+    fn long_chunks_take_no_more_memory_than_other_bytes() {
+        for bodies in [1, 6, 20] {
+            let lanes = DigestLanes::new();
+            let mut streams: Vec<LaneDigest> = (0..bodies).map(|_| lanes.stream(false)).collect();
+            let chunks: Vec<ChunkDigests> = streams.iter().map(|stream| ChunkDigests::of_stream(stream, true)).collect();
+            let piece = Bytes::from(vec![7; 200_000]);
+            for number in (0..8).flat_map(|_| 0..bodies) {
+                streams[number].push(piece.clone());
+                let held: Vec<usize> = lanes.0.borrow().open.values().map(Body::pending_bytes).collect();
+                assert!(held.iter().all(|bytes| *bytes <= PENDING_BYTES) && held.iter().sum::<usize>() <= ALL_PENDING_BYTES);
+            }
+            let expected = digest(&piece.repeat(8));
+            for mut chunks in chunks {
+                chunks.end_chunk();
+                chunks.flush();
+                assert_eq!(chunks.take(), Some(expected));
+            }
+        }
+    }
+
+    #[test]
+    fn a_chunk_that_trickles_in_holds_few_buffers() {
+        let mut body = DigestLanes::new().stream(false);
+        let mut chunks = ChunkDigests::of_stream(&body, true);
+        let pieces: Vec<Bytes> = (0..=255).map(|byte| Bytes::from(vec![byte; 100])).collect();
+        for piece in &pieces {
+            body.push(piece.clone());
+            assert!(pieces.iter().filter(|piece| !piece.is_unique()).count() <= PENDING_PIECES);
+        }
+        chunks.end_chunk();
+        chunks.flush();
+        assert_eq!(chunks.take(), Some(digest(&pieces.concat())));
     }
 
     #[test]
@@ -131,10 +195,16 @@ mod tests {
             ),
             bodies in 1..=5usize,
             with_sha256 in proptest::array::uniform5(proptest::bool::weighted(0.2)),
+            skips_md5 in proptest::array::uniform5(proptest::bool::weighted(0.2)),
+            side_by_side: [bool; 5],
         ) {
             let lanes = DigestLanes::new();
             let mut streams: Vec<LaneDigest> = with_sha256[..bodies].iter().map(|wanted| lanes.stream(*wanted)).collect();
-            let mut chunks: Vec<ChunkDigests> = streams.iter().map(|stream| ChunkDigests::new(Some(stream))).collect();
+            let mut chunks: Vec<ChunkDigests> =
+                streams.iter().zip(side_by_side).map(|(stream, wanted)| ChunkDigests::of_stream(stream, wanted)).collect();
+            for (stream, _) in streams.iter_mut().zip(skips_md5).filter(|(_, skips)| *skips) {
+                stream.skip_md5();
+            }
             let (mut all, mut expected, mut found) = (vec![Vec::new(); bodies], vec![Vec::new(); bodies], vec![Vec::new(); bodies]);
             for (at, (number, length, cut)) in steps.into_iter().enumerate() {
                 let number = number % bodies;
@@ -153,7 +223,7 @@ mod tests {
                 found[number].extend(std::iter::from_fn(|| chunks.take()));
                 prop_assert_eq!(&found[number], &expected[number]);
                 let digests = stream.finish();
-                prop_assert_eq!(digests.md5, Some(md5::Md5::digest(&all[number]).into()));
+                prop_assert_eq!(digests.md5, (!skips_md5[number]).then(|| md5::Md5::digest(&all[number]).into()));
                 prop_assert_eq!(digests.sha256, with_sha256[number].then(|| digest(&all[number])));
             }
         }

@@ -3,8 +3,10 @@
 //! The worker copies the states, computes one slice without the lock, and stores the new states. So the stream is consistent at all times,
 //! and its owner can recall it without waiting for a worker that is slow or gone.
 
+use crate::lanes::body::{Body, Pass};
+use crate::lanes::chunk_queue;
 use crate::lanes::stream::Stream;
-use crate::simd::md5::Lane;
+use crate::simd::digest_kernels;
 use crate::simd::words::BLOCK_BYTES;
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -14,6 +16,8 @@ use std::task::{Context, Poll, Waker};
 
 /// Most bytes that a worker computes at once: about 40 microseconds with SHA extensions.
 const SLICE_BYTES: usize = 32 << 10;
+/// The same for each of the chunks that it computes side by side: about 200 microseconds without SHA extensions.
+const CHUNK_SLICE_BYTES: usize = 16 << 10;
 /// The owner waits when more bytes are pending, and continues at [`RESUME_BYTES`]. The gap saves wakeups.
 const PAUSE_BYTES: usize = 768 << 10;
 const RESUME_BYTES: usize = 512 << 10;
@@ -21,7 +25,7 @@ const RESUME_BYTES: usize = 512 << 10;
 #[derive(Debug)]
 struct State {
     /// `None` after the recall.
-    stream: Option<Stream>,
+    body: Option<Body>,
     owner: Option<Waker>,
     worker: Option<Waker>,
 }
@@ -43,6 +47,8 @@ pub(crate) struct Offloaded {
     shared: Shared,
     /// The owner drops the last reference to each piece, because buffers return to the pool of the thread that drops them.
     pieces: VecDeque<Bytes>,
+    /// The pieces that waited when the offload began. Unlike `pieces`, they may overlap and have gaps.
+    earlier_pieces: Vec<Bytes>,
     piece_bytes: usize,
     /// As of the owner's last access.
     pending_bytes: usize,
@@ -53,17 +59,18 @@ pub(crate) struct Offloaded {
 pub struct DigestWorker(Shared);
 
 impl Offloaded {
-    pub(crate) fn new(stream: Stream) -> (Offloaded, DigestWorker) {
-        let (pieces, pending_bytes) = (stream.pending().clone(), stream.pending_bytes());
+    pub(crate) fn new(body: Body) -> (Offloaded, DigestWorker) {
+        let (earlier_pieces, pending_bytes) = (body.pending(), body.pending_bytes());
         let shared = Shared(Arc::new(Mutex::new(State {
-            stream: Some(stream),
+            body: Some(body),
             owner: None,
             worker: None,
         })));
         let offloaded = Offloaded {
             shared: shared.clone(),
-            pieces,
-            piece_bytes: pending_bytes,
+            pieces: VecDeque::new(),
+            earlier_pieces,
+            piece_bytes: 0,
             pending_bytes,
         };
         (offloaded, DigestWorker(shared))
@@ -75,17 +82,17 @@ impl Offloaded {
     pub(crate) fn has(&self, shared: &Shared) -> bool {
         Arc::ptr_eq(&self.shared.0, &shared.0)
     }
-    pub(crate) fn with_stream<T>(&self, action: impl FnOnce(&mut Stream) -> T) -> Option<T> {
-        self.shared.lock().stream.as_mut().map(action)
+    pub(crate) fn with_body<T>(&self, action: impl FnOnce(&mut Body) -> T) -> Option<T> {
+        self.shared.lock().body.as_mut().map(action)
     }
     /// Adds bytes, and releases the pieces that are computed.
     pub(crate) fn push(&mut self, bytes: Bytes) {
         self.piece_bytes += bytes.len();
         self.pieces.push_back(bytes.clone());
         let mut state = self.shared.lock();
-        if let Some(stream) = &mut state.stream {
-            stream.push(bytes);
-            self.pending_bytes = stream.pending_bytes();
+        if let Some(body) = &mut state.body {
+            body.push(bytes);
+            self.pending_bytes = body.pending_bytes();
         }
         let worker = state.worker.take();
         drop(state);
@@ -93,6 +100,9 @@ impl Offloaded {
         self.release_pieces();
     }
     fn release_pieces(&mut self) {
+        if self.piece_bytes >= self.pending_bytes {
+            self.earlier_pieces.clear();
+        }
         while let Some(piece) = self
             .pieces
             .pop_front_if(|piece| self.piece_bytes - piece.len() >= self.pending_bytes)
@@ -107,7 +117,7 @@ impl Offloaded {
     /// Ready when the owner may continue.
     pub(crate) fn poll_caught_up(&mut self, context: &Context<'_>) -> Poll<()> {
         let mut state = self.shared.lock();
-        self.pending_bytes = state.stream.as_ref().map_or(0, Stream::pending_bytes);
+        self.pending_bytes = state.body.as_ref().map_or(0, Body::pending_bytes);
         if self.pending_bytes > RESUME_BYTES {
             state.owner = Some(context.waker().clone());
             return Poll::Pending;
@@ -117,12 +127,12 @@ impl Offloaded {
         Poll::Ready(())
     }
     /// Takes the stream from the worker. A slice that is being computed is discarded.
-    pub(crate) fn recall(&self) -> Option<Stream> {
+    pub(crate) fn recall(&self) -> Option<Body> {
         let mut state = self.shared.lock();
-        let (stream, wakers) = (state.stream.take(), [state.owner.take(), state.worker.take()]);
+        let (body, wakers) = (state.body.take(), [state.owner.take(), state.worker.take()]);
         drop(state);
         wakers.into_iter().flatten().for_each(Waker::wake);
-        stream
+        body
     }
 }
 
@@ -132,40 +142,78 @@ impl Drop for Offloaded {
     }
 }
 
+/// What the worker computes next. Chunks wait until they fill a kernel, but the owner never waits for that.
+fn due_pass(body: &Body) -> Option<Pass> {
+    if body.pending_bytes() > RESUME_BYTES {
+        Some(body.oldest_pass())
+    } else if body.stream.pending_bytes() > 0 {
+        Some(Pass::Streams)
+    } else {
+        (chunk_queue::fill_kernel(body.waiting_chunks()) || body.has_too_many_pieces()).then_some(Pass::Chunks)
+    }
+}
+
 impl DigestWorker {
-    /// Waits until bytes are pending. False if the stream was recalled or dropped.
+    /// Waits until there are bytes to compute. False if the stream was recalled or dropped.
     pub async fn wait_for_bytes(&self) -> bool {
         poll_fn(|context| {
             let mut state = self.0.lock();
-            match &state.stream {
-                Some(stream) if stream.pending_bytes() == 0 => {
+            match &state.body {
+                Some(body) if due_pass(body).is_none() => {
                     state.worker = Some(context.waker().clone());
                     Poll::Pending
                 }
-                stream => Poll::Ready(stream.is_some()),
+                body => Poll::Ready(body.is_some()),
             }
         })
         .await
     }
 
-    /// Computes the next slice, and returns its length.
+    /// Computes the next slice, and returns by how many bytes that has reduced the backlog.
     pub fn compute_slice(&mut self) -> usize {
-        let next = self.0.lock().stream.as_ref().and_then(|stream| {
-            let Lane { md5, sha256, .. } = stream.lane();
-            Some((stream.pending().front()?.clone(), md5, sha256, stream.has_md5()))
-        });
-        let Some((piece, md5, sha256, has_md5)) = next else { return 0 };
-        let blocks = piece[..piece.len().min(SLICE_BYTES)].as_chunks().0;
-        let (count, (md5, sha256)) = (blocks.len(), Stream::compress(Lane { md5, sha256, blocks }, has_md5));
-        drop(piece);
+        let state = self.0.lock();
+        let Some(body) = &state.body else { return 0 };
+        match due_pass(body) {
+            None => 0,
+            Some(Pass::Streams) => {
+                let (Some(snapshot), has_md5) = (body.stream.snapshot(), body.stream.has_md5()) else {
+                    return 0;
+                };
+                drop(state);
+                let mut lane = snapshot.lane();
+                let count = lane.blocks.len().min(SLICE_BYTES / BLOCK_BYTES);
+                lane.blocks = &lane.blocks[..count];
+                let (md5, sha256) = Stream::compress(lane, has_md5);
+                drop(snapshot);
+                self.store(|body| body.stream.advance(count, md5, sha256))
+            }
+            Some(Pass::Chunks) => {
+                let chunks = body.waiting_chunks().take(digest_kernels::most_sha256s());
+                let snapshots: Vec<_> = chunks.filter_map(|(number, chunk)| Some((number, chunk.snapshot()?))).collect();
+                drop(state);
+                let lanes = snapshots.iter().map(|(number, snapshot)| (*number, snapshot.lane()));
+                let (count, states) = chunk_queue::compress(lanes, CHUNK_SLICE_BYTES / BLOCK_BYTES);
+                drop(snapshots);
+                self.store(|body| {
+                    if let Some(queue) = &mut body.queue {
+                        states.for_each(|(number, sha256)| queue.advance(number, count, sha256));
+                    }
+                })
+            }
+        }
+    }
+
+    /// Stores the states after a slice, unless the stream was recalled. Returns what `compute_slice` does.
+    fn store(&self, advance: impl FnOnce(&mut Body)) -> usize {
         let mut state = self.0.lock();
-        let Some(stream) = &mut state.stream else { return 0 };
-        stream.advance(count, md5, sha256);
-        let has_caught_up = stream.pending_bytes() <= RESUME_BYTES;
-        let owner = state.owner.take_if(|_| has_caught_up);
+        let Some(body) = &mut state.body else { return 0 };
+        let before = body.pending_bytes();
+        advance(body);
+        let after = body.pending_bytes();
+        let owner = state.owner.take_if(|_| after <= RESUME_BYTES);
         drop(state);
         owner.into_iter().for_each(Waker::wake);
-        count * BLOCK_BYTES
+        before - after
     }
 }
 
@@ -213,16 +261,51 @@ mod tests {
         assert_eq!(waiting.poll(&mut context), Poll::Ready(false));
     }
 
+    #[test]
+    fn a_worker_that_waits_for_more_chunks_never_holds_up_the_owner() {
+        let mut context = Context::from_waker(Waker::noop());
+        for (chunk_pieces, with_md5) in [(1, true), (1, false), (4, true), (40, true), (40, false)] {
+            let mut digest = DigestLanes::new().stream(false);
+            let mut chunks = ChunkDigests::of_stream(&digest, true);
+            assert!(with_md5 || digest.skip_md5());
+            let pieces: Vec<Bytes> = (0..40).map(|byte| Bytes::from(vec![byte; 64 << 10])).collect();
+            let (mut offload, mut computed) = (None, 0);
+            for (number, piece) in pieces.iter().enumerate() {
+                if number == 3 {
+                    offload = digest.offload();
+                }
+                digest.push(piece.clone());
+                if (number + 1) % chunk_pieces == 0 {
+                    chunks.end_chunk();
+                }
+                let Some((_, worker)) = &mut offload else { continue };
+                let held: Vec<&Bytes> = pieces.iter().filter(|piece| !piece.is_unique()).collect();
+                while pin!(worker.wait_for_bytes()).poll(&mut context).is_ready() {
+                    computed += worker.compute_slice();
+                }
+                assert!(!held.into_iter().any(Bytes::is_unique), "the worker must not free them");
+                assert!(pin!(digest.catch_up()).poll(&mut context).is_ready());
+            }
+            assert!(pieces[..30].iter().all(Bytes::is_unique));
+            assert!(((40 << 16) - RESUME_BYTES..=40 << 16).contains(&computed), "each byte counts once");
+            chunks.flush();
+            for chunk in pieces.chunks(chunk_pieces) {
+                assert_eq!(chunks.take(), Some(sha2::Sha256::digest(chunk.concat()).into()));
+            }
+        }
+    }
+
     proptest! {
         #[test]
         fn digests_are_correct_wherever_their_slices_are_computed(
             steps in proptest::collection::vec((0..8u8, prop_oneof![9 => (0..900usize).prop_map(|blocks| 64 * blocks), 1 => 0..3000usize]), 1..40),
             in_chunks: bool,
+            side_by_side: bool,
             with_md5: bool,
         ) {
             let lanes = DigestLanes::new();
             let (mut digest, _stalled) = (lanes.stream(!in_chunks), lanes.stream(false));
-            let mut chunks = ChunkDigests::new(in_chunks.then_some(&digest));
+            let mut chunks = if in_chunks { ChunkDigests::of_stream(&digest, side_by_side) } else { ChunkDigests::default() };
             prop_assert!(with_md5 || digest.skip_md5());
             let (mut all, mut expected, mut found, mut offload) = (Vec::new(), Vec::new(), Vec::new(), None);
             for (at, (step, length)) in steps.into_iter().enumerate() {

@@ -1,4 +1,4 @@
-//! One body whose digests are computed together with those of others.
+//! One message whose digests are computed together with those of others: a body, or one of its chunks.
 
 use crate::block_buffer::BlockBuffer;
 use crate::simd::digest_kernels;
@@ -17,7 +17,7 @@ pub struct LaneDigests {
     pub sha256: Option<[u8; 32]>,
 }
 
-/// The chunks of a body that has a SHA-256 for each.
+/// The chunks of a body, if the SHA-256 of each is computed in the same pass as the body's MD5.
 #[derive(Debug, Default)]
 struct Chunks {
     /// Where the chunk that is being computed begins in the body.
@@ -27,7 +27,7 @@ struct Chunks {
     digests: VecDeque<[u8; 32]>,
 }
 
-/// A body that is being read.
+/// A message that is being read.
 #[derive(Debug)]
 pub(crate) struct Stream {
     md5: [u32; 4],
@@ -40,6 +40,24 @@ pub(crate) struct Stream {
     /// The first piece begins at a block and has at least one.
     pending: VecDeque<Bytes>,
     pending_bytes: usize,
+}
+
+/// What [`Stream::lane`] refers to, for a computation without access to the stream.
+#[derive(Debug)]
+pub(crate) struct Snapshot {
+    md5: [u32; 4],
+    sha256: Option<[u32; 8]>,
+    piece: Bytes,
+}
+
+impl Snapshot {
+    pub(crate) fn lane(&self) -> Lane<'_> {
+        Lane {
+            md5: self.md5,
+            sha256: self.sha256,
+            blocks: self.piece.as_chunks().0,
+        }
+    }
 }
 
 impl Stream {
@@ -63,20 +81,27 @@ impl Stream {
     pub(crate) fn pending(&self) -> &VecDeque<Bytes> {
         &self.pending
     }
+    /// A copy of the states and of the next piece, if any bytes wait.
+    pub(crate) fn snapshot(&self) -> Option<Snapshot> {
+        Some(Snapshot {
+            md5: self.md5,
+            sha256: self.sha256,
+            piece: self.pending.front()?.clone(),
+        })
+    }
     pub(crate) fn has_md5(&self) -> bool {
         self.has_md5
     }
-    /// Stops computing the MD5. Returns whether a SHA-256 remains to be computed.
-    pub(crate) fn skip_md5(&mut self) -> bool {
+    /// Stops computing the MD5.
+    pub(crate) fn skip_md5(&mut self) {
         self.has_md5 = false;
-        self.has_sha256()
     }
     /// Whether the next blocks need a SHA-256.
     pub(crate) fn has_sha256(&self) -> bool {
         self.sha256.is_some()
     }
     /// How many bytes were added.
-    fn length(&self) -> u64 {
+    pub(crate) fn length(&self) -> u64 {
         self.buffer.length() + self.pending_bytes as u64
     }
     /// Adds bytes.

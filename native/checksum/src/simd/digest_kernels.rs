@@ -189,6 +189,16 @@ pub(crate) fn most_messages() -> usize {
     Kernels::detect().choose(usize::MAX, 0).messages
 }
 
+/// How many SHA-256s one kernel computes in vector lanes.
+pub(crate) fn most_sha256s() -> usize {
+    Registers::detect().messages()
+}
+
+/// Whether a SHA-256 is much cheaper beside others than alone. With SHA instructions, it costs little beside its own MD5.
+pub(crate) fn sha256_needs_lanes() -> bool {
+    !sha256::is_supported() && most_sha256s() > FEW_SHA256S
+}
+
 /// Adds the blocks of each message to its states. All have the same number of blocks, and those with a SHA-256 come first.
 pub(crate) fn compress(lanes: &mut [Lane<'_>]) {
     let mut kernels = Kernels::detect();

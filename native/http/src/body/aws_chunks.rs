@@ -1,7 +1,7 @@
 //! Reads aws-chunked bodies and checks their signatures. SDKs use them when they don't know the hash of a body before they send it.
 //!
-//! The SHA-256 of a chunk is computed together with the body's MD5, which may wait for other bodies. So a signature is checked some chunks
-//! later, and always before the end of the body or another error is reported.
+//! The SHA-256 of a chunk is computed together with the body's MD5 or with other chunks, and may wait for those. So a signature is checked
+//! some chunks later, and always before the end of the body or another error is reported.
 
 use crate::auth::chunk_signature::ChunkSigner;
 use crate::body::failure::{body_error, broken_chunks, refusal};
