@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use openlake_checksum::sha256::digest;
 use openlake_io::{Runtime, Socket};
-use openlake_tls::{NoSession, RECORD_BYTES, Room, Session, Wall, certificates, private_key};
+use openlake_tls::{NoSession, RECORD_BYTES, Room, ServerConfigs, Session, Wall, certificates, private_key, provider};
 use rustls::server::ServerSessionMemoryCache;
 use rustls::version::{TLS12, TLS13};
 use rustls::{Connection, ServerConfig, ServerConnection};
@@ -40,7 +40,7 @@ struct Inner {
     required: bool,
     /// A fingerprint of the options.
     id: [u8; 32],
-    config: Arc<ServerConfig>,
+    configs: ServerConfigs,
     wall: Arc<Wall>,
 }
 
@@ -51,8 +51,7 @@ impl ClientTls {
         let key = private_key(&options.key)?;
         let wall = Arc::new(Wall::default());
         let unusable = |error: rustls::Error| format!("the certificate cannot be used with this key: {error}");
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let mut config = ServerConfig::builder_with_details(provider, wall.clone())
+        let mut config = ServerConfig::builder_with_details(provider(), wall.clone())
             .with_protocol_versions(&[&TLS13, &TLS12])
             .map_err(unusable)?
             .with_no_client_auth()
@@ -66,7 +65,7 @@ impl ClientTls {
             inner: Arc::new(Inner {
                 required: options.required,
                 id: digest(parts.as_flattened()),
-                config: Arc::new(config),
+                configs: ServerConfigs::new(&config),
                 wall,
             }),
         })
@@ -79,8 +78,8 @@ impl ClientTls {
     /// Begins TLS with a client that has sent `early` already. The caller bounds the time.
     pub(crate) async fn accept(&self, runtime: &Runtime, socket: &Socket, early: Bytes) -> Result<Session, NoSession> {
         self.inner.wall.set_ms(runtime.wall_ms());
-        let connection =
-            ServerConnection::new(self.inner.config.clone()).map_err(|error| NoSession::Failed(std::io::Error::other(error)))?;
+        let config = self.inner.configs.choose(&early);
+        let connection = ServerConnection::new(config).map_err(|error| NoSession::Failed(std::io::Error::other(error)))?;
         Session::shake_hands(socket, Connection::Server(connection), early, ROOM).await
     }
 }

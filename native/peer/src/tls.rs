@@ -14,7 +14,6 @@ pub use session::{NoTls, Secured};
 use openlake_checksum::sha256::digest;
 use openlake_tls::{RECORD_BYTES, Wall, certificates, private_key};
 use rustls::client::Resumption;
-use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
@@ -73,7 +72,7 @@ impl PeerTls {
                 .map_err(|error| format!("the CA certificate cannot be used: {error}"))?;
         }
         let roots = Arc::new(roots);
-        let provider: Arc<CryptoProvider> = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = openlake_tls::provider();
         let wall = Arc::new(Wall::default());
         let unusable = |error: rustls::Error| format!("the certificate cannot be used with this key: {error}");
         let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone())

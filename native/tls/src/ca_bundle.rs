@@ -1,6 +1,7 @@
 //! The trusted CAs for TLS endpoints.
 
 use crate::certificates::certificates;
+use crate::suites::provider;
 use crate::wall::Wall;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
@@ -33,8 +34,7 @@ impl CaBundle {
         if known == 0 {
             return Err("the CA bundle contains no usable certificate".to_owned());
         }
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let standard = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
+        let standard = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider()).build();
         let standard = standard.map_err(|error| error.to_string())?;
         CaBundle::with_verifier(Arc::new(Verifier { standard, trusted }))
     }
@@ -42,8 +42,7 @@ impl CaBundle {
     /// Trusts the servers that `verifier` accepts.
     pub fn with_verifier(verifier: Arc<dyn ServerCertVerifier>) -> Result<CaBundle, String> {
         let wall = Arc::new(Wall::default());
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let builder = ClientConfig::builder_with_details(provider, wall.clone())
+        let builder = ClientConfig::builder_with_details(provider(), wall.clone())
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?;
         let config = builder.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth();

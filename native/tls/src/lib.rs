@@ -1,4 +1,4 @@
-//! TLS over `openlake_io` sockets: sessions, PEM parsing, a client's CA bundle, and the clock for certificate validation.
+//! TLS over `openlake_io` sockets: sessions, cipher suites, PEM parsing, a client's CA bundle, and the clock for certificate validation.
 //!
 //! Peer links and the S3 port both use it. Each configures its own certificates and trusted CAs.
 
@@ -7,11 +7,13 @@
 mod ca_bundle;
 mod certificates;
 mod session;
+mod suites;
 mod wall;
 
 pub use ca_bundle::CaBundle;
 pub use certificates::{certificates, private_key};
 pub use session::{HANDSHAKE, NoSession, Progress, Room, Session};
+pub use suites::{ServerConfigs, provider};
 pub use wall::Wall;
 
 /// For `max_fragment_size` of a configuration: a bit less than the 16 KiB that a record may have.

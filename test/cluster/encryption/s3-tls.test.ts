@@ -132,6 +132,26 @@ test('TLS 1.2 and 1.3 are spoken, and nothing older', async () => {
     await assert.rejects(shakeHands(version), /alert (protocol version|handshake failure)/);
 });
 
+test('clients get AES-128, unless they lack it or prefer ChaCha20', async () => {
+  const [host, port] = config.listen.s3.split(':');
+  const cases: readonly (readonly [tls.ConnectionOptions, RegExp])[] = [
+    [{}, /^TLS_AES_128_GCM_SHA256$/],
+    [{ ciphers: 'TLS_AES_256_GCM_SHA384' }, /^TLS_AES_256_GCM_SHA384$/],
+    [{ ciphers: 'TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256' }, /^TLS_CHACHA20_POLY1305_SHA256$/],
+    [{ maxVersion: 'TLSv1.2', ciphers: 'AES256:AES128' }, /_AES_128_GCM_/],
+    [{ maxVersion: 'TLSv1.2', ciphers: 'CHACHA20:AES128' }, /_CHACHA20_/],
+  ];
+  for (const [options, expected] of cases) {
+    const socket = tls.connect({ host, port: Number(port), ca: ours.pem, ...options });
+    try {
+      await once(socket, 'secureConnect');
+      assert.match(socket.getCipher().standardName, expected);
+    } finally {
+      socket.destroy();
+    }
+  }
+});
+
 test('a policy can require a TLS version', async () => {
   const s3 = client({ keepAlive: false });
   const object = { Bucket: 'modern', Key: 'k' };
