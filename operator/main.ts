@@ -1,5 +1,6 @@
 /** The operator's process: `node operator/main.ts`, in a pod or with --kubeconfig. */
 import { hostname } from 'node:os';
+import { exitAfterOutput } from '../node/runtime/exit.ts';
 import { installedVersion } from '../node/runtime/installation.ts';
 import { messageOf } from '../node/text/message-of.ts';
 import { operatorHelp } from './main/help.ts';
@@ -22,12 +23,12 @@ if (import.meta.main) {
   const args = process.argv.slice(2);
   if (args.includes('--help') || args.includes('--version')) {
     process.stdout.write(args.includes('--help') ? operatorHelp : `${installedVersion()}\n`);
-    process.exit(0);
+    await exitAfterOutput(0);
   }
   try {
-    process.exit(await operatorProcess(args));
+    await exitAfterOutput(await operatorProcess(args));
   } catch (error) {
     process.stderr.write(`openlake operator: ${messageOf(error)}\n`);
-    process.exit(1);
+    await exitAfterOutput(1);
   }
 }

@@ -6,6 +6,7 @@ import type { Channel } from '../benchmark/members.ts';
 import { BENCHMARK_HELP, BENCHMARK_OPTIONS, readBenchmarkOptions } from '../benchmark/options.ts';
 import { keepAliveAgents } from '../client/http-request.ts';
 import { every, pause, wallMs } from '../engine/clock.ts';
+import { exitAfterOutput } from '../runtime/exit.ts';
 import { printable } from '../text/escape.ts';
 import { messageOf } from '../text/message-of.ts';
 import { asUsage } from './run-command.ts';
@@ -64,5 +65,5 @@ export async function benchCluster(words: readonly string[]): Promise<number> {
     },
   );
   // Requests to a node that hangs, and the renewals of leases, would keep the process.
-  return process.exit(exitCode);
+  return await exitAfterOutput(exitCode);
 }

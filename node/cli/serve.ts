@@ -13,6 +13,7 @@ import { type Engine, startEngine } from '../engine/engine.ts';
 import { checkPortIsFree } from '../main/listeners/ports.ts';
 import { createLog } from '../main/log.ts';
 import { nodeTables } from '../main/node-tables.ts';
+import { exitAfterOutput } from '../runtime/exit.ts';
 import { s3Router } from '../s3/router.ts';
 import { messageOf } from '../text/message-of.ts';
 import { awsEnvironment } from './aws-environment.ts';
@@ -95,8 +96,8 @@ async function main(words: readonly string[]): Promise<number> {
 // The reader of stdout may exit first, as in `| head`. That must not stop the server.
 process.stdout.on('error', () => undefined);
 try {
-  process.exit(await main(process.argv.slice(2)));
+  await exitAfterOutput(await main(process.argv.slice(2)));
 } catch (error) {
   process.stderr.write(`openlake serve: ${messageOf(error)}\n`);
-  process.exit(1);
+  await exitAfterOutput(1);
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 /** The `openlake` command: runs the command that the arguments name, and turns errors into messages and exit codes. */
+import { exitAfterOutput } from '../../node/runtime/exit.ts';
 import { installedVersion } from '../../node/runtime/installation.ts';
 import { LocalError } from '../local/local-error.ts';
 import { printable } from '../local/terminal-text.ts';
@@ -83,4 +84,4 @@ async function main(args: readonly string[]): Promise<number> {
 
 // The reader of stdout may exit first, as in `| head`. That must not stop a cluster.
 process.stdout.on('error', () => undefined);
-process.exit(await main(process.argv.slice(2)));
+await exitAfterOutput(await main(process.argv.slice(2)));

@@ -1,6 +1,7 @@
 /** The `openlake` command: help of each command, exit codes, and messages. */
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
@@ -80,6 +81,20 @@ test('openlake plan prints members, layout and objects, and no secrets', async (
   );
   const json = await openlake('plan', '--file', minimal, '--json');
   assert.equal((parse(json.output) as { objects: unknown[] }).objects.length, 7);
+});
+
+test('output that exceeds a pipe reaches a slow reader in full, and a reader that leaves ends the command', () => {
+  using folder = temporaryFolder();
+  const file = path.join(folder.path, 'lake.yaml');
+  writeFileSync(file, readFileSync(minimal, 'utf8').replace('count: 4', 'count: 64'));
+  const main = path.resolve(import.meta.dirname, '../../operator/cli/main.ts');
+  const into = (reader: string): string =>
+    execFileSync('sh', ['-c', `"$@" | ${reader}`, 'sh', process.execPath, main, 'plan', '--file', file, '--json'], { encoding: 'utf8' });
+  // The reader pauses after the first line, when the command has written everything.
+  const output = into('(read -r first; sleep 1; echo "$first"; cat)');
+  assert.ok(output.length > 100_000, `${output.length} bytes`);
+  assert.equal((JSON.parse(output) as { members: unknown[] }).members.length, 64);
+  assert.equal(into('head -n 1'), '{\n');
 });
 
 test('openlake plan shows the remotes of the nodes without their keys', async () => {
