@@ -87,6 +87,8 @@ podMonitor:
   enabled: false
   # Scrapes the storage nodes in all watched namespaces, on their admin port (9002 by default).
   storageNodes: false
+  # Drops the series by peer, whose number grows with the square of the nodes. openlake_peer_connected stays, for an alert.
+  dropPeerMetrics: false
   interval: 30s
   labels: {}
 

@@ -33,6 +33,7 @@ storagePriorityClass:
 podMonitor:
   enabled: true
   storageNodes: true
+  dropPeerMetrics: true
   interval: 15s
   labels:
     release: monitoring

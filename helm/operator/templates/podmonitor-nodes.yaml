@@ -26,4 +26,10 @@ spec:
           targetLabel: openlake_cluster
         - sourceLabels: [__meta_kubernetes_pod_node_name]
           targetLabel: node_name
+      {{- if .Values.podMonitor.dropPeerMetrics }}
+      metricRelabelings:
+        - sourceLabels: [__name__]
+          regex: openlake_peer_(encrypted|round_trip_seconds|rdma_bytes_total|rdma_failures_total)
+          action: drop
+      {{- end }}
 {{- end }}
