@@ -8,6 +8,7 @@
  * Exit codes: 0 after SIGTERM or SIGINT, 1 when the node cannot start or continue, 2 for invalid usage or configuration.
  */
 import { parseArgs } from 'node:util';
+import { withinOpenFiles } from './config/connections.ts';
 import { keepLastGood, lastGoodPath } from './config/last-good.ts';
 import { ConfigError } from './config/load.ts';
 import { watchConfigFile } from './config/watch.ts';
@@ -20,6 +21,7 @@ import { HostCluster } from './main/hosts/host-cluster.ts';
 import { createLog } from './main/log.ts';
 import { adjustOomScore } from './main/oom-score.ts';
 import { StorageNode } from './main/storage-node.ts';
+import { exitAfterOutput } from './runtime/exit.ts';
 import { prepareFabricEnvironment } from './runtime/fabric-environment.ts';
 import { installedVersion } from './runtime/installation.ts';
 import { messageOf } from './text/message-of.ts';
@@ -33,8 +35,8 @@ Runs one storage node. FILE is its TOML configuration (docs/operating/hosts.md, 
            files of several hosts, also reports where they disagree. Exits with 0 if the files are valid, otherwise with 2.
 `;
 
-const file = readArguments();
-const first = readFiles(file);
+const file = await readArguments();
+const first = await readFiles(file);
 const log = createLog({ level: first.config.log.level, wallMs, write: (line) => process.stderr.write(line) });
 surviveFaults(process, log);
 adjustOomScore(process.env['OOM_SCORE_ADJUST'], log);
@@ -51,6 +53,9 @@ if (first.hostWarnings !== undefined) {
   log.info(summary.join('; '));
   for (const warning of [...first.hostWarnings, ...warnings]) log.warn(warning);
 }
+const { max_connections } = first.config.limits;
+if (withinOpenFiles(max_connections) < max_connections)
+  log.warn(`limits.max_connections is ${max_connections}, but the limit of open files allows only ${withinOpenFiles(max_connections)}`);
 const node = new StorageNode({
   first,
   keep: (files) => keepLastGood(file, files),
@@ -85,10 +90,10 @@ async function end(code: number, options: { readonly hurry: boolean } = { hurry:
   process.exit();
 }
 
-function readArguments(): string {
+async function readArguments(): Promise<string> {
   if (process.argv[2] === '--version') {
     process.stdout.write(`${installedVersion()}\n`);
-    process.exit(0);
+    return exitAfterOutput(0);
   }
   const options = { config: { type: 'string', multiple: true }, check: { type: 'boolean' }, help: { type: 'boolean' } } as const;
   let values: { readonly config?: readonly string[]; readonly check?: boolean; readonly help?: boolean };
@@ -99,20 +104,20 @@ function readArguments(): string {
   }
   if (values.help === true) {
     process.stdout.write(USAGE);
-    process.exit(0);
+    return exitAfterOutput(0);
   }
   const [path, ...more] = values.config ?? [];
   if (path === undefined) return refuse(`--config is missing\n${USAGE}`);
   if (values.check === true) {
     const { text, isGood } = checkFiles([path, ...more]);
     process.stdout.write(text);
-    process.exit(isGood ? 0 : 2);
+    return exitAfterOutput(isGood ? 0 : 2);
   }
   if (more.length > 0) return refuse(`--config was given ${more.length + 1} times: a node has one file\n${USAGE}`);
   return path;
 }
 
-function readFiles(path: string): FirstFiles {
+async function readFiles(path: string): Promise<FirstFiles> {
   try {
     return readFirstFiles(path);
   } catch (error) {
@@ -122,7 +127,7 @@ function readFiles(path: string): FirstFiles {
 }
 
 /** Wrong usage or configuration. */
-function refuse(text: string): never {
+function refuse(text: string): Promise<never> {
   process.stderr.write(text);
-  process.exit(2);
+  return exitAfterOutput(2);
 }

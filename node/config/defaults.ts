@@ -25,7 +25,7 @@ export const DEFAULT_MEMORY_BYTES = 256 * 1024 * 1024;
 /** Below this the buffer pool (half of it) holds fewer than 16 stripes of 16 shards, and uploads would starve. */
 export const MINIMUM_MEMORY_BYTES = 64 * 1024 * 1024;
 
-/** Connections per node, clients and peers together: half of the 8192 descriptors that common runtimes allow. */
+/** Half of the 8192 descriptors that common runtimes allow. A large memory budget raises it (connections.ts). */
 export const DEFAULT_MAX_CONNECTIONS = 4096;
 
 /** Longer than any healthy client needs for its headers, and short enough to shed Slowloris attacks. */

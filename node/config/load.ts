@@ -7,6 +7,7 @@
 import { isObject } from '../text/json.ts';
 import { messageOf } from '../text/message-of.ts';
 import { check, describeProblem, joinEndpoint, type Problem, Unshown } from './check.ts';
+import { defaultMaxConnections } from './connections.ts';
 import { DEFAULT_ADMIN_PORT, DEFAULT_PEER_PORT, DEFAULT_S3_PORT } from './defaults.ts';
 import { readConfigText } from './file.ts';
 import { configHash } from './hash.ts';
@@ -86,7 +87,7 @@ function checkWithLaterKeys(
 function checkDocument(document: Readonly<Record<string, unknown>>): ParseResult {
   const { value, problems } = check(NodeConfigSchema, withListenDefaults(document));
   if (problems.length > 0) return { kind: 'invalid', problems };
-  const config = value as NodeConfig;
+  const config = withConnectionsDefault(value as NodeConfig, document);
   const broken = checkRules(config);
   return broken.length > 0 ? { kind: 'invalid', problems: broken } : { kind: 'ok', config };
 }
@@ -126,6 +127,12 @@ export function loadHostRecord(file: string): HostRecord | undefined {
     const expected = `what this host wrote there (${reason}); restore it, or delete it if other hosts still have theirs, and this host fetches it from them`;
     throw new ConfigError(file, [{ path: 'the record of the cluster', value: hostRecordPath(file), expected }]);
   }
+}
+
+/** The default depends on the memory budget, which is a number only after the check. */
+function withConnectionsDefault(config: NodeConfig, { limits }: Readonly<Record<string, unknown>>): NodeConfig {
+  if (isObject(limits) && limits['max_connections'] !== undefined) return config;
+  return { ...config, limits: { ...config.limits, max_connections: defaultMaxConnections(config.io.memory_bytes) } };
 }
 
 /** The defaults of `[listen]` depend on node.address, which the schema cannot express. */

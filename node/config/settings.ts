@@ -84,7 +84,10 @@ export const Network = Type.Object(
 
 export const Limits = Type.Object(
   {
-    /** Maximum number of open [client connections](#slow-and-idle-clients). */
+    /**
+     * Maximum number of open [client connections](#slow-and-idle-clients). Above 1 GiB of `io.memory_bytes`, the default is one for each
+     * 256 KiB, up to 32,768. A value above 4,096 is capped at three quarters of the hard limit of open files.
+     */
     max_connections: Type.Integer({ minimum: 16, maximum: 1_000_000, default: DEFAULT_MAX_CONNECTIONS }),
     /** Timeout for receiving the headers of a request. */
     head_timeout_ms: TimeoutMs(DEFAULT_HEAD_TIMEOUT_MS),

@@ -1,5 +1,6 @@
 /** The settings that the data plane receives as JSON: `Tables` in native/http and `NodeSettings` in native/node. Pure. */
 import { isIPv6 } from 'node:net';
+import { withinOpenFiles } from '../config/connections.ts';
 import type { ConsoleTable } from '../config/console.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { settingsOf } from '../config/settings.ts';
@@ -28,8 +29,10 @@ type ServerConfig = Parameters<typeof settingsOf>[0] &
 export function nodeTables(config: ServerConfig) {
   const { id: owner, region } = config.cluster;
   const [accessLogBucket = '', ...prefix] = config.log?.access_log_bucket?.split('/') ?? [];
+  const settings = settingsOf(config);
   return {
-    ...settingsOf(config),
+    ...settings,
+    'limits.max_connections': withinOpenFiles(settings['limits.max_connections'] as number),
     region,
     owner,
     account: accountIdOf(owner),

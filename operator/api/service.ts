@@ -97,6 +97,16 @@ export const Service = Type.Object(
         description: 'Domains for virtual-hosted-style requests, such as `BUCKET.s3.example.com`. If unset, only path-style works.',
       }),
     ),
+    maxConnections: Type.Optional(
+      Type.Integer({
+        minimum: 16,
+        maximum: 1_000_000,
+        nodeKey: 'limits.max_connections',
+        description:
+          'Maximum number of client connections of each node. An idle one takes about 25 KiB of `io.memory`. Defaults to one for each ' +
+          '256 KiB of `io.memory`, from 4,096 to 32,768.',
+      }),
+    ),
     accessLog: Type.Enum(['Off', 'Changes', 'All'], {
       default: 'Off',
       nodeKey: 'log.access_log',

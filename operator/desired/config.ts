@@ -5,13 +5,13 @@
  */
 import { createHash } from 'node:crypto';
 import { joinEndpoint } from '../../node/config/check.ts';
+import { defaultMaxConnections } from '../../node/config/connections.ts';
 import {
   DEFAULT_BODY_TIMEOUT_MS,
   DEFAULT_DRAIN_DELAY_MS,
   DEFAULT_DRAIN_TIMEOUT_MS,
   DEFAULT_HEAD_TIMEOUT_MS,
   DEFAULT_IDLE_TIMEOUT_MS,
-  DEFAULT_MAX_CONNECTIONS,
   DEFAULT_PEER_TIMEOUT_MS,
 } from '../../node/config/defaults.ts';
 import { joinParts, SHARED_FILE } from '../../node/config/file.ts';
@@ -156,7 +156,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
       ...io,
     },
     limits: {
-      max_connections: DEFAULT_MAX_CONNECTIONS,
+      max_connections: defaultMaxConnections(parseBytes(spec.io.memory)),
       head_timeout_ms: DEFAULT_HEAD_TIMEOUT_MS,
       idle_timeout_ms: DEFAULT_IDLE_TIMEOUT_MS,
       body_timeout_ms: DEFAULT_BODY_TIMEOUT_MS,

@@ -6,6 +6,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { joinEndpoint } from '../../../node/config/check.ts';
+import { defaultMaxConnections } from '../../../node/config/connections.ts';
 import { layoutOf } from '../../../node/config/layout-record.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import type { RemoteConfig } from '../../../node/config/remotes.ts';
@@ -117,7 +118,9 @@ function describeCluster(
     };
   });
   const [own] = config.nodes;
-  const { io, network, ...otherSections } = specFieldsOf(config);
+  // The limit is always rendered. At its default, it must go on following the memory budget.
+  const isDefault = config.limits.max_connections === defaultMaxConnections(config.io.memory_bytes);
+  const { io, network, ...otherSections } = specFieldsOf(isDefault ? { ...config, limits: {} } : config);
   const { peer_tls, s3_tls } = config;
   // If the name is wrong, the next start asks for the missing folder. It must not start without TLS.
   const peer = {

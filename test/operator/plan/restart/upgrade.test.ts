@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1DaemonSet } from '@kubernetes/client-node';
+import { SHARED_FILE } from '../../../../node/config/file.ts';
 import { RESTART_FIELDS, REVISION } from '../../../../operator/api/annotations.ts';
 import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedChild, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { runningSnapshot } from '../../sample-snapshot.ts';
-import { condition, message, withSpec } from '../pass-views.ts';
+import { condition, filesOf, message, withFields, withSpec } from '../pass-views.ts';
 
 /** The annotation of 0.1.0: a hash of the whole pod, without the fields in it. */
 const OLD = '0123456789abcdef';
@@ -41,6 +42,21 @@ test('pods of 0.1.0 keep running, and have the latest revision', () => {
   const again = planPass(written(snapshot, pass));
   assert.equal(templateOf(again)?.[REVISION], OLD);
   assert.equal(again.status.rollout, undefined);
+});
+
+test('the limit of connections changes without a restart, also on nodes that apply it only at their next start', () => {
+  const snapshot = runningSnapshot();
+  const answers = [...snapshot.answers].map(
+    ([id, answer]) => [id, { ...answer, config: answer.config && { ...answer.config, restartKeys: ['limits.max_connections'] } }] as const,
+  );
+  for (const [service, limit] of [
+    [{}, 32_768],
+    [{ maxConnections: 50_000 }, 50_000],
+  ] as const) {
+    const pass = planPass(withFields({ ...snapshot, answers: new Map(answers) }, { service }));
+    assert.match(filesOf(pass)[SHARED_FILE] ?? '', new RegExp(`^max_connections = ${limit}$`, 'm'));
+    assert.equal(pass.status.rollout, undefined);
+  }
 });
 
 test('a change after the upgrade restarts them, and the status names the cause', () => {
