@@ -1668,6 +1668,11 @@ spec:
                         maxLength: 253
                       maxItems: 16
                       description: Domains for virtual-hosted-style requests, such as `BUCKET.s3.example.com`. If unset, only path-style works.
+                    maxConnections:
+                      type: integer
+                      minimum: 16
+                      maximum: 1000000
+                      description: Maximum number of client connections of each node. An idle one takes about 25 KiB of `io.memory`. Defaults to one for each 256 KiB of `io.memory`, from 4,096 to 32,768.
                     accessLog:
                       type: string
                       enum:
@@ -1987,7 +1992,7 @@ spec:
                         - Rolling
                         - OnApproval
                       default: Rolling
-                      description: "`Rolling`: nodes restart automatically, one at a time. `OnApproval`: each rollout waits for an annotation."
+                      description: "`Rolling`: nodes restart automatically. `OnApproval`: each rollout waits for an annotation."
                     availability:
                       type: string
                       enum:
@@ -1997,12 +2002,22 @@ spec:
                         - KeepReadable
                       default: KeepWritable
                       description: "Quorum to keep during a restart: `Writable` or `Readable`. `KeepWritable` and `KeepReadable` are synonyms."
+                    maxUnavailable:
+                      description: Maximum number of nodes that restart at once, or a percentage of all nodes, rounded up. Nodes that are down for other reasons do not count. Nodes that share an erasure set never restart together. Defaults to `100%`.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: "type(self) == string ? self.matches('^(100|[1-9][0-9]?)%$') : self >= 1 && self <= 256"
+                          message: expected an integer from 1 to 256, or a percentage from 1% to 100%
                     minReadySeconds:
                       type: integer
                       minimum: 0
                       maximum: 3600
                       default: 30
-                      description: How long a restarted node must have been ready before the next one restarts. Twice as long for the first one.
+                      description: How long restarted nodes must have been ready before the next ones restart. Twice as long for the first node.
                     progressDeadlineSeconds:
                       type: integer
                       minimum: 10
@@ -2721,6 +2736,20 @@ spec:
                     currentDrives:
                       type: integer
                       description: Number of its drives that were serving before the restart.
+                    concurrent:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          id:
+                            type: integer
+                          drives:
+                            type: integer
+                            description: Number of its drives that were serving before the restart.
+                        required:
+                          - id
+                      maxItems: 256
+                      description: The members that are restarting besides `current`.
                     first:
                       type: integer
                       description: ID of the member that was restarted first (the canary).

@@ -39,7 +39,7 @@ const table = {
   Deleting: { place: 'Ready', impact: 'pods are deleted; data is retained' },
   UpToDate: { place: 'Reconciling', impact: 'none' },
   Progressing: { place: 'Reconciling', impact: 'none' },
-  RollingRestart: { place: 'Reconciling', impact: 'one node at a time is unavailable' },
+  RollingRestart: { place: 'Reconciling', impact: 'one node of each erasure set is unavailable at a time' },
   Paused: { place: 'Reconciling', impact: 'only the status is updated' },
   SwitchingTls: { place: 'Reconciling', impact: 'none' },
   ChangingMasterKey: { place: 'Reconciling', impact: 'none: new objects use the previous master key until all nodes have the new one' },

@@ -54,6 +54,11 @@ const Member = Type.Object({
   ),
 });
 
+const Restarting = Type.Object({
+  id: Type.Integer(),
+  drives: Type.Optional(Type.Integer({ description: 'Number of its drives that were serving before the restart.' })),
+});
+
 /** The current or most recent rolling restart. */
 const Rollout = Type.Object({
   id: Type.String({ maxLength: 64 }),
@@ -63,6 +68,7 @@ const Rollout = Type.Object({
   current: Type.Optional(Type.Integer({ description: 'ID of the member that is restarting. Recorded before its pod is deleted.' })),
   currentSince: Type.Optional(Type.String({ maxLength: 40 })),
   currentDrives: Type.Optional(Type.Integer({ description: 'Number of its drives that were serving before the restart.' })),
+  concurrent: Type.Optional(Type.Array(Restarting, { maxItems: 256, description: 'The members that are restarting besides `current`.' })),
   first: Type.Optional(Type.Integer({ description: 'ID of the member that was restarted first (the canary).' })),
   blockedReason: Type.Optional(Type.String({ maxLength: 64 })),
   blockedMessage: Type.Optional(Type.String({ maxLength: 512 })),
@@ -246,3 +252,9 @@ export type Condition = Type.Static<typeof Condition>;
 export type RolloutStatus = Type.Static<typeof Rollout>;
 export type MemberStatus = Type.Static<typeof Member>;
 export type LayoutStatus = Type.Static<typeof LayoutSchema>;
+export type Restarting = Type.Static<typeof Restarting>;
+
+/** All members that a rollout is restarting. */
+export function batchOf({ current, currentDrives, concurrent = [] }: Partial<RolloutStatus> = {}): Restarting[] {
+  return current === undefined ? [] : [{ id: current, ...(currentDrives !== undefined && { drives: currentDrives }) }, ...concurrent];
+}

@@ -4,8 +4,8 @@ import { isObject } from '../../node/text/json.ts';
 export type Json = { [key: string]: unknown };
 
 export function structural(schema: object): Json {
-  const { expected: _expected, sensitive: _sensitive, nodeKey: _nodeKey, required, ...source } = schema as Json;
-  if (Array.isArray(source['anyOf'])) return intOrString(source);
+  const { expected, sensitive: _sensitive, nodeKey: _nodeKey, required, ...source } = schema as Json;
+  if (Array.isArray(source['anyOf'])) return intOrString(source, expected as string | undefined);
   const result: Json = source['enum'] === undefined ? {} : { type: 'string' };
   for (const [key, value] of Object.entries(source)) {
     if (key === 'properties') result[key] = mapValues(value as Json, (child) => structural(child as object));
@@ -33,20 +33,21 @@ function innerDefaults(schema: Json): Json {
 }
 
 /** A union of integer and string, the only union that a structural schema can express. Its bounds become a validation rule. */
-function intOrString(source: Json): Json {
+function intOrString(source: Json, expected: string | undefined): Json {
   const { anyOf, ...rest } = source;
   const options = anyOf as Json[];
-  const word = options.find((option) => option['const'] !== undefined)?.['const'];
-  const bounds = options.find((option) => option['minimum'] !== undefined);
-  const result: Json = { ...rest, anyOf: [{ type: 'integer' }, { type: 'string' }], 'x-kubernetes-int-or-string': true };
-  if (typeof word !== 'string' || bounds === undefined) return { ...result, maxLength: 32 };
+  const word = options.find((option) => option['const'] !== undefined)?.['const'] as string | undefined;
+  const pattern = options.find((option) => option['pattern'] !== undefined)?.['pattern'] as string | undefined;
+  const bounds = options.find((option) => option['maximum'] !== undefined);
+  const result: Json = { ...rest, anyOf: [{ type: 'integer' }, { type: 'string' }], 'x-kubernetes-int-or-string': true, maxLength: 32 };
+  if (bounds === undefined || (word ?? pattern) === undefined) return result;
+  const isValidString = word === undefined ? `self.matches('${pattern}')` : `self == '${word}'`;
   return {
     ...result,
-    maxLength: 32,
     'x-kubernetes-validations': [
       {
-        rule: `type(self) == string ? self == '${word}' : self >= ${bounds['minimum']} && self <= ${bounds['maximum']}`,
-        message: `expected ${word} or an integer from ${bounds['minimum']} to ${bounds['maximum']}`,
+        rule: `type(self) == string ? ${isValidString} : self >= ${bounds['minimum']} && self <= ${bounds['maximum']}`,
+        message: `expected ${expected ?? `${word} or an integer from ${bounds['minimum']} to ${bounds['maximum']}`}`,
       },
     ],
   };

@@ -2,6 +2,7 @@
 import { Type } from 'typebox';
 import type { Keep } from '../../node/layout/safety.ts';
 import { Resources, Strings } from './pod.ts';
+import { MAX_NODES } from './pool.ts';
 
 const closed = { additionalProperties: false } as const;
 
@@ -9,17 +10,29 @@ export const Update = Type.Object(
   {
     type: Type.Enum(['Rolling', 'OnApproval'], {
       default: 'Rolling',
-      description: '`Rolling`: nodes restart automatically, one at a time. `OnApproval`: each rollout waits for an annotation.',
+      description: '`Rolling`: nodes restart automatically. `OnApproval`: each rollout waits for an annotation.',
     }),
     availability: Type.Enum(['Writable', 'Readable', 'KeepWritable', 'KeepReadable'], {
       default: 'KeepWritable',
       description: 'Quorum to keep during a restart: `Writable` or `Readable`. `KeepWritable` and `KeepReadable` are synonyms.',
     }),
+    maxUnavailable: Type.Optional(
+      Type.Unsafe<number | string>({
+        anyOf: [
+          { type: 'integer', minimum: 1, maximum: MAX_NODES },
+          { type: 'string', pattern: '^(100|[1-9][0-9]?)%$' },
+        ],
+        expected: `an integer from 1 to ${MAX_NODES}, or a percentage from 1% to 100%`,
+        description:
+          'Maximum number of nodes that restart at once, or a percentage of all nodes, rounded up. Nodes that are down for other reasons ' +
+          'do not count. Nodes that share an erasure set never restart together. Defaults to `100%`.',
+      }),
+    ),
     minReadySeconds: Type.Integer({
       minimum: 0,
       maximum: 3600,
       default: 30,
-      description: 'How long a restarted node must have been ready before the next one restarts. Twice as long for the first one.',
+      description: 'How long restarted nodes must have been ready before the next ones restart. Twice as long for the first node.',
     }),
     progressDeadlineSeconds: Type.Integer({
       minimum: 10,
@@ -36,6 +49,11 @@ export const Update = Type.Object(
 /** The quorum that erasure sets must keep while members are down. */
 export function keepOf({ availability }: Type.Static<typeof Update>): Keep {
   return availability.endsWith('Readable') ? 'Readable' : 'Writable';
+}
+
+/** How many of a cluster's nodes may restart at once. */
+export function maxRestarting({ maxUnavailable = '100%' }: Type.Static<typeof Update>, nodes: number): number {
+  return typeof maxUnavailable === 'number' ? maxUnavailable : Math.ceil((Number.parseInt(maxUnavailable, 10) * nodes) / 100);
 }
 
 export const Disruption = Type.Object(

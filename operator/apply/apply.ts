@@ -10,7 +10,7 @@ import { KIND } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
 import { MANAGER } from '../desired/names.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { isConflict, isForbidden, isNotFound, isRefused, isTransient, unless } from '../kube/errors.ts';
+import { isConflict, isForbidden, isNotAdmitted, isNotFound, isRefused, isTransient, lacksPermission, unless } from '../kube/errors.ts';
 import { applyObject, createObject, deleteObject, getObject, mergeObject } from '../kube/patch.ts';
 import { type Resource, resourceOf, resources } from '../kube/resources.ts';
 import { encodeData } from '../kube/secret-data.ts';
@@ -57,14 +57,24 @@ export async function applyActions(actions: readonly Action[], context: ApplyCon
   return resourceVersion;
 }
 
-/** Why admission refuses the pod, if it does. A Role of an earlier chart does not allow the operator to ask. */
-export async function whyRefused(client: KubeClient, pod: KubernetesObject): Promise<string | undefined> {
+/** Why admission refuses some of these pods, under the keys of the pods. */
+export async function findRefusals(
+  client: KubeClient,
+  pods: ReadonlyMap<string, KubernetesObject> = new Map(),
+): Promise<Map<string, string>> {
+  const answers = await Promise.all([...pods].map(async ([key, pod]) => ({ key, why: await whyRefused(client, pod) })));
+  return new Map(answers.flatMap(({ key, why }) => (why === undefined ? [] : [[key, why]])));
+}
+
+/** A Role of an earlier chart does not allow the operator to ask. */
+async function whyRefused(client: KubeClient, pod: KubernetesObject): Promise<string | undefined> {
   try {
     await createObject(client, pod, { isDryRun: true });
     return undefined;
   } catch (error) {
-    if (!isForbidden(error) && !isRefused(error)) throw error;
-    return error.message.includes('cannot create resource "pods"') ? undefined : error.detail;
+    if (isNotAdmitted(error)) return error.detail;
+    if (lacksPermission(error) && error.status === 403) return undefined;
+    throw error;
   }
 }
 

@@ -38,7 +38,7 @@ export class ConnectionError extends Error {
   }
 }
 
-/** The operator lacks a permission. */
+/** The operator lacks a permission, or admission denies the request. */
 export function isForbidden(error: unknown): error is ApiError {
   return error instanceof ApiError && (error.status === 403 || error.status === 401);
 }
@@ -46,6 +46,16 @@ export function isForbidden(error: unknown): error is ApiError {
 /** The server rejects this object: it is invalid, or an admission policy denies it. */
 export function isRefused(error: unknown): error is ApiError {
   return error instanceof ApiError && (error.status === 400 || error.status === 422);
+}
+
+/** Quotas, webhooks and admission policies answer 403 too, so only the authorizer's wording tells that a permission is missing. */
+export function lacksPermission(error: unknown): error is ApiError {
+  return isForbidden(error) && (error.status === 401 || /^\S+ (?:"[^"]*" )?is forbidden: User ".*" cannot /.test(error.detail));
+}
+
+/** The operator may make the request, but validation or admission rejects its object. */
+export function isNotAdmitted(error: unknown): error is ApiError {
+  return isRefused(error) || (isForbidden(error) && !lacksPermission(error));
 }
 
 export function isNotFound(error: unknown): boolean {

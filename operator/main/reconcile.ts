@@ -7,10 +7,10 @@
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { GROUP, KIND, VERSION } from '../api/cluster.ts';
 import type { ClusterStatus } from '../api/status.ts';
-import { applyActions, ChildLeaving, ChildNotOurs, whyRefused } from '../apply/apply.ts';
+import { applyActions, ChildLeaving, ChildNotOurs, findRefusals } from '../apply/apply.ts';
 import { writeStatus } from '../apply/status.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { ApiError, isConflict, isForbidden, isRefused, isTransient } from '../kube/errors.ts';
+import { ApiError, isConflict, isNotAdmitted, isTransient, lacksPermission } from '../kube/errors.ts';
 import type { EventRecorder } from '../kube/events.ts';
 import type { WorkResult } from '../kube/queue.ts';
 import type { Caches } from '../observe/caches.ts';
@@ -41,8 +41,6 @@ const FULL_PASS_MS = 600_000;
 const FAILURES_TO_REPORT = 3;
 /** The retry interval for errors that require an administrator. */
 const STALLED_RETRY_MS = 15_000;
-/** Quotas, webhooks and admission policies answer 403, as RBAC does. */
-const ADMISSION = /(?:exceeded|failed) quota|denied (?:the )?request/;
 
 export function createReconciler(options: ReconcileOptions): (key: string) => Promise<WorkResult> {
   const failures = new Map<string, number>();
@@ -56,8 +54,8 @@ export function createReconciler(options: ReconcileOptions): (key: string) => Pr
     const observation = continueObservation(observations.get(key), nowMs);
     const observed = { ...snapshot, observedSinceMs: observation.sinceMs };
     const first = planPass(observed);
-    const podRefusal = first.successor && (await whyRefused(options.client, first.successor));
-    const admitted = podRefusal === undefined ? first : planPass({ ...observed, podRefusal });
+    const podRefusals = await findRefusals(options.client, first.successors);
+    const admitted = podRefusals.size === 0 ? first : planPass({ ...observed, podRefusals });
     const unapplied: Finding[] = [];
     const isFullPass = nowMs - (fullPasses.get(key) ?? Number.NEGATIVE_INFINITY) > FULL_PASS_MS;
     // Another operator may lead by now.
@@ -73,7 +71,7 @@ export function createReconciler(options: ReconcileOptions): (key: string) => Pr
       },
     });
     // Planning is deterministic, so only the conditions differ.
-    const planned = unapplied.length === 0 ? admitted : planPass({ ...observed, podRefusal, unapplied });
+    const planned = unapplied.length === 0 ? admitted : planPass({ ...observed, podRefusals, unapplied });
     if (isFullPass) fullPasses.set(key, nowMs);
     const isGone = cluster.deleting && planned.actions.some((action) => action.kind === 'remove-finalizer');
     if (!isGone && (await writeStatus(options.client, { cluster, resourceVersion, status: planned.status }))) {
@@ -177,9 +175,9 @@ function hasMembers(caches: Caches, key: string): boolean {
 }
 
 function findingsOf(error: unknown, count: number): Findings | undefined {
-  if (isForbidden(error)) return { Stalled: yes(ADMISSION.test(error.detail) ? 'ChildRefused' : 'Forbidden', error.message) };
+  if (lacksPermission(error)) return { Stalled: yes('Forbidden', error.message) };
   if (error instanceof ChildNotOurs) return { Stalled: yes('ChildNotOurs', error.message) };
-  if (isRefused(error)) return { Stalled: yes('ChildRefused', error.message) };
+  if (isNotAdmitted(error)) return { Stalled: yes('ChildRefused', error.message) };
   if (error instanceof ChildLeaving) return { Reconciling: yes('Progressing', error.message) };
   if (count < FAILURES_TO_REPORT) return undefined;
   return isTransient(error)

@@ -28,6 +28,6 @@ export type Pass = {
   readonly sets: readonly SetHealth[];
   readonly events: readonly PlannedEvent[];
   readonly requeueAfterMs: number;
-  /** The pod that would replace the deleted one. If a dry run of it is refused, the pass must be planned again with `podRefusal`. */
-  readonly successor?: KubernetesObject | undefined;
+  /** The pods that would replace deleted ones, by pool. If a dry run is refused, the pass must be planned again with `podRefusals`. */
+  readonly successors?: ReadonlyMap<string, KubernetesObject> | undefined;
 };

@@ -18,7 +18,7 @@ export type Draft = {
   readonly findings: { [Type in ConditionType]?: Finding };
   readonly status: { -readonly [Field in Exclude<keyof StatusInput, 'findings'>]: StatusInput[Field] };
   requeueAfterMs: number;
-  successor?: Pass['successor'];
+  successors?: Pass['successors'];
 };
 
 /** The draft before anything is decided: what status recorded, and the health that nodes report. */

@@ -22,7 +22,7 @@ import { changePeerTls } from './peer-tls/change-peer-tls.ts';
 import { changePools } from './pools/change-pools.ts';
 import { replaceMembers } from './replace/replace-members.ts';
 import { checkResource, stopWaitingForMembers } from './resource/check-resource.ts';
-import { planRestart, restartPod } from './restart/plan-restart.ts';
+import { planRestart, restartPods } from './restart/plan-restart.ts';
 import { changeS3Tls } from './s3-tls/change-s3-tls.ts';
 import { changeMasterKeys } from './secrets/change-master-keys.ts';
 import { findSecrets } from './secrets/find-secrets.ts';
@@ -42,7 +42,7 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
     status,
     sets,
     events: [...(paused ? [] : draft.events), ...compareStatus(snapshot.cluster.status, status)],
-    successor: paused ? undefined : draft.successor,
+    successors: paused ? undefined : draft.successors,
     requeueAfterMs: paused ? STEADY_MS : draft.requeueAfterMs,
   };
 }
@@ -82,11 +82,11 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   if (guards !== undefined) draft.findings.DrainProtected = guards;
   if (recoverMembers(draft, cluster)) return;
 
-  const restart = planRestart(draft, cluster);
+  const restarts = planRestart(draft, cluster);
   writeChildren(draft, cluster);
   if (!hasFailed) markChecked(draft, 'ConfigApplied');
   markChecked(draft, 'UpgradeSafe');
-  if (restart !== undefined) restartPod(draft, restart);
+  if (restarts !== undefined) restartPods(draft, restarts);
   // Last, because they change only the status. No member moves while the children that fence its old node cannot be applied.
   if (!hasFailed) replaceMembers(draft, cluster);
   changePools(draft, cluster, { resource, mayChange: !hasFailed });

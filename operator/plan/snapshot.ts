@@ -163,8 +163,8 @@ export type Snapshot = {
   readonly children: readonly ObservedChild[];
   /** Why a pool lacks pods, by pool, if Kubernetes reported it. */
   readonly refusals?: ReadonlyMap<string, string>;
-  /** Why the API server refused a dry run of the pod that a restart would create. */
-  readonly podRefusal?: string | undefined;
+  /** Why the API server refused dry runs of the pods that would replace deleted ones, by pool. */
+  readonly podRefusals?: ReadonlyMap<string, string> | undefined;
   /** The optional children that this pass could not apply. */
   readonly unapplied?: readonly Finding[];
   /** By member id. */

@@ -4,7 +4,7 @@ import type { ClusterSpec } from '../api/cluster.ts';
 import { consolePortOf, publicUrlsOf } from '../api/console.ts';
 import type { ConditionType, Reason } from '../api/reasons.ts';
 import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
-import type { ClusterStatus, LayoutStatus, MemberStatus } from '../api/status.ts';
+import { batchOf, type ClusterStatus, type LayoutStatus, type MemberStatus } from '../api/status.ts';
 import { keepOf } from '../api/update.ts';
 import { cannotSpareNode } from '../desired/layout.ts';
 import { consoleName } from '../desired/names.ts';
@@ -174,9 +174,9 @@ function degradation(input: StatusInput, members: readonly MemberStatus[]): Find
   const finding = wrong.length > 0 ? yes('SetsDegraded', nameSets(wrong)) : yes('MembersNotServing', describeStates(unavailable));
   const { nowMs, findings, rollout, cluster } = input;
   const isRolling = findings.Reconciling?.reason === 'RollingRestart' && findings.Stalled?.reason !== 'RolloutStuck';
-  const current = isRolling ? rollout?.current : undefined;
-  const shortfall = { nowMs, current, members: input.members, unavailable: unavailable.map(({ id }) => id), sets: wrong };
-  const isStarting = (current !== undefined || wereNodesStarting(cluster.status)) && isExplainedByStarts(shortfall);
+  const restarting = isRolling ? batchOf(rollout).map(({ id }) => id) : [];
+  const shortfall = { nowMs, restarting, members: input.members, unavailable: unavailable.map(({ id }) => id), sets: wrong };
+  const isStarting = (restarting.length > 0 || wereNodesStarting(cluster.status)) && isExplainedByStarts(shortfall);
   return isStarting ? no('NodesStarting', finding.message) : finding;
 }
 

@@ -14,7 +14,7 @@ export const CLUSTER_SAMPLES: readonly object[] = [
     io: { engine: 'Poll', cores: 2, memory: '256Mi', spareDelaySeconds: 60, cacheBytesPerDay: '1Ti' },
     network: { s3Port: 9100, adminPort: 9102, rdma: 'Off', rdmaDevices: ['mlx5_0'], rdmaClientNetworks: ['10.0.0.0/8'] },
     allowedNamespaces: { from: 'Selector', selector, complianceLock: 'Deny' },
-    update: { type: 'OnApproval', availability: 'Readable', minReadySeconds: 1, progressDeadlineSeconds: 60 },
+    update: { type: 'OnApproval', availability: 'Readable', maxUnavailable: '25%', minReadySeconds: 1, progressDeadlineSeconds: 60 },
     disruption: { keep: 'Readable', maxUnavailableNodes: 2, guardPod: { resources, labels: strings, annotations: strings } },
     replacement: { automatic: { afterSeconds: 600, maxUnavailableNodes: 1, spareSelector: selector }, members: [] },
   },
@@ -45,6 +45,7 @@ export const CLUSTER_SAMPLES: readonly object[] = [
       accessLog: 'All',
       accessLogBucket: 'logs/all/',
       logDeliverySeconds: 60,
+      maxConnections: 10_000,
     },
     console: {
       port: 9200,

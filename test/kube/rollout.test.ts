@@ -10,7 +10,7 @@ function spec(env: readonly { readonly name: string; readonly value: string }[])
     version: '0.1.0',
     pools: FOUR_NODE_POOLS,
     io: { memory: '128Mi', cores: 1 },
-    update: { minReadySeconds: 0, progressDeadlineSeconds: 10 },
+    update: { maxUnavailable: '50%', minReadySeconds: 0, progressDeadlineSeconds: 10 },
     pod: { env },
   };
 }

@@ -168,7 +168,7 @@ function describeEffects(of: {
   const unsafe = status.layout === undefined ? undefined : cannotSpareNode(status.layout, keepOf(after.spec.update));
   return [
     ...notes,
-    `${pods} pods of ${restarted.join(', ')} are restarted for ${cause}, one at a time${after.spec.paused ? ', once spec.paused is false' : ''}`,
+    `${pods} pods of ${restarted.join(', ')} are restarted for ${cause}, one at a time in each erasure set${after.spec.paused ? ', once spec.paused is false' : ''}`,
     ...(unsafe === undefined ? [] : [`each restart waits for approval: ${unsafe}`]),
   ];
 }

@@ -8,7 +8,7 @@
  * requests the device again at its next restart.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { MemberStatus } from '../../api/status.ts';
+import { batchOf, type MemberStatus } from '../../api/status.ts';
 import type { ResourcesByPool } from '../../desired/config.ts';
 import { daemonSetName } from '../../desired/names.ts';
 import { tolerationsOf, untoleratedTaint } from '../../desired/tolerations.ts';
@@ -46,7 +46,7 @@ export function planDevices(
     if (devices === undefined || node?.ready !== true || untoleratedTaint(node.taints ?? [], tolerations) !== undefined) continue;
     const pod = snapshot.pods.find((candidate) => candidate.nodeName === nodeName && candidate.pool === pool && !candidate.deletedAtMs);
     if (pod === undefined) {
-      const isBeingMade = snapshot.cluster.status.rollout?.current === id;
+      const isBeingMade = batchOf(snapshot.cluster.status.rollout).some((restarting) => restarting.id === id);
       if (isBeingMade) leaveOut(pool, omittedByTemplate(devices, { template: daemonSetName(resource, pool), snapshot }));
       continue;
     }

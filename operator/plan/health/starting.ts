@@ -9,8 +9,8 @@ const RECONNECT_MS = 15_000;
 
 export type Shortfall = {
   readonly nowMs: number;
-  /** The member that the operator is restarting. */
-  readonly current: number | undefined;
+  /** The IDs of the members that the operator is restarting. */
+  readonly restarting: readonly number[];
   readonly members: readonly ObservedMember[];
   /** The IDs of those that do not serve. */
   readonly unavailable: readonly number[];
@@ -24,7 +24,7 @@ export function wereNodesStarting({ bootstrapped, rollout, members = [], conditi
   return isNew || rollout?.current !== undefined || conditions.some(({ reason }) => reason === 'NodesStarting');
 }
 
-export function isExplainedByStarts({ nowMs, current, members, unavailable, sets }: Shortfall): boolean {
+export function isExplainedByStarts({ nowMs, restarting, members, unavailable, sets }: Shortfall): boolean {
   // A node serves some seconds before the kubelet's probe notices.
   const returning = members.flatMap(({ member, pod, serving }) => {
     const isUp = serving !== undefined && pod !== undefined && pod.deletedAtMs === undefined;
@@ -32,8 +32,10 @@ export function isExplainedByStarts({ nowMs, current, members, unavailable, sets
   });
   const isExplained = ({ node, condition, full }: SlotFacts): boolean => {
     if (full === true) return false;
-    if (node === current || (condition === 'Unreachable' && returning.includes(node))) return true;
+    if (restarting.includes(node) || (condition === 'Unreachable' && returning.includes(node))) return true;
     return condition === 'Redundant' || condition === 'Healing' || condition === 'Unreported';
   };
-  return unavailable.every((id) => id === current || returning.includes(id)) && sets.every(({ slots }) => slots.every(isExplained));
+  return (
+    unavailable.every((id) => restarting.includes(id) || returning.includes(id)) && sets.every(({ slots }) => slots.every(isExplained))
+  );
 }

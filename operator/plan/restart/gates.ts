@@ -5,17 +5,17 @@
  * |---|---|
  * | mayAct | the resource is neither paused nor deleted, and this operator certainly still holds the Lease |
  * | agreement | nodes agree on the state of the member's sets |
- * | previousBack | the previously restarted member has been serving with all its drives for `update.minReadySeconds` |
+ * | previousBack | each member of the previous batch has been serving with all its drives for `update.minReadySeconds` |
  * | canReturn | no taint, lack of resources or admission rule would keep the new pod from starting (obstacles.ts) |
  * | safety | the safety rule (node/layout/safety.ts) allows it, with the write or read quorum by `update.availability` |
  *
- * Gates consider only the member's own sets, so failures elsewhere block nothing. Deleting a pod whose container is not running does not
- * reduce availability, so it needs only mayAct and canReturn.
+ * Only previousBack looks beyond the member's own sets, so other failures elsewhere block nothing. Deleting a pod whose container is not
+ * running does not reduce availability, so it needs only mayAct and canReturn.
  */
-import { whyNotStopped } from '../../../node/layout/safety.ts';
+import { type Refusal, type Restart, whyNotStopped } from '../../../node/layout/safety.ts';
 import type { ClusterSpec } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
-import type { LayoutStatus } from '../../api/status.ts';
+import type { LayoutStatus, Restarting } from '../../api/status.ts';
 import { keepOf } from '../../api/update.ts';
 import { unavailableMembers } from '../health/availability.ts';
 import { isLost, whyLeaving } from '../health/machine.ts';
@@ -35,16 +35,13 @@ export type GateInput = {
   readonly members: readonly ObservedMember[];
   /** Why members would get no new pod, by ID. */
   readonly obstacles?: ReadonlyMap<number, string>;
-  /** The member that was restarted last. */
-  readonly previous: Previous | undefined;
+  /** The members that were restarted last. */
+  readonly previous: readonly Previous[];
 };
 
-export type Previous = {
-  readonly id: number;
+export type Previous = Restarting & {
   /** Whether it was the first of its rollout. */
   readonly isFirst: boolean;
-  /** How many of its drives served before its restart; undefined if that is not recorded. */
-  readonly drives: number | undefined;
 };
 
 export type GateResult = { readonly allowed: true } | { readonly allowed: false; readonly reason: Reason; readonly message: string };
@@ -87,21 +84,23 @@ function agreement({ member }: ObservedMember, { layout, sets }: GateInput): Gat
   return open;
 }
 
-function previousBack(target: ObservedMember, input: GateInput): GateResult {
-  const { previous } = input;
-  const observed = input.members.find(({ member }) => member.id === previous?.id);
-  if (previous === undefined || observed === undefined || observed.member.id === target.member.id) return open;
-  const why = whyNotBack(observed, { ...input, previous });
-  return why === undefined ? open : shut('PreviousNotBack', `member ${previous.id} (${observed.member.nodeName}) ${why}`);
+function previousBack(_target: ObservedMember, input: GateInput): GateResult {
+  for (const previous of input.previous) {
+    const observed = input.members.find(({ member }) => member.id === previous.id);
+    const why = observed && whyNotBack(observed, { ...input, previous });
+    if (why !== undefined) return shut('PreviousNotBack', `member ${previous.id} (${observed?.member.nodeName}) ${why}`);
+  }
+  return open;
 }
 
+type Return = Pick<GateInput, 'nowMs' | 'update'> & { readonly previous: Previous };
+
 /** Why a restarted member is not back yet; undefined once it serves as before, or if its machine is lost or being drained. */
-export function whyNotBack(
-  observed: ObservedMember,
-  from: { readonly nowMs: number; readonly update: ClusterSpec['update']; readonly previous: Previous },
-): string | undefined {
-  const { pod, serving, drives } = observed;
-  if (isLost(observed) || whyLeaving(observed.node) !== undefined) return undefined;
+export function whyNotBack(observed: ObservedMember, from: Return): string | undefined {
+  return isLost(observed) || whyLeaving(observed.node) !== undefined ? undefined : whyNotServing(observed, from);
+}
+
+export function whyNotServing({ pod, serving, drives }: ObservedMember, from: Return): string | undefined {
   if (pod === undefined || pod.deletedAtMs !== undefined || !pod.ready) return 'is not ready';
   if (serving === undefined || serving < (from.previous.drives ?? drives)) return 'is not serving with all its drives yet';
   const neededMs = from.update.minReadySeconds * 1000 * (from.previous.isFirst ? 2 : 1);
@@ -109,13 +108,17 @@ export function whyNotBack(
   return readyMs < neededMs ? `has not been ready for ${neededMs / 1000} s yet` : undefined;
 }
 
-function safety({ member }: ObservedMember, { nowMs, update, approved, layout, sets, members }: GateInput): GateResult {
+function safety(target: ObservedMember, input: GateInput): GateResult {
+  const refusal = whyUnsafe(target, input, { keep: keepOf(input.update), approved: input.approved });
+  return refusal === undefined ? open : shut(refusal.reason, refusal.message);
+}
+
+export function whyUnsafe({ member }: ObservedMember, input: GateInput, terms: Pick<Restart, 'keep' | 'approved'>): Refusal | undefined {
+  const { nowMs, update, layout, sets, members } = input;
   const unavailable = unavailableMembers(members, { nowMs, minReadySeconds: update.minReadySeconds });
   const ids = new Set(layout.sets.map(({ id }) => id));
-  const restart = { node: member.id, name: member.nodeName, keep: keepOf(update), approved, unavailable };
-  const refusal = whyNotStopped(
+  return whyNotStopped(
     sets.filter(({ id }) => ids.has(id)),
-    restart,
+    { ...terms, node: member.id, name: member.nodeName, unavailable },
   );
-  return refusal === undefined ? open : shut(refusal.reason, refusal.message);
 }

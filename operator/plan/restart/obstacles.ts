@@ -38,18 +38,23 @@ function findShortage({ name, allocatable }: ObservedNode, { spec, template }: O
   return excess && `the new pod requests ${excess[1]} of ${excess[0]}, and node ${name} has ${allocatable[excess[0]] ?? 'none'}`;
 }
 
-/** A dry run is charged to a ResourceQuota in addition to the pod that it would replace. */
-function fitsQuota(refusal: string, { usage = {} }: ObservedPod, template: V1PodSpec | undefined): boolean {
-  const [, ...lists] = /exceeded quota: .*, requested: (\S+), used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
-  const [requested, used, limited] = lists.map((list) => new Map(list.split(',').map((entry) => entry.split('=') as [string, string])));
-  if (requested === undefined) return false;
-  // The answer names only the first quota that is exceeded. Another one may limit what the pod needs more of.
-  const grown = (['requests', 'limits'] as const).flatMap((kind) =>
+/** The requests and limits that the new pod raises, named as in a ResourceQuota. */
+export function grownResources({ usage = {} }: ObservedPod, template: V1PodSpec | undefined): string[] {
+  return (['requests', 'limits'] as const).flatMap((kind) =>
     Object.entries(template?.containers[0]?.resources?.[kind] ?? {})
       .filter(([name, amount]) => readQuantity(amount) > (usage[`${kind}.${name}`] ?? Number.POSITIVE_INFINITY))
       .map(([name]) => `${kind}.${name}`),
   );
-  if (grown.some((name) => !requested.has(name) && !requested.has(name.replace(/^requests\./, '')))) return false;
+}
+
+/** A dry run is charged to a ResourceQuota in addition to the pod that it would replace. */
+function fitsQuota(refusal: string, pod: ObservedPod, template: V1PodSpec | undefined): boolean {
+  const [, ...lists] = /exceeded quota: .*, requested: (\S+), used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
+  const [requested, used, limited] = lists.map((list) => new Map(list.split(',').map((entry) => entry.split('=') as [string, string])));
+  if (requested === undefined) return false;
+  // The answer names only the first quota that is exceeded. Another one may limit what the pod needs more of.
+  if (grownResources(pod, template).some((name) => !requested.has(name) && !requested.has(name.replace(/^requests\./, '')))) return false;
+  const { usage = {} } = pod;
   return [...requested].every(([name, amount]) => {
     const freed = name.endsWith('pods') ? 1 : (usage[name] ?? usage[`requests.${name}`] ?? 0);
     const total = readQuantity(amount) + readQuantity(used?.get(name) ?? '0') - freed;

@@ -1,4 +1,4 @@
-/** The restart step: whether pods need a restart, which one is next, and how the status reports it. */
+/** The restart step: whether pods need a restart, which ones are next, and how the status reports it. */
 import type { V1DaemonSet, V1Pod } from '@kubernetes/client-node';
 import { APPROVE_ROLLOUT, RESTART_FIELDS, REVISION, SKIP_ADMISSION_CHECK } from '../../api/annotations.ts';
 import type { RolloutStatus } from '../../api/status.ts';
@@ -8,16 +8,16 @@ import { withObjects } from '../health/sets.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { lastTemplates } from '../templates.ts';
-import { findObstacle } from './obstacles.ts';
+import { findObstacle, grownResources } from './obstacles.ts';
 import { planRollout, type Restart } from './rollout.ts';
 
-/** The next member may restart as soon as the previous one is back, so a rollout is polled more often. */
+/** The next members may restart as soon as the previous ones are back, so a rollout is polled more often. */
 const ROLLING_MS = 200;
 
-type CheckedRestart = Restart & { readonly successor: V1Pod | undefined };
+type Restarts = { readonly restarts: readonly Restart[]; readonly successors: ReadonlyMap<string, V1Pod> };
 
-/** The pod to restart now, if there is one. */
-export function planRestart(draft: Draft, { resource, layout, children, devices }: PlacedCluster): CheckedRestart | undefined {
+/** The pods to restart now, if there are any. */
+export function planRestart(draft: Draft, { resource, layout, children, devices }: PlacedCluster): Restarts | undefined {
   const { snapshot, status, findings } = draft;
   const { nowMs, leaseAgeMs, cluster } = snapshot;
   const templates = Object.fromEntries(
@@ -35,11 +35,16 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
     const obstacle = findObstacle(observed, {
       spec: resource.spec,
       template: templateOf(pool)?.spec?.template.spec,
-      refusal: snapshot.podRefusal,
+      refusal: snapshot.podRefusals?.get(pool),
     });
     return obstacle === undefined ? [] : [[id, obstacle] as const];
   });
-  const { rollout, restart, stuck, active } = planRollout({
+  const isChecked = cluster.annotations[SKIP_ADMISSION_CHECK] !== 'true';
+  // A dry run shows that a quota has room for one larger pod, and not for several.
+  const growing = status.members.filter(
+    ({ member, pod }) => isChecked && pod !== undefined && grownResources(pod, templateOf(member.pool)?.spec?.template.spec).length > 0,
+  );
+  const { rollout, restarts, stuck, active } = planRollout({
     nowMs,
     leaseAgeMs,
     paused: resource.spec.paused,
@@ -55,6 +60,7 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
     configHashes: children.configHashes,
     devices,
     obstacles: new Map(obstacles),
+    growing: new Set(growing.map(({ member }) => member.id)),
     recorded: cluster.status.rollout,
   });
   status.rollout = rollout;
@@ -65,10 +71,12 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
     findings.UpgradeSafe = no('LayoutCannotSpareNode', `${rollout.blockedMessage ?? ''}; ${how}`);
   }
   const isBusy = active || !status.bootstrapped || findings.ConfigApplied !== undefined || findings.Reconciling !== undefined;
-  const isRolling = active && rollout?.blockedReason === undefined && restart === undefined;
+  const isRolling = active && rollout?.blockedReason === undefined && restarts.length === 0;
   draft.requeueAfterMs = isRolling ? ROLLING_MS : isBusy ? BUSY_MS : STEADY_MS;
-  const isChecked = cluster.annotations[SKIP_ADMISSION_CHECK] !== 'true';
-  return restart && { ...restart, successor: isChecked ? successorOf(templateOf(restart.pod.pool), snapshot) : undefined };
+  if (restarts.length === 0) return undefined;
+  // Of every pool, so that a refusal does not lead to the choice of a member that would be refused too.
+  const pools = isChecked ? resource.spec.pools : [];
+  return { restarts, successors: new Map(pools.map(({ name }) => [name, successorOf(templateOf(name), snapshot)])) };
 }
 
 /** The pod that a DaemonSet creates, as admission sees it. */
@@ -81,11 +89,13 @@ function successorOf({ metadata, spec }: V1DaemonSet = {}, { children }: Snapsho
   return { apiVersion: 'v1', kind: 'Pod', ...spec?.template, metadata: { ...spec?.template.metadata, ...own } };
 }
 
-/** Deletes the member's pod. Its DaemonSet recreates it from the latest template. */
-export function restartPod(draft: Draft, { pod, message, successor }: CheckedRestart): void {
-  draft.successor = successor;
-  draft.actions.push({ kind: 'delete-pod', name: pod.name, uid: pod.uid });
-  draft.events.push({ type: 'Normal', reason: 'RestartingPod', message });
+/** Deletes the pods. Their DaemonSets recreate them from the latest templates. */
+export function restartPods(draft: Draft, { restarts, successors }: Restarts): void {
+  draft.successors = successors;
+  for (const { pod, message } of restarts) {
+    draft.actions.push({ kind: 'delete-pod', name: pod.name, uid: pod.uid });
+    draft.events.push({ type: 'Normal', reason: 'RestartingPod', message });
+  }
 }
 
 function describeRollout({ done = 0, total = 0, cause = '', blockedMessage = '' }: Partial<RolloutStatus> = {}): string {

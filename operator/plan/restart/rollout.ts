@@ -1,22 +1,23 @@
 /**
- * The rolling restart: which member is next, and whether its pod may be deleted now.
+ * The rolling restart: which members are outdated, which are restarting, and whose pods are deleted now.
  *
- * One member is restarted at a time. It is written to the status before its pod is deleted, so that an operator that restarts meanwhile
- * knows which one to wait for. Pods that don't run go first, then members from the highest id to the lowest, as far as the gates
- * (gates.ts) let them. The first is the canary. If a member is not back at the deadline, no other one is restarted.
+ * Members restart in batches (batch.ts), and the first batch is a single canary. A batch is written to the status before its pods are
+ * deleted, so that an operator that restarts meanwhile knows which members to wait for. The next batch waits until all of them are back, so
+ * a member that fails stops the rollout in every erasure set.
  *
  * A member whose machine is lost is neither restarted nor waited for. Its outdated pod is restarted when the machine returns.
  */
-import type { Reason } from '../../api/reasons.ts';
-import type { RolloutStatus } from '../../api/status.ts';
+import { batchOf, type Restarting, type RolloutStatus } from '../../api/status.ts';
+import { maxRestarting } from '../../api/update.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { changedFields, type LastTemplate } from '../../desired/revision.ts';
 import type { RdmaDevices } from '../health/devices.ts';
-import { isLost, whyLeaving } from '../health/machine.ts';
+import { isLost } from '../health/machine.ts';
 import { nameMember } from '../health/member-names.ts';
 import type { ObservedMember } from '../health/members.ts';
 import type { ObservedPod } from '../snapshot.ts';
-import { type GateInput, mayRestart, type Previous, whyNotBack } from './gates.ts';
+import { type BatchInput, chooseBatch } from './batch.ts';
+import { type GateInput, type Previous, whyNotBack, whyNotServing } from './gates.ts';
 
 export type RolloutInput = Omit<GateInput, 'approved' | 'previous'> & {
   /** Value of the annotation that approves a rollout. */
@@ -28,15 +29,16 @@ export type RolloutInput = Omit<GateInput, 'approved' | 'previous'> & {
   /** Hash of the configuration by node name. */
   readonly configHashes: ReadonlyMap<string, string>;
   readonly devices?: Pick<RdmaDevices, 'waiting'>;
+  readonly growing: BatchInput['growing'];
   readonly recorded: RolloutStatus | undefined;
 };
 
-/** The one pod to delete now. */
+/** A pod to delete now. */
 export type Restart = { readonly pod: ObservedPod; readonly memberId: number; readonly message: string };
 
 export type RolloutPlan = {
   readonly rollout: RolloutStatus | undefined;
-  readonly restart: Restart | undefined;
+  readonly restarts: readonly Restart[];
   /** Why a member did not recover before the deadline. */
   readonly stuck: string | undefined;
   /** Whether pods still have to be restarted or become ready. */
@@ -47,33 +49,50 @@ export type RolloutPlan = {
 export function planRollout(input: RolloutInput): RolloutPlan {
   const { recorded, members } = input;
   const stale = members.filter((observed) => !isLost(observed) && isStale(observed, input));
-  if (stale.length === 0 && recorded === undefined) return { rollout: undefined, restart: undefined, stuck: undefined, active: false };
+  if (stale.length === 0 && recorded === undefined) return { rollout: undefined, restarts: [], stuck: undefined, active: false };
 
   const base = startOrContinue(stale, input);
-  const previous = previousOf(base);
-  const current = members.find((observed) => observed.member.id === previous?.id);
-  const isRestarting =
-    previous !== undefined &&
-    current !== undefined &&
-    !isStale(current, input) &&
-    whyNotBack(current, { ...input, previous }) !== undefined;
-  if (stale.length === 0 && !isRestarting) {
-    return { rollout: finish(base), restart: undefined, stuck: undefined, active: false };
+  const previous = batchOf(base).map((entry): Previous => ({ ...entry, isFirst: entry.id === base.first }));
+  const starting = members.filter((observed) => {
+    const entry = previous.find(({ id }) => id === observed.member.id);
+    return entry !== undefined && !isStale(observed, input) && whyNotBack(observed, { ...input, previous: entry }) !== undefined;
+  });
+  if (stale.length === 0 && starting.length === 0) return { rollout: finish(base), restarts: [], stuck: undefined, active: false };
+
+  const stuck = starting[0] && whyOverdue(starting[0], input);
+  const isUnderWay = base.first !== undefined && previous.length > 0;
+  const marked = isUnderWay ? idsOf(stale).filter((id) => previous.some((entry) => entry.id === id)) : [];
+  const canary = isUnderWay && base.done > 0 ? members.find(({ member }) => member.id === base.first) : undefined;
+  const hasCanary = canary !== undefined && !stale.includes(canary);
+  // Not by whyNotBack, which does not wait for a node that is being drained.
+  const isProven =
+    hasCanary && whyNotServing(canary, { ...input, previous: { id: canary.member.id, isFirst: true, drives: 0 } }) === undefined;
+  const maxMembers = isProven ? maxRestarting(input.update, members.length) : 1;
+  const approved = input.approval === base.id;
+  const { targets, blocked } = chooseBatch({ ...input, rolloutId: base.id, approved, previous, stale, marked, maxMembers });
+  if (targets.length === 0) {
+    const waiting = blocked && { blockedReason: blocked.reason, blockedMessage: blocked.message.slice(0, 512) };
+    return { rollout: { ...base, ...waiting }, restarts: [], stuck, active: true };
   }
-  const stuck = isRestarting ? whyOverdue(current, input) : undefined;
-  const { target, blocked } = findNext(stale, { base, previous, input });
-  if (target === undefined) return { rollout: base, restart: undefined, stuck, active: true };
-  if (blocked !== undefined) {
-    const rollout = { ...base, blockedReason: blocked.reason, blockedMessage: blocked.message.slice(0, 512) };
-    return { rollout, restart: undefined, stuck, active: true };
+  const due = targets.filter(({ member }) => marked.includes(member.id));
+  // If some of the recorded members are back, the others were left over, and join a new batch.
+  if (due.length === 0 || marked.length + starting.length < previous.length) {
+    const chosen = targets.map(({ member, serving }) => ({ id: member.id, ...(serving !== undefined && { drives: serving }) }));
+    // A pod that is not running does not wait for the previous batch, but the pods after it do.
+    const awaited = batchOf(base).filter(({ id }) => idsOf(starting).includes(id));
+    // The status first; the next pass deletes the pods.
+    const rollout = withBatch(base, { batch: [...chosen, ...awaited], isFirst: !hasCanary, nowMs: input.nowMs });
+    return { rollout, restarts: [], stuck: undefined, active: true };
   }
-  if (recorded?.id !== base.id || recorded.current !== target.member.id) {
-    // The status first; the next pass deletes the pod.
-    return { rollout: markCurrent(target, { base, nowMs: input.nowMs }), restart: undefined, stuck: undefined, active: true };
-  }
-  const { pod, member } = target;
-  const message = `restarting pod ${pod.name} of member ${member.id} on ${member.nodeName} (${base.done + 1} of ${base.total})`;
-  return { rollout: base, restart: { pod, memberId: member.id, message }, stuck, active: true };
+  const restarts = due.map(({ pod, member }, index) => {
+    const message = `restarting pod ${pod.name} of member ${member.id} on ${member.nodeName} (${base.done + index + 1} of ${base.total})`;
+    return { pod, memberId: member.id, message };
+  });
+  return { rollout: base, restarts, stuck, active: true };
+}
+
+function idsOf(members: readonly ObservedMember[]): number[] {
+  return members.map(({ member }) => member.id);
 }
 
 /** Whether a pod is of an older template, cannot get a device or a capability, or read a configuration with keys that wait for a restart. */
@@ -114,31 +133,36 @@ function causeOf(stale: readonly ObservedMember[], { templates, lastTemplates }:
   return [...new Set(names)].join(', ').slice(0, 256);
 }
 
-function previousOf({ current, first, currentDrives }: RolloutStatus): Previous | undefined {
-  return current === undefined ? undefined : { id: current, isFirst: first === current, drives: currentDrives };
-}
-
-/** The rollout with the member that is restarted next. */
-function markCurrent(target: ObservedMember, from: { readonly base: RolloutStatus; readonly nowMs: number }): RolloutStatus {
-  const { currentDrives: _drives, ...base } = from.base;
-  const { member, serving } = target;
+/** The rollout with the members that are restarted next. */
+function withBatch(
+  base: RolloutStatus,
+  next: { readonly batch: readonly Restarting[]; readonly isFirst: boolean; readonly nowMs: number },
+): RolloutStatus {
+  const [current, ...concurrent] = next.batch;
+  if (current === undefined) return base;
   return {
-    ...base,
-    first: base.done === 0 ? member.id : (base.first ?? member.id),
-    current: member.id,
-    currentSince: new Date(from.nowMs).toISOString(),
-    ...(serving === undefined ? {} : { currentDrives: serving }),
+    ...withoutBatch(base),
+    ...(next.isFirst && { first: current.id }),
+    current: current.id,
+    currentSince: new Date(next.nowMs).toISOString(),
+    ...(current.drives !== undefined && { currentDrives: current.drives }),
+    ...(concurrent.length > 0 && { concurrent }),
   };
 }
 
-/** The recorded rollout continues while the templates are unchanged. A new one still waits for the member that is restarting. */
+function withoutBatch(rollout: RolloutStatus): RolloutStatus {
+  const { current: _current, currentSince: _since, currentDrives: _drives, concurrent: _concurrent, ...rest } = rollout;
+  return rest;
+}
+
+/** The recorded rollout continues while the templates are unchanged. A new one still waits for the members that are restarting. */
 function startOrContinue(stale: readonly ObservedMember[], input: RolloutInput): RolloutStatus {
   const { recorded } = input;
   const goal = hashOf(Object.fromEntries(Object.entries(input.templates).map(([pool, { revision }]) => [pool, revision]))).slice(0, 12);
   const isSame = recorded !== undefined && (stale.length === 0 || recorded.id === goal);
   if (!isSame || recorded === undefined) {
-    const { current, currentSince, currentDrives } = recorded ?? {};
-    const carried = Object.entries(current === undefined ? {} : { current, currentSince, currentDrives });
+    const { current, currentSince, currentDrives, concurrent } = recorded ?? {};
+    const carried = Object.entries(current === undefined ? {} : { current, currentSince, currentDrives, concurrent });
     const cause = causeOf(stale, input);
     return {
       id: goal,
@@ -156,51 +180,7 @@ function startOrContinue(stale: readonly ObservedMember[], input: RolloutInput):
 }
 
 function finish(rollout: RolloutStatus): RolloutStatus {
-  const { current: _current, currentSince: _since, currentDrives: _drives, ...rest } = rollout;
-  return { ...rest, done: rest.total };
-}
-
-/** Pods that are not running go first, at no cost to availability. Nodes that are being drained go late: a restart may hang there. */
-function rank({ member, pod, node }: ObservedMember, { obstacles }: RolloutInput): number {
-  if (obstacles?.has(member.id) === true) return 4;
-  if (pod?.running === false) return 0;
-  if (whyLeaving(node) !== undefined) return 3;
-  return pod?.ready === false ? 1 : 2;
-}
-
-type Blocked = { readonly reason: Reason; readonly message: string };
-
-type RolloutContext = { readonly base: RolloutStatus; readonly previous: Previous | undefined; readonly input: RolloutInput };
-
-/** The first member that may restart now, since gates apply per member. If none may, the first member and what it waits for. */
-function findNext(
-  stale: readonly ObservedMember[],
-  context: RolloutContext,
-): { readonly target?: WithPod; readonly blocked?: Blocked | undefined } {
-  const { input } = context;
-  const order = stale.filter(hasPod).toSorted((left, right) => rank(left, input) - rank(right, input) || right.member.id - left.member.id);
-  let first: ReturnType<typeof findNext> = {};
-  for (const target of order) {
-    const blocked = whyBlocked(target, context);
-    if (blocked === undefined) return { target };
-    if (first.target === undefined) first = { target, blocked };
-  }
-  return first;
-}
-
-type WithPod = ObservedMember & { readonly pod: ObservedPod };
-
-function hasPod(observed: ObservedMember): observed is WithPod {
-  return observed.pod !== undefined;
-}
-
-function whyBlocked(target: ObservedMember, { base, previous, input }: RolloutContext): Blocked | undefined {
-  const approved = input.approval === base.id;
-  if (input.update.type === 'OnApproval' && !approved && target.pod?.running !== false) {
-    return { reason: 'WaitingForApproval', message: `waiting for annotation openlake.dev/approve-rollout=${base.id}` };
-  }
-  const result = mayRestart(target, { ...input, approved, previous });
-  return result.allowed ? undefined : result;
+  return { ...withoutBatch(rollout), done: rollout.total };
 }
 
 function whyOverdue(observed: ObservedMember, input: RolloutInput): string | undefined {

@@ -165,6 +165,11 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
     ({ spec, pool }) => Object.assign(spec, { pools: [pool, pool] }),
     'spec.pools[1].name = "p0": expected a value different from entry [0]',
   ],
+  [
+    'maxUnavailable',
+    ({ spec }) => Object.assign(spec, { update: { maxUnavailable: '0%' } }),
+    'spec.update.maxUnavailable = "0%": expected an integer from 1 to 256, or a percentage from 1% to 100%',
+  ],
   ['cores', ({ spec }) => Object.assign(spec, { io: { cores: 0 } }), 'spec.io.cores = 0: expected "Auto" or an integer from 1 to 256'],
   [
     'memory',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KubernetesObject } from '@kubernetes/client-node';
-import { type ApplyContext, applyActions, ChildNotOurs } from '../../../operator/apply/apply.ts';
+import { type ApplyContext, applyActions, ChildNotOurs, findRefusals } from '../../../operator/apply/apply.ts';
 import { writeStatus } from '../../../operator/apply/status.ts';
 import { createClient } from '../../../operator/kube/client.ts';
 import { isConflict } from '../../../operator/kube/errors.ts';
@@ -165,4 +165,17 @@ test('the finalizer of older operators goes, those of others stay, and status fo
   // The resource changed since it was read, so this is refused.
   await assert.rejects(writeStatus(context.client, { cluster, resourceVersion, status: { observedGeneration: 2 } }), isConflict);
   context.client.close();
+});
+
+test('a dry run that admission denies is a refusal, and one that RBAC denies is not', async () => {
+  await using kube = await startFakeKube();
+  const pods = new Map([['p0', { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', namespace: 'ns' } }]]);
+  const refusalFor = async (message: string): Promise<string | undefined> => {
+    kube.fail('/pods', { status: 403, reason: 'Forbidden', message, times: 1 });
+    return (await findRefusals(createClient(kube.config), pods)).get('p0');
+  };
+  const rbac = 'pods is forbidden: User "system:serviceaccount:ns:operator" cannot create resource "pods" in API group ""';
+  assert.equal(await refusalFor(rbac), undefined);
+  for (const message of ['pods "a" is forbidden: violates PodSecurity "baseline"', `admission webhook "w" denied the request: ${rbac}`])
+    assert.equal(await refusalFor(message), message);
 });

@@ -83,7 +83,7 @@ test('plan of a change names the fields and the pods that it restarts', async ()
   const secret = { env: [{ name: 'TOKEN', value: 'very-secret' }] };
   const restart = await plan(({ spec }) => Object.assign(spec, { io: { memory: '2Gi' }, pod: secret }));
   assert.match(restart, /spec\.io\.memory: "8Gi" -> "2Gi"/);
-  assert.match(restart, /4 pods of p0 are restarted for io\.memory, pod\.env, one at a time/);
+  assert.match(restart, /4 pods of p0 are restarted for io\.memory, pod\.env, one at a time in each erasure set/);
   assert.doesNotMatch(restart, /very-secret/);
 });
 

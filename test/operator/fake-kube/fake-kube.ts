@@ -14,10 +14,14 @@ import { type Place, Refused, Store, type Stored, type WatchEvent } from './stor
 type Fault = {
   readonly status: number;
   readonly reason: string;
+  /** For a 403, the default is the wording of RBAC. */
+  readonly message?: string;
   readonly retryAfterSeconds?: number;
   readonly matches: (request: string) => boolean;
   times: number;
 };
+
+const NO_PERMISSION = 'things "a" is forbidden: User "operator" cannot patch resource "things" in API group "" in the namespace "ns"';
 
 export type FakeKube = AsyncDisposable & {
   readonly config: KubeConfig;
@@ -25,10 +29,7 @@ export type FakeKube = AsyncDisposable & {
   /** All requests so far, as `METHOD /path?query`. */
   readonly requests: readonly string[];
   /** Gives this answer to the next `times` requests whose text contains `part`. */
-  readonly fail: (
-    part: string,
-    fault: { readonly status: number; readonly reason: string; readonly retryAfterSeconds?: number; readonly times: number },
-  ) => void;
+  readonly fail: (part: string, fault: Omit<Fault, 'matches'>) => void;
   /** After this many more writes, except of Leases and Events, it answers no request until `recover`. */
   readonly cutAfter: (writes: number) => void;
   readonly isCut: () => boolean;
@@ -79,7 +80,7 @@ export async function startFakeKube(): Promise<FakeKube> {
         if (fault !== undefined) {
           fault.times -= 1;
           if (fault.retryAfterSeconds !== undefined) response.setHeader('retry-after', fault.retryAfterSeconds);
-          throw new Refused(fault.status, fault.reason, 'as the test asked for');
+          throw new Refused(fault.status, fault.reason, fault.message ?? (fault.status === 403 ? NO_PERMISSION : 'as the test asked for'));
         }
         const body = chunks.length === 0 ? undefined : (JSON.parse(Buffer.concat(chunks).toString()) as Stored);
         handle({ method: request.method ?? '', url: new URL(request.url ?? '', 'http://fake'), body, response });

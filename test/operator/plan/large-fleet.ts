@@ -1,4 +1,4 @@
-/** A simulated cluster of 64 nodes with 8 drives each: nodes fail, are cordoned or heal, and pods restart and are evicted. */
+/** A simulated cluster of nodes with 8 drives each: nodes fail, are cordoned or heal, and pods restart and are evicted. */
 import type { LayoutStatus, MemberStatus, RolloutStatus } from '../../../operator/api/status.ts';
 import { desiredChildren } from '../../../operator/desired/desired.ts';
 import type { Guard } from '../../../operator/desired/guard.ts';
@@ -18,18 +18,19 @@ export class LargeFleet {
   readonly layout: LayoutStatus;
   readonly guards: readonly Guard[];
   readonly #members: readonly MemberStatus[];
-  readonly #nodes: ObservedNode[] = sampleNodes(NODES);
+  readonly #nodes: ObservedNode[];
   readonly #pods: ObservedPod[];
   /** Members whose drives lack something. */
   readonly healing: Set<number> = new Set();
   #recorded: RolloutStatus | undefined;
   #nowMs = Date.UTC(2026, 0, 1);
 
-  constructor(coding: { readonly setSize: number; readonly parity: number }, update: object = {}) {
+  constructor(coding: { readonly setSize: number; readonly parity: number }, update: object = {}, count: number = NODES) {
+    this.#nodes = sampleNodes(count);
     this.#cluster = sampleCluster(({ pool, spec }) => {
       Object.assign(spec, { update });
       const names = Array.from({ length: DRIVES }, (_, index) => `d${index}`);
-      Object.assign(pool, { nodes: { count: NODES, gpu: 'Ignore', rdma: 'Ignore' }, erasure: coding });
+      Object.assign(pool, { nodes: { count, gpu: 'Ignore', rdma: 'Ignore' }, erasure: coding });
       Object.assign(pool, { drives: { directories: { parent: '/mnt', names } } });
     });
     this.#members = this.#nodes.map(({ name, address }, id) => ({ id, pool: 'p0', nodeName: name, address, zone: '' }));
@@ -57,6 +58,10 @@ export class LargeFleet {
 
   cordon(id: number, cordoned: boolean): void {
     this.#changeNode(id, { cordoned });
+  }
+
+  isCordoned(id: number): boolean {
+    return this.#nodes[id]?.cordoned === true;
   }
 
   pass(seconds: number): void {
@@ -90,25 +95,31 @@ export class LargeFleet {
     return this.#members.flatMap(({ id }) => (this.#pods[id]?.revision === 'new' ? [id] : []));
   }
 
-  /** Runs passes until several in a row restart nothing. */
-  settle(): void {
+  /** Runs passes until several in a row restart nothing. Returns the batches. */
+  settle(): number[][] {
+    const batches: number[][] = [];
     for (let idle = 0; idle < 5; idle += 1) {
-      if (this.rollOut() !== undefined) idle = 0;
+      const batch = this.rollOut();
+      if (batch.length > 0) {
+        batches.push(batch);
+        idle = 0;
+      }
       this.comeUp();
       this.heal();
       this.pass(61);
     }
+    return batches;
   }
 
-  /** Runs one pass. Returns the member whose pod it deletes. */
-  rollOut(): number | undefined {
+  /** Runs one pass. Returns the members whose pods it deletes. */
+  rollOut(): number[] {
     const plan = this.#plan();
     this.#recorded = plan.rollout;
-    const id = plan.restart?.memberId;
-    if (id === undefined) return undefined;
-    this.#changePod(id, { ready: false, readySinceMs: undefined, revision: 'new' });
-    this.healing.add(id);
-    return id;
+    return plan.restarts.map(({ memberId }) => {
+      this.#changePod(memberId, { ready: false, readySinceMs: undefined, revision: 'new' });
+      this.healing.add(memberId);
+      return memberId;
+    });
   }
 
   /** Whether the API server would allow the eviction of the guard beside a member. */
@@ -142,11 +153,12 @@ export class LargeFleet {
       update: this.#cluster.spec.update,
       approval: undefined,
       layout: this.layout,
-      sets: mergeSetViews(this.layout, { views, nowMs: this.#nowMs, nodes: NODES }),
+      sets: mergeSetViews(this.layout, { views, nowMs: this.#nowMs, nodes: members.length }),
       members,
       templates: { p0: { revision: 'new', restartFields: '' } },
       lastTemplates: new Map(),
       configHashes: new Map(),
+      growing: new Set(),
       recorded: this.#recorded,
     });
   }

@@ -125,19 +125,19 @@ test('a quota counts without the pod that is replaced', () => {
   const pods = marked.pods.map((pod) => ({ ...pod, usage: { 'requests.cpu': 1, 'limits.memory': 2 ** 30 } }));
   const isRestarted = (requested: string): boolean => {
     const amounts = `requested: ${requested},pods=1, used: cpu=4,limits.memory=4Gi,pods=4, limited: cpu=4,limits.memory=4Gi,pods=4`;
-    return kinds(planPass({ ...marked, pods, podRefusal: `pods "a" is forbidden: exceeded quota: team, ${amounts}` })).includes(
-      'delete-pod',
-    );
+    return kinds(
+      planPass({ ...marked, pods, podRefusals: new Map([['p0', `pods "a" is forbidden: exceeded quota: team, ${amounts}`]]) }),
+    ).includes('delete-pod');
   };
   assert.deepEqual(['cpu=1,limits.memory=1Gi', 'cpu=1001m', 'limits.memory=1025Mi'].map(isRestarted), [true, false, false]);
 });
 
 test('a quota that is used up may hide another one, so a pod that grows is not deleted', () => {
   const marked = next(restarting());
-  const podRefusal = 'pods "a" is forbidden: exceeded quota: count, requested: pods=1, used: pods=8, limited: pods=8';
+  const podRefusals = new Map([['p0', 'pods "a" is forbidden: exceeded quota: count, requested: pods=1, used: pods=8, limited: pods=8']]);
   const isRestarted = (cpu: number): boolean => {
     const pods = marked.pods.map((pod) => ({ ...pod, usage: { 'requests.cpu': cpu } }));
-    return kinds(planPass({ ...marked, pods, podRefusal })).includes('delete-pod');
+    return kinds(planPass({ ...marked, pods, podRefusals })).includes('delete-pod');
   };
   assert.deepEqual([1, 0.5].map(isRestarted), [true, false]);
 });

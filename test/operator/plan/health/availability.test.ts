@@ -74,12 +74,13 @@ test('whatever breaks, heals or is drained: no restart takes a set below its wri
         const before = fleet.away();
         switch (step.kind) {
           case 'roll out': {
-            const id = fleet.rollOut();
-            if (id === undefined) break;
-            restarts += 1;
+            const batch = fleet.rollOut();
+            restarts += batch.length;
             // Other sets may have lost more slots by accidents.
-            const near = fleet.neighbours(id);
-            assertSpared(fleet, new Set([...before, id].filter((other) => near.has(other))), `restart of member ${id}`);
+            for (const id of batch) {
+              const near = fleet.neighbours(id);
+              assertSpared(fleet, new Set([...before, ...batch].filter((other) => near.has(other))), `restart of member ${id}`);
+            }
             break;
           }
           case 'drain':

@@ -1,6 +1,6 @@
 /**
- * Rolling restarts: whatever happens meanwhile, only one member restarts at a time, and no erasure set goes below its quorum without
- * approval.
+ * Rolling restarts: whatever happens meanwhile, only one member of an erasure set restarts at a time, and no set goes below its quorum
+ * without approval.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
