@@ -15,6 +15,16 @@ export function denyStatements(document: string): readonly Record<string, unknow
   return statements.length === 0 ? undefined : statements.filter((statement) => statement['Effect'] !== 'Allow');
 }
 
+/** The words of a policy or of a part of it, which need not be valid JSON. An ARN is one word. */
+export function wordsOf(text: string): readonly string[] {
+  return text.toLowerCase().match(/[\w.+=@:/*-]+/g) ?? [];
+}
+
+/** Also with a mistake that gets the policy rejected: without an ARN, or with the account of another cluster. */
+export function namesUser(text: string, userName: string): boolean {
+  return wordsOf(text).some((word) => word === userName || word.endsWith(`user/${userName}`));
+}
+
 export function liftsDenial(before: string, after: string): boolean {
   const kept = denyStatements(after) ?? [];
   return (denyStatements(before) ?? []).some((denial) => !kept.some((other) => isDeepStrictEqual(denial, other)));

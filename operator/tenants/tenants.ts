@@ -20,12 +20,14 @@ import { type Resource, resources } from '../kube/resources.ts';
 import { type BucketContext, bucketKind, bucketNameOf } from './bucket/bucket.ts';
 import { activeFields } from './bucket/omitted-settings.ts';
 import { reachCluster } from './find-cluster.ts';
+import { namesUser, policyText } from './policy-text.ts';
 import { type PassContext, type PassOf, runPass } from './run-pass.ts';
+import { isAboutToExist, mayHaveStaleGrants } from './user/pending-users.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
-import { mayHaveStaleGrants } from './user/stale-grants.ts';
 import { type RawUser, sweepUsers } from './user/sweep-users.ts';
 import type { NamingBucket } from './user/unbound-denials.ts';
 import { type UserContext, userKind } from './user/user.ts';
+import { userNameOf } from './user/user-name.ts';
 
 export type Tenants = {
   /** Starts the worker. Until then, changes are only queued. */
@@ -104,10 +106,14 @@ export function startTenants(options: TenantOptions): Tenants {
       if (!isDeepStrictEqual(place, currentUser)) await runPass(userPass, place, options).catch(reportFor(place));
     isRevoking = false;
   };
+  const awaitsUser: BucketContext['awaitsUser'] = ({ spec }) =>
+    [...users.values()]
+      .flatMap((informer) => informer.list().filter(isAboutToExist))
+      .some((user) => namesUser(policyText(spec.policy), userNameOf(placeOf(user))));
   const bucketPass: PassOf<BucketSpec, BucketStatus> = {
     resource: resources.buckets,
     schema: BucketSchema,
-    kind: bucketKind({ findRival, revokeGrants, nowMs: options.nowMs }),
+    kind: bucketKind({ findRival, revokeGrants, awaitsUser, nowMs: options.nowMs }),
   };
   const findBucket = (namespace: string, name: string): { readonly name: string; readonly spec: BucketSpec } | undefined => {
     const found = buckets.get(namespace)?.get(name);

@@ -39,10 +39,13 @@ export type BucketContext = {
   readonly findRival: (bucket: Bucket) => string | undefined;
   /** Reconciles the users whose resources have changed. */
   readonly revokeGrants?: () => Promise<void>;
+  /** Whether its policy names a user who has a resource, but has yet to be created. */
+  readonly awaitsUser?: (bucket: Bucket) => boolean;
   readonly nowMs: () => number;
 };
 
-export function bucketKind({ findRival, revokeGrants, nowMs }: BucketContext): TenantKind<BucketSpec, BucketStatus> {
+export function bucketKind(context: BucketContext): TenantKind<BucketSpec, BucketStatus> {
+  const { findRival, nowMs } = context;
   const tokens = new Map<string, string>();
   const passOf = (bucket: Bucket, cluster: FoundCluster): LinkPass => ({
     bucket,
@@ -56,7 +59,7 @@ export function bucketKind({ findRival, revokeGrants, nowMs }: BucketContext): T
     needsCleanup: ({ deletionPolicy }) => deletionPolicy === 'Delete',
     apply: async (bucket, cluster) => {
       const rival = findRival(bucket);
-      if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster, revokeGrants);
+      if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster, context);
       const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
       return { ready: no('NameTaken', message), isStalled: true, status: recordOf(bucket) };
     },
@@ -97,7 +100,7 @@ function recordOf({ status: { settings = {}, remote } }: Bucket): BucketStatus {
 async function applyBucket(
   pass: LinkPass,
   cluster: FoundCluster,
-  revokeGrants: BucketContext['revokeGrants'],
+  { revokeGrants, awaitsUser }: BucketContext,
 ): Promise<Outcome<BucketStatus>> {
   const { storage, endpoint } = cluster;
   const { bucket, name, storage: asNamespace } = pass;
@@ -139,13 +142,15 @@ async function applyBucket(
   const unapplied = [...refused, ...held];
   // The status keeps recording that the resource applied a setting, even while a change of it is rejected or held back.
   const kept = Object.entries(settings).filter(([field]) => retained.includes(field) || unapplied.some((one) => one.field === field));
+  // The pass that creates the user applies the policy again.
+  const lasting = refused.filter(({ field }) => field !== 'policy' || awaitsUser?.(bucket) !== true);
   const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
   const ready = readiness(name, { refused, held, enforced, retained, waitsFor: link.waitsFor });
   return {
     ready,
     stalledFor: ready.status === true ? 'SettingRetained' : undefined,
     // Nodes refuse a link until they have loaded its remote, which the same commit may have added.
-    isStalled: refused.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
+    isStalled: lasting.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
     requeueAfterMs: isOnlyHeld ? HELD_MS : link.requeueAfterMs,
     status: {
       bucketName: name,

@@ -1,11 +1,10 @@
 /** A bucket policy is rejected as a whole, for example while another user that it names has yet to be created. Its new Deny is then missing. */
 import { isDeepStrictEqual } from 'node:util';
-import { parseJson } from '../../../node/text/json.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { readSetting } from '../bucket/apply-settings.ts';
 import { bucketNameOf } from '../bucket/bucket.ts';
 import { findOwner } from '../bucket/bucket-owner.ts';
-import { denyStatements, policyText } from '../policy-text.ts';
+import { denyStatements, namesUser, policyText, wordsOf } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 
 export type NamingBucket = { readonly namespace: string; readonly name: string; readonly spec: BucketSpec };
@@ -32,19 +31,21 @@ export async function hasUnboundDenial(storage: StorageClient, bucket: NamingBuc
 function denialsFor(document: string, { arn, mayHaveGrant }: User): readonly unknown[] {
   const account = arn.split(':')[4];
   const everyone = ['*', account, `arn:aws:iam::${account}:root`];
-  if (parseJson(document) === undefined) {
-    const isCovered = names(document, mayHaveGrant ? [arn, ...everyone, 'NotPrincipal'] : [arn]);
+  const namesEveryone = (text: string): boolean => wordsOf(text).some((word) => everyone.includes(word));
+  const userName = arn.slice(arn.lastIndexOf('/') + 1);
+  const statements = denyStatements(document);
+  if (statements === undefined) {
+    const isCovered = namesUser(document, userName) || (mayHaveGrant && (namesEveryone(document) || document.includes('NotPrincipal')));
     return isCovered && isDenial(document) ? [document] : [];
   }
-  return (denyStatements(document) ?? []).flatMap((statement) => {
+  return statements.flatMap((statement) => {
     const { Sid: _sid, Principal, NotPrincipal, ...denial } = statement;
     const named = JSON.stringify(Principal ?? NotPrincipal ?? '*');
-    const isNamed = NotPrincipal === undefined && names(named, [arn]);
-    const isAmongAll = NotPrincipal === undefined ? names(named, everyone) : !names(named, [arn]);
+    const isNamed = NotPrincipal === undefined && namesUser(named, userName);
+    const isAmongAll = NotPrincipal === undefined ? namesEveryone(named) : !namesUser(named, userName);
     // A misspelled Allow for everyone must not cost all users the bucket.
     return isNamed || (mayHaveGrant && isAmongAll && isDenial(JSON.stringify(statement))) ? [denial] : [];
   });
 }
 
-const isDenial = (text: string): boolean => /"den/i.test(text);
-const names = (text: string, principals: readonly unknown[]): boolean => principals.some((one) => text.includes(`"${one}"`));
+const isDenial = (text: string): boolean => /"den|\bdeny\b/i.test(text);

@@ -116,6 +116,10 @@ describe('denials', { concurrency: true }, () => {
     others: (arn, deny) => ({ ...deny, NotPrincipal: { AWS: `${arn}-missing` } }),
     second: (arn, deny) => ({ ...deny, Principal: { AWS: arn } }),
     misspelled: (arn, deny) => ({ ...deny, Principle: { AWS: arn } }),
+    promoted: (arn, deny) => ({ ...deny, Principal: { AWS: arn.replace(/\d{12}/, '111111111111') } }),
+    unqualified: (_arn, deny) => ({ ...deny, Principal: { AWS: 'team.unqualified' } }),
+    plural: (AWS, deny) => JSON.stringify({ Statements: [{ ...deny, Principal: { AWS } }] }),
+    yaml: (arn) => `Statement:\n  - Effect: Deny\n    Principal:\n      AWS: ${arn}\n`,
     truncated: (_arn, deny) => JSON.stringify(policyOf({ ...deny, Principal: '*' })).slice(0, -1),
   };
   for (const [name, denialOf] of Object.entries(REJECTED))
@@ -141,6 +145,7 @@ describe('denials', { concurrency: true }, () => {
       { ...kept, Sid: 'Renamed' },
       { ...kept, Effect: 'Alow', Action: 's3:GetObject' },
       { ...DENIAL, NotPrincipal: { AWS: arn }, Resource: kept.Resource },
+      { ...DENIAL, Principal: { AWS: [`${arn}-2`, arn.replace('user/', 'role/')] }, Resource: kept.Resource },
     ];
     await tenants.apply(spared, { policy: { Statement } }, 'SettingRefused');
     await tenants.apply(bystander, {});
@@ -161,12 +166,34 @@ describe('denials', { concurrency: true }, () => {
   });
 });
 
-describe('a reverted commit', () => {
+describe('a commit that waits for the cluster', () => {
   let tenants: RunningTenants;
   before(async () => {
     tenants = await runTenants(['team']);
   });
   after(() => tenants?.[Symbol.asyncDispose]());
+
+  test('a policy does not stall for users of the same commit, but for one whom no resource creates', async () => {
+    const { arn = '' } = await tenants.apply(user('team', 'known'), {});
+    const naming = (name: string, users: readonly string[]): object => {
+      const AWS = users.map((one) => arn.replace('known', one));
+      return { policy: policyOf({ ...DENIAL, Principal: { AWS }, Resource: `arn:aws:s3:::${name}` }) };
+    };
+    const [complete, mistaken] = [bucket('team', 'complete'), bucket('team', 'mistaken')];
+    tenants.allow('All', { notReady: 'starting' });
+    await tenants.waitFor(user('team', 'known'), 'ClusterNotReady');
+    for (const name of ['first', 'second']) await tenants.apply(user('team', name), {}, 'ClusterNotReady');
+    await tenants.apply(complete, naming('complete', ['first', 'second']), 'ClusterNotReady');
+    await tenants.apply(mistaken, naming('mistaken', ['misspelled', 'first']), 'ClusterNotReady');
+    tenants.allow('All');
+    await tenants.waitFor(complete, 'InForce');
+    const warnings = (): readonly string[] => tenants.events.filter((event) => event.startsWith('SettingRefused'));
+    await eventually(() => warnings().some((event) => event.includes('team.misspelled')));
+    assert.ok(
+      warnings().every((event) => event.includes('team.misspelled')),
+      warnings().join('\n'),
+    );
+  });
 
   for (const name of ['revoked', 'deleted'])
     test(`a Deny outlasts the grant that goes with it: ${name}`, async () => {
