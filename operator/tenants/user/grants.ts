@@ -15,6 +15,8 @@ export type Grant = {
   readonly remainder?: (before: string) => string;
 };
 
+const WITHHELD_POLICY = `${RESOURCE_POLICY_PREFIX}withheld-buckets`;
+
 export const DENY_ALL: string = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Deny', Action: '*', Resource: '*' }] });
 
 /**
@@ -46,7 +48,14 @@ export function grantsOf(buckets: readonly BucketAccess[], policies: readonly st
 export function withholdingGrants(buckets: readonly string[]): readonly Grant[] {
   const Statement = [{ Effect: 'Deny', Action: 's3:*', Resource: buckets.flatMap((name) => bucketArns(name)) }];
   const document = JSON.stringify({ Version: '2012-10-17', Statement });
-  return buckets.length === 0 ? [] : [{ name: `${RESOURCE_POLICY_PREFIX}withheld-buckets`, document }];
+  return buckets.length === 0 ? [] : [{ name: WITHHELD_POLICY, document }];
+}
+
+/** Whether the user was granted the bucket, and it is not withheld. */
+export async function hasBucket(storage: StorageClient, UserName: string, bucket: string): Promise<boolean> {
+  const names = async (PolicyName: string): Promise<boolean> =>
+    namesBucket((await readPolicy(storage, { UserName, PolicyName })) ?? '', bucket);
+  return (await names(BUCKETS_POLICY)) && !(await names(WITHHELD_POLICY));
 }
 
 /** Sets exactly these policies on the user. Returns why some were rejected; the user then has only their retained part. */

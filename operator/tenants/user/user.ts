@@ -121,8 +121,7 @@ async function applyPermissions(user: User, arn: string, context: Context): Prom
 /** The buckets whose Deny for the user is not in effect. A bucket or a grant can arrive after the user has keys. */
 async function withheldBuckets(user: User, arn: string, context: Context): Promise<readonly NamingBucket[]> {
   const isUnbound = async (bucket: NamingBucket): Promise<boolean> =>
-    isTrusted(bucket, user) &&
-    (await hasUnboundDenial(context.cluster.storage, bucket, { arn, mayHaveGrant: mayGrant(user, bucket, context) }));
+    isTrusted(bucket, user) && (await hasUnboundDenial(context.cluster.storage, bucket, { arn, ...grantOf(user, bucket, context) }));
   const withheld: NamingBucket[] = [];
   // The bucket's own pass may only be later in the queue.
   for (const bucket of await context.applyBuckets(isUnbound)) if (await isUnbound(bucket)) withheld.push(bucket);
@@ -134,9 +133,10 @@ function isTrusted(bucket: NamingBucket, user: User): boolean {
   return [user.namespace, user.spec.clusterRef.namespace].includes(bucket.namespace) && clusterOf(bucket) === clusterOf(user);
 }
 
-function mayGrant({ namespace, spec }: User, bucket: NamingBucket, { cluster }: Context): boolean {
-  const hasPolicies = cluster.isHome && (spec.policies ?? []).length > 0;
-  return bucket.namespace === namespace && (hasPolicies || spec.buckets.some(({ name }) => name === bucket.name));
+function grantOf({ namespace, spec }: User, bucket: NamingBucket, { cluster }: Context): Record<'isListed' | 'mayHaveGrant', boolean> {
+  const isOwn = bucket.namespace === namespace;
+  const isListed = isOwn && spec.buckets.some(({ name }) => name === bucket.name);
+  return { isListed, mayHaveGrant: isListed || (isOwn && cluster.isHome && (spec.policies ?? []).length > 0) };
 }
 
 function clusterOf({ namespace, spec: { clusterRef } }: NamingBucket | User): string {

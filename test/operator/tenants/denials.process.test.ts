@@ -141,6 +141,7 @@ describe('denials', { concurrency: true }, () => {
     const { arn = '' } = await tenants.apply(reader, {});
     const kept = { Effect: 'Deny', Principal: '*', Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::spared/*' };
     await tenants.apply(spared, { policy: policyOf(kept) });
+    await tenants.apply(reader, { buckets: [{ name: 'spared', access: 'ReadWrite' }] });
     const Statement = [
       { ...kept, Sid: 'Renamed' },
       { ...kept, Effect: 'Alow', Action: 's3:GetObject' },
@@ -151,6 +152,26 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(bystander, {});
     await tenants.apply(reader, { buckets: [{ name: 'spared', access: 'ReadOnly' }] });
     assert.ok(await mayList(tenants.clientOf(reader), 'spared'));
+  });
+
+  test('nobody gains a bucket whose Deny names no one, and its users keep it', async () => {
+    const [former, next, guarded] = [user('team', 'former'), user('team', 'next'), bucket('team', 'misnamed')];
+    const buckets = [{ name: 'misnamed', access: 'ReadWrite' }];
+    const deny = (AWS: unknown): object => policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::misnamed/private/*' });
+    await tenants.apply(guarded, {});
+    await tenants.apply(former, { buckets });
+    const { arn = '' } = await tenants.apply(next, {});
+    await tenants.apply(guarded, { policy: deny(arn.replace('next', 'nxet')) }, 'SettingRefused');
+    await tenants.apply(next, { buckets }, 'BucketsMissing');
+    await tenants.apply(next, { buckets, keys: { gracePeriodSeconds: 1 } }, 'BucketsMissing');
+    await tenants.apply(former, { buckets, keys: { gracePeriodSeconds: 1 } });
+    assert.deepEqual(
+      [await mayList(tenants.clientOf(former), 'misnamed'), await mayList(tenants.clientOf(next), 'misnamed')],
+      [true, false],
+    );
+    await tenants.apply(guarded, { policy: deny(arn) });
+    await tenants.waitFor(next, 'InForce');
+    assert.ok(await mayList(tenants.clientOf(next), 'misnamed'));
   });
 
   test('a policy that took effect despite a pruned user is reported once it is omitted', async () => {
