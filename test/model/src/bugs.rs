@@ -1,7 +1,7 @@
 //! Mutations: protocol rules that can be removed by name. Each should cause a violation, which shows that the rule is needed.
 
 /// Names of all mutations.
-pub const NAMES: [&str; 27] = [
+pub const NAMES: [&str; 28] = [
     // A reader returns what is in doubt without committing it.
     "no_writeback",
     // R equal answers are taken for committed.
@@ -56,6 +56,8 @@ pub const NAMES: [&str; 27] = [
     "retry_knows_nothing",
     // Shards are decoded together even if their origins differ.
     "shards_of_any_origin",
+    // A reader keeps the default quorums in a set that has a smaller write quorum.
+    "default_reader",
 ];
 
 /// A set of mutations.
@@ -107,5 +109,5 @@ predicates! {
     no_writeback r_equal early_discard accept_older cond_read cond_few volatile_promise
     blind_retry no_supersede_check skip_undecodable fail_unresolved refuse_means_dead blank_counts blank_no_min_ballot
     heal_force gc_w gc_no_min_ballot mark_early heal_in_doubt heal_nobarrier heal_early
-    dup_refusal w_small gc_no_grace retry_knows_nothing shards_of_any_origin blank_refusals
+    dup_refusal w_small gc_no_grace retry_knows_nothing shards_of_any_origin blank_refusals default_reader
 }

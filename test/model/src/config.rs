@@ -57,6 +57,8 @@ pub struct Config {
     pub data: usize,
     pub write_quorum: usize,
     pub read_quorum: usize,
+    /// With this many drives down, whatever version a reader finds must be decodable.
+    pub spare: usize,
     pub operations: Vec<Kind>,
     /// Clocks at which an operation may begin.
     pub clocks: Vec<u8>,
@@ -74,17 +76,22 @@ pub struct Config {
     pub bugs: Bugs,
 }
 
+fn default_write_quorum(drives: usize, data: usize) -> usize {
+    (drives - (drives - data).div_ceil(2)).max(drives / 2 + 1)
+}
+
 impl Config {
     /// A set of `drives` slots with `data` data shards; everything else as small as it gets.
     pub fn new(drives: usize, data: usize, operations: &str) -> Option<Config> {
         let kinds: Option<Vec<Kind>> = operations.chars().map(Kind::parse).collect();
         let kinds = kinds.filter(|kinds| kinds.len() <= OPERATIONS && drives <= DRIVES && (1..drives).contains(&data))?;
-        let write_quorum = (drives - (drives - data).div_ceil(2)).max(drives / 2 + 1);
+        let write_quorum = default_write_quorum(drives, data);
         Some(Config {
             drives,
             data,
             write_quorum,
             read_quorum: drives - write_quorum + 1,
+            spare: ((drives - data) / 2).min(drives - write_quorum),
             operations: kinds,
             clocks: vec![1],
             rounds: 1,
@@ -97,6 +104,23 @@ impl Config {
             bugs: Bugs::default(),
         })
     }
+    /// Chooses W. `false`: it is not a majority, or cannot be decoded.
+    pub fn set_write_quorum(&mut self, quorum: usize) -> bool {
+        let is_valid = (self.data.max(self.drives / 2 + 1)..=self.drives).contains(&quorum);
+        if is_valid {
+            (self.write_quorum, self.read_quorum) = (quorum, self.drives - quorum + 1);
+            self.spare = (quorum - self.data).min(self.drives - quorum);
+        }
+        is_valid
+    }
+    /// The W by which a plain read evaluates responses.
+    pub fn readers_write_quorum(&self) -> usize {
+        if self.bugs.default_reader() {
+            default_write_quorum(self.drives, self.data)
+        } else {
+            self.write_quorum
+        }
+    }
     /// Reads one letter of the command line's flags.
     pub fn flag(&mut self, letter: char) -> bool {
         match letter {
@@ -104,7 +128,7 @@ impl Config {
             's' => self.commit_marks = false,
             'f' => self.same_ballot = false,
             'v' => self.restarts = 1,
-            'b' => self.blanks = 1,
+            'b' => self.blanks += 1,
             _ => return letter == '-',
         }
         true
@@ -112,6 +136,9 @@ impl Config {
     /// Plants a bug by name.
     pub fn plant(&mut self, name: &str) -> bool {
         self.write_quorum -= usize::from(name == "w_small");
+        if name == "default_reader" {
+            self.read_quorum = self.drives - default_write_quorum(self.drives, self.data) + 1;
+        }
         self.bugs.plant(name)
     }
     /// The operation that has this write id.
@@ -151,8 +178,8 @@ impl Config {
         };
         let records = Vec::from_iter(self.starts_with_value.then_some(initial));
         let held = records.iter().fold(0, |set, record| set | 1 << record.ballot);
-        let mut drives = [Drive::default(); DRIVES];
-        for drive in &mut drives[..self.drives] {
+        let mut drives = vec![Drive::default(); self.drives];
+        for drive in &mut drives {
             drive.records = held;
             drive.marks = held;
             drive.min_ballot = records.last().map_or(0, |record| record.ballot);

@@ -105,7 +105,7 @@ impl Config {
             proposed: if keeps { proposed } else { 0 },
             ..Operation::default()
         };
-        for drive in &mut state.drives[..self.drives] {
+        for drive in &mut state.drives {
             drive.answers[operation] = Answer::default();
             drive.attempts[operation] = 0;
         }
@@ -115,7 +115,7 @@ impl Config {
     pub fn round(&self, state: &mut State, operation: usize, phase: Phase, ballot: Ballot) {
         state.operations[operation].phase = phase;
         state.operations[operation].ballot = ballot;
-        for drive in &mut state.drives[..self.drives] {
+        for drive in &mut state.drives {
             drive.answers[operation] = Answer::default();
         }
     }

@@ -1,4 +1,4 @@
-//! The availability invariant: with floor(m/2) drives down, whatever version a reader finds can be decoded.
+//! The availability invariant: with as many drives down as a write quorum has shards to spare, whatever version a reader finds can be decoded.
 
 use crate::config::Config;
 use crate::state::{Answer, State};
@@ -9,10 +9,10 @@ impl Config {
         if self.blanks > 0 {
             return true;
         }
-        let up = self.write_quorum.max(self.drives - (self.drives - self.data) / 2);
-        (0_u32..1 << self.drives).filter(|set| set.count_ones() as usize == up).all(|set| {
+        let outages = state.distinct_subsets(0..self.drives, self.spare).into_iter();
+        outages.filter(|down| down.count_ones() as usize == self.spare).all(|down| {
             let there = (0..self.drives)
-                .filter(|drive| set >> drive & 1 == 1)
+                .filter(|drive| down >> drive & 1 == 0)
                 .map(|drive| state.drives[drive]);
             let answers: Vec<Answer> = there
                 .map(|drive| Answer {

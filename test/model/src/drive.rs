@@ -20,7 +20,7 @@ impl Config {
         match asked.phase {
             Phase::Read => {
                 if self.operations[operation] == Kind::Heal && !self.bugs.heal_nobarrier() {
-                    let barrier = state.drives[..self.drives].iter().map(|drive| drive.backfilling).max().unwrap_or(0);
+                    let barrier = state.drives.iter().map(|drive| drive.backfilling).max().unwrap_or(0);
                     state.drives[drive].min_ballot = held.min_ballot.max(barrier);
                 }
             }
@@ -109,7 +109,7 @@ impl Config {
 
     /// A blank drive takes the slot: its minimum ballot and what it does not know are above all that the others have seen.
     pub fn replace_by_blank(&self, state: &mut State, drive: usize) {
-        let min_ballots = state.drives[..self.drives].iter().map(|drive| drive.min_ballot);
+        let min_ballots = state.drives.iter().map(|drive| drive.min_ballot);
         let ballots = state.operations.iter().map(|operation| operation.ballot);
         let sent = state.records.iter().map(|record| record.ballot);
         let above = min_ballots.chain(ballots).chain(sent).max().unwrap_or(0) | 7;

@@ -26,10 +26,14 @@ impl Found {
 impl Config {
     /// Evaluates responses, newest ballot first.
     pub fn evaluate(&self, state: &State, answers: &[Answer]) -> Found {
+        self.evaluate_by(self.write_quorum, state, answers)
+    }
+    /// The same with this W.
+    pub fn evaluate_by(&self, write_quorum: usize, state: &State, answers: &[Answer]) -> Found {
         let silent = self.drives - answers.len();
         let hidden = |above: Ballot| {
             let blank = answers.iter().filter(|answer| answer.backfilling > above).count();
-            silent + if self.bugs.blank_counts() { 0 } else { blank } >= self.write_quorum
+            silent + if self.bugs.blank_counts() { 0 } else { blank } >= write_quorum
         };
         let held = answers.iter().fold(0, |set, answer| set | answer.records);
         for ballot in descending(held) {
@@ -40,8 +44,8 @@ impl Config {
                 .filter(|answer| answer.records & bit(ballot) == 0 && answer.backfilling >= ballot);
             let unknown = silent + if self.bugs.blank_counts() { 0 } else { lacking.count() };
             let marked = answers.iter().any(|answer| answer.marks & bit(ballot) != 0);
-            let committed = marked || accepted >= self.write_quorum;
-            if !committed && accepted + unknown < self.write_quorum {
+            let committed = marked || accepted >= write_quorum;
+            if !committed && accepted + unknown < write_quorum {
                 continue;
             }
             let holders = self.holders(state, answers, &record);

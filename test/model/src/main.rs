@@ -1,4 +1,4 @@
-//! The command line: `model DRIVES DATA OPERATIONS CLOCKS ROUNDS FLAGS BUG[,a<b...] SECONDS [SEED]`, see README.md.
+//! The command line: `model DRIVES DATA[,W] OPERATIONS CLOCKS ROUNDS FLAGS BUG[,a<b...] SECONDS [SEED]`, see README.md.
 
 use openlake_model::config::Config;
 use openlake_model::explore::{Limits, Violation};
@@ -21,7 +21,12 @@ fn parse(words: &[String]) -> Result<Order, String> {
             .ok_or_else(|| format!("word {} is missing; see README.md", at + 1))
     };
     let number = |at: usize| word(at)?.parse::<u64>().map_err(|_| format!("{} is not a number", words[at]));
-    let mut config = Config::new(number(0)? as usize, number(1)? as usize, word(2)?).ok_or("drives, data or operations do not fit")?;
+    let coding: Result<Vec<usize>, _> = word(1)?.split(',').map(str::parse).collect();
+    let coding = coding.map_err(|_| format!("{} is not DATA or DATA,W", words[1]))?;
+    let mut config = Config::new(number(0)? as usize, coding[0], word(2)?).ok_or("drives, data or operations do not fit")?;
+    if let Some(quorum) = coding.get(1).filter(|quorum| !config.set_write_quorum(**quorum)) {
+        return Err(format!("W is {quorum}: expected a majority of the drives, and at least DATA"));
+    }
     let clocks: Result<Vec<u8>, _> = word(3)?.split(',').map(str::parse).collect();
     config.clocks = clocks.map_err(|_| format!("{} is not a list of clocks", words[3]))?;
     config.rounds = number(4)? as u8;

@@ -146,7 +146,7 @@ impl Config {
     }
 
     fn refusals<'state>(&self, state: &'state State, operation: usize, attempt: usize) -> impl Iterator<Item = &'state Drive> {
-        let drives = state.drives[..self.drives].iter();
+        let drives = state.drives.iter();
         drives.filter(move |drive| drive.attempts[operation] >> (2 * attempt) & 3 == 2)
     }
 }

@@ -13,7 +13,7 @@ impl Config {
             return None;
         }
         let kind = self.operations[operation];
-        let found = self.evaluate(state, answers);
+        let found = self.evaluate_by(self.readers_write_quorum(), state, answers);
         if found.too_few {
             return None;
         }

@@ -4,7 +4,7 @@ use crate::record::{Ballot, Ballots, Record, WriteId};
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 
 /// Drives at most.
-pub const DRIVES: usize = 4;
+pub const DRIVES: usize = 16;
 /// Operations at most.
 pub const OPERATIONS: usize = 5;
 /// Ballots that one operation may propose.
@@ -114,7 +114,7 @@ pub struct Operation {
 /// The whole model's state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {
-    pub drives: [Drive; DRIVES],
+    pub drives: Vec<Drive>,
     pub operations: [Operation; OPERATIONS],
     /// All records ever proposed, by ballot.
     pub records: Vec<Record>,
@@ -146,6 +146,27 @@ impl State {
         if let Err(at) = self.records.binary_search_by_key(&record.ballot, |known| known.ballot) {
             self.records.insert(at, record);
         }
+    }
+    /// Whether a drive equals the one before it, so that its steps lead to the same states.
+    fn is_twin(&self, drive: usize) -> bool {
+        drive > 0 && self.drives[drive] == self.drives[drive - 1]
+    }
+    /// One of each kind of equal drives.
+    pub fn distinct_drives(&self) -> impl Iterator<Item = usize> {
+        (0..self.drives.len()).filter(|drive| !self.is_twin(*drive))
+    }
+    /// The sets of up to `most` of these drives, one bit each, without those that differ only in the choice among equal drives.
+    pub fn distinct_subsets(&self, drives: impl Iterator<Item = usize>, most: usize) -> Vec<u32> {
+        let mut subsets = vec![0_u32];
+        for drive in drives {
+            let twin = if self.is_twin(drive) { 1 << (drive - 1) } else { 0 };
+            for at in 0..subsets.len() {
+                if subsets[at] & twin == twin && (subsets[at].count_ones() as usize) < most {
+                    subsets.push(subsets[at] | 1 << drive);
+                }
+            }
+        }
+        subsets
     }
     /// A 64-bit fingerprint.
     pub fn fingerprint(&self) -> u64 {

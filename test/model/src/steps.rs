@@ -10,21 +10,19 @@ pub struct Steps {
     pub next: Vec<(String, State)>,
     named: bool,
     here: State,
-    drives: usize,
 }
 
 impl Steps {
     /// No steps yet.
-    pub fn new(named: bool, here: &State, drives: usize) -> Steps {
+    pub fn new(named: bool, here: &State) -> Steps {
         Steps {
             next: Vec::new(),
             named,
             here: here.clone(),
-            drives,
         }
     }
     fn add(&mut self, mut state: State, text: impl FnOnce() -> String) {
-        state.drives[..self.drives].sort_unstable();
+        state.drives.sort_unstable();
         if state != self.here {
             self.next.push((if self.named { text() } else { String::new() }, state));
         }
@@ -39,13 +37,13 @@ impl Config {
     /// The first state, in its normal form.
     pub fn start(&self) -> State {
         let mut state = self.first_state();
-        state.drives[..self.drives].sort_unstable();
+        state.drives.sort_unstable();
         state
     }
 
     /// All states that one step leads to.
     pub fn steps(&self, state: &State, named: bool) -> Vec<(String, State)> {
-        let mut steps = Steps::new(named, state, self.drives);
+        let mut steps = Steps::new(named, state);
         for operation in 0..self.operations.len() {
             match state.operations[operation].phase {
                 Phase::Idle if self.may_begin(state, operation) => {
@@ -75,7 +73,7 @@ impl Config {
     }
 
     fn may_begin(&self, state: &State, operation: usize) -> bool {
-        let blank = state.drives[..self.drives].iter().any(|drive| drive.backfilling != 0);
+        let blank = state.drives.iter().any(|drive| drive.backfilling != 0);
         match self.operations[operation] {
             Kind::Heal if !self.bugs.heal_early() && !blank => return false,
             Kind::Retry if state.operations[0].proposed == 0 || state.operations[0].phase == Phase::Done => return false,
@@ -89,7 +87,7 @@ impl Config {
 
     fn fills(&self, state: &State, operation: usize, steps: &mut Steps) {
         let ballot = state.operations[operation].fill;
-        for drive in (0..self.drives).filter(|drive| state.drives[*drive].backfilling > 0) {
+        for drive in state.distinct_drives().filter(|drive| state.drives[*drive].backfilling > 0) {
             let mut next = state.clone();
             self.fill(&mut next, drive, ballot);
             self.finish(&mut next, operation, crate::state::Outcome::None, 0);
@@ -101,7 +99,7 @@ impl Config {
 
     fn handlings(&self, state: &State, operation: usize, steps: &mut Steps) {
         let mine = state.operations[operation];
-        for drive in 0..self.drives {
+        for drive in state.distinct_drives() {
             let held = state.drives[drive];
             let mut next = state.clone();
             if held.answers[operation].reply == Reply::None && self.handle(&mut next, operation, drive) {
@@ -131,9 +129,7 @@ impl Config {
 
     fn decisions(&self, state: &State, operation: usize, steps: &mut Steps) {
         let answered = (0..self.drives).filter(|drive| state.drives[*drive].answers[operation].reply != Reply::None);
-        let answered = answered.fold(0_u32, |set, drive| set | 1 << drive);
-        let mut subset = answered;
-        while subset != 0 {
+        for subset in state.distinct_subsets(answered, self.drives).into_iter().skip(1) {
             if let Some(next) = self.decide(state, operation, subset) {
                 let after = next.operations[operation];
                 steps.add(next, || {
@@ -147,7 +143,6 @@ impl Config {
                     text
                 });
             }
-            subset = (subset - 1) & answered;
         }
     }
 
@@ -158,7 +153,7 @@ impl Config {
             if ballot == INITIAL {
                 continue;
             }
-            for drive in 0..self.drives {
+            for drive in state.distinct_drives() {
                 let held = state.drives[drive];
                 let awaited = |operation: usize| {
                     let other = state.operations[operation];
@@ -176,7 +171,7 @@ impl Config {
     }
 
     fn marks_and_drops(&self, state: &State, steps: &mut Steps) {
-        for drive in 0..self.drives {
+        for drive in state.distinct_drives() {
             for ballot in descending(if self.commit_marks { state.committed } else { 0 }) {
                 if self.may_mark(state, drive, ballot) {
                     let mut next = state.clone();
@@ -194,7 +189,7 @@ impl Config {
     }
 
     fn faults(&self, state: &State, steps: &mut Steps) {
-        for drive in 0..self.drives {
+        for drive in state.distinct_drives() {
             if state.restarts > 0 {
                 let mut next = state.clone();
                 next.restarts -= 1;
