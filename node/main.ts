@@ -9,6 +9,7 @@
  */
 import { parseArgs } from 'node:util';
 import { keepLastGood, lastGoodPath } from './config/last-good.ts';
+import { layoutOf } from './config/layout-record.ts';
 import { ConfigError } from './config/load.ts';
 import { watchConfigFile } from './config/watch.ts';
 import { wallMs } from './engine/clock.ts';
@@ -47,7 +48,7 @@ if (first.refusal !== '')
     kept: lastGoodPath(file),
   });
 if (first.hostWarnings !== undefined) {
-  const { summary, warnings } = describeLosses(first.config.sets);
+  const { summary, warnings } = describeLosses(layoutOf(first.config).sets);
   log.info(summary.join('; '));
   for (const warning of [...first.hostWarnings, ...warnings]) log.warn(warning);
 }

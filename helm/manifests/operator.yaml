@@ -925,6 +925,12 @@ spec:
                             minimum: 1
                             maximum: 15
                             description: "Number of parity shards: how many shards an object can lose."
+                          writeQuorum:
+                            type: string
+                            enum:
+                              - Default
+                              - Minimal
+                            description: With `Minimal`, a write needs only one drive more than there are data shards, and a majority. Writes then tolerate more failures, but a new object may survive the loss of only one drive until it is healed. No effect below parity 4.
                         description: Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down, or to 4 in sets of 12 or more drives on 16 or more nodes. Immutable.
                         required:
                           - setSize
@@ -2229,6 +2235,11 @@ spec:
                             type: integer
                             minimum: 1
                             maximum: 15
+                          writeQuorum:
+                            type: integer
+                            minimum: 2
+                            maximum: 16
+                            description: Unset if the set has the default write quorum.
                           weight:
                             type: integer
                             minimum: 0

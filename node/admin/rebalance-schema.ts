@@ -42,6 +42,8 @@ export const RebalanceView = Type.Object({
   placementEpoch: Type.Integer(),
   /** 0 until the node has joined. */
   clusterVersion: Type.Integer(),
+  /** The node accepts `sets.write_quorum`. Earlier releases omit it. */
+  supportsWriteQuorum: Type.Optional(Type.Boolean()),
   paused: Type.Boolean(),
   /** The sets that this node leads. */
   sets: Type.Array(SetRebalanceView),

@@ -33,6 +33,7 @@ export async function viewRebalance(state: NodeState, names: BucketNames): Promi
             ?.clusterVersion()
             .catch(() => 0)
         : 0) ?? 0,
+    supportsWriteQuorum: true,
     paused: rebalance?.paused ?? false,
     sets: status.rebalance.map((set) => viewSet(set, names)),
     drives: status.drives.map((drive) => ({

@@ -3,6 +3,7 @@
  *
  * Without such a report, a slot on another node counts as serving while a link to that node is up.
  */
+import { erasureSetOf } from '../config/layout-record.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { DriveStatus, EngineStatus } from '../engine/addon.ts';
 import { assessSet, withoutHealing } from '../layout/health.ts';
@@ -41,13 +42,14 @@ export function viewSets(config: NodeConfig, status: Status, peerDrives: PeerDri
   const writtenOff = writtenOffSets(config.layout.write_offs);
   const sets = config.sets.filter(({ id }) => !writtenOff.includes(id));
   const own = status.drives.map(driveHealth);
-  return sets.map(({ id, data, parity, slots: places }) => {
+  return sets.map(erasureSetOf).map((set) => {
+    const { id, data, parity, slots: places } = set;
     const slots = places.map(({ node, drive }, slot): SlotView => {
       const seen = node === config.node.id ? viewDrive(drive, own) : viewPeer({ node, drive }, status, peerDrives);
       return { slot, nodeId: node, drive, ...seen };
     });
-    const { state, voting, reason } = assessSet({ id, data, parity, slots: slots.map(slotFacts) });
-    const { write, read } = quorums({ data, parity });
+    const { state, voting, reason } = assessSet({ ...set, slots: slots.map(slotFacts) });
+    const { write, read } = quorums(set);
     const why = reason === '' ? {} : { reason };
     return { id, data, parity, writeQuorum: write, readQuorum: read, voting, state: withoutHealing(state), ...why, slots };
   });

@@ -1,6 +1,7 @@
 /** The output of `openlake recover`: a description of the recovered cluster, or a resource that adopts it. Pure. */
 import path from 'node:path';
 import { describeLostSets, type RecoveredMember, type Recovery } from '../config/layout-recovery.ts';
+import { describeCoding } from '../layout/quorum.ts';
 import { textTable } from '../text/table.ts';
 
 export function formatRecovery(recovery: Recovery): string {
@@ -8,8 +9,8 @@ export function formatRecovery(recovery: Recovery): string {
   const memberRows = members.map(({ id, pool, incarnation, address, machine }) =>
     [id, pool, incarnation, address, machine === undefined ? '(not found)' : machine.name || '(unknown)'].map(String),
   );
-  const setRows = sets.map(({ id, pool, data, parity, weight, slots }) =>
-    [id, pool, `${data}+${parity}`, weight, `${foundSlots.get(id) ?? 0}/${slots.length}`].map(String),
+  const setRows = sets.map(({ id, pool, weight, slots, ...coding }) =>
+    [id, pool, describeCoding(coding), weight, `${foundSlots.get(id) ?? 0}/${slots.length}`].map(String),
   );
   const notes = [
     ...replaced.map(({ drives }) => `outdated, because another machine has their member: ${drives.map((drive) => drive.path).join(' ')}`),
@@ -40,7 +41,7 @@ export function adoptingResource({ cluster, members, sets, placementEpoch, retir
       name,
       nodes: { count: own.length, names },
       drives: drivesOf(name, own),
-      erasure: { setSize: set?.slots.length, parity: set?.parity },
+      erasure: { setSize: set?.slots.length, parity: set?.parity, ...(set?.writeQuorum !== undefined && { writeQuorum: 'Minimal' }) },
       // The weights of added pools follow from their capacity, and are adopted with the sets.
       ...(placementEpoch === undefined && weight > 0 && { weight }),
       ...(ownSets.some(({ id }) => retiredSets.includes(id)) && { decommission: true }),

@@ -7,12 +7,13 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { Type } from 'typebox';
 import { layoutHash } from '../layout/hash.ts';
+import type { ErasureSet } from '../layout/layout.ts';
 import type { Layout } from '../layout/succession.ts';
 import { check, describeProblem } from './check.ts';
-import type { NodeConfig } from './schema.ts';
+import type { NodeConfig, SetConfig } from './schema.ts';
 
-/** A release that knows no moves would misread the weights of a record that has a placement epoch. */
-const FORMATS = { plain: 1, moved: 2 } as const;
+/** Earlier releases would misread the weights of a record with a placement epoch, and miss the writes to a set with its own write quorum. */
+const FORMATS = { plain: 1, moved: 2, writeQuorum: 3 } as const;
 /** Far above the 8,192 slots of the largest configuration. */
 const MAX_JSON_BYTES = 16 * 1024 * 1024;
 
@@ -29,6 +30,7 @@ export const layoutFields = {
       pool: Text,
       data: Count,
       parity: Count,
+      writeQuorum: Type.Optional(Count),
       weight: Count,
       slots: Type.Array(Type.Object({ node: Count, drive: Count })),
     }),
@@ -41,7 +43,7 @@ export const layoutFields = {
 };
 
 export const LayoutRecordSchema = Type.Object({
-  format: Type.Integer({ minimum: FORMATS.plain, maximum: FORMATS.moved }),
+  format: Type.Integer({ minimum: FORMATS.plain, maximum: FORMATS.writeQuorum }),
   cluster: Type.Object({ id: Type.String({ pattern: '^[0-9a-f]{32}$' }), name: Text, region: Text }),
   ...layoutFields,
   members: Type.Array(Type.Object({ id: Count, address: Text, incarnation: Count })),
@@ -51,9 +53,13 @@ export const LayoutRecordSchema = Type.Object({
 
 export type LayoutRecord = Type.Static<typeof LayoutRecordSchema>;
 
+export function erasureSetOf({ write_quorum: writeQuorum, ...set }: SetConfig): ErasureSet {
+  return writeQuorum === undefined ? set : { ...set, writeQuorum };
+}
+
 export function layoutOf({ layout, sets, moves }: Pick<NodeConfig, 'layout' | 'sets' | 'moves'>): Layout {
   const { epoch, hash, write_offs: writeOffs, placement_epoch: placementEpoch, retired_sets: retiredSets } = layout;
-  return { epoch, hash, sets, writeOffs, placementEpoch, moves, retiredSets };
+  return { epoch, hash, sets: sets.map(erasureSetOf), writeOffs, placementEpoch, moves, retiredSets };
 }
 
 /** The inverse of `layoutOf`. Absent fields are left out. */
@@ -67,7 +73,7 @@ export function layoutKeysOf(layout: Layout): Pick<NodeConfig, 'layout' | 'sets'
       ...(placementEpoch !== undefined && { placement_epoch: placementEpoch }),
       ...(retiredSets && { retired_sets: retiredSets }),
     },
-    sets,
+    sets: sets.map(({ writeQuorum, ...set }) => (writeQuorum === undefined ? set : { ...set, write_quorum: writeQuorum })),
     ...(moves && { moves }),
   };
 }
@@ -80,17 +86,22 @@ export function storable(layout: Layout): Pick<LayoutRecord, keyof typeof layout
 
 /** The record that a node with this configuration stores on its drives. */
 export function layoutRecordOf(config: NodeConfig): LayoutRecord {
-  const { cluster, layout, nodes, node, drives } = config;
+  const { cluster, nodes, node, drives } = config;
   const pathsOf = (isSpare: boolean): string[] =>
     drives.filter(({ spare = false }) => spare === isSpare).map((drive) => drive.path ?? drive.device ?? '');
   const [paths, spares] = [pathsOf(false), pathsOf(true)];
   return {
-    format: layout.placement_epoch === undefined ? FORMATS.plain : FORMATS.moved,
+    format: formatOf(config),
     cluster: { id: cluster.id, name: cluster.name, region: cluster.region },
     ...storable(layoutOf(config)),
     members: nodes.map(({ id, address, incarnation = 0 }) => ({ id, address, incarnation })),
     writer: { id: node.id, name: node.name, incarnation: node.incarnation ?? 0, drives: paths, ...(spares.length > 0 && { spares }) },
   };
+}
+
+function formatOf({ layout, sets }: NodeConfig): number {
+  if (sets.some(({ write_quorum }) => write_quorum !== undefined)) return FORMATS.writeQuorum;
+  return layout.placement_epoch === undefined ? FORMATS.plain : FORMATS.moved;
 }
 
 export function encodeLayoutRecord(record: LayoutRecord): Buffer {

@@ -1,6 +1,7 @@
 /** Cross-field validation: uniqueness and references. Each rule is a function from a schema-valid configuration to its problems. */
 import path from 'node:path';
 import { layoutHash } from '../layout/hash.ts';
+import { defaultWriteQuorum, minimalWriteQuorum } from '../layout/quorum.ts';
 import { type Problem, splitEndpoint, Unshown } from './check.ts';
 import { layoutOf } from './layout-record.ts';
 import { MASTER_KEY_ID_TEXT, readMasterKey } from './master-keys.ts';
@@ -17,6 +18,7 @@ const rules: readonly Rule[] = [
   thisNodeIsListed,
   setsAreDistinct,
   slotsMatchCoding,
+  writeQuorumsFitCoding,
   slotsReferToNodesAndDrives,
   slotsUseADriveOnce,
   credentialsAreDistinct,
@@ -172,6 +174,16 @@ function slotsMatchCoding(config: NodeConfig): Problem[] {
     return [
       { path: `sets[${index}].slots`, value: new Unshown(` = ${set.slots.length} entries`), expected: `data + parity = ${size} entries` },
     ];
+  });
+}
+
+function writeQuorumsFitCoding(config: NodeConfig): Problem[] {
+  return config.sets.flatMap((set, index): Problem[] => {
+    const [value, least, usual] = [set.write_quorum, minimalWriteQuorum(set), defaultWriteQuorum(set)];
+    if (value === undefined || (value >= least && value < usual)) return [];
+    const coding = `${usual}, the default of ${set.data}+${set.parity}`;
+    const expected = least < usual ? `at least ${least} and less than ${coding}` : `no such key: no write quorum is below ${coding}`;
+    return [{ path: `sets[${index}].write_quorum`, value, expected }];
   });
 }
 

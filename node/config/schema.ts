@@ -309,6 +309,8 @@ const ErasureSet = Type.Object(
     data: Type.Integer({ minimum: 1, maximum: MAX_SET_SIZE - 1 }),
     /** m, the number of parity shards. k + m is at most 16. */
     parity: Type.Integer({ minimum: 1, maximum: MAX_SET_SIZE - 1 }),
+    /** W, if it is below the [default](docs/concepts/consistency.md#quorums). More than k, and more than half of the slots. It never changes. */
+    write_quorum: Type.Optional(Type.Integer({ minimum: 2, maximum: MAX_SET_SIZE })),
     /** The set's share in object placement. A set with weight 0 holds no objects. Only a move changes it. */
     weight: Type.Integer({ minimum: 0, maximum: 1_000_000, default: DEFAULT_WEIGHT }),
     /** The `{ node, drive }` of each slot, data slots first. */

@@ -1056,6 +1056,8 @@ export type SetConfig = {
   readonly id: number;
   readonly data: number;
   readonly parity: number;
+  /** Absent: the default for its coding. */
+  readonly writeQuorum?: number | undefined;
   readonly weight: number;
   readonly slots: readonly SlotConfig[];
 };

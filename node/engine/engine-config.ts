@@ -69,7 +69,14 @@ function layoutConfig(config: NodeConfig): LayoutConfig {
     writeOffs: config.layout.write_offs ?? [],
     placementEpoch: config.layout.placement_epoch,
     moves: config.moves,
-    sets: config.sets.map(({ id, data, parity, weight, slots }) => ({ id, data, parity, weight, slots })),
+    sets: config.sets.map(({ id, data, parity, write_quorum: writeQuorum, weight, slots }) => ({
+      id,
+      data,
+      parity,
+      writeQuorum,
+      weight,
+      slots,
+    })),
     nodes: config.nodes.map(({ id, address, peer_port, incarnation = 0 }) => ({
       id,
       address: joinEndpoint(address, peer_port),

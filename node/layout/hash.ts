@@ -31,12 +31,13 @@ export type Layout = {
  *
  *     openlake-layout-1 \n epoch \n
  *     set id, pool, data, parity, weight, node/drive ... \n       one line a set, by ascending id
+ *     write-quorum, set id, W \n                                 one line a set that does not have the default, by ascending id
  *     write-off, epoch, set id ... \n                            one line a write-off
  *     placement, epoch \n                                        only with a placement epoch
  *     move, epoch, weight ... \n                                 one line a move, with weights by ascending set id
  *     retired, set id ... \n                                     only with retired sets
  *
- * with single spaces between fields. A release that knows no write-offs or moves computes another hash, and so rejects such a layout.
+ * with single spaces between fields. A release that does not know one of these lines computes another hash, and so rejects the layout.
  */
 export function layoutHash(layout: Omit<Layout, 'hash'>): string {
   const { placementEpoch, moves = [], retiredSets = [] } = layout;
@@ -47,13 +48,13 @@ export function layoutHash(layout: Omit<Layout, 'hash'>): string {
     ...(retiredSets.length === 0 ? [] : [['retired', ...retiredSets]]),
   ].map((fields) => fields.join(' '));
   const writeOffs = (layout.writeOffs ?? []).map(({ epoch, sets }) => ['write-off', epoch, ...sets].join(' '));
-  const lines = layout.sets
-    .toSorted((left, right) => left.id - right.id)
-    .map((set) => {
-      const slots = set.slots.map((slot) => `${slot.node}/${slot.drive}`);
-      return [set.id, set.pool, set.data, set.parity, set.weight, ...slots].join(' ');
-    });
+  const sets = layout.sets.toSorted((left, right) => left.id - right.id);
+  const writeQuorums = sets.flatMap(({ id, writeQuorum }) => (writeQuorum === undefined ? [] : [`write-quorum ${id} ${writeQuorum}`]));
+  const lines = sets.map((set) => {
+    const slots = set.slots.map((slot) => `${slot.node}/${slot.drive}`);
+    return [set.id, set.pool, set.data, set.parity, set.weight, ...slots].join(' ');
+  });
   return createHash('sha256')
-    .update(['openlake-layout-1', layout.epoch, ...lines, ...writeOffs, ...placements, ''].join('\n'))
+    .update(['openlake-layout-1', layout.epoch, ...lines, ...writeQuorums, ...writeOffs, ...placements, ''].join('\n'))
     .digest('hex');
 }

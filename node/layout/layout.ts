@@ -10,19 +10,15 @@
  *
  * The result is computed once, written into status and TOML, and never recomputed by newer code.
  */
-import { type Quorums, quorums, type Tolerance, tolerance } from './quorum.ts';
+import { type Coding, codingOf, type Quorums, quorums, type Tolerance, tolerance } from './quorum.ts';
 
 /** One drive: a node by its id, the drive by its place in that node's list. */
 export type SlotAssignment = { readonly node: number; readonly drive: number };
 
-export type ErasureSet = {
+export type ErasureSet = Coding & {
   /** Unique in the cluster, never reused. */
   readonly id: number;
   readonly pool: string;
-  /** k */
-  readonly data: number;
-  /** m */
-  readonly parity: number;
   /** Share in placement. */
   readonly weight: number;
   /** Indexed by slot; the first `data` slots hold data shards. */
@@ -31,13 +27,11 @@ export type ErasureSet = {
 
 export type LayoutNode = { readonly id: number; readonly zone: string };
 
-export type PoolLayoutInput = {
+export type PoolLayoutInput = Coding & {
   readonly pool: string;
   readonly nodes: readonly LayoutNode[];
   /** Drives of each node; the same for all nodes of a pool. */
   readonly drivesPerNode: number;
-  readonly data: number;
-  readonly parity: number;
   readonly weight: number;
   /** Sets get this id and the following ones. */
   readonly firstSetId: number;
@@ -68,12 +62,14 @@ export function layoutPool(input: PoolLayoutInput): ErasureSet[] {
   return Array.from({ length: drives / size }, (_, index) => ({
     id: input.firstSetId + index,
     pool: input.pool,
-    data: input.data,
-    parity: input.parity,
+    ...codingOf(input),
     weight: input.weight,
     slots: rotate(walk.slice(index * size, (index + 1) * size), index % size),
   }));
 }
+
+/** A coding, and the drives that it is applied to. */
+export type PlacedCoding = Coding & Pick<ErasureSet, 'slots'>;
 
 export type SetDescription = {
   readonly quorums: Quorums;
@@ -83,13 +79,13 @@ export type SetDescription = {
 };
 
 /** What a set tolerates as it is laid out: quorums, and losses in drives and nodes. */
-export function describeSet(set: Pick<ErasureSet, 'data' | 'parity' | 'slots'>): SetDescription {
+export function describeSet(set: PlacedCoding): SetDescription {
   const drivesPerNode = maximumPerNode(set.slots);
   return { quorums: quorums(set), tolerance: tolerance(set, drivesPerNode), drivesPerNode };
 }
 
 /** What all of these sets tolerate: of sets with one coding the one that has most slots on one node tolerates least. */
-export function describeWorst(sets: readonly Pick<ErasureSet, 'data' | 'parity' | 'slots'>[]): SetDescription {
+export function describeWorst(sets: readonly PlacedCoding[]): SetDescription {
   return sets.map(describeSet).reduce((left, right) => (right.drivesPerNode > left.drivesPerNode ? right : left));
 }
 

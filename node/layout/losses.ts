@@ -1,6 +1,7 @@
 /** Describes the fault tolerance of a layout, for users who choose set size and parity themselves. */
 import { count } from '../text/count.ts';
 import { describeWorst, type ErasureSet } from './layout.ts';
+import { type Coding, quorums } from './quorum.ts';
 
 export type Losses = {
   /** The layout, and the failures that it tolerates. */
@@ -23,11 +24,18 @@ export function describeLosses(sets: readonly ErasureSet[]): Losses {
     `${Math.round((100 * data) / size)} % of the raw capacity is usable, the rest holds parity`,
     `writes tolerate the loss of: ${tolerated(writesLose)}`,
     `reads tolerate the loss of: ${tolerated(readsLose)}`,
+    ...(set.writeQuorum === undefined ? [] : [describeWriteQuorum(set)]),
   ];
   if (writesLose.nodes > 0) return { summary, warnings: [] };
   const stops = readsLose.nodes > 0 ? 'writes stop' : 'reads and writes stop';
   const why = nodes === 1 ? 'all disks are on one node' : `up to ${drivesPerNode} of the ${size} disks of a set are on one node`;
   return { summary, warnings: [`${stops} while a node is down: ${why}, with ${count(parity, 'parity shard')}`] };
+}
+
+/** The price of a write quorum below the default. */
+export function describeWriteQuorum(coding: Coding): string {
+  const { write } = quorums(coding);
+  return `with a write quorum of ${write}, a new object may survive the loss of only ${count(write - coding.data, 'drive')} until it is healed`;
 }
 
 function tolerated({ nodes, drives }: { readonly nodes: number; readonly drives: number }): string {

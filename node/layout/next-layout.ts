@@ -117,9 +117,28 @@ function finish({ layout, wishes, reports }: Situation): Step {
   return isDone ? { pools, outcome: withoutMoves(layout) } : { pools };
 }
 
-function join({ layout, pools }: Situation): Step {
-  const ready = pools('Pending', false).filter(({ sets = [] }) => sets.length > 0);
-  return ready.length === 0 ? { pools: [] } : { pools: ready, outcome: withPools(layout, ready) };
+function join(situation: Situation): Step {
+  const ready = situation.pools('Pending', false).filter(({ sets = [] }) => sets.length > 0);
+  if (ready.length === 0) return { pools: [] };
+  const hold = ready.some(({ sets = [] }) => hasWriteQuorum(sets)) ? whyNoWriteQuorum(situation) : undefined;
+  return { pools: ready, outcome: hold ?? withPools(situation.layout, ready) };
+}
+
+function hasWriteQuorum(sets: readonly ErasureSet[]): boolean {
+  return sets.some(({ writeQuorum }) => writeQuorum !== undefined);
+}
+
+/** An older node would refuse this and every later layout. One that is down may be such a node, unless its sets are out of use. */
+function whyNoWriteQuorum({ layout, reports }: Situation): Hold | undefined {
+  if (hasWriteQuorum(layout.sets)) return undefined;
+  const older = reports.find(({ supportsWriteQuorum }) => supportsWriteQuorum !== true);
+  if (older !== undefined)
+    return { reason: 'UpgradeRequired', message: `node ${older.node} must first run a release that supports a minimal write quorum` };
+  const reported = new Set(reports.map(({ node }) => node));
+  const silent = setsInUse(layout)
+    .flatMap(({ slots }) => slots)
+    .find(({ node }) => !reported.has(node));
+  return silent && waiting(`node ${silent.node} must first confirm that it supports a minimal write quorum`);
 }
 
 /** The next epoch, in which these pools have joined with weight 0. */

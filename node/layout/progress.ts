@@ -58,6 +58,8 @@ export type NodeReport = {
   readonly node: number;
   readonly epoch: number;
   readonly clusterVersion: number;
+  /** Absent in releases that refuse a layout in which a set has its own write quorum. */
+  readonly supportsWriteQuorum?: boolean;
   readonly sets: readonly SetProgress[];
   readonly drives: readonly DriveReport[];
 };

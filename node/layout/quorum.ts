@@ -6,8 +6,15 @@
  * drives that one node has in it, so tolerances in nodes follow from those in drives.
  */
 
-/** k and m of a set. */
-export type Coding = { readonly data: number; readonly parity: number };
+/** k and m of a set, and its choice of W. None of them ever changes. */
+export type Coding = {
+  readonly data: number;
+  readonly parity: number;
+  /** Absent: the default. */
+  readonly writeQuorum?: number;
+  /** Keeps a set of a node's configuration from passing for one with the default. `layoutOf` converts it. */
+  readonly write_quorum?: never;
+};
 
 export type Quorums = {
   /** N: slots of the set. */
@@ -27,10 +34,38 @@ export type Tolerance = {
   readonly spareShards: number;
 };
 
-/** W = max(N - ceil(m/2), floor(N/2) + 1), M = N - W + 1, R = max(k, M). */
+/** Only the coding of a set. */
+export function codingOf({ data, parity, writeQuorum }: Coding): Coding {
+  return { data, parity, ...(writeQuorum !== undefined && { writeQuorum }) };
+}
+
+type Shards = Pick<Coding, 'data' | 'parity'>;
+
+/** max(N - ceil(m/2), floor(N/2) + 1): a write has half of the parity to spare. */
+export function defaultWriteQuorum({ data, parity }: Shards): number {
+  return Math.max(data + Math.floor(parity / 2), Math.floor((data + parity) / 2) + 1);
+}
+
+/** The smallest majority with which a write has a shard to spare. Only with four or more parity shards is it below the default. */
+export function minimalWriteQuorum({ data, parity }: Shards): number {
+  return Math.max(data + 1, Math.floor((data + parity) / 2) + 1);
+}
+
+/** The coding of a pool. It names no write quorum unless that is below the default, so that equal layouts have equal hashes. */
+export function chooseCoding({ data, parity }: Shards, isMinimal: boolean): Coding {
+  const writeQuorum = minimalWriteQuorum({ data, parity });
+  return isMinimal && writeQuorum < defaultWriteQuorum({ data, parity }) ? { data, parity, writeQuorum } : { data, parity };
+}
+
+/** `12+4`, or `12+4 (write quorum 13)`. */
+export function describeCoding({ data, parity, writeQuorum }: Coding): string {
+  return `${data}+${parity}${writeQuorum === undefined ? '' : ` (write quorum ${writeQuorum})`}`;
+}
+
+/** M = N - W + 1, R = max(k, M). */
 export function quorums(coding: Coding): Quorums {
   const size = coding.data + coding.parity;
-  const write = Math.max(size - Math.ceil(coding.parity / 2), Math.floor(size / 2) + 1);
+  const write = coding.writeQuorum ?? defaultWriteQuorum(coding);
   const meet = size - write + 1;
   return { size, write, meet, read: Math.max(coding.data, meet) };
 }

@@ -12,14 +12,18 @@
  * | is confirmed to be powered off | k slots with data, and enough members that are up or are replaced with it |
  */
 import { acceptsWrites, assessSet, fewestShards, hasData, isRedundant, isVoting, type SetFacts, type SlotFacts } from './health.ts';
-import { type Coding, quorums, slotsToRebuild } from './quorum.ts';
+import { maximumPerNode, type PlacedCoding } from './layout.ts';
+import { defaultWriteQuorum, quorums, slotsToRebuild } from './quorum.ts';
 
 export type Keep = 'Writable' | 'Readable';
 
-/** How many slots of a set must stay. */
-export function neededSlots(coding: Coding, keep: Keep): number {
-  const { write, read } = quorums(coding);
-  return keep === 'Writable' ? write : read;
+/**
+ * How many slots of a set must stay. What a smaller write quorum tolerates beyond the default is reserved for failures, unless no node could
+ * ever stop without it (docs/internals/decisions/0008).
+ */
+export function neededSlots(set: PlacedCoding, keep: Keep): number {
+  const { size, write, read } = quorums(set);
+  return keep === 'Writable' ? Math.max(write, Math.min(defaultWriteQuorum(set), size - maximumPerNode(set.slots))) : read;
 }
 
 type Target = {
@@ -84,7 +88,8 @@ function lacksQuorum(set: SetFacts, restart: Restart): Refusal | undefined {
   if (never && restart.approved === true && missing.length === 0) return undefined;
   const all = [...missing, ...full.map(({ node, drive }) => `drive ${drive} of member ${node}, which is full`)];
   const also = all.length === 0 ? '' : `; also unavailable: ${all.join(', ')}`;
-  const message = `set ${set.id}: without ${restart.name}, ${remaining} of ${set.slots.length} slots remain and ${needed} are required${also}`;
+  const required = `${needed} are required${needed > quorums(set).write ? ' for a planned stop' : ''}`;
+  const message = `set ${set.id}: without ${restart.name}, ${remaining} of ${set.slots.length} slots remain and ${required}${also}`;
   return { reason: never ? 'LayoutCannotSpareNode' : 'SetsWouldLoseWrites', message };
 }
 

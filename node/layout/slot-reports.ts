@@ -1,6 +1,7 @@
 /** Turns what nodes report about slots (GET /v1/sets) into the facts that health.ts assesses. */
 import { isVoting, type SetFacts, type SlotCondition, type SlotFacts } from './health.ts';
 import type { ErasureSet } from './layout.ts';
+import { codingOf } from './quorum.ts';
 
 export type SlotReport = {
   readonly slot: number;
@@ -35,15 +36,15 @@ export function ownSlots(reports: readonly SetReport[]): Map<number, SlotReport>
 }
 
 /** A set by the word of each drive's own node. A node that did not report counts as Unreported while another one is connected to it. */
-export function factsByOwners({ id, data, parity, slots }: ErasureSet, reports: readonly SetReport[]): SetFacts {
+export function factsByOwners(set: ErasureSet, reports: readonly SetReport[]): SetFacts {
   const own = ownSlots(reports);
-  const facts = slots.map(({ node, drive }, slot): SlotFacts => {
+  const facts = set.slots.map(({ node, drive }, slot): SlotFacts => {
     const report = own.get(slot);
     if (report !== undefined) return slotFacts(report);
     const isLinked = reports.some((other) => other.slots[slot]?.state === 'Serving');
     return { node, drive, condition: isLinked ? 'Unreported' : 'Unreachable' };
   });
-  return { id, data, parity, slots: facts };
+  return { id: set.id, ...codingOf(set), slots: facts };
 }
 
 /**

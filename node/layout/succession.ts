@@ -94,6 +94,6 @@ function keeps(all: Weights, some: Weights): boolean {
   return [...some].every(([id, weight]) => all.get(id) === weight);
 }
 
-function fields({ id, pool, data, parity, slots }: ErasureSet): unknown[] {
-  return [[id, pool, data, parity], slots.map(({ node, drive }) => [node, drive])];
+function fields({ id, pool, data, parity, writeQuorum, slots }: ErasureSet): unknown[] {
+  return [[id, pool, data, parity, writeQuorum], slots.map(({ node, drive }) => [node, drive])];
 }

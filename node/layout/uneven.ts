@@ -22,14 +22,14 @@ export type UnevenLayoutInput = Coding & { readonly pool: string; readonly nodes
  *
  * Throws RangeError if the number of drives is not a multiple of the set size.
  */
-export function layoutNodes({ pool, nodes, weight, data, parity }: UnevenLayoutInput): ErasureSet[] {
+export function layoutNodes({ pool, nodes, weight, ...coding }: UnevenLayoutInput): ErasureSet[] {
   const ordered = nodes.toSorted((left, right) => left.id - right.id);
   const drivesPerNode = ordered[0]?.drives ?? 0;
   if (ordered.every((node) => node.drives === drivesPerNode)) {
     const members = ordered.map(({ id }) => ({ id, zone: '' }));
-    return layoutPool({ pool, nodes: members, drivesPerNode, data, parity, weight, firstSetId: 0 });
+    return layoutPool({ pool, nodes: members, drivesPerNode, ...coding, weight, firstSetId: 0 });
   }
-  const size = data + parity;
+  const size = coding.data + coding.parity;
   const drives = ordered.flatMap(({ id, drives: count }) =>
     Array.from({ length: count }, (_, drive): SlotAssignment => ({ node: id, drive })),
   );
@@ -37,6 +37,6 @@ export function layoutNodes({ pool, nodes, weight, data, parity }: UnevenLayoutI
   const count = drives.length / size;
   return Array.from({ length: count }, (_, id) => {
     const slots = Array.from({ length: size }, (_slot, round) => drives[id + round * count] as SlotAssignment);
-    return { id, pool, data, parity, weight, slots: rotate(slots, id % size) };
+    return { id, pool, ...coding, weight, slots: rotate(slots, id % size) };
   });
 }

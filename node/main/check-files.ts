@@ -1,10 +1,11 @@
 /** `--check`: validates and describes configuration files, and compares those of different hosts, without starting a node. */
 import { describeProblem } from '../config/check.ts';
 import { compareSettings, describeDifference, hostSettings } from '../config/host/settings.ts';
+import { layoutOf } from '../config/layout-record.ts';
 import { ConfigError, loadConfigFile, type ParseResult } from '../config/load.ts';
 import { readPeerTls } from '../config/peer-tls.ts';
 import { readS3Tls } from '../config/s3-tls.ts';
-import type { NodeConfig } from '../config/schema.ts';
+import type { ErasureSet } from '../layout/layout.ts';
 import { describeLosses } from '../layout/losses.ts';
 
 type Loaded = ParseResult & { readonly kind: 'ok' };
@@ -31,7 +32,7 @@ export function checkFiles(files: readonly string[]): { readonly text: string; r
   const [first] = good;
   if (first !== undefined) {
     const { config, wishes } = first[1];
-    const { sets } = config;
+    const { sets } = layoutOf(config);
     const pools = new Map([
       ...Map.groupBy(sets, (set) => set.pool),
       ...(wishes?.pools ?? []).map((pool) => [pool.name, pool.sets] as const),
@@ -68,6 +69,6 @@ function disagreements(files: readonly (readonly [string, Loaded])[]): string[] 
   });
 }
 
-function describeSlots({ id, slots }: NodeConfig['sets'][number]): string {
+function describeSlots({ id, slots }: ErasureSet): string {
   return `set ${id}: ${slots.map((slot) => `node ${slot.node} disk ${slot.drive}`).join(', ')}`;
 }

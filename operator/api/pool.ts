@@ -140,6 +140,13 @@ export const Pool = Type.Object(
             description: 'Number of data plus parity shards per erasure set. Must divide the number of drives in the pool.',
           }),
           parity: Type.Integer({ minimum: 1, maximum: 15, description: 'Number of parity shards: how many shards an object can lose.' }),
+          writeQuorum: Type.Optional(
+            Type.Enum(['Default', 'Minimal'], {
+              description:
+                'With `Minimal`, a write needs only one drive more than there are data shards, and a majority. Writes then tolerate more ' +
+                'failures, but a new object may survive the loss of only one drive until it is healed. No effect below parity 4.',
+            }),
+          ),
         },
         {
           ...closed,

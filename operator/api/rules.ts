@@ -302,7 +302,9 @@ export const poolTransitions: readonly Transition<PoolSpec>[] = [
     cel: 'has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || self.erasure == oldSelf.erasure)',
     expected: 'no change: erasure is immutable',
     broken: (self, old) =>
-      self.erasure?.setSize === old.erasure?.setSize && self.erasure?.parity === old.erasure?.parity
+      self.erasure?.setSize === old.erasure?.setSize &&
+      self.erasure?.parity === old.erasure?.parity &&
+      self.erasure?.writeQuorum === old.erasure?.writeQuorum
         ? undefined
         : { field: 'erasure', value: self.erasure },
   },

@@ -73,6 +73,7 @@ const SetAssignment = Type.Object({
   pool: Type.String({ maxLength: 20 }),
   data: Type.Integer({ minimum: 1, maximum: 15 }),
   parity: Type.Integer({ minimum: 1, maximum: 15 }),
+  writeQuorum: Type.Optional(Type.Integer({ minimum: 2, maximum: 16, description: 'Unset if the set has the default write quorum.' })),
   weight: Type.Integer({ minimum: 0, maximum: 1_000_000 }),
   slots: Type.Array(Type.String({ pattern: '^[0-9]{1,10}/[0-9]{1,2}$', maxLength: 13 }), {
     maxItems: 16,

@@ -5,8 +5,9 @@
  */
 import { storable } from '../../node/config/layout-record.ts';
 import { describeSet, describeWorst, type ErasureSet, layoutPool } from '../../node/layout/layout.ts';
+import { describeWriteQuorum } from '../../node/layout/losses.ts';
 import { withHash } from '../../node/layout/moves.ts';
-import { type Coding, defaultCoding, minimalCoding } from '../../node/layout/quorum.ts';
+import { type Coding, chooseCoding, defaultCoding, minimalCoding } from '../../node/layout/quorum.ts';
 import type { Keep } from '../../node/layout/safety.ts';
 import type { Layout } from '../../node/layout/succession.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
@@ -31,8 +32,8 @@ export function desiredLayout(input: LayoutInput, recorded?: LayoutStatus): Layo
   let changed = false;
   for (const pool of input.pools) {
     if (sets.some((set) => set.pool === pool.name)) continue;
-    // Only drives that store no layout keep this one, and the releases that wrote them defaulted to the minimal coding.
-    const coding = codingOf(pool, input.isAdopting === true ? minimalCoding : defaultCoding);
+    // Only drives that store no layout keep this one.
+    const coding = input.isAdopting === true ? earliestCoding(pool) : codingOf(pool);
     if (coding === undefined) {
       return { kind: 'impossible', pool: pool.name, message: noDefault(pool.nodes.count, drivesPerNode(pool)) };
     }
@@ -49,7 +50,13 @@ export function desiredLayout(input: LayoutInput, recorded?: LayoutStatus): Layo
     ...(recorded?.retiredNodes === undefined ? {} : { retiredNodes: recorded.retiredNodes }),
     ...(recorded?.provisional === true ? { provisional: true } : {}),
   };
-  return { kind: 'ok', layout, warnings: [...layout.pools.flatMap(warnPool), ...warnRestarts(layout), ...warnZones(input.members)] };
+  const warnings = [
+    ...layout.pools.flatMap(warnPool),
+    ...(input.isAdopting === true ? [] : warnWriteQuorums(input.pools, sets)),
+    ...warnRestarts(layout),
+    ...warnZones(input.members),
+  ];
+  return { kind: 'ok', layout, warnings };
 }
 
 /**
@@ -85,16 +92,23 @@ export function decodeSets(layout: LayoutStatus): ErasureSet[] {
 }
 
 /** The erasure coding of a pool; undefined if there is no default and the resource must specify one. */
-function codingOf(pool: PoolSpec, byDefault: typeof defaultCoding): Coding | undefined {
-  if (pool.erasure === undefined) return byDefault(pool.nodes.count, drivesPerNode(pool));
+function codingOf(pool: PoolSpec): Coding | undefined {
+  if (pool.erasure === undefined) return defaultCoding(pool.nodes.count, drivesPerNode(pool));
+  const { setSize, parity, writeQuorum } = pool.erasure;
+  return chooseCoding({ data: setSize - parity, parity }, writeQuorum === 'Minimal');
+}
+
+/** The same in the releases that stored no layout. They defaulted to the minimal coding, and offered no other write quorum. */
+function earliestCoding(pool: PoolSpec): Coding | undefined {
+  if (pool.erasure === undefined) return minimalCoding(pool.nodes.count, drivesPerNode(pool));
   return { data: pool.erasure.setSize - pool.erasure.parity, parity: pool.erasure.parity };
 }
 
 /** The codings that the drives of an existing pool may have. There are two if it has no `erasure` and the default changed after 0.1.0. */
 export function possibleCodings(pool: PoolSpec): Coding[] {
-  const current = codingOf(pool, defaultCoding);
+  const current = codingOf(pool);
   if (current === undefined) return [];
-  const earlier = codingOf(pool, minimalCoding);
+  const earlier = earliestCoding(pool);
   return earlier === undefined || earlier.parity === current.parity ? [current] : [current, earlier];
 }
 
@@ -150,6 +164,18 @@ function warnPool(pool: PoolStatus): string[] {
       ? [`pool ${pool.name}: more parity than data shards (${data}+${pool.parity}), so less than half of the capacity is usable`]
       : []),
   ];
+}
+
+/** The pools with a smaller write quorum, and those that ask for one in vain. Adopted sets keep theirs, whatever the resource says. */
+export function warnWriteQuorums(pools: readonly PoolSpec[], sets: readonly ErasureSet[]): string[] {
+  return pools.flatMap(({ name, erasure }) => {
+    const set = sets.find(({ pool }) => pool === name);
+    if (set?.writeQuorum !== undefined) return [`pool ${name}: ${describeWriteQuorum(set)}`];
+    if (set === undefined || erasure?.writeQuorum !== 'Minimal') return [];
+    const isPossible = chooseCoding(set, true).writeQuorum !== undefined;
+    const why = isPossible ? 'its sets were created with the default' : `the default of ${set.data}+${set.parity} is already the smallest`;
+    return [`pool ${name}: erasure.writeQuorum has no effect: ${why}`];
+  });
 }
 
 function warnRestarts(layout: LayoutStatus): string[] {

@@ -88,7 +88,9 @@ export class Cluster implements Store, AsyncDisposable {
       node: { ...config.node, joining: true },
     }));
     const nodes = [...first.nodes, ...(added[0]?.nodes ?? [])];
-    const joined = withPools(layoutOf(first), [{ name: 'p1', weight: DEFAULT_WEIGHT, decommission: false, sets: added[0]?.sets }]);
+    const joined = withPools(layoutOf(first), [
+      { name: 'p1', weight: DEFAULT_WEIGHT, decommission: false, sets: added[0] && layoutOf(added[0]).sets },
+    ]);
     const publish = async (layout: Layout): Promise<void> => {
       for (const node of this.#nodes) {
         node.writeConfig({ ...node.config, nodes, ...layoutKeysOf(layout) });

@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ErasureSet } from '../../layout/layout.ts';
 import { setsInUse, withHash } from '../../layout/moves.ts';
 import type { PoolWish } from '../../layout/next-layout.ts';
+import { chooseCoding, describeCoding } from '../../layout/quorum.ts';
 import type { Layout } from '../../layout/succession.ts';
 import { layoutNodes } from '../../layout/uneven.ts';
 import { type Problem, Unshown } from '../check.ts';
@@ -24,6 +25,7 @@ export type HostPool = {
   readonly path: string;
   readonly size: number;
   readonly parity: number;
+  readonly hasMinimalQuorum: boolean;
   readonly weight: number;
   readonly decommission: boolean;
   readonly nodes: readonly HostFileNode[];
@@ -52,6 +54,7 @@ export function poolsOf(file: HostFile): HostPool[] {
       path,
       size: pool.set_drive_count ?? file.set_drive_count,
       parity: pool.default_parity_count ?? file.default_parity_count,
+      hasMinimalQuorum: (pool.write_quorum ?? file.write_quorum) === 'minimal',
       weight: pool.weight ?? DEFAULT_WEIGHT,
       decommission: pool.decommission ?? false,
       nodes: file.nodes.filter((node) => (node.pool ?? DEFAULT_POOL) === pool.name),
@@ -61,9 +64,10 @@ export function poolsOf(file: HostFile): HostPool[] {
 
 /** The file must have passed its rules. */
 export function wishesOf(file: HostFile, hosts: HostWishes['hosts']): HostWishes {
-  const pools = poolsOf(file).map(({ name, size, parity, weight, decommission, nodes }) => {
+  const pools = poolsOf(file).map(({ name, size, parity, hasMinimalQuorum, weight, decommission, nodes }) => {
     const drives = nodes.map((node) => ({ id: node.id, drives: node.disk_count }));
-    const sets = layoutNodes({ pool: name, nodes: drives, data: size - parity, parity, weight: DEFAULT_WEIGHT });
+    const coding = chooseCoding({ data: size - parity, parity }, hasMinimalQuorum);
+    const sets = layoutNodes({ pool: name, nodes: drives, ...coding, weight: DEFAULT_WEIGHT });
     return { name, weight, decommission, sets };
   });
   const poweredOff = file.nodes.flatMap(({ id, powered_off }) => (powered_off === true ? [id] : []));
@@ -76,7 +80,7 @@ export function firstLayout({ pools }: HostWishes): Layout {
 }
 
 /** The IDs of the nodes that have a slot in these sets. */
-export function membersOf(sets: readonly ErasureSet[]): ReadonlySet<number> {
+export function membersOf(sets: readonly Pick<ErasureSet, 'slots'>[]): ReadonlySet<number> {
   return new Set(sets.flatMap(({ slots }) => slots.map(({ node }) => node)));
 }
 
@@ -108,9 +112,9 @@ export function describeShape(sets: readonly ErasureSet[]): string {
     ({ node }) => node,
   );
   const nodes = [...disks].toSorted(([left], [right]) => left - right).map(([id, slots]) => `${id} (${slots.length} disks)`);
-  return `${sets[0]?.data}+${sets[0]?.parity} on nodes ${nodes.join(', ')}`;
+  return `${sets[0] && describeCoding(sets[0])} on nodes ${nodes.join(', ')}`;
 }
 
 function shapeOf(sets: readonly ErasureSet[]): unknown {
-  return sets.map(({ data, parity, slots }) => [data, parity, slots]);
+  return sets.map(({ data, parity, writeQuorum, slots }) => [data, parity, writeQuorum, slots]);
 }

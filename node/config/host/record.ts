@@ -70,6 +70,8 @@ export function changedSettings(config: NodeConfig, record: HostRecord): Problem
   const problems = differences
     .filter(({ key }) => record.layout === undefined || key === 'region')
     .map(({ key, here, there }): Problem => {
+      if (key === 'write_quorum')
+        return { path: key, value: here ?? 'default', expected: `${there ?? 'default'}, with which the cluster was formed` };
       if (there === undefined) return { path: key, value: here, expected: 'no such node: hosts can only be added as a new pool' };
       return { path: key, value: here, expected: `${there}, with which the cluster was formed` };
     });

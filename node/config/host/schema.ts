@@ -40,6 +40,7 @@ const HostNode = Type.Object(
 
 const SetSize = Type.Integer({ minimum: 2, maximum: MAX_SET_SIZE });
 const Parity = Type.Integer({ minimum: 1, maximum: MAX_SET_SIZE - 1 });
+const WriteQuorum = Type.Optional(Type.Enum(['default', 'minimal']));
 
 const HostPool = Type.Object(
   {
@@ -47,6 +48,7 @@ const HostPool = Type.Object(
     /** Absent: as at the top of the file. */
     set_drive_count: Type.Optional(SetSize),
     default_parity_count: Type.Optional(Parity),
+    write_quorum: WriteQuorum,
     weight: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000_000 })),
     decommission: Type.Optional(Type.Boolean()),
   },
@@ -89,6 +91,7 @@ export const HostFileSchema = Type.Object(
     rpc_addr: Endpoint,
     set_drive_count: SetSize,
     default_parity_count: Parity,
+    write_quorum: WriteQuorum,
     region: Region,
     credentials: Type.Array(Credential, { minItems: 1, maxItems: 16 }),
     nodes: Type.Array(HostNode, { minItems: 1, maxItems: 128 }),

@@ -36,6 +36,7 @@ export function hostSettings(config: NodeConfig, wishes?: HostWishes): HostSetti
     region: config.cluster.region,
     set_drive_count: String(set.slots.length),
     default_parity_count: String(set.parity),
+    ...(set.write_quorum !== undefined && { write_quorum: 'minimal' }),
     ...Object.fromEntries(nodes.map(({ id }) => [diskCountKey(id), String(disks.get(id)?.length ?? 0)])),
     ...Object.fromEntries(nodes.map(({ id, address, peer_port }) => [`rpc_addr of node ${id}`, joinEndpoint(address, peer_port)])),
     ...Object.fromEntries(nodes.flatMap(({ id, incarnation = 0 }) => (incarnation === 0 ? [] : [[incarnationKey(id), `${incarnation}`]]))),
@@ -72,7 +73,7 @@ export function wishesAmong(settings: HostSettings): HostSettings {
 
 /** Those that can never change once the cluster holds data. */
 export function fixedSettings(settings: HostSettings): HostSettings {
-  const fixed = /^(region|set_drive_count|default_parity_count|disk_count of node \d+|layout)$/;
+  const fixed = /^(region|set_drive_count|default_parity_count|write_quorum|disk_count of node \d+|layout)$/;
   return Object.fromEntries(Object.entries(settings).filter(([key]) => fixed.test(key)));
 }
 

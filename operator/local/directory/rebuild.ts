@@ -110,7 +110,7 @@ function describeCluster(
         },
         ...(namesOf(true).length === 0 ? {} : { spares: namesOf(true) }),
       },
-      erasure: { setSize: size, parity: set?.parity ?? 0 },
+      erasure: { setSize: size, parity: set?.parity ?? 0, ...(set?.write_quorum !== undefined && { writeQuorum: 'Minimal' }) },
       // The sets of a pool that joins, or is decommissioned, have no weight.
       weight: set?.weight || (config.layout.epoch > 1 ? 100 : 0),
       ...(isRetired ? { decommission: true } : {}),

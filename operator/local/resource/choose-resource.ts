@@ -61,7 +61,9 @@ function checkChanges(
     if (now === undefined) return pool;
     const sameDrives = localDriveNames(pool.drives).join('/') === localDriveNames(now.drives).join('/');
     const set = previous.layout?.sets.find((candidate) => candidate.pool === pool.name);
-    const sameCoding = possibleCodings(now).some(({ data, parity }) => data === set?.data && parity === set.parity);
+    const sameCoding = possibleCodings(now).some(
+      ({ data, parity, writeQuorum }) => data === set?.data && parity === set.parity && writeQuorum === set.writeQuorum,
+    );
     const { erasure, ...rest } = {
       ...pool,
       ...(sameCoding ? { erasure: now.erasure } : {}),

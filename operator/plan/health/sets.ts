@@ -8,7 +8,7 @@
 import { assessSet, isRedundant, isVoting, type SetAssessment, type SlotFacts, withoutHealing } from '../../../node/layout/health.ts';
 import type { ErasureSet } from '../../../node/layout/layout.ts';
 import { setsInUse } from '../../../node/layout/moves.ts';
-import { quorums } from '../../../node/layout/quorum.ts';
+import { codingOf, quorums } from '../../../node/layout/quorum.ts';
 import type { DisputableSet } from '../../../node/layout/safety.ts';
 import {
   factsByOwners,
@@ -115,9 +115,9 @@ function mergeViews(set: ErasureSet, views: readonly SetReport[], needed: number
   // The largest group of views that agree on the number of voting slots. Of groups of equal size, the one that sees fewer.
   const groups = [...Map.groupBy(seen, ({ voting }) => voting)].toSorted(([left, a], [right, b]) => b.length - a.length || left - right);
   const [, agreeing = []] = groups[0] ?? [];
-  const { id, pool, data, parity } = set;
+  const { id, pool } = set;
   if (agreeing[0] !== undefined && agreeing.length >= needed)
-    return { id, pool, data, parity, slots: agreeing[0].facts, agreeing: agreeing.map(({ nodeId }) => nodeId) };
+    return { id, pool, ...codingOf(set), slots: agreeing[0].facts, agreeing: agreeing.map(({ nodeId }) => nodeId) };
   const counts = seen.map(({ nodeId, voting }) => `node ${nodeId} reports ${voting} slots available`).join(', ');
   const dispute = views.length === 0 ? 'no node responds' : `${views.length} nodes respond, no ${needed} agree: ${counts}`;
   return { ...factsByOwners(set, views), pool, agreeing: [], dispute };

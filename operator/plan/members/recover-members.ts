@@ -9,7 +9,7 @@ import { newSets } from '../../../node/layout/moves.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { drivesPerNode } from '../../api/rules.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
-import { desiredLayout, encodeLayout, withPlacedPools } from '../../desired/layout.ts';
+import { desiredLayout, encodeLayout, warnWriteQuorums, withPlacedPools } from '../../desired/layout.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 import { listMembers } from '../health/member-names.ts';
@@ -67,7 +67,11 @@ function recover(cluster: PlacedCluster, machines: readonly Surveyed[]): Recover
   const layout = encodeLayout(recovery);
   const planned = desiredLayout({ pools: withPlacedPools(cluster.resource, layout).spec.pools, members }, layout);
   if (planned.kind === 'impossible') return no('LayoutNotRecovered', planned.message);
-  return { members, layout: planned.layout, warnings: describeLostSets(recovery) };
+  return {
+    members,
+    layout: planned.layout,
+    warnings: [...describeLostSets(recovery), ...warnWriteQuorums(cluster.resource.spec.pools, recovery.sets)],
+  };
 }
 
 /** Releases that stored no layout could neither replace members nor add pools, so theirs follows from the resource. */

@@ -10,10 +10,12 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
+import { layoutKeysOf } from '../../../node/config/layout-record.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
-import { layoutHash } from '../../../node/layout/hash.ts';
 import { layoutPool } from '../../../node/layout/layout.ts';
+import { withHash } from '../../../node/layout/moves.ts';
+import type { Coding } from '../../../node/layout/quorum.ts';
 import { reservePorts } from '../../support/ports.ts';
 import { WAIT_TIMEOUT_MS, waitUntil } from '../../support/wait.ts';
 import { sampleConfig } from '../config/sample-config.ts';
@@ -34,11 +36,13 @@ export type ClusterShape = {
   readonly pool?: string;
   /** The ID of the first node. */
   readonly firstId?: number;
+  /** Absent: 2+2. */
+  readonly coding?: Coding;
 };
 
-/** Configurations of a whole 2+2 cluster on 127.0.0.1, below `folder`. */
+/** Configurations of a whole cluster on 127.0.0.1, below `folder`. */
 export async function clusterConfigs(folder: string, shape: ClusterShape): Promise<NodeConfig[]> {
-  const { pool = 'p0', firstId = 0 } = shape;
+  const { pool = 'p0', firstId = 0, coding = { data: 2, parity: 2 } } = shape;
   const base = sampleConfig();
   const ports = await reservePorts(shape.nodes * 3);
   const nodes = Array.from({ length: shape.nodes }, (_, index) => {
@@ -49,18 +53,16 @@ export async function clusterConfigs(folder: string, shape: ClusterShape): Promi
     pool,
     nodes: nodes.map((node) => ({ id: node.id, zone: 'z' })),
     drivesPerNode: shape.drivesPerNode,
-    data: 2,
-    parity: 2,
+    ...coding,
     weight: 100,
     firstSetId: 0,
-  }).map((set) => ({ ...set, slots: [...set.slots] }));
+  });
   return nodes.map(({ id, s3_port, peer_port, admin_port }) => ({
     ...base,
-    layout: { epoch: 1, hash: layoutHash({ epoch: 1, sets }) },
+    ...layoutKeysOf(withHash({ epoch: 1, sets })),
     node: { id, name: `${pool}-${id - firstId}`, address: '127.0.0.1' },
     listen: { s3: `127.0.0.1:${s3_port}`, peer: `127.0.0.1:${peer_port}`, admin: `127.0.0.1:${admin_port}` },
     nodes,
-    sets,
     drives: Array.from({ length: shape.drivesPerNode }, (_, drive) => {
       const place = path.join(folder, `node${id}`, `d${drive}`);
       mkdirSync(place, { recursive: true });

@@ -16,7 +16,9 @@ const CODINGS = [
   [4, 2],
   [5, 3],
   [8, 4],
-].map(([data = 0, parity = 0]): Coding => ({ data, parity }));
+  [4, 4, 5],
+  [8, 4, 9],
+].map(([data = 0, parity = 0, writeQuorum]): Coding => ({ data, parity, ...(writeQuorum !== undefined && { writeQuorum }) }));
 
 const anyCondition = fc.oneof(
   { weight: 10, arbitrary: fc.constant<SlotCondition>('Redundant') },

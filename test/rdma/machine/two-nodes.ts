@@ -1,7 +1,9 @@
 /** A cluster of two storage nodes in one virtual machine. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { erasureSetOf } from '../../../node/config/layout-record.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { layoutHash } from '../../../node/layout/hash.ts';
@@ -11,7 +13,7 @@ import type { Setup } from './machine.ts';
 /** With a data shard and a parity shard of its own, the first node would serve reads without the second. */
 function withDataOnSecond(config: NodeConfig): NodeConfig {
   const sets = config.sets.map((set) => ({ ...set, slots: set.slots.toSorted((one, other) => other.node - one.node) }));
-  return { ...config, sets, layout: { ...config.layout, hash: layoutHash({ epoch: config.layout.epoch, sets }) } };
+  return { ...config, sets, layout: { ...config.layout, hash: layoutHash({ epoch: config.layout.epoch, sets: sets.map(erasureSetOf) }) } };
 }
 
 /** `config` is the first node's. `start` starts the second one, and leaves its process ID in `$second`. */

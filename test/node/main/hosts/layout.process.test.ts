@@ -1,10 +1,12 @@
 /** Real nodes whose layout changes or is lost. The commands are those of docs/operating/recovery.md. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { ConfigView, SurveyView } from '../../../../node/admin/schemas.ts';
+import { erasureSetOf } from '../../../../node/config/layout-record.ts';
 import type { NodeConfig } from '../../../../node/config/schema.ts';
 import { surveyDrives } from '../../../../node/engine/drive-survey.ts';
 import { layoutHash } from '../../../../node/layout/hash.ts';
@@ -37,7 +39,7 @@ const formed = (config: NodeConfig): NodeConfig => ({ ...config, cluster: { ...c
 const configView = async (node: NodeProcess): Promise<ConfigView> => (await node.admin('/v1/config')) as ConfigView;
 
 function withSets(config: NodeConfig, epoch: number, sets: NodeConfig['sets']): NodeConfig {
-  return { ...config, sets, layout: { epoch, hash: layoutHash({ epoch, sets }) } };
+  return { ...config, sets, layout: { epoch, hash: layoutHash({ epoch, sets: sets.map(erasureSetOf) }) } };
 }
 
 /** Two pools of four nodes; the second has this weight. */

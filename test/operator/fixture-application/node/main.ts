@@ -4,10 +4,12 @@
  * Files in its first drive make it misbehave: with `fail` it ends at once, with `stubborn` it ignores signals, with `slow` it is never
  * ready.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import type { InfoView, SetsView, SetView } from '../../../../node/admin/schemas.ts';
+import { erasureSetOf } from '../../../../node/config/layout-record.ts';
 import { loadNodeConfig } from '../../../../node/config/load.ts';
 import type { SetConfig } from '../../../../node/config/schema.ts';
 import { quorums } from '../../../../node/layout/quorum.ts';
@@ -55,7 +57,7 @@ async function sets(): Promise<SetsView> {
 
 function setView(set: SetConfig, alive: ReadonlyMap<number, boolean>): SetView {
   const slots = set.slots.map((slot, index) => ({ slot: index, nodeId: slot.node, drive: slot.drive, ...slotState(alive.get(slot.node)) }));
-  const { size, write, read } = quorums(set);
+  const { size, write, read } = quorums(erasureSetOf(set));
   const voting = slots.filter((slot) => slot.state === 'Serving').length;
   const state = voting === size ? 'Healthy' : voting >= write ? 'Degraded' : 'ReadOnly';
   return { id: set.id, data: set.data, parity: set.parity, writeQuorum: write, readQuorum: read, voting, state, slots };
