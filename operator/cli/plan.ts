@@ -2,8 +2,10 @@
 
 import { availableParallelism, totalmem } from 'node:os';
 import { stringify } from 'yaml';
+import { objectReadLimits, writeDowntime } from '../../node/layout/forecast.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
+import { decodeLayout } from '../desired/layout.ts';
 import { defaultPeerName, type PeerTlsSettings } from '../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../desired/s3-tls.ts';
 import { desiredS3Tls } from '../desired/s3-tls-mode.ts';
@@ -38,6 +40,11 @@ Prints the members, the layout with its fault tolerance, and the Kubernetes obje
 Also validates and prints the buckets and users in the file, and lists the documents that \`openlake up\` would skip.
 If the resource adds or decommissions pools of the cluster in DIR, \`rebalance\` says how much data would move, how long that takes and
 which failures the cluster tolerates meanwhile. During a move, it shows the progress. Sizes are known only while the cluster is running.
+
+\`writeDowntime\` is the percentage of time in which writes fail if each node is down 2% of the time, independently of the others: as
+planned, and if all pools had the default or the minimal write quorum. \`oneKey\` is for a given key, \`allSets\` for a checkpoint with
+objects in every erasure set, and \`storageWriter\` for a checkpoint of StorageWriter, which needs only the set of its \`.metadata\`.
+\`objectReadLimits\` has the drives and nodes that serve one object of each pool. Their bandwidth limits all of its readers together.
 
   -f, --file FILE  the resource as YAML (default: the one stored in DIR); - reads standard input
   --data DIR       the data directory whose members and layout to keep (default: .openlake; with --file: plan a new cluster)
@@ -81,8 +88,11 @@ which failures the cluster tolerates meanwhile. During a move, it shows the prog
       ...guards.flatMap(({ deployment, budget }) => [deployment, budget]),
     ];
     const rebalance = state === undefined ? [] : await describeMoves(cluster, { state, paths });
+    const layout = decodeLayout(result.layout);
     const summary = {
       ...(rebalance.length === 0 ? {} : { rebalance }),
+      writeDowntime: writeDowntime(layout),
+      objectReadLimits: objectReadLimits(layout),
       members: result.members,
       layout: result.layout,
       buckets: others.buckets.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),

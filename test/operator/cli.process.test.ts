@@ -80,6 +80,8 @@ test('openlake plan prints members, layout and objects, and no secrets', async (
   );
   const json = await openlake('plan', '--file', minimal, '--json');
   assert.equal((parse(json.output) as { objects: unknown[] }).objects.length, 7);
+  assert.match(output, /^writeDowntime:\n {2}nodeDownPercent: 2\n {2}percentAsPlanned:\n {4}oneKey: 0\.23\n/m);
+  assert.match(json.output, /"allSets": 0\.23,.*"objectReadLimits": \[\s*\{\s*"pool": "p0",\s*"drives": 4,/s);
 });
 
 test('openlake plan shows the remotes of the nodes without their keys', async () => {
