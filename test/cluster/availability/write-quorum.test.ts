@@ -29,8 +29,8 @@ async function startWithoutThree(stack: AsyncDisposableStack, isMinimal: boolean
   const nodes = await start(configs);
   const last = nodes.at(-1);
   assert.ok(last !== undefined);
+  const view = async () => ((await last.admin('/v1/sets')) as SetsView).sets[0];
   const setWith = async (voting: number): Promise<SetsView['sets'][number] | undefined> => {
-    const view = async () => ((await last.admin('/v1/sets')) as SetsView).sets[0];
     await until(async () => (await view())?.voting === voting, `${voting} slots to vote`);
     return view();
   };

@@ -48,6 +48,6 @@ test('unknown fields are ignored; an unknown format, and sets that differ from t
   const record = layoutRecordOf(sampleConfig());
   const read = (change: object) => decodeLayoutRecord(gzipSync(JSON.stringify({ ...record, ...change })));
   assert.equal(read({ later: [1] }).epoch, 1);
-  assert.throws(() => read({ format: 3 }), /format = 3/);
+  assert.throws(() => read({ format: 4 }), /format = 4/);
   assert.throws(() => read({ sets: record.sets.map((set) => ({ ...set, weight: 5 })) }), /that of its sets/);
 });
