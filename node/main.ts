@@ -10,6 +10,7 @@
 import { parseArgs } from 'node:util';
 import { withinOpenFiles } from './config/connections.ts';
 import { keepLastGood, lastGoodPath } from './config/last-good.ts';
+import { layoutOf } from './config/layout-record.ts';
 import { ConfigError } from './config/load.ts';
 import { watchConfigFile } from './config/watch.ts';
 import { wallMs } from './engine/clock.ts';
@@ -49,7 +50,7 @@ if (first.refusal !== '')
     kept: lastGoodPath(file),
   });
 if (first.hostWarnings !== undefined) {
-  const { summary, warnings } = describeLosses(first.config.sets);
+  const { summary, warnings } = describeLosses(layoutOf(first.config).sets);
   log.info(summary.join('; '));
   for (const warning of [...first.hostWarnings, ...warnings]) log.warn(warning);
 }
