@@ -12,11 +12,11 @@
 //! no secrets. A reader ignores unknown fields, and refuses an unknown `format`.
 //!
 //! ```text
-//! format    1; 2 with a placement epoch
+//! format    1; 2 with a placement epoch; 3 if a set has a writeQuorum
 //! cluster   id, name, region
 //! epoch     of the layout
 //! hash      of the epoch, the sets and the following four fields
-//! sets      for each: id, pool, data, parity, weight, and its slots as node and drive
+//! sets      for each: id, pool, data, parity, writeQuorum unless it is the default, weight, and its slots as node and drive
 //! writeOffs if sets were written off: for each time, the epoch and their ids
 //! placementEpoch, moves   once objects have moved; for each unfinished move, its epoch and the sets' weights before it
 //! retiredSets             the ids of sets whose decommission has begun

@@ -43,7 +43,11 @@ impl Quorum {
     }
     /// This many drives of a target must hold a copy before its source hands it off: one to spare, if the set has one.
     pub fn handoff(self) -> usize {
-        self.slots().min(self.write() + 1)
+        self.slots().min(self.write() + 1).max(self.default_write())
+    }
+    /// W, or the default for the coding if the set has chosen less. Only drives that are down justify fewer acceptances, and not slow ones.
+    pub fn default_write(self) -> usize {
+        Quorum::new(self.data, self.parity).write().max(self.write())
     }
     /// M, read quorum: this many answers intersect every write quorum.
     pub fn read(self) -> usize {

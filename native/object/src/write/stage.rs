@@ -306,8 +306,8 @@ impl Lanes {
             };
             match reply {
                 Some(reply) => self.take(reply),
-                // Without the late slots there is no write quorum, so they are waited for as long as their requests live.
-                None if count(self.alive & !late) < self.operation.quorum.write() => {
+                // Without the late slots too few would hold the shard, so they are waited for as long as their requests live.
+                None if count(self.alive & !late) < self.operation.quorum.default_write() => {
                     alarm.set(runtime.sleep(STRAGGLER_WAIT));
                 }
                 None => self.alive &= !late,
