@@ -54,7 +54,7 @@ def stream_weights(
         choose: Returns the paths that the engine would load from the folder.
         is_default: False if the engine asks for a subfolder, a pattern or a format.
         is_needed: Selects tensors by name.
-        options: `transport`, `read_ahead_bytes` and `progress`.
+        options: `transport`, and the optional arguments of `iter_as_engines`.
     """
 
     def stream(urls: list[str], transport: Any = "auto", **others: Any) -> Iterator[tuple[str, torch.Tensor]]:

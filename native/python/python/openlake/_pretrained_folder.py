@@ -10,15 +10,18 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+import torch
+
 from ._client import Client, ObjectInfo
 from ._errors import not_found
 from ._local_files import local_path
 from ._model_files import CONFIG_NAME, WEIGHTS_FIELD, files_in_index, model_prefix, parse_config, read_local
 from ._model_listing import list_model
 from ._model_mirror import download, folder_name, indexed_files, versioned_folder
-from ._threads import in_parallel
-from .torch._process import progress_bar
+from .torch._exchange import read_together
+from .torch._group import Ranks
 from .torch._shards import INDEX_SUFFIX, find_files, if_visible
+from .torch._transfer import Read, Stored
 
 ADAPTER_CONFIG_NAME = "adapter_config.json"
 _ADAPTER_NAMES = ("adapter_model.safetensors", "adapter_model.bin")
@@ -148,24 +151,27 @@ class PretrainedFolder:
         download(self._client, self._listing.files, [name for name in names if name not in weights], self.path)
 
     @contextlib.contextmanager
-    def holding(self, weights: Mapping[str, ObjectInfo]) -> Iterator[None]:
+    def holding(self, weights: Mapping[str, ObjectInfo], ranks: Ranks | None = None) -> Iterator[None]:
         """Links the name of each file to anonymous memory, which transformers maps as it would the page cache."""
         try:
-            with progress_bar("Loading", self.prefix, sum(info.size for info in weights.values()), self._progress) as advance:
-                for name, info in weights.items():
-                    self._create(local_path(self.path, name), info.size)
-
-                def read(name: str) -> None:
-                    with mmap.mmap(self._descriptors[os.path.join(self.path, name)], weights[name].size) as memory:
-                        self._client.get_ranges_into(weights[name], [(0, memory)], progress=advance)
-
-                in_parallel(read, [name for name, info in weights.items() if info.size > 0])
+            if ranks is not None:
+                ranks.check("the model's files", [f"{info.url} with the ETag {info.etag}" for info in weights.values()])
+            for name, info in weights.items():
+                self._create(local_path(self.path, name), info.size)
+            self._fill(weights, ranks)
             yield
         finally:
             for path in list(self._descriptors):
                 os.close(self._descriptors.pop(path))
                 with contextlib.suppress(FileNotFoundError):
                     os.unlink(path)
+
+    def _fill(self, weights: Mapping[str, ObjectInfo], ranks: Ranks | None) -> None:
+        def read(name: str, info: ObjectInfo) -> Read:
+            memory = mmap.mmap(self._descriptors[os.path.join(self.path, name)], info.size)
+            return Read(Stored(info, 0, torch.uint8, (info.size,)), [0], torch.frombuffer(memory, dtype=torch.uint8))
+
+        read_together(self._client, ranks, [read(*pair) for pair in weights.items() if pair[1].size > 0], self.prefix, self._progress)
 
     def _create(self, path: str, size: int) -> None:
         if self._is_on_disk:

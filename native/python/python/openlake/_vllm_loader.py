@@ -9,6 +9,7 @@ from typing import Any
 
 import torch
 from vllm import envs
+from vllm.distributed import get_tp_group
 from vllm.engine.arg_utils import EngineArgs
 from vllm.model_executor.model_loader import register_model_loader
 from vllm.model_executor.model_loader.default_loader import DefaultModelLoader
@@ -53,7 +54,12 @@ class OpenLakeModelLoader(DefaultModelLoader):
         extra = dict(load_config.model_loader_extra_config or {})
         self._prefixes: dict[str, str] = extra.pop(_PREFIXES, {})
         self._options = take_stream_options(extra)
+        self._is_shared = extra.pop("share", False)
+        if not isinstance(self._is_shared, bool):
+            raise ValueError(f"share is {self._is_shared!r} in --model-loader-extra-config: expected true or false")
         self._model: Any = None
+        self._group: Any = None
+        self._is_quantized = True
         default = copy.copy(load_config)
         default.load_format, default.model_loader_extra_config = "auto", extra
         super().__init__(default)
@@ -62,8 +68,16 @@ class OpenLakeModelLoader(DefaultModelLoader):
         if model_config.model not in self._prefixes:
             super().download_model(model_config)
 
+    def load_model(self, *arguments: Any, **options: Any) -> Any:
+        """Every tensor parallel rank makes this call. Only some may read the weights again later, as after a rank has failed."""
+        self._group = get_tp_group().cpu_group if self._is_shared else None
+        try:
+            return super().load_model(*arguments, **options)
+        finally:
+            self._group = None
+
     def get_all_weights(self, model_config: Any, model: Any) -> Any:
-        self._model = model
+        self._model, self._is_quantized = model, model_config.quantization is not None
         return super().get_all_weights(model_config, model)
 
     def _is_needed(self, name: str) -> bool:
@@ -86,7 +100,9 @@ class OpenLakeModelLoader(DefaultModelLoader):
 
         tensors = None
         if folder in self._prefixes:
-            options = {**self._options, "progress": self.load_config.use_tqdm_on_load}
+            # Quantizing a layer while it loads can take a collective, so the ranks then need the same order.
+            in_any_order = not self._is_quantized or getattr(self.load_config, "shuffle_safetensors_files", False)
+            options = {**self._options, "progress": self.load_config.use_tqdm_on_load, "group": self._group, "in_any_order": in_any_order}
             tensors = stream_weights(self._prefixes[folder], folder, choose, not (patterns or source.subfolder), is_needed, options)
         if tensors is None:
             yield from super()._get_weights_iterator(source)

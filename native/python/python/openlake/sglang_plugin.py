@@ -37,13 +37,15 @@ def _weights(original: Callable[..., Any], loader: Any, source: Any, **arguments
     draft_index = loader.load_config.draft_model_idx
     # The rule is about the names in the checkpoint, which a prefix or a draft layer changes.
     is_unused = None if source.prefix or draft_index is not None else getattr(source, "is_unused_weight", None)
+    # Quantizing a layer while it loads can take a collective, so the ranks then need the same order.
+    in_any_order = getattr(getattr(source, "model_config", None), "quantization", "unknown") is None
     tensors = stream_weights(
         prefix,
         source.model_or_path,
         lambda: _chosen_files(loader, source),
         not getattr(source, "allow_patterns_overrides", None) and loader.load_config.load_format != "mistral",
         lambda name: is_unused is None or not is_unused(name),
-        models["options"],
+        {**models["options"], "in_any_order": in_any_order},
     )
     if tensors is None:
         return original(loader, source, **arguments)

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import torch
+import torch.distributed as dist
 
 from . import _pretrained_hooks
 from ._client import Client
@@ -21,6 +22,7 @@ from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_fi
 from ._pretrained_hooks import is_bucket_url
 from ._pretrained_weights import save_keeping_weights
 from ._weight_names import SHARD
+from .torch._group import Ranks, joined
 from .torch._header import serialize
 from .torch._process import progress_bar, warn, warn_if_cache
 from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME, if_visible
@@ -75,15 +77,22 @@ def _is_offloaded(loaded: Any) -> bool:
 
 def _load(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
     """`kind` says which weights `load` reads: those of a "model", an "adapter", an "adapter and base", or "none"."""
-    prefix = model_prefix(url)
-    _refuse(options, _NOT_FOR_BUCKETS)
-    previous, _CLIENTS[prefix] = _CLIENTS.get(prefix), given
-    try:
-        return _load_in_folder(load, kind, url, given, progress, options)
-    except BaseException:
-        # Objects that were loaded earlier still need theirs.
-        _CLIENTS[prefix] = previous
-        raise
+    with contextlib.ExitStack() as together:
+        ranks, prefix = together.enter_context(joined(options.pop("group", None))), model_prefix(url)
+        _refuse(options, _NOT_FOR_BUCKETS)
+
+        def load_alone(folder: str) -> Any:
+            # transformers may run collectives of its own, between which a failure cannot be reported.
+            together.close()
+            return load(folder)
+
+        previous, _CLIENTS[prefix] = _CLIENTS.get(prefix), given
+        try:
+            return _load_in_folder(load_alone, kind, url, given, progress, options, ranks)
+        except BaseException:
+            # Objects that were loaded earlier still need theirs.
+            _CLIENTS[prefix] = previous
+            raise
 
 
 def _fetch_files(options: dict[str, Any], client: Client | None = None) -> None:
@@ -111,7 +120,9 @@ def _cached(client: Client, url: str, subfolder: str | None, cache_dir: Any) -> 
         raise
 
 
-def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any]) -> Any:
+def _load_in_folder(
+    load: Callable[[str], Any], kind: str, url: str, given: Client | None, progress: bool, options: dict[str, Any], ranks: Ranks | None
+) -> Any:
     client, subfolder, urls = client_or_default(given), options.pop("subfolder", None), {}
     adapter_subfolder = None
     # With this key, the adapter is a local folder that names the URL as its base.
@@ -157,7 +168,7 @@ def _load_in_folder(load: Callable[[str], Any], kind: str, url: str, given: Clie
             hold_adapter(own)
         if model is not None:
             model.download_side_weights(weights := model.model_files())
-            held.enter_context(model.holding(weights))
+            held.enter_context(model.holding(weights, ranks))
         loaded = load(own.path)
         if model is not None and _is_offloaded(loaded):
             model.keep_weights()
@@ -191,13 +202,22 @@ def _load_adapter(method: Any, url: str, arguments: tuple[Any, ...], client: Cli
     return _load(lambda folder: method(folder, *arguments, **options), "adapter", url, client, progress, options)
 
 
-def from_pretrained(cls: Any, url: Any, *arguments: Any, client: Client | None = None, progress: bool = True, **options: Any) -> Any:
+def from_pretrained(
+    cls: Any,
+    url: Any,
+    *arguments: Any,
+    group: "dist.ProcessGroup | None" = None,
+    client: Client | None = None,
+    progress: bool = True,
+    **options: Any,
+) -> Any:
     """`cls.from_pretrained` for the folder at `url`. The result has `url` as its `name_or_path`.
 
     Args:
         cls: A class of models, adapters, tokenizers, processors or configurations.
         url: The prefix of the files. For `PeftModel`, the base model comes before or after it.
         *arguments: For `cls.from_pretrained`.
+        group: A process group whose ranks all make this call. They fetch the model's weights once, and exchange them.
         client: By default, a client that is configured by the environment. It also reads an adapter's base model.
         progress: Whether to show a progress bar if standard error is a terminal.
         **options: For `cls.from_pretrained`, such as `dtype`, `device_map`, `variant` or `subfolder`.
@@ -206,7 +226,7 @@ def from_pretrained(cls: Any, url: Any, *arguments: Any, client: Client | None =
         FileNotFoundError: The prefix has no objects, or not the weights that `cls` needs.
         ValueError: An option cannot apply to a bucket, such as `revision`.
     """
-    return _from_pretrained(cls, cls.from_pretrained, url, arguments, client, progress, options)
+    return _from_pretrained(cls, cls.from_pretrained, url, arguments, client, progress, {**options, "group": group})
 
 
 def load_adapter(model: Any, url: str, *arguments: Any, client: Client | None = None, progress: bool = True, **options: Any) -> Any:

@@ -10,6 +10,7 @@ import uuid
 from typing import Any
 
 import torch
+import torch.distributed as dist
 import torch.distributed.checkpoint.storage as storage
 from torch.distributed.checkpoint.default_planner import DefaultLoadPlanner
 from torch.distributed.checkpoint.metadata import Metadata, MetadataIndex, StorageMeta
@@ -20,6 +21,8 @@ from .. import Client
 from .._errors import not_found
 from .._threads import in_parallel
 from ._checkpoint_format import METADATA_NAME, Location, is_checkpoint_url, location_of, prefix_of
+from ._exchange import read_together
+from ._group import Ranks, joined
 from ._process import client_or_default, error_code, progress_bar
 from ._tensors import allocate, batches, check_target, is_plain
 from ._transfer import Read, Stored, read_tensors
@@ -63,11 +66,18 @@ class StorageReader(storage.StorageReader):
 
     Args:
         url: The checkpoint's prefix. The argument `checkpoint_id` of `load` replaces it.
+        group: A process group whose ranks all load this checkpoint. They fetch tensors that several need once, and exchange them.
         client: By default, a client that is configured by the environment.
         progress: Whether rank 0 shows a progress bar if standard error is a terminal.
     """
 
-    def __init__(self, url: str | None = None, *, client: Client | None = None, progress: bool = True) -> None:
+    # A pickle of release 0.3.0 has none.
+    _group: "dist.ProcessGroup | None" = None
+
+    def __init__(
+        self, url: str | None = None, *, group: "dist.ProcessGroup | None" = None, client: Client | None = None, progress: bool = True
+    ) -> None:
+        self._group = group
         self.checkpoint_id = None if url is None else prefix_of(url)
         self._client = client
         self._progress = progress
@@ -121,7 +131,16 @@ class StorageReader(storage.StorageReader):
         return plans
 
     def read_data(self, plan: LoadPlan, planner: LoadPlanner) -> Future[None]:
+        with joined(self._group) as ranks:
+            self._read_items(plan, planner, ranks)
+        future: Future[None] = Future()
+        future.set_result(None)
+        return future
+
+    def _read_items(self, plan: LoadPlan, planner: LoadPlanner, ranks: Ranks | None) -> None:
         client, prefix = client_or_default(self._client), prefix_of(self.checkpoint_id)
+        if ranks is not None:
+            ranks.check("the checkpoint", [prefix, f"the metadata {self._digest}"])
         raw: list[tuple[ReadItem, Stored]] = []
         serialized: dict[Location, list[ReadItem]] = {}
         for item in plan.items:
@@ -132,18 +151,15 @@ class StorageReader(storage.StorageReader):
                 _check_block(item, location.shape)
                 raw.append((item, Stored(prefix + location.name, location.elements_offset, location.dtype, location.shape)))
         try:
-            self._read_raw(client, planner, raw)
+            self._read_raw(client, planner, raw, ranks)
             # One progress bar, for the kind of item that holds the tensors.
             self._read_serialized(client, planner, serialized, self._progress and not raw)
         except FileNotFoundError as error:
             if error_code(error) != "NoSuchKey":
                 raise
             raise not_found(f"the checkpoint {prefix} was overwritten during the load, or lacks an object: {error}", "NoSuchKey") from error
-        future: Future[None] = Future()
-        future.set_result(None)
-        return future
 
-    def _read_raw(self, client: Client, planner: LoadPlanner, items: list[tuple[ReadItem, Stored]]) -> None:
+    def _read_raw(self, client: Client, planner: LoadPlanner, items: list[tuple[ReadItem, Stored]], ranks: Ranks | None) -> None:
         prefix, in_advance = prefix_of(self.checkpoint_id), _resolves_in_advance(planner)
         in_place: list[tuple[ReadItem, Read]] = []
         copied: list[tuple[ReadItem, Stored]] = []
@@ -153,7 +169,7 @@ class StorageReader(storage.StorageReader):
                 in_place.append((item, Read(stored, item.storage_offsets, target)))
             else:
                 copied.append((item, stored))
-        read_tensors(client, [read for _, read in in_place], prefix, self._progress and bool(in_place))
+        read_together(client, ranks, [read for _, read in in_place], prefix, self._progress and bool(in_place))
         for item, read in in_place:
             planner.commit_tensor(item, read.target)
         for batch in batches(copied, lambda pair: math.prod(pair[0].lengths) * pair[1].dtype.itemsize, _BATCH_BYTES):

@@ -1,29 +1,34 @@
 """Loads safetensors files into new tensors, or into the parameters of a model."""
 
+import contextlib
 import functools
 import math
 from collections import deque
-from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from typing import NamedTuple
 
 import torch
+import torch.distributed as dist
 
 from .. import Client
 from .._threads import Workers, in_parallel, result_of
-from ._header import read_header
+from ._exchange import ROUND_BYTES, exchange, fill, read_together, shared_elements
+from ._group import Ranks, joined
+from ._header import Header, read_header
 from ._pretrained import unverified_buffers
-from ._process import client_or_default, progress_bar, warn
+from ._process import client_or_default, progress_bar, staggered, warn
 from ._shards import find_files, find_tensors
 from ._slices import Selection, block_of
-from ._tensors import allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups
-from ._transfer import Read, Stored, read_tensors
+from ._tensors import CPU, allocate, allocate_unpooled, batches, check_memory, check_target, is_plain, shared_groups
+from ._transfer import Read, Stored
 
 # Of a tied weight that a file holds twice. Weights that were trained separately differ from their first elements on.
 _COMPARED_ELEMENTS = 1 << 16
 # The read-ahead of `iter_tensors` is divided into this many reads.
 _GROUPS = 4
 _READ_AHEAD_BYTES = 512 << 20
+_LEAST_ROUND_BYTES = 1 << 20
 
 _Names = Iterable[str] | Callable[[str], bool] | None
 _Slices = Mapping[str, Selection] | Callable[[str, tuple[int, ...]], Selection] | None
@@ -45,6 +50,7 @@ def load_file(
     *,
     names: _Names = None,
     slices: _Slices = None,
+    group: "dist.ProcessGroup | None" = None,
     client: Client | None = None,
     progress: bool = True,
 ) -> dict[str, torch.Tensor]:
@@ -55,6 +61,7 @@ def load_file(
         device: Where the tensors are allocated.
         names: The tensors to load, or a predicate on their names. By default, all.
         slices: The part to load of each tensor, by name or as a function of name and shape. Other tensors are loaded whole.
+        group: A process group whose ranks all make this call with the same URL and names. They fetch each byte once, and exchange it.
         client: By default, a client that is configured by the environment.
         progress: Whether to show a progress bar if standard error is a terminal.
 
@@ -62,11 +69,20 @@ def load_file(
         SafetensorsError: A header or the index is invalid.
         KeyError: `names` or `slices` has a name that the model lacks.
     """
-    client = client_or_default(client)
-    return _read(client, _select(client, url, names, slices), torch.device(device), url, progress, allocate)
+    with joined(group) as ranks:
+        client = client_or_default(client)
+        return _read(client, _select(client, url, names, slices, ranks), torch.device(device), url, progress, allocate, ranks)
 
 
-def _select(client: Client, url: str, names: _Names, slices: _Slices) -> list[_Selected]:
+def _find(client: Client, url: str, wanted: Callable[[str], bool] | Collection[str], ranks: Ranks | None) -> dict[str, Header]:
+    """A group reads the versions that its first rank has found. That one does not know which tensors the others want."""
+    if ranks is None:
+        return find_tensors(client, url, wanted)
+    ranks.check("url", [repr(url)])
+    return ranks.of_first(lambda: find_tensors(client, url, lambda _: True))
+
+
+def _select(client: Client, url: str, names: _Names, slices: _Slices, ranks: Ranks | None) -> list[_Selected]:
     if isinstance(names, str):
         raise TypeError(f"names is {names!r}: expected a collection of names, or a function")
     if not (slices is None or callable(slices) or isinstance(slices, Mapping)):
@@ -76,11 +92,11 @@ def _select(client: Client, url: str, names: _Names, slices: _Slices) -> list[_S
     is_selected: Callable[[str], bool]
     if names is None or callable(names):
         is_selected = functools.cache(names) if callable(names) else lambda _: True
-        headers = find_tensors(client, url, lambda name: name in required or is_selected(name))
+        headers = _find(client, url, lambda name: name in required or is_selected(name), ranks)
     else:
         listed = set(names)
         is_selected, required = listed.__contains__, required | listed
-        headers = find_tensors(client, url, required)
+        headers = _find(client, url, required, ranks)
     if missing := sorted(required - headers.keys()):
         raise KeyError(f"{url} has no tensor named {', '.join(missing)}")
     selected = []
@@ -88,14 +104,22 @@ def _select(client: Client, url: str, names: _Names, slices: _Slices) -> list[_S
         stored = headers[name].stored(name)
         selection = slices(name, stored.shape) if callable(slices) else (slices or {}).get(name)
         selected.append(_Selected(name, stored, *block_of(name, stored.shape, selection)))
+    if ranks is not None:
+        ranks.check("names", [repr(each.name) for each in selected])
     return selected
 
 
 def _read(
-    client: Client, selected: list[_Selected], device: torch.device, url: str, progress: bool, new: Callable[..., torch.Tensor]
+    client: Client,
+    selected: list[_Selected],
+    device: torch.device,
+    url: str,
+    progress: bool,
+    new: Callable[..., torch.Tensor],
+    ranks: Ranks | None = None,
 ) -> dict[str, torch.Tensor]:
     reads = {name: Read(stored, starts, new(lengths, stored.dtype, device)) for name, stored, starts, lengths in selected}
-    read_tensors(client, list(reads.values()), url, progress)
+    read_together(client, ranks, list(reads.values()), url, progress)
     return {name: read.target for name, read in reads.items()}
 
 
@@ -106,6 +130,7 @@ def iter_tensors(
     names: _Names = None,
     slices: _Slices = None,
     read_ahead_bytes: int = _READ_AHEAD_BYTES,
+    group: "dist.ProcessGroup | None" = None,
     client: Client | None = None,
     progress: bool = True,
 ) -> Generator[tuple[str, torch.Tensor], None, None]:
@@ -117,6 +142,7 @@ def iter_tensors(
         names: The tensors to load, or a predicate on their names. By default, all.
         slices: The part to load of each tensor, by name or as a function of name and shape. Other tensors are loaded whole.
         read_ahead_bytes: The most that the tensors which it holds or is reading may have, unless that is a single one.
+        group: A process group whose ranks all make this call with the same URL and names. They fetch each byte once, and exchange it.
         client: By default, a client that is configured by the environment.
         progress: Whether to show a progress bar if standard error is a terminal.
 
@@ -124,10 +150,14 @@ def iter_tensors(
         SafetensorsError: A header or the index is invalid.
         KeyError: `names` or `slices` has a name that the model lacks.
     """
-    _check_read_ahead(read_ahead_bytes)
-    client, device = client_or_default(client), torch.device(device)
-    selected = sorted(_select(client, url, names, slices), key=lambda each: (getattr(each.stored.source, "url", ""), each.stored.offset))
-    return _stream(client, selected, device, url, read_ahead_bytes, progress)
+    with joined(group) as ranks:
+        _check_read_ahead(read_ahead_bytes)
+        client, device = client_or_default(client), torch.device(device)
+        selected = _select(client, url, names, slices, ranks)
+    selected.sort(key=lambda each: (getattr(each.stored.source, "url", ""), each.stored.offset))
+    if group is None:
+        return _stream(client, selected, device, url, read_ahead_bytes, progress)
+    return _stream_together(client, selected, device, url, read_ahead_bytes, progress, group)
 
 
 def _check_read_ahead(read_ahead_bytes: int) -> None:
@@ -136,17 +166,75 @@ def _check_read_ahead(read_ahead_bytes: int) -> None:
 
 
 def iter_as_engines(
-    client: Client, urls: Sequence[str], is_needed: Callable[[str], bool], progress: bool = True, read_ahead_bytes: int = _READ_AHEAD_BYTES
+    client: Client,
+    urls: Sequence[str],
+    is_needed: Callable[[str], bool],
+    progress: bool = True,
+    read_ahead_bytes: int = _READ_AHEAD_BYTES,
+    group: "dist.ProcessGroup | None" = None,
+    in_any_order: bool = False,
 ) -> Generator[tuple[str, torch.Tensor], None, None]:
     """The tensors of several files or indexes. The loaders of engines read every shard whole, so the last tensor of a name prevails."""
-    _check_read_ahead(read_ahead_bytes)
-    selected: dict[str, _Selected] = {}
-    for header in [header for found in in_parallel(lambda url: find_files(client, url), urls) for header in found]:
-        for name in filter(is_needed, header.entries):
-            stored = header.stored(name)
-            selected.pop(name, None)
-            selected[name] = _Selected(name, stored, *block_of(name, stored.shape, None))
-    return _stream(client, list(selected.values()), torch.device("cpu"), urls[0], read_ahead_bytes, progress)
+
+    def find() -> list[Header]:
+        return [header for found in in_parallel(lambda url: find_files(client, url), urls) for header in found]
+
+    with joined(group) as ranks:
+        _check_read_ahead(read_ahead_bytes)
+        if ranks is not None:
+            ranks.check("the model's files", urls)
+        headers = find() if ranks is None else ranks.of_first(find)
+        last = {name: header for header in headers for name in filter(is_needed, header.entries)}
+        selected = [
+            _Selected(name, stored := header.stored(name), *block_of(name, stored.shape, None))
+            for header in (staggered(headers) if in_any_order and group is None else headers)
+            for name in header.entries
+            if last.get(name) is header
+        ]
+    if group is None:
+        return _stream(client, selected, CPU, urls[0], read_ahead_bytes, progress)
+    return _stream_together(client, selected, CPU, urls[0], read_ahead_bytes, progress, group)
+
+
+def _stream_together(
+    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool, group: "dist.ProcessGroup"
+) -> Generator[tuple[str, torch.Tensor], None, None]:
+    stream = _exchanged(client, selected, device, url, limit, progress, group)
+    # A generator that has not started could not tell the other ranks that it is closed.
+    next(stream)
+    return stream
+
+
+def _exchanged(
+    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool, group: "dist.ProcessGroup"
+) -> Generator[tuple[str, torch.Tensor], None, None]:
+    """Yields a placeholder first. Ranks may have different tensors, but in the same order, and all take part in every collective."""
+    with joined(group) as ranks, contextlib.ExitStack() as stack:
+        assert ranks is not None
+        ranks.check("read_ahead_bytes", [str(limit)])
+        shared = shared_elements(ranks, [each[1:] for each in selected])
+        yield "", torch.empty(0, device=CPU)
+        # The exchange gets half of the limit, for five rounds: one, the collective's copies of it, and the shares ahead.
+        round_bytes = min(ROUND_BYTES, max(limit // 10, _LEAST_ROUND_BYTES))
+        segments = stack.enter_context(contextlib.closing(exchange(client, ranks, shared, device, round_bytes)))
+        unshared = [each for each in selected if each.stored not in shared]
+        own = stack.enter_context(contextlib.closing(_stream(client, unshared, device, url, limit // 2, False)))
+        advance = stack.enter_context(progress_bar("Loading", url, sum(map(_Selected.size, selected)), progress))
+
+        def receive(wanted: _Selected) -> torch.Tensor:
+            tensor = allocate_unpooled(wanted.lengths, wanted.stored.dtype, device)
+            for stored, first, elements in segments:
+                if stored == wanted.stored:
+                    fill(tensor, wanted.starts, stored.shape, first, elements)
+                    if first + len(elements) == shared[stored].stop:
+                        return tensor
+            raise RuntimeError(f"the ranks load {wanted.name!r} in different orders")
+
+        for each in selected:
+            yield (each.name, receive(each)) if each.stored in shared else next(own)
+            if advance is not None:
+                advance(each.size())
+        deque(segments, maxlen=0)
 
 
 def _stream(
@@ -187,7 +275,13 @@ def _differ(client: Client, first: Stored, second: Stored) -> bool:
 
 
 def load_model(
-    model: torch.nn.Module, url: str, strict: bool = True, *, client: Client | None = None, progress: bool = True
+    model: torch.nn.Module,
+    url: str,
+    strict: bool = True,
+    *,
+    group: "dist.ProcessGroup | None" = None,
+    client: Client | None = None,
+    progress: bool = True,
 ) -> tuple[list[str], list[str]]:
     """Loads directly into the parameters and buffers of a model, and returns the missing and the unexpected names.
 
@@ -198,6 +292,7 @@ def load_model(
         model: A module whose parameters and buffers have storage.
         url: A file, the `*.index.json` of a sharded model, or the prefix of its files.
         strict: Whether missing or unexpected names are an error.
+        group: A process group whose ranks all make this call with the same URL. They fetch each byte once, and exchange it.
         client: By default, a client that is configured by the environment.
         progress: Whether to show a progress bar if standard error is a terminal.
 
@@ -205,14 +300,20 @@ def load_model(
         RuntimeError: A shape differs, or with `strict` a name.
         SafetensorsError: A header or the index is invalid.
     """
-    client = client_or_default(client)
+    with joined(group) as ranks:
+        return _load_model(model, url, strict, client_or_default(client), progress, ranks)
+
+
+def _load_model(
+    model: torch.nn.Module, url: str, strict: bool, client: Client, progress: bool, ranks: Ranks | None
+) -> tuple[list[str], list[str]]:
     state = model.state_dict(keep_vars=True)
     own = {id(tensor) for tensor in (*model.parameters(), *model.buffers())}
     for name, tensor in state.items():
         if id(tensor) not in own or not is_plain(tensor) or tensor.is_meta:
             raise ValueError(f"{name!r} is not a dense parameter or buffer with storage: use load_file and load_state_dict for this model")
         check_memory(name, tensor)
-    headers = find_tensors(client, url, lambda _: True)
+    headers = _find(client, url, lambda _: True, ranks)
     loaded = state.keys() & headers.keys()
     covered = set(loaded)
     for group in shared_groups(state):
@@ -230,12 +331,15 @@ def load_model(
             raise RuntimeError(f"{url}: the shape of {name!r} is {list(stored.shape)}: expected {list(target.shape)}, as in the model")
         check_target(name, target)
         reads.append(Read(stored, [0] * target.dim(), target))
-        if (first := first_names.setdefault(id(target), name)) != name and _differ(client, headers[first].stored(first), stored):
+        first = first_names.setdefault(id(target), name)
+        if first != name and (ranks is None or ranks.rank == 0) and _differ(client, headers[first].stored(first), stored):
             warn(f"the model ties {first!r} to {name!r}, but they differ in {url}, so only the second is loaded: untie them")
     if unsaved := unverified_buffers(model):
         listed = ", ".join(unsaved[:3]) + (", ..." if len(unsaved) > 3 else "")
         warn(f"load_model does not fill the non-persistent buffers {listed}. If the model comes from to_empty(), initialize them")
-    read_tensors(client, reads, url, progress)
+    if ranks is not None:
+        ranks.check("the model's tensors", [repr(name) for name in sorted(loaded)])
+    read_together(client, ranks, reads, url, progress)
     return missing, unexpected
 
 

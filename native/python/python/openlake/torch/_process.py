@@ -2,13 +2,18 @@
 
 import contextlib
 import os
+import secrets
 import warnings
+from collections.abc import Sequence
+from typing import TypeVar
 
 import torch.distributed as dist
 
 from .. import Client, ObjectInfo, _progress
 from .._default_client import client_or_default as client_or_default
 from .._progress import Progress as Progress
+
+T = TypeVar("T")
 
 
 def known_ranks() -> tuple[int, int] | None:
@@ -17,6 +22,13 @@ def known_ranks() -> tuple[int, int] | None:
         return dist.get_rank(), dist.get_world_size()
     rank, world_size = os.environ.get("RANK", ""), os.environ.get("WORLD_SIZE", "")
     return (int(rank), int(world_size)) if rank.isdecimal() and world_size.isdecimal() else None
+
+
+def staggered(files: Sequence[T]) -> list[T]:
+    """Rotates the files of a model by the rank, or else at random. One erasure set serves a file, however many processes read it."""
+    rank, world_size = known_ranks() or (0, 1)
+    first = rank * len(files) // world_size if world_size > 1 else secrets.randbelow(len(files) or 1)
+    return [*files[first:], *files[:first]]
 
 
 def error_code(error: BaseException) -> str | None:

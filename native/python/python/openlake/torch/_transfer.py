@@ -8,7 +8,7 @@ import torch
 
 from .. import Client, ObjectInfo
 from .._threads import in_parallel
-from ._process import Progress, progress_bar
+from ._process import Progress, progress_bar, staggered
 from ._tensors import CPU, allocate, batches, bytes_of, copy_into, is_buffer, on_device, span_elements, synchronize
 
 # Of each thread.
@@ -25,6 +25,9 @@ class Stored:
     offset: int
     dtype: torch.dtype
     shape: tuple[int, ...]
+
+    def strides(self) -> tuple[int, ...]:
+        return tuple(math.prod(self.shape[dim + 1 :]) for dim in range(len(self.shape)))
 
 
 @dataclass(frozen=True)
@@ -68,35 +71,39 @@ def _split(offset: int, dtype: torch.dtype, strides: tuple[int, ...], target: to
 
 
 def _ranges_of(read: Read) -> Iterator[_Range]:
-    stored = read.stored
-    strides = tuple(math.prod(stored.shape[dim + 1 :]) for dim in range(len(stored.shape)))
+    stored, strides = read.stored, read.stored.strides()
     first = sum(start * stride for start, stride in zip(read.starts, strides, strict=True))
     return _split(stored.offset + first * stored.dtype.itemsize, stored.dtype, strides, read.target.detach())
 
 
-def read_tensors(client: Client, reads: Sequence[Read], url: str, progress: bool) -> None:
-    """Reads all objects in parallel. `url` labels the progress bar."""
+def begin_reads(reads: Sequence[Read]) -> list[Read]:
+    """Prepares the targets for being written, and returns the reads that have an effect."""
     # Tied weights are one tensor under several names. The last read wins, as if the reads ran in order.
     distinct = {
         (read.target.device, read.target.data_ptr() or id(read), read.target.dtype, read.target.shape, read.target.stride()): read
         for read in reads
         if read.target.numel() > 0 and not read.target.is_meta
     }
-    groups: dict[tuple[str, torch.device], tuple[str | ObjectInfo, list[_Range]]] = {}
-    for read in distinct.values():
-        source = read.stored.source
-        key = (source if isinstance(source, str) else source.url, read.target.device)
-        groups.setdefault(key, (source, []))[1].extend(_ranges_of(read))
-    calls = [
-        (source, batch)
-        for source, ranges in groups.values()
-        for batch in batches(sorted(ranges, key=lambda part: part.offset), lambda part: 0 if part.is_direct else part.size, _STAGING_BYTES)
-    ]
     synchronize(read.target for read in distinct.values())
     for read in distinct.values():
         # As after copy_, autograd then refuses a backward pass that needs the previous values.
         if not read.target.is_inference():
             torch.autograd.graph.increment_version(read.target)
+    return list(distinct.values())
+
+
+def read_tensors(client: Client, reads: Sequence[Read], url: str, progress: bool) -> None:
+    """Reads all objects in parallel. `url` labels the progress bar."""
+    groups: dict[tuple[str, torch.device], tuple[str | ObjectInfo, list[_Range]]] = {}
+    for read in begin_reads(reads):
+        source = read.stored.source
+        key = (source if isinstance(source, str) else source.url, read.target.device)
+        groups.setdefault(key, (source, []))[1].extend(_ranges_of(read))
+    calls = [
+        (source, batch)
+        for source, ranges in staggered(list(groups.values()))
+        for batch in batches(sorted(ranges, key=lambda part: part.offset), lambda part: 0 if part.is_direct else part.size, _STAGING_BYTES)
+    ]
     total_bytes = sum(part.size for _, batch in calls for part in batch)
     with progress_bar("Loading", url, total_bytes, progress) as advance:
         in_parallel(lambda call: _read_ranges(client, call[0], call[1], advance), calls)
