@@ -7,6 +7,7 @@ from ._header import SafetensorsError
 from ._load import iter_tensors, load_file, load_model, read_metadata
 from ._save import save_file, save_model
 from ._slices import Chunk
+from ._sources import write_index
 
 __all__ = [
     "Chunk",
@@ -24,4 +25,5 @@ __all__ = [
     "read_metadata",
     "save_file",
     "save_model",
+    "write_index",
 ]

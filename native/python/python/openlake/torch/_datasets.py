@@ -5,7 +5,6 @@ import itertools
 import os
 import sys
 import threading
-from array import array
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -19,8 +18,11 @@ import torch.utils.data
 from .. import Client, ObjectInfo
 from .._engine import cancellation
 from .._threads import in_parallel
+from ._listing import Listing, encode
 from ._loop import Loop, find_loop, is_counted_by_trainer, is_epoch_set_by_accelerate, is_iterated_by_accelerate
+from ._order import shuffled
 from ._process import client_or_default, warn
+from ._sources import listing_of
 from ._tensors import batches
 from ._worker_state import WorkerState
 
@@ -55,8 +57,14 @@ def _described(entry: object) -> ObjectInfo:
     return ObjectInfo(entry, _UNKNOWN_SIZE, "")
 
 
+class _Object(NamedTuple):
+    url: str
+    size: int
+    version: ObjectInfo | None
+
+
 class _Objects:
-    """URLs and sizes in flat arrays. With a list of strings, reference counting would copy every page into every forked worker."""
+    """Not a list of strings, whose reference counts would copy every page into every forked worker."""
 
     # By position, the objects that were given with a version ID. A pickle of release 0.3.0 has none.
     _versions: dict[int, ObjectInfo] = {}
@@ -67,50 +75,53 @@ class _Objects:
         select: Callable[[str], bool] | None,
         transform: Callable[[Sample], Any] | None,
         client: Client | None,
+        index: str | None,
     ) -> None:
-        self._client, self._transform = client, transform
-        self._urls, self._offsets, self.sizes = bytearray(), array("Q", [0]), array("Q")
-        self._versions = {}
-        entries: Iterable[ObjectInfo]
+        self._client, self._transform, self._versions = client, transform, {}
+        if index is not None and not (isinstance(index, str) and isinstance(source, str)):
+            raise ValueError(f"index is {index!r}: expected None, or a URL if source is a prefix")
         if isinstance(source, str):
-            # Consoles and file system gateways create an empty object for each folder.
-            listed = client_or_default(client).list(source)
-            entries = (entry for entry in listed if entry.size > 0 or not entry.url.endswith("/"))
+            self._listing = listing_of(client_or_default(client), source, index, select)
             is_cache = None
-            # The listing reports what is wrong.
             with contextlib.suppress(OSError):
                 is_cache = client_or_default(client).is_cache(source)
             if is_cache:
                 warn(f"{source} is in a cache bucket, so the dataset lacks evicted objects, and can differ between ranks")
-        elif isinstance(source, set | frozenset):
-            # The order of a set of strings differs between processes.
-            entries = sorted(map(_described, source), key=lambda entry: (entry.url, entry.size, entry.version_id or ""))
         else:
-            entries = map(_described, source)
-        for entry in entries:
-            if select is None or select(entry.url):
-                if entry.version_id is not None:
-                    self._versions[len(self.sizes)] = entry
-                self._urls += entry.url.encode()
-                self._offsets.append(len(self._urls))
-                self.sizes.append(entry.size)
-        if not self.sizes:
+            self._listing = Listing(b"".join(encode(self._named(source, select))))
+        if not self._listing:
             where = source if isinstance(source, str) else "the list of URLs"
             raise FileNotFoundError(f"{where} has no objects{'' if select is None else ' that select accepts'}")
 
-    def __len__(self) -> int:
-        return len(self.sizes)
+    def _named(self, source: Iterable[str | ObjectInfo], select: Callable[[str], bool] | None) -> Iterator[tuple[str, int]]:
+        entries: Iterable[ObjectInfo] = map(_described, source)
+        if isinstance(source, set | frozenset):
+            # The order of a set of strings differs between processes.
+            entries = sorted(entries, key=lambda entry: (entry.url, entry.size, entry.version_id or ""))
+        for position, entry in enumerate(entry for entry in entries if select is None or select(entry.url)):
+            if entry.version_id is not None:
+                self._versions[position] = entry
+            yield entry.url, entry.size
 
-    def _url(self, index: int) -> str:
-        count = len(self.sizes)
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        if "_urls" in state:
+            # A pickle of release 0.3.0 or older.
+            text = state.pop("_urls")
+            urls = (text[start:end].decode() for start, end in itertools.pairwise(state.pop("_offsets")))
+            state["_listing"] = Listing(b"".join(encode(zip(urls, state.pop("sizes"), strict=True))))
+        self.__dict__.update(state)
+
+    def __len__(self) -> int:
+        return len(self._listing)
+
+    def at(self, index: int) -> _Object:
+        count = len(self._listing)
         if not -count <= index < count:
             raise IndexError(f"index is {index}: expected one of {count} samples")
-        position = index % count
-        return self._urls[self._offsets[position] : self._offsets[position + 1]].decode()
+        return _Object(*self._listing[index % count], self._versions.get(index % count))
 
-    def fetch(self, indices: Iterable[int]) -> list[Sample]:
+    def fetch(self, wanted: Sequence[_Object]) -> list[Sample]:
         client = client_or_default(self._client)
-        wanted = [(self._url(index), self._versions.get(index % len(self))) for index in map(int, indices)]
 
         def read_version(version: ObjectInfo) -> bytes:
             data = bytearray(version.size)
@@ -118,9 +129,9 @@ class _Objects:
                 client.get_ranges_into(version, [(0, data)])
             return bytes(data)
 
-        current = iter(client.get_many([url for url, version in wanted if version is None]))
-        versions = iter(in_parallel(read_version, [version for _, version in wanted if version is not None], _VERSION_THREADS))
-        return [Sample(url, next(current if version is None else versions)) for url, version in wanted]
+        current = iter(client.get_many([url for url, _, version in wanted if version is None]))
+        versions = iter(in_parallel(read_version, [version for _, _, version in wanted if version is not None], _VERSION_THREADS))
+        return [Sample(url, next(current if version is None else versions)) for url, _, version in wanted]
 
     def transformed(self, samples: list[Sample]) -> Iterator[Any]:
         """A generator, unlike `map`, turns a StopIteration of the transform into an error instead of omitting samples."""
@@ -128,7 +139,7 @@ class _Objects:
             yield sample if self._transform is None else self._transform(sample)
 
     def read(self, indices: Iterable[int]) -> list[Any]:
-        return list(self.transformed(self.fetch(indices)))
+        return list(self.transformed(self.fetch([self.at(int(index)) for index in indices])))
 
 
 class MapDataset(torch.utils.data.Dataset[Any]):
@@ -138,6 +149,7 @@ class MapDataset(torch.utils.data.Dataset[Any]):
         source: A prefix, which is listed once, or the URLs or `ObjectInfo` of the objects. One with a version ID is read in that version.
         transform: Turns a `Sample` into what the dataset returns.
         select: A predicate on URLs.
+        index: The URL that `write_index` has written for the prefix, which is then not listed.
         client: By default, a client that is configured by the environment.
     """
 
@@ -147,9 +159,10 @@ class MapDataset(torch.utils.data.Dataset[Any]):
         transform: Callable[[Sample], Any] | None = None,
         *,
         select: Callable[[str], bool] | None = None,
+        index: str | None = None,
         client: Client | None = None,
     ) -> None:
-        self._objects = _Objects(source, select, transform, client)
+        self._objects = _Objects(source, select, transform, client, index)
 
     def __len__(self) -> int:
         return len(self._objects)
@@ -177,6 +190,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         source: As for `MapDataset`. All ranks must see the same objects.
         transform: Turns a `Sample` into what the dataset yields.
         select: A predicate on URLs.
+        index: As for `MapDataset`.
         shuffle: Whether to permute all objects, by `seed` and the epoch: that of `set_epoch`, or else of Lightning or Accelerate.
         seed: Must be the same on all ranks.
         rank: By default, that of the default process group, or of the data parallel group of Lightning's Trainer.
@@ -196,6 +210,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         transform: Callable[[Sample], Any] | None = None,
         *,
         select: Callable[[str], bool] | None = None,
+        index: str | None = None,
         shuffle: bool = False,
         seed: int = 0,
         rank: int | None = None,
@@ -211,7 +226,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
             raise ValueError(f"remainder is {remainder!r}: expected 'pad', 'drop' or 'uneven'")
         if read_ahead_bytes < 1:
             raise ValueError(f"read_ahead_bytes is {read_ahead_bytes}: expected a positive number")
-        self._objects = _Objects(source, select, transform, client)
+        self._objects = _Objects(source, select, transform, client, index)
         self._shuffle, self._seed, self._read_ahead_bytes = shuffle, int(seed) if isinstance(seed, Integral) else seed, read_ahead_bytes
         self._remainder, self._worker_state = remainder, WorkerState()
         # Only in a worker: the loop that has spawned it, and its iterations so far.
@@ -329,16 +344,10 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         share = {"objects": count, "shuffle": int(self._shuffle), "seed": self._seed, "first": positions.start, "ranks": positions.step}
         share.update(end=positions.stop, worker=first, workers=workers, batch=run if workers > 1 else 1)
         progress = self._begin(share, lambda: self._epoch_of(loop, first == 0) if is_shuffled else 0)
-        if not is_shuffled:
-            starts = range(first * run, len(positions), workers * run)
-            return self._read((position % count for start in starts for position in positions[start : start + run]), progress)
-        # The multiplier keeps seed 1 in epoch 0 apart from seed 0 in epoch 1. The generator uses 32 bits of its seed.
-        generator = torch.Generator(device="cpu").manual_seed((self._seed * 0x9E3779B1 + progress["epoch"]) % (1 << 32))
-        order = torch.randperm(count, generator=generator, device="cpu")
-        starts_of_runs = torch.arange(0, len(positions), run, device="cpu")[first::workers]
-        numbers = (starts_of_runs[:, None] + torch.arange(min(run, len(positions)), device="cpu")).flatten()
-        own = order[(positions.start + numbers[numbers < len(positions)] * positions.step) % count]
-        return self._read((index for start in range(0, len(own), 65536) for index in own[start : start + 65536].tolist()), progress)
+        starts = range(first * run, len(positions), workers * run)
+        if is_shuffled:
+            return self._read(shuffled(count, self._seed, progress["epoch"], positions, starts, run), progress)
+        return self._read((position % count for start in starts for position in positions[start : start + run]), progress)
 
     def _read(self, indices: Iterable[int], position: dict[str, Any]) -> Iterator[Any]:
         indices = itertools.islice(indices, position["samples"], None)
@@ -348,8 +357,8 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         recent: deque[int] = deque(maxlen=_RECENT_SAMPLES)
         pending: deque[Future[list[Sample]]] = deque()
 
-        def size_of(index: int) -> int:
-            return max(assumed_bytes if objects.sizes[index] == _UNKNOWN_SIZE else objects.sizes[index], least_bytes)
+        def size_of(each: _Object) -> int:
+            return max(assumed_bytes if each.size == _UNKNOWN_SIZE else each.size, least_bytes)
 
         def take() -> Iterator[Any]:
             nonlocal assumed_bytes
@@ -366,7 +375,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
         cancelled = threading.Event()
         pool = ThreadPoolExecutor(_BATCHES_IN_FLIGHT, "openlake-read-ahead", cancellation.set, (cancelled,))
         try:
-            for batch in batches(indices, size_of, batch_bytes):
+            for batch in batches(map(objects.at, indices), size_of, batch_bytes):
                 pending.append(pool.submit(objects.fetch, batch))
                 if len(pending) > _BATCHES_IN_FLIGHT:
                     yield from take()

@@ -1,0 +1,87 @@
+"""Gets the listing of a dataset's prefix: from the store once for all ranks that ask at the same time, or from an index."""
+
+import io
+import os
+from collections.abc import Callable, Iterator
+from typing import IO
+
+from .. import Client
+from ._host_files import host_file
+from ._listing import Entry, Listing, encode
+from ._process import client_or_default, error_code, known_ranks
+from ._relay import store_address, write_once
+
+_COPIED_BYTES = 16 << 20
+
+
+def _listed(client: Client, prefix: str) -> Iterator[Entry]:
+    # Consoles and file system gateways create an empty object for each folder.
+    return ((info.url, info.size) for info in client.list(prefix) if info.size > 0 or not info.url.endswith("/"))
+
+
+def _spooled(identity: object, write: Callable[[IO[bytes]], None], name: str = "the listing") -> Listing:
+    try:
+        file = host_file(identity, write)
+    except OSError as error:
+        if error_code(error) is not None:
+            raise
+        # There is no room for a temporary file.
+        write(file := io.BytesIO())
+    return Listing(file, name)
+
+
+def _job() -> object:
+    """Equal on the ranks of a job. Another job may have written objects after a listing of this one began."""
+    master = os.environ.get("MASTER_ADDR"), os.environ.get("MASTER_PORT")
+    return master if all(master) else store_address() or os.getppid()
+
+
+def _list_once(client: Client, prefix: str) -> Listing:
+    def pieces() -> Iterator[bytes]:
+        return encode(_listed(client, prefix))
+
+    if (known_ranks() or (0, 1))[1] == 1:
+        return _spooled(None, lambda file: file.writelines(pieces()))
+    identity = client.stats()["endpoint_url"], prefix, os.environ.get("TORCHELASTIC_RESTART_COUNT")
+    return _spooled((_job(), identity), lambda file: write_once(identity, pieces, file))
+
+
+def _read_index(client: Client, prefix: str, url: str) -> Listing:
+    info = client.stat(url)
+
+    def copy(file: IO[bytes]) -> None:
+        for start in range(0, info.size, _COPIED_BYTES):
+            client.get_ranges_into(info, [(start, piece := bytearray(min(_COPIED_BYTES, info.size - start)))])
+            file.write(piece)
+
+    listing = _spooled((client.stats()["endpoint_url"], info), copy, url)
+    if listing.prefix != prefix:
+        raise ValueError(f"index is {url!r}, which lists {listing.prefix!r}: expected an index of {prefix!r}")
+    return listing
+
+
+def listing_of(client: Client, prefix: str, index: str | None, select: Callable[[str], bool] | None) -> Listing:
+    whole = _list_once(client, prefix) if index is None else _read_index(client, prefix, index)
+    if select is None:
+        return whole
+    # Functions cannot be compared, so each process applies its own.
+    return _spooled(None, lambda file: file.writelines(encode(entry for entry in whole if select(entry[0]))))
+
+
+def write_index(prefix: str, url: str, *, client: Client | None = None) -> None:
+    """Lists a prefix, and stores the result for the argument `index` of a dataset. Call it in one process.
+
+    Args:
+        prefix: The `source` of the dataset.
+        url: The object to write.
+        client: By default, a client that is configured by the environment.
+
+    Raises:
+        ValueError: `url` is below the prefix, where it would be a sample.
+    """
+    if url.startswith(prefix):
+        raise ValueError(f"url is {url!r}: expected one that does not start with {prefix!r}, because the index would be a sample")
+    client = client_or_default(client)
+    with client.open(url, "wb") as file:
+        for piece in encode(_listed(client, prefix), prefix):
+            file.write(piece)
