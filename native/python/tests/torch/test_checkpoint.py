@@ -49,7 +49,7 @@ def test_tensors_move_without_a_copy(observed, prefix):
     saved, loaded = torch.randn(1000), torch.zeros(1000)
     dcp.save({"a": saved}, storage_writer=StorageWriter(prefix, client=observed))
     dcp.load({"a": loaded}, storage_reader=StorageReader(prefix, client=observed))
-    assert observed.calls[0][2][1].data_ptr() == saved.data_ptr()
+    assert next(call for call in observed.calls if call[0] == "put_from")[2][1].data_ptr() == saved.data_ptr()
     assert [buffer.data_ptr() for _, buffer in observed.ranges()] == [loaded.data_ptr()]
     assert torch.equal(loaded, saved)
 

@@ -4,12 +4,14 @@
     PREFIX/ID-N.tensors      The items of one rank, concatenated. ID is random, so a save never replaces the data of another.
 
 The list lets a writer delete the checkpoint that it replaces without unpickling it, which could run code. Pickle ignores trailing bytes.
+A list of leftovers may precede it: the objects that the checkpoint does not use, and that its save may have been unable to delete.
 """
 
 import json
 import os
 import pickle
 import re
+from collections.abc import Collection
 from typing import NamedTuple
 
 import torch
@@ -19,6 +21,7 @@ from torch.distributed.checkpoint.metadata import Metadata
 METADATA_NAME = ".metadata"
 DATA_NAME = re.compile(r"[0-9a-f]{32}-\d+\.tensors")
 _LIST_MARKER = b"\nopenlake-objects-1\n"
+_LEFTOVERS_MARKER = b"\nopenlake-leftovers-1\n"
 _LAYOUT = "openlake_layout"
 
 
@@ -34,6 +37,16 @@ class Location(NamedTuple):
     elements_offset: int = 0
 
 
+class Leftover(NamedTuple):
+    """A data object that may exist, and that no checkpoint will use."""
+
+    name: str
+    # An upload that has failed can take effect later, unless a delete follows it.
+    has_failed: bool = False
+    # Of a multipart upload that could not be aborted.
+    upload_id: str = ""
+
+
 def is_checkpoint_url(url: object) -> bool:
     return isinstance(url, str) and re.match(r"s3://[^/]", url) is not None
 
@@ -44,8 +57,19 @@ def prefix_of(url: str | os.PathLike[str] | None) -> str:
     return str(url).rstrip("/") + "/"
 
 
-def encode_metadata(metadata: Metadata, names: set[str]) -> bytes:
-    return pickle.dumps(metadata) + _LIST_MARKER + json.dumps(sorted(names)).encode()
+def encode_metadata(metadata: Metadata, names: set[str], leftovers: Collection[Leftover]) -> bytes:
+    unused = _LEFTOVERS_MARKER + json.dumps(sorted(leftovers)).encode()
+    return pickle.dumps(metadata) + unused + _LIST_MARKER + json.dumps(sorted(names)).encode()
+
+
+def leftovers_of(encoded: bytes) -> set[Leftover]:
+    """Empty for metadata of another program or of release 0.3.0."""
+    _, marker, text = encoded.rpartition(_LIST_MARKER)[0].rpartition(_LEFTOVERS_MARKER)
+    try:
+        found = {Leftover(name, bool(has_failed), str(upload)) for name, has_failed, upload in json.loads(text if marker else b"[]")}
+        return {each for each in found if DATA_NAME.fullmatch(each.name)}
+    except (TypeError, ValueError):
+        return set()
 
 
 def data_names(encoded: bytes) -> set[str] | None:

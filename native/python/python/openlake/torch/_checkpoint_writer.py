@@ -1,6 +1,7 @@
 """Saves distributed checkpoints, and deletes the data that no checkpoint refers to."""
 
 import contextlib
+import functools
 import io
 import logging
 import math
@@ -15,13 +16,24 @@ from torch.distributed.checkpoint.metadata import Metadata, StorageMeta
 from torch.distributed.checkpoint.planner import SavePlan, SavePlanner, WriteItem
 from torch.futures import Future
 
-from .. import Client
-from .._threads import in_parallel
-from ._checkpoint_format import DATA_NAME, METADATA_NAME, Location, data_names, encode_metadata, entry_of, is_checkpoint_url, prefix_of
+from .. import Client, OpenLakeError
+from ._checkpoint_format import (
+    DATA_NAME,
+    METADATA_NAME,
+    Leftover,
+    Location,
+    data_names,
+    encode_metadata,
+    entry_of,
+    is_checkpoint_url,
+    leftovers_of,
+    prefix_of,
+)
+from ._outages import delete_available, write_under_any_name
 from ._process import client_or_default, error_code, progress_bar, warn_if_cache
 from ._tensors import batches, check_memory, is_plain
 from ._torch_format import envelope
-from ._transfer import size_of, write_object
+from ._transfer import size_of
 
 _log = logging.getLogger("openlake")
 
@@ -29,6 +41,12 @@ _log = logging.getLogger("openlake")
 _OBJECT_BYTES = 1 << 30
 # Of FileSystemWriter and its subclasses.
 _OTHER_DATA_NAME = re.compile(r"__\d+_\d+\.distcp")
+# The attribute of an entry by which a rank tells the coordinator of its leftovers.
+_LEFTOVERS = "openlake_leftovers"
+
+
+def _new_name(number: int) -> str:
+    return f"{uuid.uuid4().hex}-{number}.tensors"
 
 
 def _planned_bytes(item: WriteItem) -> int:
@@ -53,6 +71,7 @@ class StorageWriter(storage.StorageWriter):
     """For `torch.distributed.checkpoint.save` and `async_save`. Uploads tensors from their own memory.
 
     A checkpoint becomes visible atomically, after every rank has stored its data. Until then, the checkpoint that it replaces is intact.
+    Data objects avoid an erasure set that is unavailable.
 
     Args:
         url: The checkpoint's prefix. The argument `checkpoint_id` of `save` replaces it.
@@ -95,16 +114,17 @@ class StorageWriter(storage.StorageWriter):
         return plans
 
     def write_data(self, plan: SavePlan, planner: SavePlanner) -> Future[list[storage.WriteResult]]:
-        client, prefix, stem = client_or_default(self._client), prefix_of(self.checkpoint_id), uuid.uuid4().hex
+        client, prefix = client_or_default(self._client), prefix_of(self.checkpoint_id)
         results: list[storage.WriteResult] = []
-        written: list[str] = []
+        written: list[Leftover] = []
+        leftovers: list[Leftover] = []
         try:
             with progress_bar("Saving", prefix, sum(map(_planned_bytes, plan.items)), self._progress) as advance:
                 for number, items in enumerate(batches(plan.items, _planned_bytes, _OBJECT_BYTES)):
-                    name, offset = f"{stem}-{number}.tensors", 0
                     serialized = [_serialize(item.index.fqn, planner.resolve_data(item)) for item in items]
-                    write_object(client, prefix + name, [part for parts in serialized for part in parts], advance)
-                    written.append(prefix + name)
+                    content, offset = [part for parts in serialized for part in parts], 0
+                    name = write_under_any_name(client, prefix, functools.partial(_new_name, number), content, advance, leftovers)
+                    written.append(Leftover(name))
                     for item, parts in zip(items, serialized, strict=True):
                         location = Location(name, offset, sum(map(size_of, parts)))
                         match parts:
@@ -114,9 +134,10 @@ class StorageWriter(storage.StorageWriter):
                         offset += location.length
         except Exception:
             with contextlib.suppress(OSError):
-                for url in written:
-                    client.delete(url)
+                delete_available(client, prefix, written + leftovers)
             raise
+        if leftovers:
+            setattr(results[0].storage_data, _LEFTOVERS, leftovers)
         future: Future[list[storage.WriteResult]] = Future()
         future.set_result(results)
         return future
@@ -126,22 +147,52 @@ class StorageWriter(storage.StorageWriter):
         metadata.storage_data = {result.index: result.storage_data for of_rank in results for result in of_rank}
         metadata.storage_meta = self.storage_meta()
         names = {entry.relative_path for entry in metadata.storage_data.values()}
-        replaced: set[str] = set()
+        entries = [result.storage_data for of_rank in results for result in of_rank]
+        unused: set[Leftover] = {each for entry in entries for each in vars(entry).pop(_LEFTOVERS, ())}
+        earlier: set[Leftover] = set()
         try:
-            replaced = data_names(client.get(prefix + METADATA_NAME)) or set()
+            previous = client.get(prefix + METADATA_NAME)
+            # Only these, and not all unreferenced objects: those may belong to a concurrent save that commits later.
+            unused.update(map(Leftover, (data_names(previous) or set()) - names))
+            earlier = leftovers_of(previous)
         except (FileNotFoundError, PermissionError):
             # Without the permission to list, S3 reports a missing key as denied.
             pass
         except (OSError, ValueError) as error:
             _log.warning("Cannot read the previous checkpoint at %s, so its data is not deleted: %s", prefix, error)
-        written = client.put_from(prefix + METADATA_NAME, encode_metadata(metadata, names))
-        # Only these, and not all unreferenced objects: those may belong to a concurrent save that commits later.
         try:
-            for name in sorted(replaced - names):
-                client.delete(prefix + name)
+            remaining = delete_available(client, prefix, earlier, if_present=True)
+        except OSError as error:
+            # They are not listed again, or the list would grow with each save that may not delete.
+            remaining = []
+            _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
+        written = client.put_from(prefix + METADATA_NAME, encode_metadata(metadata, names, {*unused, *remaining}))
+        try:
+            if left := len(remaining) + len(delete_available(client, prefix, unused)):
+                _log.warning(
+                    "Saved the checkpoint %s. %d unused objects in unavailable erasure sets stay until the next save", prefix, left
+                )
         except OSError as error:
             _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", prefix, error)
         warn_if_cache(client, prefix, written)
+
+
+def _read_metadata(client: Client, prefix: str) -> bytes | None:
+    try:
+        return client.get(prefix + METADATA_NAME)
+    except FileNotFoundError as error:
+        if error_code(error) != "NoSuchKey":
+            raise
+        return None
+
+
+def _delete_data(client: Client, prefix: str, names: set[str], metadata: bytes | None) -> list[str]:
+    """Also removes the failed uploads that the metadata names, which a listing may not show. Returns the URLs of the deleted names."""
+    objects = {name: Leftover(name) for name in names} | {each.name: each for each in leftovers_of(metadata or b"") if each.has_failed}
+    left = {each.name for each in delete_available(client, prefix, objects.values())}
+    if left:
+        _log.warning("%d unused objects at %s are in unavailable erasure sets. Repeat the deletion later", len(left), prefix)
+    return [prefix + name for name in sorted(names - left)]
 
 
 def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
@@ -156,19 +207,12 @@ def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
     """
     client, prefix = client_or_default(client), prefix_of(url)
     names = set(filter(DATA_NAME.fullmatch, (entry.url[len(prefix) :] for entry in client.list(prefix))))
-    try:
-        referenced = data_names(client.get(prefix + METADATA_NAME))
-    except FileNotFoundError as error:
-        if error_code(error) != "NoSuchKey":
-            raise
-        referenced = set()
+    metadata = _read_metadata(client, prefix)
+    referenced = set() if metadata is None else data_names(metadata)
     if referenced is None and names:
         problem = "has no list of data objects, so any of them may be in use"
         raise ValueError(f"{prefix}{METADATA_NAME} {problem}: expected metadata as StorageWriter wrote it. Nothing was deleted")
-    urls = [prefix + name for name in sorted(names.difference(referenced or ()))]
-    for unreferenced in urls:
-        client.delete(unreferenced)
-    return urls
+    return _delete_data(client, prefix, names.difference(referenced or ()), metadata)
 
 
 def delete_checkpoint(url: str, *, client: Client | None = None) -> list[str]:
@@ -179,10 +223,21 @@ def delete_checkpoint(url: str, *, client: Client | None = None) -> list[str]:
         client: By default, a client that is configured by the environment.
     """
     client, prefix = client_or_default(client), prefix_of(url)
-    names = [info.url[len(prefix) :] for info in client.list_folder(prefix)[0]]
+    metadata = None
+    # It only adds to the listing, so a damaged one does not prevent the deletion.
+    with contextlib.suppress(OSError):
+        metadata = _read_metadata(client, prefix)
+    try:
+        names = {info.url[len(prefix) :] for info in client.list_folder(prefix)[0]}
+    except OpenLakeError as error:
+        # A listing needs every erasure set.
+        if (used := data_names(metadata or b"")) is None:
+            raise
+        _log.warning("Cannot list %s, so only the data of its checkpoint is deleted. Repeat the deletion later: %s", prefix, error)
+        names = {METADATA_NAME, *used}
+    deleted = [prefix + METADATA_NAME] if METADATA_NAME in names else []
     # First, so that no reader finds a checkpoint that lacks data.
-    metadata = [prefix + name for name in names if name == METADATA_NAME]
-    data = [prefix + name for name in names if DATA_NAME.fullmatch(name) or _OTHER_DATA_NAME.fullmatch(name)]
-    for urls in (metadata, data):
-        in_parallel(client.delete, urls, 16)
-    return metadata + data
+    if deleted:
+        client.delete(deleted[0])
+    data = {name for name in names if DATA_NAME.fullmatch(name) or _OTHER_DATA_NAME.fullmatch(name)}
+    return deleted + _delete_data(client, prefix, data, metadata)
