@@ -176,6 +176,9 @@ def iter_as_engines(
 ) -> Generator[tuple[str, torch.Tensor], None, None]:
     """The tensors of several files or indexes. The loaders of engines read every shard whole, so the last tensor of a name prevails."""
 
+    def whole(name: str, stored: Stored) -> _Selected:
+        return _Selected(name, stored, *block_of(name, stored.shape, None))
+
     def find() -> list[Header]:
         return [header for found in in_parallel(lambda url: find_files(client, url), urls) for header in found]
 
@@ -186,7 +189,7 @@ def iter_as_engines(
         headers = find() if ranks is None else ranks.of_first(find)
         last = {name: header for header in headers for name in filter(is_needed, header.entries)}
         selected = [
-            _Selected(name, stored := header.stored(name), *block_of(name, stored.shape, None))
+            whole(name, header.stored(name))
             for header in (staggered(headers) if in_any_order and group is None else headers)
             for name in header.entries
             if last.get(name) is header

@@ -34,7 +34,7 @@ def store_address() -> tuple[str, int] | None:
         store: Any = getattr(dist.distributed_c10d, "_get_default_store", lambda: None)()
         while hasattr(store, "underlying_store"):
             store = store.underlying_store
-        return (store.host, store.port) if isinstance(store, dist.TCPStore) else None
+        return (store.host, store.port) if isinstance(store, dist.TCPStore) else None  # type: ignore[attr-defined, unused-ignore]
     host, port = os.environ.get("MASTER_ADDR"), os.environ.get("MASTER_PORT", "")
     return (host, int(port)) if host and port.isdecimal() and os.environ.get("TORCHELASTIC_USE_AGENT_STORE") == "True" else None
 
@@ -44,7 +44,9 @@ class _Round:
 
     def __init__(self, address: tuple[str, int], identity: object) -> None:
         # A connection of its own, because a forked process shares that of the process group with its parent.
-        self._store: Any = dist.TCPStore(*address, is_master=False, timeout=_STORE_TIMEOUT, wait_for_workers=False)
+        self._store: Any = dist.TCPStore(  # type: ignore[attr-defined, unused-ignore]
+            *address, is_master=False, timeout=_STORE_TIMEOUT, wait_for_workers=False
+        )
         self._name = f"openlake/{hashlib.sha256(ascii(identity).encode()).hexdigest()[:32]}"
         for number in itertools.count(self._store.add(f"{self._name}/closed", 0)):
             self._round = f"{self._name}/{number}"
