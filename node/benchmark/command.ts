@@ -4,19 +4,18 @@ import { accessSync, constants, mkdirSync, rmdirSync, statSync, writeFileSync } 
 import os from 'node:os';
 import path from 'node:path';
 import { count } from '../text/count.ts';
-import { formatLatency } from '../text/duration.ts';
 import { printable } from '../text/escape.ts';
 import { messageOf } from '../text/message-of.ts';
 import { bucketOf } from './contract.ts';
 import type { Platform } from './limits.ts';
-import { isSmall, totalsOf } from './measurement.ts';
+import { totalsOf } from './measurement.ts';
 import { type Channel, type Clock, findMembers } from './members.ts';
 import type { BenchmarkOptions } from './options.ts';
 import { BenchmarkError, planBenchmark } from './plan.ts';
 import { assess, clusterWarnings, type Report } from './report/assess.ts';
 import { reportPage } from './report/page.ts';
 import { reportText } from './report/text.ts';
-import { formatRate, formatThroughput, titleOf } from './report/wording.ts';
+import { describeTail, formatSpeed, titleOf } from './report/wording.ts';
 import { Run } from './run.ts';
 import { measureWorkloads, type Progress } from './workloads.ts';
 
@@ -42,8 +41,9 @@ function showProgress(): Progress {
     },
     measured: (measurement) => {
       const totals = totalsOf(measurement);
-      const rate = isSmall(totals.workload) ? `${formatRate(totals.objectsPerSecond)} objects/s` : formatThroughput(totals.bytesPerSecond);
-      say(`${titleOf(totals)}, ${totals.concurrency} in flight on each node: ${rate}, p99 ${formatLatency(totals.p99Us)}`);
+      say(
+        `${titleOf(totals)}, ${totals.concurrency} in flight on each node: ${formatSpeed(totals.workload, totals)}, ${describeTail(totals)}`,
+      );
     },
   };
 }

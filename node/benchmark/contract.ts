@@ -14,8 +14,10 @@
 import { Type } from 'typebox';
 
 export const BENCH_ROUTE = '/bench';
-/** Increases with each change that the other side must know of. */
+/** Both sides must have the same. So an addition is an optional field instead, or one of `ADDED_WORKLOADS`. */
 export const PROTOCOL = 1;
+/** Nodes of 0.3.0 refuse the steps of these. */
+export const ADDED_WORKLOADS: readonly string[] = ['shared', 'list'];
 /** A node that has heard nothing of a run for this long stops its load and cleans up. */
 export const LEASE_MS = 15_000;
 
@@ -44,9 +46,9 @@ export function bucketOf(run: string): string {
 export const Step = Type.Object({
   /** Increases within a run. */
   number: Type.Integer({ minimum: 1 }),
-  work: Type.Enum(['get', 'batch', 'read', 'write', 'checkpoint']),
-  /** Decides the size of the objects, and their prefix. */
-  data: Type.Enum(['small', 'large', 'checkpoint']),
+  work: Type.Enum(['get', 'batch', 'read', 'ranges', 'list', 'write', 'checkpoint']),
+  /** Decides the size of the objects, and their prefix. Only that of `shared` is the same on all nodes. */
+  data: Type.Enum(['small', 'large', 'checkpoint', 'shared']),
   transport: Type.Enum(TRANSPORTS),
   /** The S3 addresses to connect to. */
   endpoints: Type.Array(Type.String({ maxLength: 64 }), { minItems: 1, maxItems: 256 }),
@@ -91,6 +93,8 @@ export type DriveProfile = {
 
 export type Profile = {
   readonly protocol: number;
+  /** Those of `ADDED_WORKLOADS` that it can generate. */
+  readonly addedWorkloads?: readonly string[];
   readonly id: number;
   readonly name: string;
   readonly cluster: string;
@@ -132,6 +136,7 @@ export type Latencies = readonly (readonly [boundUs: number, count: number])[];
 /** What a load generator measured. */
 export type LoadFigures = {
   readonly requests: number;
+  readonly listedKeys?: number;
   readonly elapsedMs: number;
   readonly lateMs: number;
   readonly errors: number;
@@ -155,9 +160,18 @@ export type DriveUsage = {
   readonly cacheMisses: number;
 };
 
+export type ThreadUsage = {
+  /** Of the JavaScript thread. */
+  readonly controlCpuSeconds: number;
+  /** The data plane threads in order, each with the indexes of the drives that it owns. */
+  readonly cores: readonly { readonly cpuSeconds: number; readonly drives: readonly number[] }[];
+};
+
 /** What a storage node and its machine used in the measured time. */
 export type Usage = {
   readonly cpuSeconds: number;
+  /** Absent on nodes of 0.3.0, and on other systems than Linux. */
+  readonly threads?: ThreadUsage;
   /** Of all the machine's CPUs. */
   readonly machineBusyShare: number;
   /** Of the periods of its CPU limit. */

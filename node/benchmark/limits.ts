@@ -1,15 +1,17 @@
 /** Decides what limits a measurement, and what to change. The first rule that applies decides. Pure. */
 import { count } from '../text/count.ts';
 import { formatSize } from '../text/size.ts';
+import { type Core, coresOf, describeCores, isSaturated, nameOf, percent, SATURATED_SHARE } from './cores.ts';
 import { highest, type Measurement, type NodeResult, secondsOf, sumOf } from './measurement.ts';
+import { isLarge } from './options.ts';
 import type { Plan } from './plan.ts';
 import type { Ranked, Ranking } from './slowest.ts';
 
-/** A resource is saturated from this share on. */
-const SATURATED_SHARE = 0.85;
 const THROTTLED_SHARE = 0.25;
 /** Of the time that requests took. */
 const DRIVE_TIME_SHARE = 0.5;
+/** If the other cores of a node are this busy on average, more cores would take work from a saturated one. */
+const CROWDED_SHARE = 0.5;
 /** More than one noisy row makes of a healthy node. */
 const UNEXPLAINED_SLOWDOWN = 4;
 
@@ -23,10 +25,11 @@ export type Limit = {
     | 'network'
     | 'CPU'
     | 'data plane threads'
+    | 'control plane thread'
     | 'load generator'
     | 'drives'
     | 'concurrency';
-  /** The slow drive, node or link. */
+  /** The slow drive, node or link, or the busiest core. */
   readonly part?: string;
   readonly evidence: string;
   readonly advice: string;
@@ -40,14 +43,19 @@ export type Context = {
   readonly plan: Pick<Plan, 'shortOfMemory'>;
   readonly ranking: Ranking;
   readonly rowRankings: readonly Ranking[];
-  /** That of the measurement, which is one of `rowRankings`. */
+  /** That of the measurement alone. */
   readonly ownRanking: Ranking;
 };
 
 type Rule = (measurement: Measurement, context: Context) => Limit | undefined;
 
-export function percent(share: number): string {
-  return `${Math.round(share * 100)}%`;
+function isRelayed({ workload, transport }: Measurement): boolean {
+  return transport === 'http' && isLarge(workload);
+}
+
+/** Added drives and nodes form new sets, which have nothing of an existing object. */
+function scaleOut({ workload }: Measurement, parts: 'drives' | 'nodes'): string {
+  return workload === 'shared' ? 'split the object, because only one erasure set serves it' : `add ${parts}`;
 }
 
 /** The node with the largest share, if that reaches `least`. */
@@ -115,11 +123,11 @@ const network: Rule = (measurement) => {
   const node = busiest(measurement, ({ profile, usage }) => usage.nicBytes / seconds / (profile.nic?.bytesPerSecond ?? Infinity));
   const nic = node?.profile.nic;
   if (node === undefined || nic === undefined) return undefined;
-  const isRelayed = measurement.transport === 'http' && (measurement.workload === 'large' || measurement.workload === 'checkpoint');
+  const direct = isRelayed(measurement) ? 'direct transfers or RDMA, which do not relay bytes between nodes; or ' : '';
   return {
     resource: 'network',
     evidence: `${nic.name} of ${node.profile.name} carried ${node.share} of its ${formatSize(nic.bytesPerSecond)}/s.`,
-    advice: `${isRelayed ? 'Use direct transfers or RDMA, which do not relay bytes between nodes; or add' : 'Add'} nodes or faster NICs.`,
+    advice: `Use ${direct}faster NICs, or ${scaleOut(measurement, 'nodes')}.`,
   };
 };
 
@@ -133,7 +141,10 @@ const machineCpu: Rule = (measurement) => {
     evidence:
       `The machine of ${node.profile.name} was ${node.share} busy: storage used ${cpus(({ usage }) => usage.cpuSeconds)} CPUs, ` +
       `and generating the load ${cpus(({ load }) => load.cpuSeconds)}.`,
-    advice: neighbors.length > 1 ? 'Give each node a machine of its own.' : 'Stop other workloads, or add CPUs or nodes.',
+    advice:
+      neighbors.length > 1
+        ? 'Give each node a machine of its own.'
+        : `Stop other workloads, add CPUs, or ${scaleOut(measurement, 'nodes')}.`,
   };
 };
 
@@ -152,13 +163,53 @@ const ownCpus: Rule = (measurement, { platform }) => {
   );
 };
 
-const dataPlane: Rule = (measurement, { platform }) => {
-  const node = busiest(measurement, ({ profile, usage }) => usage.cpuSeconds / secondsOf(measurement) / profile.cores);
+function moreCores({ platform }: Context): string {
+  return `Raise ${platform === 'kubernetes' ? 'spec.io.cores and the CPU request' : 'io.cores'}.`;
+}
+
+function coreAdvice({ drives }: Core, measurement: Measurement, context: Context): string {
+  if (drives.length === 0) return `A few connections kept it busy, and more would spread over the cores. ${moreLoad(measurement, context)}`;
+  const direct = isRelayed(measurement) ? 'use direct transfers, which run on all cores, or ' : '';
+  return `One core does the lookups and I/O of a drive, so more cores gain little: ${direct}${scaleOut(measurement, 'drives')}.`;
+}
+
+const saturatedCores: Rule = (measurement, context) => {
+  const cores = coresOf(measurement);
+  const [first] = cores;
+  if (first === undefined || !isSaturated(first)) return undefined;
+  const others = cores.filter((core) => core.node === first.node && core !== first);
+  const othersShare = sumOf(others, ({ busyShare }) => busyShare) / others.length;
+  const comparison = others.length === 0 ? '' : ` The other cores of ${first.node} were ${percent(othersShare)} busy on average.`;
+  const needsCores = others.length === 0 || othersShare >= CROWDED_SHARE || first.drives.length > 1;
+  return {
+    resource: 'data plane threads',
+    part: nameOf(first),
+    evidence: `Saturated: ${describeCores(cores.filter(isSaturated))}.${comparison}`,
+    advice: needsCores ? moreCores(context) : coreAdvice(first, measurement, context),
+  };
+};
+
+/** For nodes that do not report their threads. */
+const meanOfCores: Rule = (measurement, context) => {
+  const node = busiest(measurement, ({ profile, usage }) =>
+    usage.threads === undefined ? usage.cpuSeconds / secondsOf(measurement) / profile.cores : 0,
+  );
   return (
     node && {
       resource: 'data plane threads',
       evidence: `${node.profile.name} kept its ${count(node.profile.cores, 'data plane thread')} ${node.share} busy.`,
-      advice: `Raise ${platform === 'kubernetes' ? 'spec.io.cores and the CPU request' : 'io.cores'}.`,
+      advice: moreCores(context),
+    }
+  );
+};
+
+const controlPlane: Rule = (measurement) => {
+  const node = busiest(measurement, ({ usage }) => (usage.threads?.controlCpuSeconds ?? 0) / secondsOf(measurement));
+  return (
+    node && {
+      resource: 'control plane thread',
+      evidence: `${node.profile.name} kept its JavaScript thread ${node.share} busy.`,
+      advice: 'One thread serves the listings of a node, so more cores gain nothing: add nodes, or list once for all ranks of a job.',
     }
   );
 };
@@ -187,16 +238,30 @@ const drives: Rule = (measurement) => {
   const kind = measurement.workload === 'checkpoint' ? 'written' : 'read';
   const fanOut = Math.max(1, ...measurement.nodes.flatMap(({ profile }) => profile.drives.map(({ shards }) => shards?.[kind] ?? 1)));
   if (seconds / fanOut < DRIVE_TIME_SHARE * secondsOf(measurement) * measurement.streams * measurement.nodes.length) return undefined;
-  const depth = seconds / secondsOf(measurement) / all.length;
+  const setWidth = Math.max(1, ...measurement.nodes.flatMap(({ profile }) => profile.drives.map(({ shards }) => shards?.written ?? 1)));
+  const depth = seconds / secondsOf(measurement) / (measurement.workload === 'shared' ? setWidth : all.length);
   return {
     resource: 'drives',
     evidence: `Requests mostly waited for drives, which took ${((seconds / operations) * 1000).toFixed(2)} ms for an operation at a queue depth of ${depth.toFixed(1)}.`,
-    advice: `${measurement.workload === 'small' ? 'Add' : 'If a higher --concurrency gains nothing, add'} drives or use faster ones. 'openlake bench drive' measures one alone.`,
+    advice: `${measurement.workload === 'small' ? 'Use' : 'If a higher --concurrency gains nothing, use'} faster drives, or ${scaleOut(measurement, 'drives')}. 'openlake bench drive' measures one alone.`,
   };
 };
 
 /** Round trips include the waits of a saturated node, so they blame a link only if no node is. */
-const RULES: readonly Rule[] = [errors, cpuLimit, slowNodeOrDrive, network, machineCpu, ownCpus, dataPlane, slowLink, generator, drives];
+const RULES: readonly Rule[] = [
+  errors,
+  cpuLimit,
+  slowNodeOrDrive,
+  network,
+  machineCpu,
+  ownCpus,
+  saturatedCores,
+  meanOfCores,
+  controlPlane,
+  slowLink,
+  generator,
+  drives,
+];
 
 export function limitOf(measurement: Measurement, context: Context): Limit {
   for (const rule of RULES) {

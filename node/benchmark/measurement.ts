@@ -1,10 +1,16 @@
 /** The results of all nodes for one step, and their totals. Pure. */
 import { BATCH_KEYS, LARGE_BYTES, type Latencies, type Profile, SMALL_BYTES, type StepResult, type Transport } from './contract.ts';
-import type { Workload } from './options.ts';
+import { isLarge, type Workload } from './options.ts';
+
+/** A percentile is shown only if ten requests lie beyond it. */
+export const LEAST_REQUESTS = { p50: 20, p99: 1000 } as const;
+export type Percentile = keyof typeof LEAST_REQUESTS;
 
 export type NodeResult = StepResult & {
   readonly profile: Profile;
   readonly threads: number;
+  /** Those of its step. */
+  readonly objects: number;
   /** The node ID of each endpoint of its step. */
   readonly targets: readonly number[];
 };
@@ -25,8 +31,10 @@ export type Totals = {
   readonly concurrency: number;
   readonly seconds: number;
   readonly bytesPerSecond: number;
-  /** For checkpoints: parts. */
+  /** For checkpoints and the shared object: parts. For listings: keys. */
   readonly objectsPerSecond: number;
+  /** The number of latencies from which the percentiles are taken, however few. */
+  readonly requests: number;
   readonly p50Us: number;
   readonly p99Us: number;
   readonly p999Us: number;
@@ -53,6 +61,10 @@ export function quantileUs(histograms: readonly Latencies[], quantile: number): 
   return buckets.find(([, count]) => (left -= count) <= 0)?.[0] ?? 0;
 }
 
+export function hasPercentile({ requests }: Pick<Totals, 'requests'>, percentile: Percentile): boolean {
+  return requests >= LEAST_REQUESTS[percentile];
+}
+
 export function isSmall(workload: Workload): boolean {
   return workload === 'small' || workload === 'batch';
 }
@@ -63,29 +75,42 @@ export function secondsOf({ workload, durationMs, nodes }: Measurement): number 
 }
 
 function objectsOf({ workload }: Measurement, { load }: NodeResult): number {
+  if (workload === 'list') return load.listedKeys ?? 0;
   return load.requests * (workload === 'batch' ? BATCH_KEYS : 1);
 }
 
-function bytesOf(measurement: Measurement, node: NodeResult): number {
-  return objectsOf(measurement, node) * (isSmall(measurement.workload) ? SMALL_BYTES : LARGE_BYTES);
+function objectBytes(workload: Workload): number {
+  return isLarge(workload) ? LARGE_BYTES : SMALL_BYTES;
 }
 
-/** The throughput of one node's load generator, for as long as it ran. */
-export function nodeBytesPerSecond(measurement: Measurement, node: NodeResult): number {
-  return bytesOf(measurement, node) / secondsOf({ ...measurement, nodes: [node] });
+/** A listing transfers no objects. */
+function ratesOf(workload: Workload, objects: number, seconds: number): Pick<Totals, 'bytesPerSecond' | 'objectsPerSecond'> {
+  return { bytesPerSecond: workload === 'list' ? 0 : (objects * objectBytes(workload)) / seconds, objectsPerSecond: objects / seconds };
+}
+
+/** Those of one node's load generator, for as long as it ran. */
+export function nodeRates(measurement: Measurement, node: NodeResult): Pick<Totals, 'bytesPerSecond' | 'objectsPerSecond'> {
+  return ratesOf(measurement.workload, objectsOf(measurement, node), secondsOf({ ...measurement, nodes: [node] }));
+}
+
+/** The size of all objects that it read from, listed or wrote. */
+export function dataBytesOf({ workload, nodes }: Measurement): number {
+  const owners = workload === 'shared' ? nodes.slice(0, 1) : nodes;
+  return sumOf(owners, ({ load, objects }) => (workload === 'checkpoint' ? load.written : objects)) * objectBytes(workload);
 }
 
 export function totalsOf(measurement: Measurement): Totals {
   const { workload, transport, streams, nodes } = measurement;
   const seconds = secondsOf(measurement);
   const histograms = nodes.map(({ load }) => load.latencies);
+  const objects = sumOf(nodes, (node) => objectsOf(measurement, node));
   return {
     workload,
     transport,
     concurrency: streams,
     seconds,
-    bytesPerSecond: sumOf(nodes, (node) => bytesOf(measurement, node)) / seconds,
-    objectsPerSecond: sumOf(nodes, (node) => objectsOf(measurement, node)) / seconds,
+    ...ratesOf(workload, objects, seconds),
+    requests: sumOf(histograms.flat(), ([, count]) => count),
     p50Us: quantileUs(histograms, 0.5),
     p99Us: quantileUs(histograms, 0.99),
     p999Us: quantileUs(histograms, 0.999),

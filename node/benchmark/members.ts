@@ -2,6 +2,7 @@
 import { count } from '../text/count.ts';
 import { isObject, parseJson } from '../text/json.ts';
 import { BENCH_ROUTE, PROTOCOL, type Profile, type Replies, type Requests } from './contract.ts';
+import { firstFew } from './first-few.ts';
 import { BenchmarkError } from './plan.ts';
 
 /** A call may wait for a process to start on a machine that is overloaded. */
@@ -83,22 +84,19 @@ async function find(channel: Channel, clock: Clock): Promise<Found> {
   return { profile, clockOffsetMs, roundTripMs, call: caller(channel, profile.name, clock) };
 }
 
-function some(texts: readonly string[]): string {
-  return [...texts.slice(0, 4), ...(texts.length > 4 ? [`and ${texts.length - 4} more`] : [])].join(', ');
-}
-
 /** Throws BenchmarkError if no node is ready, or if one runs a release without this benchmark. */
 export async function findMembers(channels: readonly Channel[], clock: Clock): Promise<{ members: Member[]; absent: Absent[] }> {
   const found = await Promise.all(channels.map((channel) => find(channel, clock)));
   const incompatible = found.flatMap((one) => ('incompatible' in one ? [one.incompatible] : []));
   if (incompatible.length > 0) {
     throw new BenchmarkError(
-      `the release of ${count(incompatible.length, 'node')} does not support this benchmark: ${some(incompatible)}. ` +
+      `the release of ${count(incompatible.length, 'node')} does not support this benchmark: ${firstFew(incompatible)}. ` +
         "Upgrade all nodes to the release of this command, or measure from one client with 'openlake bench get'",
     );
   }
   const members = found.flatMap((one) => ('profile' in one ? [one] : []));
   const absent = found.flatMap((one) => ('reason' in one ? [one] : []));
-  if (members.length === 0) throw new BenchmarkError(`no node is ready: ${some(absent.map(({ name, reason }) => `${name} (${reason})`))}`);
+  if (members.length === 0)
+    throw new BenchmarkError(`no node is ready: ${firstFew(absent.map(({ name, reason }) => `${name} (${reason})`))}`);
   return { members, absent };
 }

@@ -2,8 +2,13 @@
 import { durationOption, numberOption, sizeOption } from '../text/option-values.ts';
 import { LARGE_BYTES, MAX_OBJECTS, MAX_THREADS, TRANSPORTS, type Transport } from './contract.ts';
 
-export const WORKLOADS = ['small', 'batch', 'large', 'checkpoint'] as const;
+export const WORKLOADS = ['small', 'batch', 'large', 'checkpoint', 'shared', 'list'] as const;
 export type Workload = (typeof WORKLOADS)[number];
+
+/** Whether its requests move 12 MiB each. Only these use other transports than http. */
+export function isLarge(workload: Workload): boolean {
+  return workload === 'large' || workload === 'checkpoint' || workload === 'shared';
+}
 
 const DURATION_MS = { least: 100, most: 3_600_000 } as const;
 
@@ -20,13 +25,13 @@ export const BENCHMARK_OPTIONS = {
   json: { type: 'boolean' },
 } as const;
 
-export const BENCHMARK_HELP = `  --workloads LIST   any of ${WORKLOADS.join(', ')} (default: all)
-  --transports LIST  for large reads and checkpoints: any of http, direct, verbs (or rdma), and tcp and shm, which emulate
+export const BENCHMARK_HELP = `  --workloads LIST   any of ${WORKLOADS.join(', ')} (default: all). In shared, all nodes read one object
+  --transports LIST  for large, checkpoint and shared: any of http, direct, verbs (or rdma), and tcp and shm, which emulate
                      RDMA (default: http, direct and verbs)
   --duration TIME    measured time of each step, from 100ms to 1h (default: 5s)
   --objects N        objects of 4 KiB for each node (default: up to 100000, as time and space allow)
   --size SIZE        large objects for each node, and its part of a checkpoint (default: up to 16GiB, as time and space allow)
-  --concurrency N    batches, large reads or parts in flight on each node (default: one per CPU, from 4 to 64)
+  --concurrency N    batches, large reads, parts or listings in flight on each node (default: one per CPU, from 4 to 64)
   --threads N        threads that send small reads on each node (default: half of its CPUs, up to 32)
   -o, --output DIR   the directory for report.html and report.json (default: openlake-bench-TIME)
   --json             print JSON instead of the table`;
@@ -52,6 +57,8 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['rdma', 'verbs'],
   ['batches', 'batch'],
   ['checkpoints', 'checkpoint'],
+  ['listing', 'list'],
+  ['listings', 'list'],
 ]);
 
 /** In the order of `names`. */

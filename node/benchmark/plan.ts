@@ -1,7 +1,8 @@
 /** Fits a benchmark to a cluster: how much data its drives can take, and how much load the memory of its nodes allows. Pure. */
 import { formatSize } from '../text/size.ts';
-import { LARGE_BYTES, type Profile, SMALL_BYTES, type Transport } from './contract.ts';
-import type { BenchmarkOptions } from './options.ts';
+import { ADDED_WORKLOADS, LARGE_BYTES, type Profile, SMALL_BYTES, type Transport } from './contract.ts';
+import { firstFew } from './first-few.ts';
+import { type BenchmarkOptions, isLarge, type Workload } from './options.ts';
 
 const MIB = 2 ** 20;
 
@@ -15,6 +16,8 @@ const SPACE_MARGIN = 1.25;
 const STORED_SMALL_BYTES = 4 * SMALL_BYTES;
 
 const DEFAULT = { objects: 100_000, parts: Math.floor((16 * 1024 * MIB) / LARGE_BYTES) } as const;
+/** One stream writes the shared object. About 1 GiB takes it seconds. */
+const MAX_SHARED_PARTS = 85;
 /** Less data would measure nothing. */
 const LEAST = { objects: 1000, parts: 4 } as const;
 
@@ -26,12 +29,17 @@ const MAX_CONNECTIONS = 1024;
 /** A refusal that the user can act on. */
 export class BenchmarkError extends Error {}
 
+export type Skipped = { readonly workload?: Workload; readonly transport: Transport; readonly reason: string };
+
 export type Plan = {
+  readonly workloads: readonly Workload[];
   readonly transports: readonly Transport[];
-  readonly skipped: readonly { readonly transport: Transport; readonly reason: string }[];
+  readonly skipped: readonly Skipped[];
   /** For each node, at most. */
   readonly objects: number;
   readonly parts: number;
+  /** Of the one object that all nodes read, at most. */
+  readonly sharedParts: number;
   /** The same on all nodes, so that their results compare. */
   readonly streams: number;
   readonly maxConnections: number;
@@ -59,15 +67,26 @@ function room(profiles: readonly Profile[]): { readonly bytes: number; readonly 
   return rooms.toSorted((left, right) => left.bytes - right.bytes)[0] ?? { bytes: 0, drive: 'a drive is full' };
 }
 
+/** All of an object is in one set, so it fills those drives this many times as fast as the same bytes in many objects. */
+function concentration(profiles: readonly Profile[]): number {
+  const drives = profiles.flatMap((node) => node.drives).filter(({ share }) => share > 0);
+  return Math.max(1, ...drives.map(({ share, shards }) => 1 / (share * (shards?.read ?? 1))));
+}
+
 /** Defaults shrink to the room. What the user asked for does not. */
-function planData(options: BenchmarkOptions, profiles: readonly Profile[], transports: number): Pick<Plan, 'objects' | 'parts'> {
+function planData(
+  options: BenchmarkOptions,
+  profiles: readonly Profile[],
+  transports: number,
+): Pick<Plan, 'objects' | 'parts' | 'sharedParts'> {
   const has = (...names: readonly string[]): number => Number(options.workloads.some((workload) => names.includes(workload)));
   // A checkpoint replaces the one before, whose space is freed only later.
   const copies = has('large') + has('checkpoint') * transports;
-  const objectBytes = has('small', 'batch') * STORED_SMALL_BYTES * profiles.length;
+  const objectBytes = has('small', 'batch', 'list') * STORED_SMALL_BYTES * profiles.length;
   const partBytes = copies * LARGE_BYTES * profiles.length;
   const askedParts = options.sizeBytes === undefined ? undefined : Math.floor(options.sizeBytes / LARGE_BYTES);
-  const neededBytes = (options.objects ?? LEAST.objects) * objectBytes + (askedParts ?? LEAST.parts) * partBytes;
+  const neededBytes =
+    (options.objects ?? LEAST.objects) * objectBytes + (askedParts ?? LEAST.parts) * partBytes + has('shared') * LARGE_BYTES;
   const { bytes, drive } = room(profiles);
   if (neededBytes > bytes) {
     const asked = options.objects !== undefined || askedParts !== undefined;
@@ -76,9 +95,32 @@ function planData(options: BenchmarkOptions, profiles: readonly Profile[], trans
         `${asked ? 'lower --size or --objects' : 'choose fewer --workloads'}, or free space`,
     );
   }
+  // Beyond its first part, the shared object gets up to a quarter of what is left.
+  const sharedPartBytes = LARGE_BYTES * concentration(profiles);
+  const sharedParts = Math.min(MAX_SHARED_PARTS, askedParts ?? Infinity, 1 + Math.floor((bytes - neededBytes) / 4 / sharedPartBytes));
+  const spareBytes = bytes - neededBytes - has('shared') * (sharedParts - 1) * sharedPartBytes;
   const fitting = (amount: 'objects' | 'parts', eachBytes: number): number =>
-    eachBytes === 0 ? LEAST[amount] : Math.min(DEFAULT[amount], LEAST[amount] + Math.floor((bytes - neededBytes) / 2 / eachBytes));
-  return { objects: options.objects ?? fitting('objects', objectBytes), parts: askedParts ?? fitting('parts', partBytes) };
+    eachBytes === 0 ? LEAST[amount] : Math.min(DEFAULT[amount], LEAST[amount] + Math.floor(spareBytes / 2 / eachBytes));
+  return { objects: options.objects ?? fitting('objects', objectBytes), parts: askedParts ?? fitting('parts', partBytes), sharedParts };
+}
+
+/** A row needs the load of every node: that of only some would pass for the cluster's limit. */
+function planRows(options: BenchmarkOptions, profiles: readonly Profile[]): Pick<Plan, 'workloads' | 'transports' | 'skipped'> {
+  const lacking = (workload: Workload): string[] =>
+    profiles
+      .filter((node) => ADDED_WORKLOADS.includes(workload) && node.addedWorkloads?.includes(workload) !== true)
+      .map(({ name }) => name);
+  const workloads = options.workloads.filter((workload) => lacking(workload).length === 0);
+  const withoutRdma = profiles.find((node) => node.withoutRdma !== undefined);
+  const transports = options.transports.filter((transport) => transport !== 'verbs' || withoutRdma === undefined);
+  const skipped: Skipped[] = [];
+  if (transports.length < options.transports.length && options.workloads.some(isLarge))
+    skipped.push({ transport: 'verbs', reason: `${withoutRdma?.name}: ${withoutRdma?.withoutRdma}` });
+  for (const workload of options.workloads.filter((asked) => !workloads.includes(asked))) {
+    const reason = `an earlier release cannot generate this load: upgrade ${firstFew(lacking(workload))}`;
+    for (const transport of isLarge(workload) ? transports : (['http'] as const)) skipped.push({ workload, transport, reason });
+  }
+  return { workloads, transports, skipped };
 }
 
 function memoryAdvice({ name, generatorMemoryBytes, memoryLimitBytes }: Profile, neededBytes: number): string {
@@ -106,13 +148,10 @@ export function planBenchmark(options: BenchmarkOptions, profiles: readonly Prof
   const streams = Math.min(wanted, Math.floor(spareBytes / GENERATOR.streamBytes));
   // The other half stays for clients.
   const connections = Math.min(MAX_CONNECTIONS, spareBytes / GENERATOR.connectionBytes, ...profiles.map((node) => node.maxConnections / 2));
-  const withoutRdma = profiles.find((node) => node.withoutRdma !== undefined);
-  const transports = options.transports.filter((transport) => transport !== 'verbs' || withoutRdma === undefined);
-  const lacksRdma = transports.length < options.transports.length;
+  const rows = planRows(options, profiles);
   return {
-    transports,
-    skipped: lacksRdma ? [{ transport: 'verbs', reason: `${withoutRdma?.name}: ${withoutRdma?.withoutRdma}` }] : [],
-    ...planData(options, profiles, transports.length),
+    ...rows,
+    ...planData({ ...options, workloads: rows.workloads }, profiles, rows.transports.length),
     streams,
     maxConnections: Math.max(1, Math.floor(connections)),
     shortOfMemory: streams < wanted ? tightest.name : undefined,

@@ -13,7 +13,11 @@ const RDMA_LEAD_MS = 3000;
 /** Each connection needs only one endpoint, and the others' share of the load comes from other nodes. */
 const MAX_ENDPOINTS = 32;
 
+/** The members that generate a load. */
+export type Senders = 'all' | 'first';
+
 export type SharedStep = Pick<Step, 'work' | 'data' | 'transport' | 'streams' | 'warmUpMs' | 'durationMs'> & {
+  readonly senders: Senders;
   readonly objects: (member: Member) => number;
   readonly threads: (member: Member) => number;
   /** Called while the step runs, with the share of its time that has passed, and the objects that all nodes have written. */
@@ -53,11 +57,11 @@ export class Run {
   }
 
   /** A new process returns the memory of the last workload, and has no connections of it. */
-  async restartGenerators(): Promise<void> {
-    await this.#onAll((member) => member.call('generator', { run: this.#settings.id }));
+  async restartGenerators(senders: Senders): Promise<void> {
+    await this.#on(senders, (member) => member.call('generator', { run: this.#settings.id }));
   }
 
-  async step({ objects, threads, onProgress, ...shared }: SharedStep): Promise<NodeResult[]> {
+  async step({ senders, objects, threads, onProgress, ...shared }: SharedStep): Promise<NodeResult[]> {
     const { id: run, clock } = this.#settings;
     const number = (this.#steps += 1);
     const profiles = this.#members.map(({ profile }) => profile);
@@ -68,7 +72,7 @@ export class Run {
       [...profiles.slice(index + 1), ...profiles.slice(0, index + 1)].slice(0, MAX_ENDPOINTS);
     const leadMs = shared.transport === 'http' || shared.transport === 'direct' ? LEAD_MS : RDMA_LEAD_MS;
     const startMs = clock.nowMs() + leadMs + 2 * Math.max(...this.#members.map(({ roundTripMs }) => roundTripMs));
-    await this.#onAll((member, index) => {
+    await this.#on(senders, (member, index) => {
       const own = { objects: objects(member), threads: threads(member), startMs: startMs + member.clockOffsetMs };
       const endpoints = targetsOf(index).map(({ endpoint }) => endpoint);
       return member.call('step', { run, step: { ...shared, ...own, number, endpoints, certificateDigests } });
@@ -79,7 +83,7 @@ export class Run {
       await this.#unlessInterrupted(clock.pause(POLL_MS));
       const timeShare = Math.max(0, (clock.nowMs() - startMs) / (shared.warmUpMs + shared.durationMs));
       // Polls would disturb the latency of reads, whose end is known.
-      if (writes || timeShare >= 1) states = await this.#onAll((member) => member.call('state', { run }));
+      if (writes || timeShare >= 1) states = await this.#on(senders, (member) => member.call('state', { run }));
       onProgress(
         Math.min(1, timeShare),
         sumOf(states, ({ written }) => written),
@@ -92,10 +96,11 @@ export class Run {
       const Failure = states[failed]?.phase === 'failed' ? StepError : BenchmarkError;
       throw new Failure(`${profiles[failed]?.name}: ${states[failed]?.problem || 'it has ended the run, because this command was silent'}`);
     }
-    return await this.#onAll(async (member, index) => ({
+    return await this.#on(senders, async (member, index) => ({
       ...(await member.call('result', { run })),
       profile: member.profile,
       threads: threads(member),
+      objects: objects(member),
       targets: targetsOf(index).map(({ id }) => id),
     }));
   }
@@ -140,9 +145,9 @@ export class Run {
     }
   }
 
-  #onAll<Result>(ask: (member: Member, index: number) => Promise<Result>): Promise<Result[]> {
+  #on<Result>(senders: Senders, ask: (member: Member, index: number) => Promise<Result>): Promise<Result[]> {
     this.#settings.interrupted.throwIfAborted();
-    return this.#unlessInterrupted(Promise.all(this.#members.map(ask)));
+    return this.#unlessInterrupted(Promise.all((senders === 'all' ? this.#members : this.#members.slice(0, 1)).map(ask)));
   }
 
   #unlessInterrupted<Result>(promise: Promise<Result>): Promise<Result> {

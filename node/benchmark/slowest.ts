@@ -4,7 +4,7 @@
  * In each measurement, a time is divided by the median of the others' times. The slowdown is the geometric mean of these ratios over all
  * measurements, so that one noisy step decides little.
  */
-import { highest, isSmall, type Measurement, nodeBytesPerSecond, sumOf } from './measurement.ts';
+import { highest, isSmall, type Measurement, nodeRates, sumOf } from './measurement.ts';
 
 /** Equal hardware under equal load stays well below this. */
 const OUTLIER_SLOWDOWN = 2;
@@ -51,13 +51,12 @@ function roundTrips({ workload, transport, nodes }: Measurement): Timed[] {
   );
 }
 
-/** How long each node's own load took for a byte. A node that completed nothing must not drop out. */
+/** How long each node's own load took for an object. A node that completed nothing must not drop out. */
 function ownLoadTimes(measurement: Measurement): Timed[] {
-  return measurement.nodes.map((node) => ({
-    name: node.profile.name,
-    nodes: [node.profile.name],
-    value: 1 / nodeBytesPerSecond(measurement, { ...node, load: { ...node.load, requests: node.load.requests || 0.1 } }),
-  }));
+  return measurement.nodes.map((node) => {
+    const load = { ...node.load, requests: node.load.requests || 0.1, listedKeys: node.load.listedKeys || 0.1 };
+    return { name: node.profile.name, nodes: [node.profile.name], value: 1 / nodeRates(measurement, { ...node, load }).objectsPerSecond };
+  });
 }
 
 /** For each node, the median of the times that others have observed of it. */

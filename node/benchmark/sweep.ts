@@ -1,5 +1,5 @@
 /** Chooses the concurrency of each step of small reads: up to the highest rate, then towards the highest rate within the latency target. Pure. */
-import { highest, type Totals } from './measurement.ts';
+import { hasPercentile, highest, type Totals } from './measurement.ts';
 
 export const TARGET_P99_US = 1000;
 
@@ -9,15 +9,16 @@ const LEAST_GAIN = 1.1;
 /** The search ends when the concurrencies within and beyond the target are this close. */
 const RESOLUTION = 1.25;
 
-type Point = Pick<Totals, 'concurrency' | 'objectsPerSecond' | 'p99Us' | 'errors'>;
+type Point = Pick<Totals, 'concurrency' | 'objectsPerSecond' | 'requests' | 'p99Us' | 'errors'>;
 
-function meetsTarget({ objectsPerSecond, p99Us, errors }: Point): boolean {
+export function meetsTarget({ objectsPerSecond, p99Us, errors }: Point): boolean {
   return objectsPerSecond > 0 && errors === 0 && p99Us <= TARGET_P99_US;
 }
 
-/** The fastest step that meets the target. Nothing is interpolated. */
+/** The fastest step that meets the target with enough requests to tell. Nothing is interpolated. */
 export function bestWithinTarget<Measured extends Point>(points: readonly Measured[]): Measured | undefined {
-  return highest(points.filter(meetsTarget), ({ objectsPerSecond }) => objectsPerSecond);
+  const within = points.filter((point) => meetsTarget(point) && hasPercentile(point, 'p99'));
+  return highest(within, ({ objectsPerSecond }) => objectsPerSecond);
 }
 
 /** Undefined: the sweep is complete. */

@@ -1,11 +1,11 @@
 /** The steps of a benchmark, in order: writes the data of each workload, and measures it over each transport. */
 import { count } from '../text/count.ts';
 import { formatSize } from '../text/size.ts';
-import { LARGE_BYTES, MAX_STEP_MS, type Transport } from './contract.ts';
+import { LARGE_BYTES, MAX_STEP_MS, type Step, type Transport } from './contract.ts';
 import { type Measurement, sumOf, totalsOf } from './measurement.ts';
 import type { Member } from './members.ts';
 import type { BenchmarkOptions, Workload } from './options.ts';
-import { BenchmarkError, type Plan } from './plan.ts';
+import { BenchmarkError, type Plan, type Skipped } from './plan.ts';
 import { type Run, StepError } from './run.ts';
 import { nextConcurrency } from './sweep.ts';
 
@@ -18,11 +18,18 @@ export const TITLES: Readonly<Record<Workload, string>> = {
   batch: 'batches',
   large: 'large reads',
   checkpoint: 'checkpoint',
+  shared: 'shared object',
+  list: 'listings',
 };
 
-const READS = { small: 'get', batch: 'batch', large: 'read' } as const;
-
-export type Skipped = { readonly workload?: Workload; readonly transport: Transport; readonly reason: string };
+const STEPS: Readonly<Record<Workload, Pick<Step, 'work' | 'data'>>> = {
+  small: { work: 'get', data: 'small' },
+  batch: { work: 'batch', data: 'small' },
+  large: { work: 'read', data: 'large' },
+  checkpoint: { work: 'checkpoint', data: 'checkpoint' },
+  shared: { work: 'ranges', data: 'shared' },
+  list: { work: 'list', data: 'small' },
+};
 
 export type Progress = {
   /** Of the step that runs. */
@@ -33,25 +40,35 @@ export type Progress = {
 type Setting = { readonly run: Run; readonly options: BenchmarkOptions; readonly plan: Plan; readonly progress: Progress };
 type Load = Pick<Measurement, 'workload' | 'transport' | 'streams'> & { readonly objects: (member: Member) => number };
 
-/** Returns how many objects each node has. An amount that the user asked for has no time limit. */
-async function writeObjects({ run, options, plan, progress }: Setting, data: 'small' | 'large'): Promise<Load['objects']> {
-  const isSmall = data === 'small';
-  const isAsked = (isSmall ? options.objects : options.sizeBytes) !== undefined;
-  await run.restartGenerators();
+/** Returns how many objects or parts each node can read. An amount that the user asked for has no time limit. */
+async function writeObjects({ run, options, plan, progress }: Setting, data: 'small' | 'large' | 'shared'): Promise<Load['objects']> {
+  const { amount, ...step } = (
+    {
+      // A small write mostly waits for its quorum, and needs little memory.
+      small: { senders: 'all', work: 'write', streams: Math.min(64, 8 * plan.streams), amount: plan.objects },
+      large: { senders: 'all', work: 'write', streams: plan.streams, amount: plan.parts },
+      // Each stream of a checkpoint saves one object.
+      shared: { senders: 'first', work: 'checkpoint', streams: 1, amount: plan.sharedParts },
+    } as const
+  )[data];
+  const isAsked = (data === 'small' ? options.objects : options.sizeBytes) !== undefined;
+  await run.restartGenerators(step.senders);
   const nodes = await run.step({
-    work: 'write',
+    ...step,
     data,
     transport: 'http',
-    // A small write mostly waits for its quorum, and needs little memory.
-    streams: isSmall ? Math.min(64, 8 * plan.streams) : plan.streams,
     warmUpMs: 0,
     durationMs: isAsked ? MAX_STEP_MS : 2 * options.durationMs,
-    objects: () => (isSmall ? plan.objects : plan.parts),
+    objects: () => amount,
     threads: () => 1,
-    onProgress: (_, written) => progress.update(`writing ${data} objects`, count(written, 'object')),
+    onProgress: (_, written) =>
+      data === 'shared'
+        ? progress.update('writing the shared object', formatSize(written * LARGE_BYTES))
+        : progress.update(`writing ${data} objects`, count(written, 'object')),
   });
   const failed = nodes.find(({ load }) => load.errors > 0);
   if (failed !== undefined) throw new BenchmarkError(`${failed.profile.name} cannot write: ${failed.load.failures[0]}`);
+  if (data === 'shared') return () => nodes[0]?.load.written ?? 1;
   const written = new Map(nodes.map(({ profile, load }) => [profile.id, load.written]));
   return ({ profile }) => written.get(profile.id) ?? 1;
 }
@@ -60,8 +77,8 @@ async function measure({ run, options, plan, progress }: Setting, { workload, tr
   const saves = workload === 'checkpoint';
   const title = `${TITLES[workload]} over ${transport}, ${streams} in flight on each node`;
   const nodes = await run.step({
-    work: saves ? 'checkpoint' : READS[workload],
-    data: workload === 'batch' ? 'small' : workload,
+    ...STEPS[workload],
+    senders: 'all',
     transport,
     streams,
     warmUpMs: saves ? 0 : Math.min(MAX_WARM_UP_MS, options.durationMs / 2),
@@ -84,10 +101,10 @@ function unavailability({ transport, nodes }: Measurement): string | undefined {
 }
 
 export async function measureWorkloads(setting: Setting): Promise<{ measurements: Measurement[]; skipped: Skipped[] }> {
-  const { run, options, plan, progress } = setting;
-  const wants = (workload: Workload): boolean => options.workloads.includes(workload);
+  const { run, plan, progress } = setting;
+  const wants = (workload: Workload): boolean => plan.workloads.includes(workload);
   const measurements: Measurement[] = [];
-  const skipped: Skipped[] = wants('large') || wants('checkpoint') ? [...plan.skipped] : [];
+  const skipped = [...plan.skipped];
   const add = async (load: Load): Promise<void> => {
     const { workload, transport } = load;
     try {
@@ -103,18 +120,20 @@ export async function measureWorkloads(setting: Setting): Promise<{ measurements
   };
   const addEach = async (workload: Workload, transports: readonly Transport[], objects: Load['objects']): Promise<void> => {
     for (const transport of transports) {
-      await run.restartGenerators();
+      await run.restartGenerators('all');
       await add({ workload, transport, streams: plan.streams, objects });
     }
   };
-  if (wants('small') || wants('batch')) {
-    const objects = await writeObjects(setting, 'small');
+  const small = plan.workloads.some((workload) => STEPS[workload].data === 'small') ? await writeObjects(setting, 'small') : undefined;
+  if (small !== undefined) {
     const next = (): number | undefined => (wants('small') ? nextConcurrency(measurements.map(totalsOf), plan.maxConnections) : undefined);
     for (let streams = next(); streams !== undefined; streams = next())
-      await add({ workload: 'small', transport: 'http', streams, objects });
-    if (wants('batch')) await addEach('batch', ['http'], objects);
+      await add({ workload: 'small', transport: 'http', streams, objects: small });
+    if (wants('batch')) await addEach('batch', ['http'], small);
   }
   if (wants('large') && plan.transports.length > 0) await addEach('large', plan.transports, await writeObjects(setting, 'large'));
   if (wants('checkpoint')) await addEach('checkpoint', plan.transports, () => plan.parts);
+  if (wants('shared') && plan.transports.length > 0) await addEach('shared', plan.transports, await writeObjects(setting, 'shared'));
+  if (wants('list') && small !== undefined) await addEach('list', ['http'], small);
   return { measurements, skipped };
 }

@@ -15,9 +15,10 @@ const IDLE_CONNECTION_MS = 15_000;
 
 const HELP = `Usage: openlake bench cluster [--config FILE | --data DIR] [OPTIONS]
 
-Measures a whole cluster with load from all of its nodes at once: small reads, batches, large reads and checkpoints. Reports
-throughput, IOPS at a p99 of 1 ms, CPU time, the slowest node, drive and link, and what limits each result. It takes about two
-minutes, slows other clients, and uses a temporary bucket. On Kubernetes, use 'kubectl openlake bench'.
+Measures a whole cluster with load from all of its nodes at once: small reads, batches, large reads, checkpoints, reads of one
+shared object, and listings. Reports throughput, IOPS at a p99 of 1 ms, CPU time, the slowest node, drive and link, saturated cores,
+and what limits each result. It takes about two minutes, slows other clients, and uses a temporary bucket. On Kubernetes, use
+'kubectl openlake bench'.
 
   --config FILE      the file of any host (default: /etc/openlake/node.toml, unless there is a local cluster)
   --data DIR         the data directory of a local cluster (default: .openlake)

@@ -573,7 +573,7 @@ export type LiveConfig = {
 
 /** A load that begins at an agreed time. */
 export type LoadConfig = {
-  readonly work: 'get' | 'batch' | 'read' | 'write' | 'checkpoint';
+  readonly work: 'get' | 'batch' | 'read' | 'ranges' | 'list' | 'write' | 'checkpoint';
   /** IP addresses with ports. */
   readonly endpoints: readonly string[];
   /** SHA-256 of each server certificate to accept, in hexadecimal. None: without TLS. */
@@ -606,6 +606,7 @@ export type LoadEndpoint = {
 /** The work of the measured time. */
 export type LoadResult = {
   readonly requests: number;
+  readonly listedKeys: number;
   /** From the end of the warm-up to the last response. */
   readonly elapsedMs: number;
   /** By how much the last thread missed the start. */

@@ -1,5 +1,5 @@
 /** What Linux reports about this node's machine and container. Other systems report less. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import os from 'node:os';
 import type { Profile } from '../benchmark/contract.ts';
 
@@ -31,6 +31,20 @@ export function nicOf(address: string): Profile['nic'] {
   const isReal =
     read(`/sys/class/net/${name}/device/uevent`) !== '' || /^DEVTYPE=(bond|vlan)$/m.test(read(`/sys/class/net/${name}/uevent`));
   return name !== undefined && isReal && megabits > 0 ? { name, bytesPerSecond: (megabits * 1e6) / 8 } : undefined;
+}
+
+export type Thread = { readonly id: number; readonly name: string; readonly cpuSeconds: number };
+
+/** The threads of this process, by ascending ID. */
+export function ownThreads(): Thread[] {
+  const ids = existsSync('/proc/self/task') ? readdirSync('/proc/self/task').map(Number) : [];
+  return ids
+    .toSorted((left, right) => left - right)
+    .flatMap((id) => {
+      // User and system time, in units of 10 ms. The thread may have ended meanwhile.
+      const [, name, user, system] = /^\d+ \((.*)\)(?: \S+){11} (\d+) (\d+) /.exec(read(`/proc/self/task/${id}/stat`)) ?? [];
+      return name === undefined ? [] : [{ id, name, cpuSeconds: (Number(user) + Number(system)) / 100 }];
+    });
 }
 
 export type MachineCounters = Readonly<

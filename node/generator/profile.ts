@@ -5,7 +5,7 @@ import os from 'node:os';
 import { counterOf } from '../admin/heal.ts';
 import type { NodeState } from '../admin/node-state.ts';
 import { driveHealth } from '../admin/sets.ts';
-import { type DriveProfile, PROTOCOL, type Profile } from '../benchmark/contract.ts';
+import { ADDED_WORKLOADS, type DriveProfile, PROTOCOL, type Profile } from '../benchmark/contract.ts';
 import { joinEndpoint, splitEndpoint } from '../config/check.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { DriveStatus } from '../engine/addon.ts';
@@ -74,6 +74,7 @@ export async function ownProfile(state: NodeState): Promise<Profile> {
   const nic = nicOf(config.node.address);
   return {
     protocol: PROTOCOL,
+    addedWorkloads: ADDED_WORKLOADS,
     id: config.node.id,
     name: config.node.name,
     cluster: config.cluster.name,

@@ -114,7 +114,7 @@ export class Share {
       ...step,
       ...rootSigner(config),
       bucket: this.#bucket,
-      prefix: `${this.#prefix}${data}/`,
+      prefix: `${data === 'shared' ? '' : this.#prefix}${data}/`,
       sizeBytes: data === 'small' ? SMALL_BYTES : LARGE_BYTES,
       batchKeys: BATCH_KEYS,
     };

@@ -1,18 +1,49 @@
 /** What this node and its machine use during a step, from the counters that its metrics are made of. */
 import { counterOf } from '../admin/heal.ts';
 import type { NodeState } from '../admin/node-state.ts';
-import type { Usage } from '../benchmark/contract.ts';
+import type { ThreadUsage, Usage } from '../benchmark/contract.ts';
 import { sumOf } from '../benchmark/measurement.ts';
 import type { EngineStatus } from '../engine/addon.ts';
-import { type MachineCounters, machineCounters } from './machine.ts';
+import { type MachineCounters, machineCounters, ownThreads, type Thread } from './machine.ts';
 
-export type Reading = { readonly cpuSeconds: number; readonly machine: MachineCounters } & Pick<EngineStatus, 'drives' | 'peers'>;
+/** Linux keeps this much of a thread's name. */
+const THREAD_NAME_BYTES = 15;
+
+export type Reading = Pick<EngineStatus, 'cores' | 'drives' | 'peers'> & {
+  readonly cpuSeconds: number;
+  readonly threads: readonly Thread[];
+  readonly machine: MachineCounters;
+};
 
 export async function takeReading(state: NodeState, nic: string | undefined): Promise<Reading> {
   const { user, system } = process.cpuUsage();
-  const machine = machineCounters(nic);
-  const { drives, peers } = await state.status();
-  return { cpuSeconds: (user + system) / 1e6, machine, drives, peers };
+  const [threads, machine] = [ownThreads(), machineCounters(nic)];
+  const { cores, drives, peers } = await state.status();
+  return { cpuSeconds: (user + system) / 1e6, threads, machine, cores, drives, peers };
+}
+
+/**
+ * The thread of each core; undefined unless all are found. A name has room for only one digit of the core's number, so cores 1 and 10 differ
+ * only by the order in which native/node/src/lifecycle.rs starts them.
+ */
+export function coreThreads(threads: readonly Thread[], cores: number): Thread[] | undefined {
+  const found: Thread[] = [];
+  for (const thread of threads)
+    if (found.length < cores && thread.name === `openlake-core-${found.length}`.slice(0, THREAD_NAME_BYTES)) found.push(thread);
+  return found.length === cores ? found : undefined;
+}
+
+function threadUsage(first: Reading, last: Reading): ThreadUsage | undefined {
+  const [control, cores] = [last.threads.find(({ id }) => id === process.pid), coreThreads(last.threads, last.cores)];
+  if (control === undefined || cores === undefined) return undefined;
+  const used = (thread: Thread): number => thread.cpuSeconds - (first.threads.find(({ id }) => id === thread.id)?.cpuSeconds ?? 0);
+  return {
+    controlCpuSeconds: used(control),
+    cores: cores.map((thread, core) => ({
+      cpuSeconds: used(thread),
+      drives: last.drives.filter((drive) => drive.core === core).map(({ index }) => index),
+    })),
+  };
 }
 
 /** Counters are compared between the first and the last reading. Round trips are gauges, and the first precedes the load. */
@@ -20,8 +51,10 @@ export function usageOf(first: Reading, later: readonly Reading[]): Usage {
   const last = later.at(-1) ?? first;
   const machine = (name: keyof MachineCounters): number => last.machine[name] - first.machine[name];
   const links = later.flatMap(({ peers }) => peers.filter(({ connected }) => connected));
+  const threads = threadUsage(first, last);
   return {
     cpuSeconds: last.cpuSeconds - first.cpuSeconds,
+    ...(threads && { threads }),
     machineBusyShare: machine('busyMs') / (machine('busyMs') + machine('idleMs')) || 0,
     throttledShare: machine('throttledPeriods') / machine('periods') || 0,
     nicBytes: Math.max(machine('receivedBytes'), machine('sentBytes')),

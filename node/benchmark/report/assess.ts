@@ -1,13 +1,15 @@
 /** Turns the measurements of a benchmark into its report, which is also its JSON. Pure. */
 import { count } from '../../text/count.ts';
 import type { Profile } from '../contract.ts';
-import { type Limit, limitOf, type Platform, percent } from '../limits.ts';
-import { highest, isSmall, type Measurement, nodeBytesPerSecond, secondsOf, sumOf, type Totals, totalsOf } from '../measurement.ts';
+import { type Core, coresOf, describeCores, isSaturated, percent } from '../cores.ts';
+import { firstFew } from '../first-few.ts';
+import { type Limit, limitOf, type Platform } from '../limits.ts';
+import { dataBytesOf, highest, isSmall, type Measurement, nodeRates, secondsOf, sumOf, type Totals, totalsOf } from '../measurement.ts';
 import type { Absent } from '../members.ts';
-import type { Plan } from '../plan.ts';
+import type { Plan, Skipped } from '../plan.ts';
 import { type Ranking, rankParts } from '../slowest.ts';
 import { bestWithinTarget } from '../sweep.ts';
-import { MAX_FALLBACK_SHARE, type Skipped, TITLES } from '../workloads.ts';
+import { MAX_FALLBACK_SHARE, TITLES } from '../workloads.ts';
 
 /** A cluster of 256 nodes has 65,280 links. */
 const RANKED_PARTS = 16;
@@ -15,15 +17,22 @@ const RANKED_PARTS = 16;
 const LATE_SHARE = 0.1;
 
 export type Row = Totals & {
+  /** The size of all objects that it read from, listed or wrote. */
+  readonly dataBytes: number;
   readonly limit: Limit;
-  /** The throughput of each node's load generator, and the CPUs that the storage node used. */
-  readonly nodes: readonly { readonly name: string; readonly bytesPerSecond: number; readonly cpus: number }[];
+  /** Null if no node reports its cores. */
+  readonly busiestCore: Core | null;
+  readonly saturatedCores: readonly Core[];
+  /** The rates of each node's load generator, and the CPUs that the storage node used. */
+  readonly nodes: readonly (Pick<Totals, 'bytesPerSecond' | 'objectsPerSecond'> & { readonly name: string; readonly cpus: number })[];
 };
 
 export type Report = {
   readonly cluster: string;
   readonly startedAt: string;
   readonly tls: boolean;
+  /** The shards of an object. Pools may differ. */
+  readonly erasureCoding: readonly { readonly data: number; readonly parity: number }[];
   readonly nodes: readonly (Pick<Profile, 'name' | 'version' | 'cpus' | 'cores' | 'ioEngine' | 'nic'> & { readonly drives: number })[];
   /** The fastest step of small reads with a p99 of at most 1 ms. Null if there is none. */
   readonly iopsAtP99Of1Ms: number | null;
@@ -78,29 +87,59 @@ function measurementWarnings(measurement: Measurement): string[] {
   ];
 }
 
+/** What the limits do not tell about cores. */
+function coreWarnings(measurements: readonly Measurement[], rows: readonly Row[]): string[] {
+  const unknown = measurements.flatMap(({ nodes }) => nodes.filter(({ usage }) => usage.threads === undefined));
+  const names = [...new Set(unknown.map(({ profile }) => profile.name))];
+  return [
+    ...rows
+      .filter(({ saturatedCores, limit }) => saturatedCores.length > 0 && limit.resource !== 'data plane threads')
+      .map((row) => `Also saturated in ${TITLES[row.workload]} over ${row.transport}: ${describeCores(row.saturatedCores)}.`),
+    ...(names.length > 0
+      ? [
+          `A saturated core can go unnoticed on ${firstFew(names)}: earlier releases, and systems other than Linux, report only the sum of all cores.`,
+        ]
+      : []),
+  ];
+}
+
+function erasureCodingOf(profiles: readonly Profile[]): Report['erasureCoding'] {
+  const shards = profiles.flatMap(({ drives }) => drives.flatMap((drive) => drive.shards ?? []));
+  return [...new Map(shards.map(({ read, written }) => [`${read} ${written}`, { data: read, parity: written - read }])).values()];
+}
+
 export function assess(observed: Observed): Report {
   const { platform, plan, profiles, measurements } = observed;
   const small = measurements.filter(({ workload }) => workload === 'small');
   // A step with errors must show, however slow it was.
   const peak = highest(small, (step) => (totalsOf(step).errors > 0 ? Infinity : totalsOf(step).objectsPerSecond));
   const shown = measurements.filter((measurement) => measurement.workload !== 'small' || measurement === peak);
-  const ranking = rankParts(shown);
+  // The set of the shared object has all of its load, which would make healthy drives and nodes look slow.
+  const even = shown.filter(({ workload }) => workload !== 'shared');
+  const ranking = rankParts(even);
   const ranked = shown.map((measurement) => [measurement, rankParts([measurement])] as const);
-  const rowRankings = ranked.map(([, ownRanking]) => ownRanking);
+  const rowRankings = ranked.filter(([measurement]) => even.includes(measurement)).map(([, ownRanking]) => ownRanking);
   const sweep = small.map(totalsOf).toSorted((left, right) => left.concurrency - right.concurrency);
-  const rowOf = ([measurement, ownRanking]: readonly [Measurement, Ranking]): Row => ({
-    ...totalsOf(measurement),
-    limit: limitOf(measurement, { platform, plan, ranking, rowRankings, ownRanking }),
-    nodes: measurement.nodes.map((node) => ({
-      name: node.profile.name,
-      bytesPerSecond: nodeBytesPerSecond(measurement, node),
-      cpus: node.usage.cpuSeconds / secondsOf(measurement),
-    })),
+  const rows = ranked.map(([measurement, ownRanking]): Row => {
+    const cores = coresOf(measurement);
+    return {
+      ...totalsOf(measurement),
+      dataBytes: dataBytesOf(measurement),
+      limit: limitOf(measurement, { platform, plan, ranking, rowRankings, ownRanking }),
+      busiestCore: cores[0] ?? null,
+      saturatedCores: cores.filter(isSaturated),
+      nodes: measurement.nodes.map((node) => ({
+        name: node.profile.name,
+        ...nodeRates(measurement, node),
+        cpus: node.usage.cpuSeconds / secondsOf(measurement),
+      })),
+    };
   });
   return {
     cluster: profiles[0]?.cluster ?? '',
     startedAt: new Date(observed.startedMs).toISOString(),
     tls: profiles.every(({ certificateDigest }) => certificateDigest !== undefined),
+    erasureCoding: erasureCodingOf(profiles),
     nodes: profiles.map(({ name, version, cpus, cores, ioEngine, nic, drives }) => ({
       name,
       version,
@@ -111,10 +150,10 @@ export function assess(observed: Observed): Report {
       ...(nic && { nic }),
     })),
     iopsAtP99Of1Ms: bestWithinTarget(sweep)?.objectsPerSecond ?? null,
-    rows: ranked.map(rowOf),
+    rows,
     sweep,
     slowest: { nodes: ranking.nodes, drives: ranking.drives.slice(0, RANKED_PARTS), links: ranking.links.slice(0, RANKED_PARTS) },
     skipped: observed.skipped,
-    warnings: [...clusterWarnings(observed), ...shown.flatMap(measurementWarnings)],
+    warnings: [...clusterWarnings(observed), ...shown.flatMap(measurementWarnings), ...coreWarnings(shown, rows)],
   };
 }

@@ -1,6 +1,6 @@
 /** The charts of a report's page, without scripts. Pure. */
 import { formatLatency } from '../../text/duration.ts';
-import type { Totals } from '../measurement.ts';
+import { hasPercentile, type Percentile, type Totals } from '../measurement.ts';
 import { TARGET_P99_US } from '../sweep.ts';
 import { type Markup, markup } from './markup.ts';
 import { formatRate } from './wording.ts';
@@ -21,10 +21,13 @@ const PLOT = { left: 76, right: 490, top: 16, bottom: 220 } as const;
 
 /** Latency on a logarithmic axis over the rate, with a point for each step. */
 export function sweepChart(steps: readonly Totals[]): Markup {
-  const sweep = steps.filter(({ p50Us }) => p50Us > 0);
+  const stepsWith = (name: Percentile): Totals[] => steps.filter((step) => hasPercentile(step, name));
+  const sweep = stepsWith('p50');
   if (sweep.length === 0) return markup``;
   const lowest = Math.floor(Math.log10(Math.min(TARGET_P99_US / 2, ...sweep.map(({ p50Us }) => p50Us))));
-  const highest = Math.ceil(Math.log10(Math.max(TARGET_P99_US * 2, ...sweep.map(({ p99Us }) => p99Us))));
+  const highest = Math.ceil(
+    Math.log10(Math.max(TARGET_P99_US * 2, ...sweep.map((step) => (hasPercentile(step, 'p99') ? step.p99Us : step.p50Us)))),
+  );
   const fastest = Math.max(1, ...sweep.map(({ objectsPerSecond }) => objectsPerSecond));
   const magnitude = 10 ** Math.floor(Math.log10(fastest / 4));
   const tick = Math.ceil(fastest / 4 / magnitude) * magnitude;
@@ -37,8 +40,8 @@ export function sweepChart(steps: readonly Totals[]): Markup {
   const rates = [0, 1, 2, 3, 4].map(
     (index) => markup`<text x="${x(index * tick)}" y="${PLOT.bottom + 18}" text-anchor="middle">${formatRate(index * tick)}</text>`,
   );
-  const series = (name: 'p50' | 'p99'): Markup => {
-    const points = sweep.map((step) => ({ step, cx: x(step.objectsPerSecond), cy: y(step[`${name}Us`]) }));
+  const series = (name: Percentile): Markup => {
+    const points = stepsWith(name).map((step) => ({ step, cx: x(step.objectsPerSecond), cy: y(step[`${name}Us`]) }));
     const dots = points.map(
       ({ step, cx, cy }) =>
         markup`<circle cx="${cx}" cy="${cy}" r="4"><title>${step.concurrency} in flight on each node: ${formatRate(step.objectsPerSecond)} IOPS, ${name} ${formatLatency(step[`${name}Us`])}</title></circle>`,

@@ -1,15 +1,22 @@
 /** A report as one HTML page that loads nothing and runs no script. Pure. */
-import { formatLatency } from '../../text/duration.ts';
+import { count } from '../../text/count.ts';
+import { formatSize } from '../../text/size.ts';
+import { LARGE_BYTES, SMALL_BYTES } from '../contract.ts';
+import { describeCores } from '../cores.ts';
 import { highest } from '../measurement.ts';
+import { isLarge } from '../options.ts';
 import type { Ranked } from '../slowest.ts';
-import type { Report } from './assess.ts';
+import type { Report, Row } from './assess.ts';
 import { barChart, sweepChart } from './charts.ts';
 import { type Markup, markup } from './markup.ts';
 import {
   COLUMNS,
   cellsOf,
+  coreHeadline,
   describeCluster,
+  describeTail,
   formatRate,
+  formatSpeed,
   formatThroughput,
   type Headline,
   iopsHeadline,
@@ -61,10 +68,17 @@ function headlines(report: Report): Headline[] {
     const own = report.rows.filter((row) => row.workload === workload);
     const row = highest(own, ({ bytesPerSecond }) => bytesPerSecond);
     if (row === undefined) return [];
-    if (workload === 'small') return [{ label, value: formatRate(row.objectsPerSecond), detail: `p99 ${formatLatency(row.p99Us)}` }];
-    return [{ label, value: formatThroughput(row.bytesPerSecond), detail: `over ${row.transport}` }];
+    if (workload === 'small') return [{ label, value: formatRate(row.objectsPerSecond), detail: describeTail(row) }];
+    return [{ label, value: formatSpeed(row.workload, row), detail: `over ${row.transport}` }];
   };
-  return [iopsHeadline(report) ?? [], best('Peak IOPS', 'small'), best('Large reads', 'large'), best('Checkpoint', 'checkpoint')].flat();
+  return [
+    iopsHeadline(report) ?? [],
+    best('Peak IOPS', 'small'),
+    best('Large reads', 'large'),
+    best('Checkpoint', 'checkpoint'),
+    best('Shared object', 'shared'),
+    best('Listings', 'list'),
+  ].flat();
 }
 
 function slowdownChart(title: string, parts: readonly Ranked[]): Markup {
@@ -74,6 +88,24 @@ function slowdownChart(title: string, parts: readonly Ranked[]): Markup {
   return barChart(`${title}: time relative to the others`, bars);
 }
 
+function describeData({ workload, dataBytes }: Row): string {
+  if (workload === 'shared') return `${formatSize(dataBytes)} in one object`;
+  const bytes = isLarge(workload) ? LARGE_BYTES : SMALL_BYTES;
+  return `${formatSize(dataBytes)} in ${count(dataBytes / bytes, workload === 'checkpoint' ? 'part' : 'object')}`;
+}
+
+function loadTable({ rows }: Report): Markup {
+  const cells = rows.map((row) => [
+    titleOf(row),
+    `${row.seconds.toFixed(1)} s`,
+    describeData(row),
+    row.concurrency,
+    row.requests.toLocaleString('en-US'),
+    row.busiestCore === null ? '-' : describeCores([row.busiestCore]),
+  ]);
+  return table(['Workload', 'Duration', 'Data', 'In flight on each node', 'Requests', 'Busiest core'], cells);
+}
+
 function nodeTable({ nodes, rows }: Report): Markup {
   const cells = nodes.map(({ name, cpus, cores, ioEngine, drives, nic }, index) => [
     name,
@@ -81,14 +113,19 @@ function nodeTable({ nodes, rows }: Report): Markup {
     `${cores} (${ioEngine})`,
     drives,
     nic === undefined ? '-' : `${(nic.bytesPerSecond * 8) / 1e9} Gbit/s`,
-    ...rows.map((row) => formatThroughput(row.nodes[index]?.bytesPerSecond ?? 0)),
+    ...rows.map(({ workload, nodes: loads }) => {
+      const rates = loads[index] ?? { bytesPerSecond: 0, objectsPerSecond: 0 };
+      return workload === 'list' ? formatSpeed(workload, rates) : formatThroughput(rates.bytesPerSecond);
+    }),
   ]);
   return table(['Node', 'CPUs', 'Threads', 'Drives', 'NIC', ...rows.map(titleOf)], cells);
 }
 
 export function reportPage(report: Report): string {
   const { cluster, rows, slowest } = report;
-  const throughput = rows.map((row) => ({ label: titleOf(row), value: row.bytesPerSecond, text: formatThroughput(row.bytesPerSecond) }));
+  const throughput = rows
+    .filter(({ workload }) => workload !== 'list')
+    .map((row) => ({ label: titleOf(row), value: row.bytesPerSecond, text: formatThroughput(row.bytesPerSecond) }));
   const limits = limitEntries(report).map(
     ({ title, evidence, advice }) =>
       markup`<div class="card"><h3>Limited by ${title}</h3><p class="dim">${evidence}</p><p>${advice}</p></div>`,
@@ -104,8 +141,9 @@ export function reportPage(report: Report): string {
 ${notes.length === 0 ? [] : markup`<ul>${notes}</ul>`}
 <h2>Results</h2>${table(COLUMNS, rows.map(cellsOf))}
 <div class="charts">${barChart('Total throughput', throughput)}${sweepChart(report.sweep)}</div>
+<h2>Load</h2>${loadTable(report)}
 <h2>What to change</h2>${limits}
-<h2>Slowest parts</h2><div class="cards parts">${slowestHeadlines(report).map(card)}</div>
+<h2>Slowest parts</h2><div class="cards parts">${[slowestHeadlines(report), coreHeadline(report) ?? []].flat().map(card)}</div>
 <div class="charts">${slowdownChart('Nodes', slowest.nodes)}${slowdownChart('Drives', slowest.drives)}${slowdownChart('Links', slowest.links)}</div>
 <h2>Nodes and their share of the load</h2>${nodeTable(report)}
 </main></body></html>

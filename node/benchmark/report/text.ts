@@ -1,10 +1,10 @@
 /** A report for the terminal. Pure. */
 import { textTable } from '../../text/table.ts';
 import type { Report } from './assess.ts';
-import { COLUMNS, cellsOf, describeCluster, iopsHeadline, limitEntries, notesOf, slowestHeadlines } from './wording.ts';
+import { COLUMNS, cellsOf, coreHeadline, describeCluster, iopsHeadline, limitEntries, notesOf, slowestHeadlines } from './wording.ts';
 
 export function reportText(report: Report): string {
-  const headlines = [iopsHeadline(report) ?? [], slowestHeadlines(report)].flat();
+  const headlines = [iopsHeadline(report) ?? [], slowestHeadlines(report), coreHeadline(report) ?? []].flat();
   const limits = limitEntries(report).map(({ title, evidence, advice }) => `Limited by ${title}\n  ${evidence}\n  ${advice}`);
   const sections = [
     `Cluster ${report.cluster}: ${describeCluster(report)}`,

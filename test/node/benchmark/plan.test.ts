@@ -73,6 +73,26 @@ test('RDMA is measured only if every node has it', () => {
   assert.deepEqual([transports, skipped], [['http', 'direct'], [{ transport: 'verbs', reason: 'n3: it has no RDMA NIC' }]]);
 });
 
+test('with a node of an earlier release, only the workloads that it lacks are left out', () => {
+  const earlier = profiles().map(({ addedWorkloads, ...node }) =>
+    node.id === 2 ? node : { ...node, addedWorkloads: addedWorkloads ?? [] },
+  );
+  const { workloads, skipped } = planBenchmark(readBenchmarkOptions({ transports: ['http,direct'] }), earlier);
+  assert.deepEqual(workloads, ['small', 'batch', 'large', 'checkpoint']);
+  assert.deepEqual(
+    skipped.map(({ workload, transport }) => `${workload} ${transport}`),
+    ['shared http', 'shared direct', 'list http'],
+  );
+  for (const { reason } of skipped) assert.match(reason, /earlier release .* upgrade n2$/);
+});
+
+test('the shared object fits into a single set', () => {
+  const oneOfMany = withDrive({ usedBytes: 84.9 * GIB, share: 1 / 32 / 2, shards: { read: 2, written: 4 } });
+  const { sharedParts } = plan({ workloads: ['shared'] }, () => oneOfMany);
+  assert.ok(sharedParts > 1 && (sharedParts * LARGE_BYTES) / 2 < 0.1 * GIB, String(sharedParts));
+  assert.deepEqual([plan({}).sharedParts, plan({ size: '24MiB' }).sharedParts], [85, 2]);
+});
+
 const channel = (label: string, reply: (route: string) => Reply): Channel => ({ label, send: async ({ route }) => reply(route) });
 
 test('a node that is down is left out, a wrong clock is compensated, and an older release is refused', async () => {

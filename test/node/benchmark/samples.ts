@@ -1,5 +1,5 @@
 /** A healthy cluster of equal nodes, and measurements of it in which no resource is saturated. */
-import type { LoadFigures, Profile, Usage } from '../../../node/benchmark/contract.ts';
+import type { LoadFigures, Profile, ThreadUsage, Usage } from '../../../node/benchmark/contract.ts';
 import type { Measurement } from '../../../node/benchmark/measurement.ts';
 import { assess, type Report } from '../../../node/benchmark/report/assess.ts';
 
@@ -9,6 +9,7 @@ const IDS = [0, 1, 2, 3];
 export function profiles(change: (id: number) => Partial<Profile> = () => ({})): Profile[] {
   return IDS.map((id) => ({
     protocol: 1,
+    addedWorkloads: ['shared', 'list'],
     id,
     name: `n${id}`,
     cluster: 'lake',
@@ -34,6 +35,12 @@ export const driveTaking = (seconds: number): Usage['drives'] => [{ index: 0, op
 export const peersOf = (id: number, roundTripUs: (peer: number) => number): Usage['peers'] =>
   IDS.filter((peer) => peer !== id).map((peer) => ({ id: peer, roundTripUs: roundTripUs(peer) }));
 
+/** Eight cores, of which the first owns the drive. Those without a share in `shares` are 10% busy. */
+export function threadsBusy(shares: Readonly<Record<number, number>> = {}, controlCpuSeconds = 0): ThreadUsage {
+  const cores = Array.from({ length: 8 }, (_, core) => ({ cpuSeconds: shares[core] ?? 0.1, drives: core === 0 ? [0] : [] }));
+  return { controlCpuSeconds, cores };
+}
+
 /** One second of large reads, unless `shape` differs. */
 export function measurement(
   change: Change = () => ({}),
@@ -43,10 +50,11 @@ export function measurement(
   const nodes = members.map((profile) => {
     const { load, usage } = change(profile.id);
     const quiet = { lateMs: 0, errors: 0, retries: 0, failures: [], served: [], fallbackShare: 0, fallbackReason: '', written: 0 };
-    const idle = { cpuSeconds: 1, machineBusyShare: 0.1, throttledShare: 0, nicBytes: 1e9 };
+    const idle = { cpuSeconds: 1, threads: threadsBusy(), machineBusyShare: 0.1, throttledShare: 0, nicBytes: 1e9 };
     return {
       profile,
       threads: 4,
+      objects: 50,
       targets: IDS,
       load: { ...quiet, requests: 100, elapsedMs: 1000, latencies: [[500, 100]] as const, cpuSeconds: 1, ...load },
       usage: { ...idle, drives: driveTaking(0.1), peers: peersOf(profile.id, () => 100), ...usage },

@@ -159,10 +159,23 @@ test('measures every workload with TLS, where each node has its own certificate 
   ]);
   assert.equal(code, 0, stdout + stderr);
   const report = JSON.parse(stdout) as Report;
-  assert.deepEqual(rowsOf(report), ['small http', 'batch http', 'large http', 'large direct', 'checkpoint http', 'checkpoint direct']);
+  assert.deepEqual(rowsOf(report), [
+    'small http',
+    'batch http',
+    'large http',
+    'large direct',
+    'checkpoint http',
+    'checkpoint direct',
+    'shared http',
+    'shared direct',
+    'list http',
+  ]);
   assert.ok(report.tls);
-  for (const row of report.rows) assert.ok(row.bytesPerSecond > 0 && row.p99Us >= row.p50Us && row.nodeCpuSeconds > 0, JSON.stringify(row));
-  const saved = report.rows.at(-1);
+  for (const row of report.rows)
+    assert.ok(row.objectsPerSecond > 0 && row.p99Us >= row.p50Us && row.nodeCpuSeconds > 0, JSON.stringify(row));
+  assert.ok(report.rows.some(({ busiestCore }) => busiestCore !== null && busiestCore.busyShare > 0 && busiestCore.drives.length > 0));
+  const [saved, shared] = ['checkpoint', 'shared'].map((name) => report.rows.findLast(({ workload }) => workload === name));
+  assert.equal(shared?.dataBytes, 24 * 2 ** 20);
   assert.equal(Math.round((saved?.bytesPerSecond ?? 0) * (saved?.seconds ?? 0)), 48 * 2 ** 20);
 
   const post = async (route: string, body: string, proven = body): Promise<number> => {

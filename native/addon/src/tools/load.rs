@@ -15,7 +15,7 @@ static WRITTEN: AtomicU64 = AtomicU64::new(0);
 /// A load that begins at an agreed time.
 #[napi(object)]
 pub struct LoadConfig {
-    #[napi(ts_type = "'get' | 'batch' | 'read' | 'write' | 'checkpoint'")]
+    #[napi(ts_type = "'get' | 'batch' | 'read' | 'ranges' | 'list' | 'write' | 'checkpoint'")]
     pub work: String,
     /// IP addresses with ports.
     pub endpoints: Vec<String>,
@@ -51,6 +51,7 @@ pub struct LoadEndpoint {
 #[napi(object)]
 pub struct LoadResult {
     pub requests: f64,
+    pub listed_keys: f64,
     /// From the end of the warm-up to the last response.
     pub elapsed_ms: f64,
     /// By how much the last thread missed the start.
@@ -78,6 +79,7 @@ fn load_result(meter: Meter) -> LoadResult {
     let (fallback_share, fallback_reason) = meter.fallback.unwrap_or_default();
     LoadResult {
         requests: meter.requests,
+        listed_keys: meter.listed_keys,
         elapsed_ms: meter.elapsed_ns as f64 / 1e6,
         late_ms: meter.late_ns as f64 / 1e6,
         errors: meter.errors as f64,
@@ -102,11 +104,13 @@ pub fn run_load(config: LoadConfig) -> Result<AsyncTask<Blocking<LoadResult>>> {
             "get" => Work::Get,
             "batch" => Work::Batch(config.batch_keys as usize),
             "read" => Work::Read,
+            "ranges" => Work::Ranges,
+            "list" => Work::List,
             "write" => Work::Write,
             "checkpoint" => Work::Checkpoint,
             other => {
                 return Err(Error::from_reason(format!(
-                    "the work is '{other}': expected get, batch, read, write or checkpoint"
+                    "the work is '{other}': expected get, batch, read, ranges, list, write or checkpoint"
                 )));
             }
         },

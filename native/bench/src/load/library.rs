@@ -3,7 +3,7 @@
 use crate::content;
 use crate::load::meter::{ERROR_PAUSE, Meter, Window, now_ns};
 use crate::load::options::{Load, Work};
-use openlake_client::{Allocator, Buffer, BufferMut, CaBundle, Call, Client, Config, Endpoint, Existing, Transport};
+use openlake_client::{Allocator, Buffer, BufferMut, CaBundle, Call, Client, Config, Endpoint, Existing, Listing, Transport};
 use openlake_io::blocking;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -83,7 +83,8 @@ impl<'step> Streams<'step> {
             Work::Write => self.write(&mut meter),
             Work::Checkpoint => self.save(&mut meter, stream),
             Work::Batch(keys) => self.read_batches(&mut meter, stream, keys),
-            Work::Read | Work::Get => self.read(&mut meter, stream),
+            Work::List => self.list(&mut meter),
+            Work::Read | Work::Ranges | Work::Get => self.read(&mut meter, stream),
         };
         if let Err(text) = outcome {
             meter.fail(text);
@@ -131,11 +132,47 @@ impl<'step> Streams<'step> {
         let mut buffer = vec![0; self.load.size_bytes as usize];
         let mut next_object = self.load.random_objects(stream);
         self.repeat(meter, |call| {
-            let url = self.url(next_object());
+            let (url, offset) = match self.load.work {
+                Work::Ranges => (self.url(0), next_object() * self.load.size_bytes),
+                _ => (self.url(next_object()), 0),
+            };
             self.client
-                .get_ranges(call, &url, None, &mut [(0, BufferMut::Host(&mut buffer))])
+                .get_ranges(call, &url, None, &mut [(offset, BufferMut::Host(&mut buffer))])
                 .map(drop)
         })
+    }
+
+    fn list(&self, meter: &mut Meter) -> Outcome {
+        while self.window.is_open() {
+            if let Err(text) = self.list_once(meter) {
+                meter.fail(text);
+                blocking::sleep(ERROR_PAUSE);
+            }
+        }
+        Ok(())
+    }
+
+    /// A listing that lacks keys must not pass for a fast one.
+    fn list_once(&self, meter: &mut Meter) -> Outcome {
+        let url = format!("s3://{}/{}", self.load.bucket, self.load.prefix);
+        let (mut token, mut keys) = (None::<String>, 0);
+        while self.window.is_open() {
+            let listing = Listing {
+                token: token.as_deref(),
+                ..Listing::default()
+            };
+            let requests_before = meter.requests;
+            let page = self.timed(meter, |call| self.client.list_page(call, &url, listing))?;
+            meter.listed_keys += (meter.requests - requests_before) * page.objects.len() as f64;
+            keys += page.objects.len() as u64;
+            token = page.next;
+            match token {
+                Some(_) => {}
+                None if keys == self.load.objects => break,
+                None => return Err(format!("the listing of {url} has {keys} keys, expected {}", self.load.objects)),
+            }
+        }
+        Ok(())
     }
 
     fn read_batches(&self, meter: &mut Meter, stream: u32, keys: usize) -> Outcome {

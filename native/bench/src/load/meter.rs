@@ -69,6 +69,8 @@ pub struct Served {
 pub struct Meter {
     /// A request that crosses an end of the measured time counts with its share inside.
     pub requests: f64,
+    /// The keys of a page count with the share of its request.
+    pub listed_keys: f64,
     /// From the end of the warm-up to the last response.
     pub elapsed_ns: u64,
     pub late_ns: u64,
@@ -118,6 +120,7 @@ impl Meter {
 
     pub(crate) fn merge(&mut self, other: Meter) {
         self.requests += other.requests;
+        self.listed_keys += other.listed_keys;
         self.elapsed_ns = self.elapsed_ns.max(other.elapsed_ns);
         self.late_ns = self.late_ns.max(other.late_ns);
         self.errors += other.errors;

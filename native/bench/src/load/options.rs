@@ -13,6 +13,10 @@ pub enum Work {
     Batch(usize),
     /// Reads of random objects into a buffer.
     Read,
+    /// Reads of random parts of the first object, which has `objects` parts, into a buffer.
+    Ranges,
+    /// Each stream lists all objects page by page, again and again.
+    List,
     /// Writes the objects in order, until all exist or the time is over.
     Write,
     /// Each stream saves one multipart object. Together they upload `objects` parts, or fewer if the time is over.
