@@ -123,10 +123,10 @@ export function startTenants(options: TenantOptions): Tenants {
     const applied: NamingBucket[] = [];
     for (const bucket of [...buckets.values()].flatMap((informer) => informer.list())) {
       const place = placeOf(bucket);
-      if (!(await isMeant({ ...place, spec: bucket.spec }))) continue;
-      applied.push({ ...place, spec: bucket.spec });
+      if (!(await isMeant({ ...place, spec: bucket.spec, status: bucket.status }))) continue;
       // Another namespace can name any user, so its failure must not keep them from their keys.
       await runPass(bucketPass, place, options).catch(reportFor(place));
+      applied.push({ ...place, spec: bucket.spec, status: buckets.get(place.namespace)?.get(place.name)?.status });
     }
     return applied;
   };

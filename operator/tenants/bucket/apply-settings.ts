@@ -13,7 +13,7 @@ import type { WantedSetting } from './wanted-settings.ts';
 
 const DELETED_PRINCIPAL = 'The rest of the policy is in effect: restore the deleted principal, or remove it from the policy.';
 /** Records that the resource applied such a policy. It equals no hash, so the policy is written again. */
-const UNBOUND_MARK = 'unbound';
+export const UNBOUND_MARK = 'unbound';
 
 type Hashes = Readonly<Record<string, string>>;
 
@@ -95,6 +95,11 @@ async function applyWithDeletedPrincipals(storage: StorageClient, bucket: string
     if (isRefusal(error)) return false;
     throw error;
   }
+}
+
+/** UNBOUND_MARK in the status, which also says which `spec.policy` it is. */
+export function unboundMarkOf(policy: string): string {
+  return `${UNBOUND_MARK}-${driftHash(policy, '')}`;
 }
 
 function driftHash(document: string, found: string): string {

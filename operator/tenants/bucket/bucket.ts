@@ -13,11 +13,11 @@ import { checkCache } from '../../api/bucket-rules.ts';
 import { GROUP } from '../../api/cluster.ts';
 import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { FoundCluster } from '../find-cluster.ts';
-import { liftsDenial } from '../policy-text.ts';
+import { liftsDenial, policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantKind } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
-import { type AppliedSettings, applySettings, type Hold } from './apply-settings.ts';
+import { type AppliedSettings, applySettings, type Hold, UNBOUND_MARK, unboundMarkOf } from './apply-settings.ts';
 import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
 import { isCacheBucket } from './cache.ts';
 import { holdUnderLink } from './hold-settings.ts';
@@ -142,6 +142,7 @@ async function applyBucket(
   const unapplied = [...refused, ...held];
   // The status keeps recording that the resource applied a setting, even while a change of it is rejected or held back.
   const kept = Object.entries(settings).filter(([field]) => retained.includes(field) || unapplied.some((one) => one.field === field));
+  const unbound = marks['policy'] === UNBOUND_MARK ? { policy: unboundMarkOf(policyText(bucket.spec.policy)) } : {};
   // The pass that creates the user applies the policy again.
   const lasting = refused.filter(({ field }) => field !== 'policy' || awaitsUser?.(bucket) !== true);
   const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
@@ -155,7 +156,7 @@ async function applyBucket(
     status: {
       bucketName: name,
       endpoint,
-      settings: { ...Object.fromEntries(kept), ...marks },
+      settings: { ...Object.fromEntries(kept), ...marks, ...unbound },
       ...(link.status && { remote: link.status }),
     },
     events: [

@@ -4,7 +4,7 @@ import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-c
 import { BUCKETS_POLICY, bucketArns, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
 import { unless } from '../../kube/errors.ts';
 import type { StorageClient } from '../storage-client.ts';
-import { accessPolicy, type BucketAccess } from './access-policy.ts';
+import { type Access, accessPolicy, type BucketAccess, grantsAccess } from './access-policy.ts';
 
 export type Grant = {
   readonly name: string;
@@ -51,11 +51,11 @@ export function withholdingGrants(buckets: readonly string[]): readonly Grant[] 
   return buckets.length === 0 ? [] : [{ name: WITHHELD_POLICY, document }];
 }
 
-/** Whether the user was granted the bucket, and it is not withheld. */
-export async function hasBucket(storage: StorageClient, UserName: string, bucket: string): Promise<boolean> {
-  const names = async (PolicyName: string): Promise<boolean> =>
-    namesBucket((await readPolicy(storage, { UserName, PolicyName })) ?? '', bucket);
-  return (await names(BUCKETS_POLICY)) && !(await names(WITHHELD_POLICY));
+/** Whether the user was granted these levels of the bucket, and it is not withheld. */
+export async function hasBucket(storage: StorageClient, UserName: string, name: string, levels: readonly Access[]): Promise<boolean> {
+  const read = async (PolicyName: string): Promise<string> => (await readPolicy(storage, { UserName, PolicyName })) ?? '';
+  const granted = await read(BUCKETS_POLICY);
+  return levels.every((access) => grantsAccess(granted, { name, access })) && !namesBucket(await read(WITHHELD_POLICY), name);
 }
 
 /** Sets exactly these policies on the user. Returns why some were rejected; the user then has only their retained part. */

@@ -9,6 +9,8 @@ import { DENY_ALL, type Grant, listPolicies, putPolicy, readPolicy, removePolicy
 
 const HELD_POLICY = `${RESOURCE_POLICY_PREFIX}held-denials`;
 
+export const DENIED_EVERYTHING = 'the user is denied everything until this is corrected';
+
 type User = { readonly name: string; readonly grants: readonly Grant[] };
 
 /** Like `writeGrants`. While a Deny statement is rejected, the user is denied everything. */
@@ -22,7 +24,7 @@ export async function changeGrants(storage: StorageClient, user: User): Promise<
   const refused = await writeGrants(storage, { ...user, grants: [{ name: HELD_POLICY, document }, ...user.grants] });
   const isMissingDenials = (await changingDocuments(storage, user)).flatMap(denialsOf).length > 0;
   if (!isMissingDenials) await removePolicy(storage, place);
-  return isMissingDenials && document === DENY_ALL ? [...refused, 'the user is denied everything until this is corrected'] : refused;
+  return isMissingDenials && document === DENY_ALL ? [...refused, DENIED_EVERYTHING] : refused;
 }
 
 /** Both versions of each of `spec.policies` that the cluster does not have yet, or still has. */
@@ -39,7 +41,7 @@ async function changingDocuments(storage: StorageClient, { name: UserName, grant
 }
 
 /** A malformed Deny yields a statement that the cluster rejects. A Sid must be unique, so it is dropped. */
-function denialsOf(document: string): readonly object[] {
+export function denialsOf(document: string): readonly object[] {
   const malformed = /deny/i.test(document) ? [{}] : [];
   return denyStatements(document)?.map((statement) => ({ ...statement, Sid: undefined })) ?? malformed;
 }

@@ -18,11 +18,11 @@ import { policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantEvent, TenantKind } from '../tenant.ts';
 import type { BucketAccess } from './access-policy.ts';
-import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing, withholdingGrants } from './grants.ts';
-import { changeGrants } from './hold-denials.ts';
+import { DENY_ALL, grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing, withholdingGrants } from './grants.ts';
+import { changeGrants, DENIED_EVERYTHING, denialsOf } from './hold-denials.ts';
 import { type KeyPair, readKeysSecret, type SecretPlace, writeKeysSecret } from './keys-secret.ts';
 import { type KeysPlan, planKeys } from './plan-keys.ts';
-import { hasUnboundDenial, type NamingBucket } from './unbound-denials.ts';
+import { type DeniedUser, hasUnboundDenial, type NamingBucket } from './unbound-denials.ts';
 import { userNameOf } from './user-name.ts';
 import { createUser, findUser } from './user-owner.ts';
 
@@ -89,7 +89,10 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
 async function applyPermissions(user: User, arn: string, context: Context): Promise<Finding | undefined> {
   const { storage, isHome } = context.cluster;
   const { buckets, policies = [] } = user.spec;
-  const own = isHome ? policies.map(policyText) : [];
+  const documents = policies.map(policyText);
+  // A tenant's policies are rejected, but `spec.buckets` must not apply without the Deny that limits it.
+  const substitutes = documents.flatMap(denialsOf).length > 0 ? [DENY_ALL] : [];
+  const own = isHome ? documents : substitutes;
   const withheld = await withheldBuckets(user, arn, context);
   // To omit the grant is not enough: `spec.policies` and the bucket's previous policy can allow access too.
   const denials = withholdingGrants(withheld.map(bucketNameOf));
@@ -104,8 +107,10 @@ async function applyPermissions(user: User, arn: string, context: Context): Prom
     owned = await ownedBuckets(user, context, entries);
   } while (owned.length < granted.length);
   if (refused.length > 0) return no('PolicyRefused', refused.join('; '));
-  if (!isHome && policies.length > 0)
-    return no('PolicyRefused', 'spec.policies: expected none, because they are allowed only in the namespace of the cluster');
+  if (!isHome && policies.length > 0) {
+    const message = 'spec.policies: expected none, because they are allowed only in the namespace of the cluster';
+    return no('PolicyRefused', substitutes.length > 0 ? `${message}; ${DENIED_EVERYTHING}` : message);
+  }
   if (withheld.length > 0) {
     const names = namesOf(withheld);
     return no(
@@ -133,10 +138,10 @@ function isTrusted(bucket: NamingBucket, user: User): boolean {
   return [user.namespace, user.spec.clusterRef.namespace].includes(bucket.namespace) && clusterOf(bucket) === clusterOf(user);
 }
 
-function grantOf({ namespace, spec }: User, bucket: NamingBucket, { cluster }: Context): Record<'isListed' | 'mayHaveGrant', boolean> {
+function grantOf({ namespace, spec }: User, bucket: NamingBucket, { cluster }: Context): Omit<DeniedUser, 'arn'> {
   const isOwn = bucket.namespace === namespace;
-  const isListed = isOwn && spec.buckets.some(({ name }) => name === bucket.name);
-  return { isListed, mayHaveGrant: isListed || (isOwn && cluster.isHome && (spec.policies ?? []).length > 0) };
+  const levels = spec.buckets.filter(({ name }) => isOwn && name === bucket.name).map(({ access }) => access);
+  return { levels, mayHaveGrant: levels.length > 0 || (isOwn && cluster.isHome && (spec.policies ?? []).length > 0) };
 }
 
 function clusterOf({ namespace, spec: { clusterRef } }: NamingBucket | User): string {

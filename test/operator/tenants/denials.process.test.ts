@@ -1,6 +1,7 @@
 /** A Deny holds through changes, reverts and prunes of a user. On a real node. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
 import { eventually } from '../../support/wait.ts';
 import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
@@ -8,6 +9,10 @@ const policyOf = (statement: object): object => ({ Version: '2012-10-17', Statem
 const DENIAL = { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::secret' };
 const ALLOW = policyOf({ Effect: 'Allow', Action: 's3:*', Resource: '*' });
 const DENY = policyOf(DENIAL);
+const denying =
+  (path: string) =>
+  (AWS: string): object =>
+    policyOf({ ...DENIAL, Principal: { AWS }, Resource: `arn:aws:s3:::${path}` });
 
 async function answersDuring<Answer>(change: () => Promise<void>, ask: () => Promise<Answer>): Promise<readonly Answer[]> {
   const answers = new Set<Answer>();
@@ -39,6 +44,17 @@ describe('denials', { concurrency: true }, () => {
     assert.deepEqual([await mayList(client, 'secret'), await mayList(client, 'open')], [false, true]);
     await tenants.apply(job, { policies: [ALLOW] });
     assert.ok(await mayList(client, 'secret'));
+  });
+
+  test("a Deny in a tenant's policies is rejected, and so leaves no access", async () => {
+    const [job, buckets] = [user('team', 'limited'), [{ name: 'limited', access: 'ReadWrite' }]];
+    await tenants.apply(bucket('team', 'limited'), {});
+    const policies = [policyOf({ ...DENIAL, Resource: 'arn:aws:s3:::limited' })];
+    const { conditions } = await tenants.apply(job, { buckets, policies }, 'PolicyRefused');
+    assert.equal(await mayList(tenants.clientOf(job), 'limited'), false);
+    assert.match(conditions?.[0]?.message ?? '', /denied everything/);
+    await tenants.apply(job, { buckets, policies: [ALLOW] }, 'PolicyRefused');
+    assert.deepEqual([await mayList(tenants.clientOf(job), 'limited'), await mayList(tenants.clientOf(job), 'open')], [true, false]);
   });
 
   test('a Deny holds while it moves in the list', async () => {
@@ -105,8 +121,10 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(reverted, { policy: policyOf(deny(arn)) }, 'SettingRefused');
     assert.equal(await mayList(tenants.clientOf(reader), 'reverted'), false);
 
+    const stored = await readSetting(tenants.storage, 'reverted', 'policy');
     await tenants.apply(reverted, { policy: policyOf(deny(`${arn}x`)) }, 'SettingRefused');
-    await tenants.apply(pruned, { buckets: [{ name: 'reverted', access: 'ReadWrite' }] });
+    assert.equal(await readSetting(tenants.storage, 'reverted', 'policy'), stored);
+    await tenants.apply(pruned, { buckets: [{ name: 'reverted', access: 'ReadWrite' }] }, 'BucketsMissing');
     assert.equal(await mayList(tenants.clientOf(pruned), 'reverted'), false);
   });
 
@@ -157,7 +175,7 @@ describe('denials', { concurrency: true }, () => {
   test('nobody gains a bucket whose Deny names no one, and its users keep it', async () => {
     const [former, next, guarded] = [user('team', 'former'), user('team', 'next'), bucket('team', 'misnamed')];
     const buckets = [{ name: 'misnamed', access: 'ReadWrite' }];
-    const deny = (AWS: unknown): object => policyOf({ ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::misnamed/private/*' });
+    const deny = denying('misnamed/private/*');
     await tenants.apply(guarded, {});
     await tenants.apply(former, { buckets });
     const { arn = '' } = await tenants.apply(next, {});
@@ -172,6 +190,31 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(guarded, { policy: deny(arn) });
     await tenants.waitFor(next, 'InForce');
     assert.ok(await mayList(tenants.clientOf(next), 'misnamed'));
+  });
+
+  test('a renamed user waits for a Deny that misspells the new name, but not for one that names a pruned user', async () => {
+    const [former, renamed, other] = [user('team', 'before'), user('team', 'after'), user('team', 'unrelated')];
+    const [guarded, buckets] = [bucket('team', 'renaming'), [{ name: 'renaming', access: 'ReadWrite' }]];
+    const deny = denying('renaming');
+    const { arn = '' } = await tenants.apply(former, {});
+    await tenants.apply(guarded, { policy: deny(arn) });
+    tenants.kube.store.remove(former);
+    await eventually(() => tenants.kube.store.get(former) === undefined);
+    await tenants.apply(other, { buckets });
+    assert.ok(await mayList(tenants.clientOf(other), 'renaming'));
+    await tenants.apply(guarded, { policy: deny(arn.replace('before', 'atfer')) }, 'SettingRefused');
+    await tenants.apply(renamed, { buckets }, 'NotStalled');
+    assert.equal(await mayList(tenants.clientOf(renamed), 'renaming'), false);
+  });
+
+  test('nobody raises their access to a bucket whose Deny names no one', async () => {
+    const [job, guarded] = [user('team', 'raised'), bucket('team', 'raised')];
+    await tenants.apply(guarded, {});
+    const { arn } = await tenants.apply(job, { buckets: [{ name: 'raised', access: 'WriteOnly' }] });
+    const policy = policyOf({ ...DENIAL, Principal: { AWS: `${arn}x` }, Resource: 'arn:aws:s3:::raised' });
+    await tenants.apply(guarded, { policy }, 'SettingRefused');
+    await tenants.apply(job, { buckets: [{ name: 'raised', access: 'ReadWrite' }] }, 'NotStalled');
+    assert.equal(await mayList(tenants.clientOf(job), 'raised'), false);
   });
 
   test('a policy that took effect despite a pruned user is reported once it is omitted', async () => {
