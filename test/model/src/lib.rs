@@ -25,6 +25,7 @@ pub mod prepared;
 pub mod reachable;
 pub mod reading;
 pub mod record;
+pub mod revocation;
 pub mod set_change;
 pub mod slot_ownership;
 pub mod state;
