@@ -812,6 +812,7 @@ export type RawCompletion = {
   readonly usage?: Usage | undefined;
   readonly links?: readonly LinkReport[] | undefined;
   readonly step?: RawStep | undefined;
+  readonly revocations?: readonly RawRevocation[] | undefined;
 };
 
 /** The condition of CompleteMultipartUpload or a deletion: at most one of the first four fields. */
@@ -942,6 +943,15 @@ export type RawRequest = {
   readonly principal: string;
   readonly session?: string | undefined;
   readonly terms?: AccessTerms | undefined;
+};
+
+/** A revocation that the identities may not have yet. */
+export type RawRevocation = {
+  /** The hidden bucket that is the signer's record. */
+  readonly bucket: string;
+  readonly isDeletion: boolean;
+  /** 16 hex digits. */
+  readonly token: string;
 };
 
 /** A setting of a bucket. */
@@ -1167,6 +1177,12 @@ export type NativeEngine = {
   readLinks(call: number, bucket?: string | undefined | null): void;
   /** Works on an operation for a few seconds. */
   linkStep(call: number, bucket: string, request: RawStepRequest): void;
+  /** Makes every reachable node refuse the signer whose record is `bucket`. The flag is false if nothing was stored. */
+  revokeSigner(call: number, bucket: string, isDeletion: boolean): void;
+  /** The revocations that are not complete. Without `isForced`, the drives are asked only if this node expects one. */
+  listRevocations(call: number, isForced: boolean): void;
+  /** Ends a revocation whose change of the identities is enforced. */
+  completeRevocation(call: number, token: string): void;
   /** All events since the last call. */
   take(): RawBatch;
   /** Signals that the control plane is responsive, and lets the allocator return free memory. */

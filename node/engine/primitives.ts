@@ -8,6 +8,7 @@ import type { NativeEngine, RawCache, RawCompletion, RawCondition, RawHead, RawQ
 import { type Calls, present } from './calls.ts';
 import { type LinkPrimitives, linkPrimitives } from './links.ts';
 import { type ChecksumKind, checksumKindHeaders, type ListPage, readChecksumKind, readListPage } from './list-page.ts';
+import { type RevocationPrimitives, revocationPrimitives } from './revocations.ts';
 import { Semaphore } from './semaphore.ts';
 import { readVersionPage, type VersionPage } from './version-page.ts';
 
@@ -117,7 +118,9 @@ export type Condition =
   /** The object's ETag, without quotes. No object differs from any. */
   | { readonly kind: 'matches' | 'differs'; readonly etag: string };
 
-export type Primitives = LinkPrimitives & {
+export type Primitives = BucketPrimitives & LinkPrimitives & RevocationPrimitives;
+
+type BucketPrimitives = {
   /** The newest protocol version that every node understands (protocol.md, "Cluster version"). */
   clusterVersion(): Promise<number>;
   listObjects(query: ListQuery): Promise<ListPage>;
@@ -216,6 +219,7 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
   const page = (start: (id: number) => void): ReturnType<Calls['run']> => pages.run(() => calls.run(start));
   return {
     ...linkPrimitives(native, calls),
+    ...revocationPrimitives(native, calls),
     async listObjects(query) {
       const end = await page((id) => native.listObjects(id, rawQuery(query)));
       return readListPage(present(end.page, 'page'));

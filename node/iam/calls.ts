@@ -6,6 +6,7 @@ import type { ControlRequest } from '../engine/requests.ts';
 import { findNamed, type Identities, nobody, ownerOfKey } from '../identity/identities.ts';
 import type { IdentityStore } from '../identity/identity-store.ts';
 import type { KeyUses, LastUse } from '../identity/key-uses.ts';
+import type { Revocations } from '../identity/revocations.ts';
 import { issueTemporaryCredentials, type Session } from '../identity/session-token.ts';
 import { IdentitiesFullError } from '../identity/store/capacity.ts';
 import { type TokenProblem, WebTokenError, type WebTokens } from '../identity/web-tokens.ts';
@@ -17,9 +18,11 @@ import { IamError, type IamErrorCode } from './errors.ts';
 import { policyOfArn } from './find.ts';
 import type { Caller, Context, Operation, Outcome } from './operation.ts';
 import type { Form } from './parameters.ts';
+import { changeOrRevoke } from './revocation.ts';
 
 export type IamService = {
   readonly identities: IdentityStore;
+  readonly revocations: Revocations;
   readonly uses: Pick<KeyUses, 'read'>;
   /** The account ID in ARNs. */
   readonly account: string;
@@ -67,10 +70,15 @@ export async function run(
     authorize(operation, form, context);
     return work(context);
   };
+  if (operation.name === 'ListAccessKeys') return attempt(await service.revocations.appliedTo(present)).result;
   if (isReadOnly) return attempt(present).result;
   // Unauthorized calls do not queue up with the changes.
   authorize(operation, form, { ...common, identities: present });
-  const outcome = await service.identities.change((known) => ({ identities: known, ...attempt(known) }), about);
+  const outcome = await changeOrRevoke(operation, form, {
+    revocations: service.revocations,
+    change: () => service.identities.change((known) => ({ identities: known, ...attempt(known) }), about),
+    dryRun: () => attempt(present),
+  });
   return outcome.result;
 }
 

@@ -34,6 +34,8 @@ export type AccessKey = {
   readonly createdMs: number;
   /** When the key expires, truncated to seconds. Absent: never. */
   readonly expiresMs?: number | undefined;
+  /** The tokens of the intents that have deactivated it (revocations.ts). */
+  readonly revocations?: readonly string[];
 };
 
 /** A user or a role, which bucket policies and trust policies can name. */

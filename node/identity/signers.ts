@@ -24,7 +24,7 @@ import { managedPolicies } from './managed-policies.ts';
 /** The content of a record: its encoded header, then the encoded statements of each policy. */
 export type Signer = readonly string[];
 
-const KEY = 'key.';
+export const KEY = 'key.';
 const ROLE = 'role.';
 
 /** The names of the records of a user or a role. */

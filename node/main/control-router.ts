@@ -10,6 +10,7 @@ import { iamRouter, isQuery, type Observation } from '../iam/router.ts';
 import { IdentityStore } from '../identity/identity-store.ts';
 import { KeyUses } from '../identity/key-uses.ts';
 import { providerKeys } from '../identity/provider-keys.ts';
+import { Revocations } from '../identity/revocations.ts';
 import { WebTokens } from '../identity/web-tokens.ts';
 import { keyAnswers } from '../kms/answer-keys.ts';
 import { accountIdOf } from '../policy/account-id.ts';
@@ -55,6 +56,7 @@ export function controlRouter(
   const uses = new KeyUses(primitives);
   const iam = {
     identities,
+    revocations: new Revocations(primitives, identities),
     uses,
     account: accountIdOf(cluster.id),
     webTokens,

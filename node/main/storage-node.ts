@@ -181,7 +181,7 @@ export class StorageNode {
     this.#phase = 'serving';
     log.info('ready', { s3: config.listen.s3, admin: config.listen.admin });
     hosts?.watchRedundancy(() => this.#config);
-    if (this.#iam !== undefined) maintainIdentities(this.#iam.identities, () => this.#phase === 'serving', log);
+    if (this.#iam !== undefined) maintainIdentities(this.#iam, () => this.#phase === 'serving', log);
   }
 
   /** Handles an unsolicited message of the data plane. */

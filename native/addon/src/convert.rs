@@ -4,7 +4,7 @@ use crate::hex::hex16;
 use crate::link_status::{LinkReport, RawStep};
 use crate::message::{RawMessage, flatten, message_object};
 use crate::primitives::{CompleteTerms, ListQuery};
-use crate::queue::{Batch, Completed, Found, Notice, Payload, RawDeletion};
+use crate::queue::{Batch, Completed, Found, Notice, Payload, RawDeletion, RawRevocation};
 use crate::status::EngineStatus;
 use crate::usage::{Usage, usage_object};
 use napi::bindgen_prelude::Buffer;
@@ -57,6 +57,7 @@ pub struct RawCompletion {
     pub usage: Option<Usage>,
     pub links: Option<Vec<LinkReport>>,
     pub step: Option<RawStep>,
+    pub revocations: Option<Vec<RawRevocation>>,
 }
 
 /// A delete marker.
@@ -200,6 +201,7 @@ fn completion_object(completed: Completed) -> RawCompletion {
         Ok(Payload::Usage(buckets, missing_sets)) => raw.usage = Some(usage_object((buckets, missing_sets))),
         Ok(Payload::Links(links)) => raw.links = Some(links),
         Ok(Payload::Step(step)) => raw.step = Some(step),
+        Ok(Payload::Revocations(revocations)) => raw.revocations = Some(revocations),
         Ok(Payload::Status(status)) => raw.status = Some(*status),
     }
     raw

@@ -1,6 +1,7 @@
 //! The engine that JavaScript starts, and its calls.
 
 mod links;
+mod revocations;
 
 use crate::admin_request::{AdminRequest, admin_request};
 use crate::cache::RawCache;

@@ -46,6 +46,7 @@ pub enum Payload {
     Status(Box<EngineStatus>),
     Links(Vec<LinkReport>),
     Step(RawStep),
+    Revocations(Vec<RawRevocation>),
     /// Bucket usage, and the number of erasure sets that did not report.
     Usage(Vec<BucketReport>, usize),
 }
@@ -64,6 +65,16 @@ pub struct RawDeletion {
     pub is_marker: bool,
     /// The version ID of the new delete marker.
     pub version: Option<String>,
+}
+
+/// A revocation that the identities may not have yet.
+#[napi(object)]
+pub struct RawRevocation {
+    /// The hidden bucket that is the signer's record.
+    pub bucket: String,
+    pub is_deletion: bool,
+    /// 16 hex digits.
+    pub token: String,
 }
 
 /// Why a call failed: a code of `node/engine/errors.ts`, and a text for clients. Empty: the code's own.

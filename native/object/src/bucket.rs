@@ -18,6 +18,7 @@ pub(crate) mod reads;
 pub(crate) mod record;
 pub(crate) mod reserved;
 pub(crate) mod revision;
+pub(crate) mod revocation;
 pub(crate) mod settings;
 pub(crate) mod settings_cache;
 pub(crate) mod table;

@@ -4,8 +4,9 @@ use crate::bucket::buckets::{self, Buckets};
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::quota_check::Quotas;
 use crate::bucket::quota_ledger::Amount;
+use crate::bucket::revocation::intents::Revocation;
 use crate::bucket::settings::{self, BucketSettings};
-use crate::bucket::{cache_limits, cache_usage, delete, object_lock, usage, versioning};
+use crate::bucket::{cache_limits, cache_usage, delete, object_lock, revocation, usage, versioning};
 use crate::cluster::node_state::NodeState;
 use crate::commit::condition::Condition;
 use crate::error::Pending;
@@ -103,6 +104,18 @@ impl Catalog {
         condition: Condition,
     ) -> Pending<'a, ()> {
         Box::pin(async move { settings::write(&self.buckets, bucket, name, text, &condition).await })
+    }
+    /// Makes every reachable node refuse the signer whose record is this bucket, also while a set is down. False: nothing was stored.
+    pub fn revoke_signer<'a>(&'a self, bucket: &'a str, is_deletion: bool) -> Pending<'a, bool> {
+        Box::pin(revocation::revoke(&self.buckets, bucket, is_deletion))
+    }
+    /// Those of these revocations that are not complete. Without `is_forced`, the drives are asked only if this node expects one.
+    pub fn list_revocations(&self, is_forced: bool) -> Pending<'_, Vec<Revocation>> {
+        Box::pin(async move { Ok(revocation::pending(&self.buckets, is_forced).await) })
+    }
+    /// Ends a revocation whose change of the identities is enforced.
+    pub fn complete_revocation(&self, token: u64) -> Pending<'_, ()> {
+        Box::pin(revocation::complete(&self.buckets, token))
     }
     /// Reports of all buckets, and the number of erasure sets that are missing because none of their drives reported.
     pub fn report_buckets(&self) -> Pending<'_, (Vec<BucketReport>, usize)> {

@@ -60,6 +60,7 @@ pub use bucket::access::ACCESS_SETTINGS;
 pub use bucket::listing::BucketQuery;
 pub use bucket::quota_ledger::Amount;
 pub use bucket::record::BucketState;
+pub use bucket::revocation::intents::Revocation;
 pub use bucket::settings::BucketSettings;
 pub use catalog::{BucketReport, CacheReport, Catalog};
 pub use cluster::node_state::NodeState;

@@ -132,7 +132,7 @@ impl Store {
         let latency = state.client_latency.clone();
         latency.add_core(coordinator.client_latency.clone());
         coordinator.slots.report_latency(Box::new(move || latency.counts()));
-        let buckets = Buckets::new(&coordinator, state.buckets.clone(), state.fences.clone());
+        let buckets = Buckets::new(&coordinator, state.buckets.clone(), state.fences.clone(), state.revocations.clone());
         let revisions: Weak<Buckets> = Rc::downgrade(&buckets);
         coordinator.set_buckets(revisions);
         let healing = Healing::new(&coordinator, &state, options.drives);

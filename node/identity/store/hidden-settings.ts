@@ -3,7 +3,7 @@ import { deflateRawSync, inflateRawSync, type ZlibOptions } from 'node:zlib';
 import { EngineError, LOST_RACE, unless } from '../../engine/errors.ts';
 import type { BucketSettings, Primitives } from '../../engine/primitives.ts';
 
-const HIDDEN = '.openlake.';
+export const HIDDEN = '.openlake.';
 /** The largest setting that the data plane stores. */
 export const MAX_SETTING_BYTES = 1 << 20;
 /** Each failed attempt means that another writer succeeded. */

@@ -79,8 +79,8 @@ test('with one erasure set down, records are readable, nodes start, and changes 
     assert.equal(refused.status, 503);
     assert.match(refused.body.toString(), /the change was not stored/);
   }
-  await iam('DeleteAccessKey', { AccessKeyId: valid.access_key }, 503);
-  assert.match(await iam('ListAccessKeys'), new RegExp(valid.access_key));
+  await iam('DeleteUserPolicy', { PolicyName: 'all' }, 503);
+  assert.match(await iam('ListUserPolicies'), /<member>all</);
 
   await start(lost);
   await until(async () => (await root.send('GET', '/bucket-0', { query: 'list-type=2' })).status === 200, 'both sets to answer');

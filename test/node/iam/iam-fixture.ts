@@ -7,6 +7,7 @@ import { apis } from '../../../node/iam/operations.ts';
 import { iamRouter } from '../../../node/iam/router.ts';
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
 import { KeyUses } from '../../../node/identity/key-uses.ts';
+import { Revocations } from '../../../node/identity/revocations.ts';
 import { type FetchKeys, WebTokens } from '../../../node/identity/web-tokens.ts';
 import { type MemoryBucket, memoryPrimitives } from '../s3/memory-primitives.ts';
 import { controlRequest } from '../s3/s3-fixture.ts';
@@ -46,11 +47,14 @@ export function memoryIam(
 ): MemoryIam {
   const buckets = new Map<string, MemoryBucket>();
   const faults: unknown[] = [];
-  const identities = new IdentityStore(wrap(memoryPrimitives(buckets)));
+  const primitives = wrap(memoryPrimitives(buckets));
+  const identities = new IdentityStore(primitives);
+  const revocations = new Revocations(primitives, identities);
   const uses = new KeyUses(memoryPrimitives(buckets));
   const answer = iamRouter(
     {
       identities,
+      revocations,
       uses,
       account: ACCOUNT,
       webTokens: new WebTokens(fetchKeys),

@@ -224,6 +224,9 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
       return { token: next, phase: operation, objects: done.length, bytes: sizeOf(done), differences: [] };
     },
     clusterVersion: async () => 3,
+    revokeSigner: async () => false,
+    listRevocations: async () => [],
+    completeRevocation: async () => {},
     async deleteBucket(bucket) {
       if (find(bucket).objects.size > 0) return false;
       return buckets.delete(bucket);

@@ -6,6 +6,7 @@ use crate::bucket::copies::write::update_copies;
 use crate::bucket::preflight::check_records;
 use crate::bucket::record::{BucketRecord, BucketState, describe, parse};
 use crate::bucket::reserved::at_home;
+use crate::bucket::revocation::progress::Progress;
 use crate::bucket::table::{BucketTable, CoreTable};
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
@@ -34,11 +35,12 @@ pub(crate) struct Buckets {
     pub reads: Reads,
     /// The records of settings that a task of this core keeps trying to bring into force.
     pub unfinished: RefCell<HashSet<String>>,
-    fences: Arc<Fences>,
+    pub fences: Arc<Fences>,
+    pub revocations: Arc<Progress>,
 }
 
 impl Buckets {
-    pub fn new(coordinator: &Rc<Coordinator>, table: Arc<BucketTable>, fences: Arc<Fences>) -> Rc<Buckets> {
+    pub fn new(coordinator: &Rc<Coordinator>, table: Arc<BucketTable>, fences: Arc<Fences>, revocations: Arc<Progress>) -> Rc<Buckets> {
         Rc::new(Buckets {
             coordinator: coordinator.clone(),
             queued_reads: RefCell::default(),
@@ -46,6 +48,7 @@ impl Buckets {
             reads: Reads::default(),
             unfinished: RefCell::default(),
             fences,
+            revocations,
         })
     }
     /// Updates the node's table and fences by a record that was read or written.

@@ -19,11 +19,15 @@ const DELETING_POLL: Duration = Duration::from_millis(50);
 const ABANDONED_DEADLINES: u32 = 3;
 
 impl Buckets {
-    /// The live bucket of a name: from the table, or by a quorum read. Waits a while if it is being deleted.
+    /// The live bucket of a name: from the table, or by a quorum read. Waits a while if it is being deleted. The record of a revoked
+    /// signer is not found.
     pub async fn find(self: &Rc<Self>, name: &str) -> Result<BucketView, StoreError> {
         match self.table.fresh(name) {
             Some(view) => Ok(view),
-            None => Ok(Box::pin(live_record(self, name)).await?.view),
+            None => match Box::pin(live_record(self, name)).await?.view {
+                view if self.table.is_revoked(view.id) => Err(StoreError::NoSuchBucket),
+                view => Ok(view),
+            },
         }
     }
 }

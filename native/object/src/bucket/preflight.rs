@@ -51,7 +51,8 @@ async fn check_copies(coordinator: &Rc<Coordinator>, layout: &Arc<ClusterLayout>
         .map(drop)
 }
 
-async fn check_set(operation: &Rc<Operation>) -> Result<(), StoreError> {
+/// Checks that the set of an operation accepts writes.
+pub(crate) async fn check_set(operation: &Rc<Operation>) -> Result<(), StoreError> {
     let (answered, needed) = (Gather::all(operation).await.answers.len(), operation.quorum.write());
     if answered >= needed {
         return Ok(());
@@ -82,8 +83,13 @@ async fn check_nodes(coordinator: &Rc<Coordinator>) -> Result<(), StoreError> {
 /// Describes the first set that could still serve requests without one of the `reached` nodes. `None`: they hold W slots of every set
 /// that has keys.
 pub(crate) fn fence_shortfall(layout: &ClusterLayout, reached: &[u32]) -> Option<String> {
-    let sets = layout.sets_with_keys().map(|position| &layout.sets[position]);
-    sets.filter(|set| !layout.is_written_off(set.id)).find_map(|set| {
+    shortfalls(layout, reached).next()
+}
+
+/// Describes all such sets.
+pub(crate) fn shortfalls(layout: &ClusterLayout, reached: &[u32]) -> impl Iterator<Item = String> {
+    let sets = layout.sets_with_keys().map(move |position| &layout.sets[position]);
+    sets.filter(move |set| !layout.is_written_off(set.id)).filter_map(move |set| {
         let needed = Quorum::of(set).write();
         let silent: Vec<u32> = set
             .slots

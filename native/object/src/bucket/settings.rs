@@ -37,6 +37,10 @@ const PAUSES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
 /// Between tries to finish a change that could not be brought into force.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// The setting of a signer record, which is the only kind of bucket whose id may be replaced.
+const SIGNER: &str = "signer";
+/// It is copied to the new id before a bucket has that, so the sweep spares it for longer than any request lives.
+const SIGNER_GRACE_MS: u64 = 600_000;
 
 /// The applied value of a setting, and the ETag of this version.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -122,10 +126,15 @@ pub(crate) async fn write(
         etag: buckets.coordinator.new_write_id().0,
     };
     setting.check_change().await?;
-    setting.store_if(&record, condition).await?;
+    let stored = setting.store_if(&record, condition).await;
+    if stored == Err(StoreError::NoSuchBucket) {
+        setting.check_gone().await?;
+    }
+    stored?;
     match setting.settle(&record).await {
+        Ok(()) => Ok(()),
         // It was deleted after the setting had been written.
-        Ok(()) | Err(StoreError::NoSuchBucket) => Ok(()),
+        Err(StoreError::NoSuchBucket) => setting.check_gone().await.map_err(StoreError::after_a_write),
         Err(error) => {
             setting.finish_later();
             Err(StoreError::Unknown(format!("setting {name}: stored, but not yet applied: {error}")))
@@ -133,12 +142,34 @@ pub(crate) async fn write(
     }
 }
 
+/// Copies the text of a signer record to the id that the record is about to get.
+pub(crate) async fn copy_signer(buckets: &Rc<Buckets>, bucket: &str, view: BucketView, id: u64) -> Result<(), StoreError> {
+    let name = SIGNER;
+    let mut setting = Setting {
+        buckets,
+        bucket,
+        view,
+        name,
+    };
+    let Some(BucketSettings { text, etag }) = setting.read_applied().await? else {
+        return Ok(());
+    };
+    setting.view.id = id;
+    let (state, text) = (State::Applied, text.into());
+    setting.store(&Record { state, text, etag }, &Condition::None).await?;
+    update_copies(&buckets.coordinator, &setting.record_name()).await
+}
+
 /// Removes the settings of buckets that are gone, from the sets with these ids.
 pub(crate) async fn sweep(buckets: &Rc<Buckets>, is_ours: &dyn Fn(u32) -> bool) -> Result<(), StoreError> {
     let (layout, mut settings) = (buckets.coordinator.slots.layout(), Vec::new());
     for position in layout.sets_with_keys().filter(|position| is_ours(layout.sets[*position].id)) {
         let listed = list_in_set(&buckets.coordinator, (&layout, position), PREFIX).await?;
-        settings.extend(listed.into_iter().map(|(name, _)| name));
+        let since_ms = buckets.coordinator.wall_ms().saturating_sub(SIGNER_GRACE_MS);
+        let due = listed
+            .into_iter()
+            .filter(|(name, head)| !name.ends_with(SIGNER) || head.origin.time_ms() < since_ms);
+        settings.extend(due.map(|(name, _)| name));
     }
     if settings.is_empty() {
         return Ok(());
@@ -190,10 +221,22 @@ impl<'a> Setting<'a> {
     async fn check_change(&self) -> Result<(), StoreError> {
         check_change(&self.buckets.coordinator, &[&self.record_name(), &record_name(self.bucket)]).await
     }
-    /// The bucket's fence keeps late requests from a bucket that was deleted, as it does for objects.
+    /// After `NoSuchBucket`: a signer record may only have a new id, under which the write has to be repeated.
+    async fn check_gone(&self) -> Result<(), StoreError> {
+        if self.name != SIGNER {
+            return Ok(());
+        }
+        match live_record(self.buckets, self.bucket).await {
+            Err(StoreError::NoSuchBucket) => Ok(()),
+            found => found.and(Err(StoreError::ConditionalConflict)),
+        }
+    }
+    /// The bucket's fence keeps late requests from a bucket that was deleted, as it does for objects. That of a revoked signer admits
+    /// nothing, but its record still has to be written.
     fn operation(&self) -> Result<Rc<Operation>, StoreError> {
         let key = reserved_key(self.record_name());
-        Operation::new(&self.buckets.coordinator, key, Some(self.view.for_owner().terms()))
+        let terms = (!self.buckets.table.is_revoked(self.view.id)).then(|| self.view.for_owner().terms());
+        Operation::new(&self.buckets.coordinator, key, terms)
     }
 
     async fn read_applied(&self) -> Result<Option<BucketSettings>, StoreError> {

@@ -29,6 +29,8 @@ struct Rows {
     names: HashMap<u64, String>,
     /// Deleted cache buckets whose names other buckets have taken.
     replaced_caches: HashSet<u64>,
+    /// The ids of signer records that are blocked. Their rows are never fresh, so other requests need not look here.
+    revoked: HashSet<u64>,
     /// Updated atomically with the rows, so that a core that sees either change also sees the other.
     changes: u64,
 }
@@ -76,21 +78,23 @@ impl BucketTable {
     /// A bucket that is being deleted is put in doubt in the same update. If another core saw its row as fresh, it would write under the
     /// revision of the deletion, which the fences admit.
     pub fn learn(&self, name: &str, view: BucketView, state: BucketState) {
-        let fresh = state == BucketState::Live;
-        self.rows.update(|rows| match rows.by_name.get_mut(name) {
-            Some(row) if row.view.revision > view.revision => row.set_fresh(row.fresh && fresh),
-            Some(row) if row.view == view => row.set_fresh(fresh),
-            _ => {
-                rows.insert(
-                    name,
-                    Row {
-                        view,
-                        fresh,
-                        is_touched: false,
-                    },
-                );
-                rows.note_change(name);
-                true
+        self.rows.update(|rows| {
+            let fresh = state == BucketState::Live && !rows.revoked.contains(&view.id);
+            match rows.by_name.get_mut(name) {
+                Some(row) if row.view.revision > view.revision => row.set_fresh(row.fresh && fresh),
+                Some(row) if row.view == view => row.set_fresh(fresh),
+                _ => {
+                    rows.insert(
+                        name,
+                        Row {
+                            view,
+                            fresh,
+                            is_touched: false,
+                        },
+                    );
+                    rows.note_change(name);
+                    true
+                }
             }
         });
     }
@@ -117,6 +121,19 @@ impl BucketTable {
             rows.note_change(name);
             true
         });
+    }
+    /// Blocks the id of a signer record. False: it was blocked before.
+    pub fn revoke(&self, id: u64) -> bool {
+        let mut is_new = false;
+        self.rows.update(|rows| {
+            is_new = rows.revoked.insert(id);
+            let row = rows.names.get(&id).and_then(|name| rows.by_name.get_mut(name));
+            row.is_some_and(|row| row.set_fresh(false))
+        });
+        is_new
+    }
+    pub fn is_revoked(&self, id: u64) -> bool {
+        self.rows.read().revoked.contains(&id)
     }
     /// The record shows that the bucket is not live.
     pub fn doubt(&self, name: &str) {

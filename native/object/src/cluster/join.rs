@@ -6,8 +6,8 @@
 use crate::bucket::buckets::Buckets;
 use crate::bucket::copies::read::read_head;
 use crate::bucket::copies::restore::restore_records;
-use crate::bucket::deleted;
 use crate::bucket::listing::load_all;
+use crate::bucket::{deleted, revocation};
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::{LocalSlot, register, write_record};
 use crate::commit::condition::Condition;
@@ -81,7 +81,9 @@ async fn attempt(
         register(coordinator, state, local).await?;
     }
     state.set_join_status("reading the bucket records".to_owned());
-    load_buckets(buckets, state).await
+    load_buckets(buckets, state).await?;
+    Box::pin(revocation::load(buckets)).await;
+    Ok(())
 }
 
 /// Fills the table and the fences with all buckets, including the deleted ones.

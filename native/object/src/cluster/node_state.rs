@@ -1,6 +1,7 @@
 //! State that all cores of a node share: ballots, known buckets, and the progress of joining.
 
 use crate::bucket::quota_ledger::QuotaLedger;
+use crate::bucket::revocation::progress::Progress;
 use crate::bucket::table::BucketTable;
 use crate::bucket::usage::LastUsage;
 use crate::read::span_workers::SpanWorkers;
@@ -18,6 +19,7 @@ pub struct NodeState {
     pub(crate) ballots: Arc<Ballots>,
     pub(crate) fences: Arc<Fences>,
     pub(crate) buckets: Arc<BucketTable>,
+    pub(crate) revocations: Arc<Progress>,
     pub(crate) usage: Arc<LastUsage>,
     pub(crate) quotas: Arc<QuotaLedger>,
     pub(crate) keys: Arc<KeyRing>,
@@ -36,6 +38,7 @@ impl NodeState {
             ballots: Arc::new(Ballots::new(clock)),
             fences,
             buckets: Arc::default(),
+            revocations: Arc::default(),
             usage: Arc::default(),
             quotas: Arc::default(),
             keys: Arc::default(),

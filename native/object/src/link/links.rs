@@ -2,6 +2,7 @@
 
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::lookup::live_record;
+use crate::bucket::revocation::announce;
 use crate::error::{Pending, StoreError};
 use crate::link::backup_check::is_backed_up;
 use crate::link::context::{Context, not_linked};
@@ -17,7 +18,6 @@ use crate::link::step::{LinkOperation, Step};
 use crate::link::wire::{decode, encode};
 use crate::link::worker::Worker;
 use crate::store::Store;
-use bytes::Bytes;
 use futures_channel::mpsc;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_remote::Remotes;
@@ -57,14 +57,15 @@ impl Links {
     pub fn start(store: &Store, node: Arc<NodeLinks>, remotes: Rc<dyn Remotes>) -> Links {
         let (context, (queue, jobs)) = (Context::new(store, node, remotes), mpsc::unbounded());
         let (core, lifetime) = (context.node.join(queue), Lifetime(context.clone()));
-        let handler = Rc::downgrade(&context);
+        let (handler, buckets) = (Rc::downgrade(&context), Rc::downgrade(&store.buckets));
         store.coordinator.slots.on_job(Box::new(move |job| {
+            let confirmed = buckets.upgrade().and_then(|buckets| announce::answer(&buckets, &job));
             let outcome = handler.upgrade().zip(decode(&job)).map(|(context, job)| context.submit(job));
             Box::pin(async move {
                 if let Some(outcome) = outcome {
                     encode(&outcome.await)
                 } else {
-                    Bytes::new()
+                    confirmed.unwrap_or_default()
                 }
             })
         }));

@@ -1,0 +1,70 @@
+/** IAM while its store accepts no change: which calls become intents, and how these are completed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RawRevocation } from '../../../node/engine/addon.ts';
+import { EngineError } from '../../../node/engine/errors.ts';
+import type { Primitives } from '../../../node/engine/primitives.ts';
+import { ownerOfKey } from '../../../node/identity/identities.ts';
+import { Revocations } from '../../../node/identity/revocations.ts';
+import { memoryPrimitives } from '../s3/memory-primitives.ts';
+import { memoryIam, type Result } from './iam-fixture.ts';
+
+/** Alice has a key, and the store has just become read-only. */
+async function outage() {
+  const cluster = { isDown: false, takesIntents: true, intents: [] as RawRevocation[] };
+  const wrap = (memory: Primitives): Primitives => ({
+    ...memory,
+    async writeBucketSettings(...write) {
+      if (cluster.isDown) throw new EngineError('ServiceUnavailable', 'not stored');
+      await memory.writeBucketSettings(...write);
+    },
+    async revokeSigner(bucket, { isDeletion }) {
+      if (cluster.takesIntents) cluster.intents.push({ bucket, isDeletion, token: String(cluster.intents.length) });
+      return cluster.takesIntents;
+    },
+    listRevocations: async () => cluster.intents,
+    async completeRevocation(token) {
+      cluster.intents = cluster.intents.filter((intent) => intent.token !== token);
+    },
+  });
+  const iam = memoryIam(undefined, undefined, wrap);
+  for (const UserName of ['alice', 'bob']) await iam.call('CreateUser', { UserName });
+  const created = (await iam.call('CreateAccessKey', { UserName: 'alice' }))['AccessKey'] as Result;
+  const key = { UserName: 'alice', AccessKeyId: created['AccessKeyId'] as string };
+  const isActive = async (): Promise<boolean | undefined> => ownerOfKey(await iam.identities.read(), key.AccessKeyId)?.keys[0]?.isActive;
+  cluster.isDown = true;
+  return { cluster, iam, key, isActive, revocations: new Revocations(wrap(memoryPrimitives()), iam.identities) };
+}
+
+test('a call that an intent cannot stand for fails, and leaves none', async () => {
+  const { cluster, iam, key } = await outage();
+  assert.match(await iam.refusal('DeleteAccessKey', { ...key, UserName: 'bob' }), /^404 NoSuchEntity/);
+  assert.match(await iam.refusal('DeleteAccessKey', key, { principal: 'user bob' }), /^403 AccessDenied/);
+  assert.match(await iam.refusal('UpdateAccessKey', { ...key, Status: 'Inactive', Expiration: '2999-01-01T00:00:00Z' }), /^503/);
+  cluster.takesIntents = false;
+  assert.match(await iam.refusal('DeleteAccessKey', key), /^503 ServiceUnavailable: not stored/);
+  assert.deepEqual(cluster.intents, []);
+});
+
+test('an intent stays until the identities have its change', async () => {
+  const { cluster, iam, key, isActive, revocations } = await outage();
+  await iam.call('DeleteAccessKey', key);
+  await assert.rejects(revocations.maintain(), EngineError);
+  assert.deepEqual([cluster.intents.length, await isActive()], [1, true]);
+  cluster.isDown = false;
+  await revocations.maintain();
+  assert.deepEqual([cluster.intents.length, await isActive()], [0, undefined]);
+});
+
+test('an activation completes the intents first, and a node that listed them earlier does not undo it', async () => {
+  const { cluster, iam, key, isActive, revocations } = await outage();
+  await iam.call('UpdateAccessKey', { ...key, Status: 'Inactive' });
+  assert.match(await iam.refusal('UpdateAccessKey', { ...key, Status: 'Active' }), /^503/);
+  const listed = cluster.intents;
+  cluster.isDown = false;
+  await iam.call('UpdateAccessKey', { ...key, Status: 'Active' });
+  assert.equal(cluster.intents.length, 0);
+  cluster.intents = listed;
+  await revocations.maintain();
+  assert.equal(await isActive(), true);
+});
