@@ -13,6 +13,7 @@ pub fn request() -> impl Strategy<Value = Request> {
             length,
             seed,
             is_data,
+            signer: 0,
         }))
     });
     prop_oneof![
