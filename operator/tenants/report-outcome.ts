@@ -52,7 +52,12 @@ export async function reportOutcome<Status extends TenantStatus>(
   if (isStalled && (wasStalled?.reason !== reason || wasStalled.observedGeneration !== generation))
     record(about, { type: 'Warning', reason, message: ready.message });
   const stalled: Finding = isStalled ? { ...ready, reason, status: true } : no('NotStalled');
-  const conditions = [writeCondition('Ready', ready, from), writeCondition('Stalled', stalled, from)];
+  // The deadline counts from this transition, so a new wait must not inherit the time of an earlier failure.
+  const beginsToWait = AWAITED.includes(ready.reason) && !isWaiting;
+  const conditions = [
+    writeCondition('Ready', ready, beginsToWait ? { ...from, previous: [] } : from),
+    writeCondition('Stalled', stalled, from),
+  ];
   const status = { ...outcome.status, observedGeneration: generation, conditions };
   const { name, namespace } = about.metadata;
   try {

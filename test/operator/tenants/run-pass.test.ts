@@ -31,11 +31,14 @@ async function run(from: {
   readonly s3Port: number;
   readonly clusterName?: string;
   readonly metadata?: object;
+  readonly status?: BucketStatus;
+  readonly nowMs?: number;
 }): Promise<readonly unknown[]> {
   const written: unknown[] = [];
   const object = {
     metadata: { name: 'data', namespace: 'ml', uid: 'u', generation: 3, resourceVersion: '7', ...from.metadata },
     spec: { clusterRef: { name: 'trial' }, deletionPolicy: 'Delete' },
+    status: from.status,
   };
   const request: KubeClient['request'] = async ({ method, body }) => {
     if (method !== 'GET') written.push(body);
@@ -56,7 +59,7 @@ async function run(from: {
   await runPass(
     pass,
     { namespace: 'ml', name: 'data' },
-    { client, caches, nowMs: Date.now, record: () => undefined, onError: () => undefined },
+    { client, caches, nowMs: () => from.nowMs ?? Date.now(), record: () => undefined, onError: () => undefined },
   );
   return written;
 }
@@ -94,3 +97,21 @@ describe('a pass over a bucket', () => {
     assert.deepEqual(await run({ s3Port: 1, metadata: deleted }), [{ metadata: { finalizers: ['other'], resourceVersion: '7' } }]);
   });
 });
+
+for (const [reason, observedGeneration] of [
+  ['ClusterNotReady', 3],
+  ['ClusterNotFound', 2],
+] as const)
+  test(`a wait has its own 15 minutes after a long ${reason} of generation ${observedGeneration}`, async () => {
+    const lastTransitionTime = '1970-01-01T00:00:00Z';
+    let status: BucketStatus = {
+      conditions: [{ type: 'Ready', status: 'False', reason, message: '', observedGeneration, lastTransitionTime }],
+    };
+    const stalled: (string | undefined)[] = [];
+    for (const minutes of [60, 61, 74, 76, 77]) {
+      const [written] = (await run({ s3Port: 1, status, nowMs: minutes * 60_000 })) as readonly { readonly status: BucketStatus }[];
+      status = written?.status ?? status;
+      stalled.push(status.conditions?.find(({ type }) => type === 'Stalled')?.status);
+    }
+    assert.deepEqual(stalled, ['False', 'False', 'False', 'True', 'True']);
+  });
