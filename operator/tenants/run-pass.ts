@@ -11,7 +11,7 @@ import { type Finding, no } from '../plan/conditions.ts';
 import { type ClusterLookup, findCluster } from './find-cluster.ts';
 import { type ReportContext, type Reported, reportOutcome, type TenantStatus } from './report-outcome.ts';
 import { NoAnswer } from './storage-client.ts';
-import type { Outcome, Tenant, TenantKind } from './tenant.ts';
+import type { Outcome, Removal, Tenant, TenantKind } from './tenant.ts';
 
 type TenantSpec = { readonly clusterRef: { readonly name: string; readonly namespace?: string | undefined } };
 type Place = { readonly namespace: string; readonly name: string };
@@ -86,12 +86,11 @@ async function work<Spec extends TenantSpec, Status extends TenantStatus>(
     await setFinalizer(of, tenant, { isWanted: of.kind.needsCleanup(spec), context });
     return await of.kind.apply(tenant, lookup.cluster);
   }
-  const removed =
+  const removed: Removal =
     lookup.kind === 'found' && of.kind.needsCleanup(spec)
       ? await of.kind.remove(tenant, lookup.cluster)
       : { waitsFor: undefined, events: lookup.kind === 'found' ? [] : of.kind.abandon(tenant) };
-  if (removed.waitsFor !== undefined)
-    return { ...unchanged(status, removed.waitsFor, removed.waitsFor.reason === 'BucketNotEmpty'), requeueAfterMs: RETRY_MS };
+  if (removed.waitsFor !== undefined) return { ...unchanged(status, removed.waitsFor, removed.isStalled), requeueAfterMs: RETRY_MS };
   await setFinalizer(of, tenant, { isWanted: false, context });
   const about = { apiVersion: of.resource.apiVersion, kind: of.resource.kind, metadata: { namespace, name: tenant.name, uid: tenant.uid } };
   for (const event of removed.events) context.record(about, event);

@@ -28,6 +28,13 @@ export type Outcome<Status> = {
   readonly requeueAfterMs?: number | undefined;
 };
 
+export type Removal = {
+  readonly waitsFor: Finding | undefined;
+  /** Whether that wait ends only if someone intervenes. */
+  readonly isStalled?: boolean;
+  readonly events: readonly TenantEvent[];
+};
+
 /** The reconciler of one of the two kinds. All calls may throw AwsError and NoAnswer. */
 export type TenantKind<Spec, Status> = {
   readonly finalizer: string;
@@ -37,10 +44,7 @@ export type TenantKind<Spec, Status> = {
   /** Revokes the namespace's access once the cluster no longer allows it. */
   readonly close?: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<void>;
   /** Removes what the resource created. Returns what it waits for, if anything. */
-  readonly remove: (
-    tenant: Tenant<Spec, Status>,
-    cluster: FoundCluster,
-  ) => Promise<{ readonly waitsFor: Finding | undefined; readonly events: readonly TenantEvent[] }>;
+  readonly remove: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<Removal>;
   /** Records that the cluster was deleted, with everything that the resource created in it. */
   readonly abandon: (tenant: Tenant<Spec, Status>) => readonly TenantEvent[];
 };

@@ -80,11 +80,11 @@ export function bucketKind(context: BucketContext): TenantKind<BucketSpec, Bucke
           };
         if (!(error instanceof AwsError) || !['BucketNotEmpty', 'InvalidBucketState'].includes(error.code)) throw error;
         const linked = await releaseLink(pass);
-        if (linked !== undefined) return { waitsFor: linked, events: [] };
+        if (linked !== undefined) return linked;
         const message =
           `bucket ${name} is not empty: delete its objects, noncurrent versions and incomplete multipart uploads, ` +
           'or set spec.deletionPolicy to Retain to keep the bucket';
-        return { waitsFor: no('BucketNotEmpty', message), events: [] };
+        return { waitsFor: no('BucketNotEmpty', message), isStalled: true, events: [] };
       }
       return { waitsFor: undefined, events: [{ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` }] };
     },

@@ -24,7 +24,7 @@ import type { BucketSpec, BucketStatus, LinkSpec, LinkStatus } from '../../api/b
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
 import { type Finding, no } from '../../plan/conditions.ts';
 import { NoAnswer, type StorageClient } from '../storage-client.ts';
-import type { Tenant, TenantEvent } from '../tenant.ts';
+import type { Removal, Tenant, TenantEvent } from '../tenant.ts';
 
 export type LinkPass = {
   readonly bucket: Tenant<BucketSpec, BucketStatus>;
@@ -60,6 +60,8 @@ const WARNINGS: Readonly<Record<string, TenantEvent['reason']>> = {
 };
 /** These states take precedence over Diverged, and Denied includes a remote bucket that no longer exists. */
 const UNCONFIRMED: readonly string[] = ['Unavailable', 'Denied', 'Suspended'];
+/** Retries do not end these states. */
+const NEEDS_PERSON: readonly string[] = ['Stuck', 'Denied', 'Suspended'];
 /** Older nodes take the request for a CreateBucket. */
 const TOO_OLD: readonly string[] = ['NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou'];
 /** In the 503 of a newer node, while the cluster has older ones (native/object/src/link/change.rs). */
@@ -141,7 +143,7 @@ function wantedLink(spec: LinkSpec, found: LinkedBucket | undefined): Link {
  * deleted before then, because the link may repeat that at the remote. Stubs are dropped only once nothing is pending. A link that
  * uploads stays while the remote may lack objects, because the user is told next to delete them here.
  */
-export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> {
+export async function releaseLink(pass: LinkPass): Promise<Removal | undefined> {
   const { bucket, name } = pass;
   const found = await readLink(sender(pass), name).catch((error: unknown) => {
     // A bucket policy can deny even the root user this read.
@@ -150,18 +152,22 @@ export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> 
   });
   if (found === undefined) return undefined;
   const { link, status } = found;
-  const waits = (why: string): Finding =>
-    no(
+  const waits = (why: string, isStalled = NEEDS_PERSON.includes(status.state)): Removal => ({
+    waitsFor: no(
       'BucketStillLinked',
       `bucket ${name} is linked to ${targetOf(link)}, where deleting its objects may delete them too. ${why}. ` +
         'To keep the bucket, set spec.deletionPolicy to Retain',
-    );
-  if (targetOf(link) !== bucket.status.remote?.target) return waits(`Ask an administrator to run 'openlake remote unlink ${name}'`);
+    ),
+    isStalled,
+    events: [],
+  });
+  if (targetOf(link) !== bucket.status.remote?.target) return waits(`Ask an administrator to run 'openlake remote unlink ${name}'`, true);
   const orForce = `or, to give up such objects, have the root user run 'openlake remote unlink ${name} --force'`;
   if (uploads(link) && (status.state === 'Diverged' || status.differenceCount > 0))
     return waits(
       'The remote differs, so the bucket may have the only copies of some objects. ' +
         `Upload them with 'openlake remote verify ${name} --repair' ${orForce}`,
+      true,
     );
   const isPending = status.pendingObjects + status.pendingDeletes > 0;
   const isBegun = status.state === 'Unlinking' && imports(link);
@@ -176,7 +182,7 @@ export async function releaseLink(pass: LinkPass): Promise<Finding | undefined> 
     if (isPending || !(await step(pass, { operation: 'flush' }))) return waits(why);
   }
   try {
-    return (await step(pass, { operation: 'unlink', isForced: imports(link) })) ? undefined : waits('It is being unlinked');
+    return (await step(pass, { operation: 'unlink', isForced: imports(link) })) ? undefined : waits('It is being unlinked', false);
   } catch (error) {
     if (!(error instanceof AwsError) || error.status !== 409) throw error;
     return waits(error.message.replace(/\.$/, ''));
@@ -209,7 +215,8 @@ function outcomeOf(found: LinkedBucket, pass: LinkPass): LinkOutcome {
   const warning = pass.bucket.status.remote?.state === state ? undefined : WARNINGS[state];
   const outcome = { status, events: warning === undefined ? [] : [{ type: 'Warning', reason: warning, message } as const] };
   if (state === 'Suspended') return { ...outcome, waitsFor: no('LinkSuspended', message), isStalled: true, requeueAfterMs: REFUSED_MS };
-  return { ...outcome, waitsFor: imports(found.link) && !imported ? no('Importing', message) : undefined, requeueAfterMs: POLL_MS };
+  if (imported || !imports(found.link)) return { ...outcome, requeueAfterMs: POLL_MS };
+  return { ...outcome, waitsFor: no('Importing', message), isStalled: state === 'Denied', requeueAfterMs: POLL_MS };
 }
 
 function describeLink({ link, status }: LinkedBucket, { bucket, nowMs }: LinkPass): LinkStatus {

@@ -22,7 +22,7 @@ async function bucketWith(first: Partial<BucketSpec>) {
   const send = clusterRouter(new Map(), 3);
   const link = {
     options: undefined as LinkOptions | undefined,
-    status: { State: 'Synced', Imported: true, DifferenceCount: 0 },
+    status: { State: 'Synced', Imported: true, DifferenceCount: 0, PendingObjects: 0 },
     behavior: 'obeys' as 'obeys' | 'refuses' | 'slow' | 'unreadable',
   };
   const answerLink = (method: string, body: string): string => {
@@ -54,13 +54,16 @@ async function bucketWith(first: Partial<BucketSpec>) {
   const pass = async (spec: Partial<BucketSpec>) => {
     const outcome = await kind.apply({ ...identity, spec: { ...BASE, ...spec }, status }, cluster);
     status = outcome.status;
-    return { ...outcome.ready, marks: status.settings };
+    return { ...outcome.ready, isStalled: outcome.isStalled, marks: status.settings };
   };
   assert.equal((await pass(first)).reason, 'InForce');
   return {
     link,
     pass,
-    remove: async () => (await kind.remove({ ...identity, spec: BASE, status }, cluster)).waitsFor,
+    remove: async () => {
+      const { waitsFor, isStalled = false } = await kind.remove({ ...identity, spec: BASE, status }, cluster);
+      return waitsFor && { ...waitsFor, isStalled };
+    },
     stored: async (query: string) => (await send(controlRequest('GET', `/sets?${query}`))).body,
   };
 }
@@ -151,4 +154,35 @@ test('a deletion ends a ReadOnly link that is Diverged', async () => {
   const { link, remove } = await bucketWith(linked('ReadOnly'));
   link.status.State = 'Diverged';
   assert.equal((await remove())?.reason, 'BucketNotEmpty');
+});
+
+for (const [State, PendingObjects, isStalled] of [
+  ['Syncing', 1, false],
+  ['Unavailable', 0, false],
+  ['Unavailable', 1, false],
+  ['Stuck', 1, true],
+  ['Denied', 1, true],
+  ['Suspended', 0, true],
+  ['Diverged', 0, true],
+] as const)
+  test(`a deletion ${isStalled ? 'stalls' : 'waits'} while its link is ${State}, with ${PendingObjects} pending`, async () => {
+    const { link, remove } = await bucketWith(linked('Backup'));
+    Object.assign(link.status, { State, PendingObjects });
+    assert.partialDeepStrictEqual(await remove(), { reason: 'BucketStillLinked', isStalled });
+  });
+
+test('a deletion stalls for a link that the resource no longer manages, and for objects', async () => {
+  const { link, pass, remove } = await bucketWith(linked('Backup'));
+  await pass({ omittedSettings: 'Keep' });
+  assert.partialDeepStrictEqual(await remove(), { reason: 'BucketStillLinked', isStalled: true });
+  link.options = undefined;
+  assert.partialDeepStrictEqual(await remove(), { reason: 'BucketNotEmpty', isStalled: true });
+});
+
+test('a first import stalls while the remote denies it', async () => {
+  const { link, pass } = await bucketWith(linked('ReadOnly'));
+  for (const State of ['Importing', 'Denied', 'Unavailable']) {
+    Object.assign(link.status, { State, Imported: false });
+    assert.partialDeepStrictEqual(await pass(linked('ReadOnly')), { reason: 'Importing', isStalled: State === 'Denied' });
+  }
 });
