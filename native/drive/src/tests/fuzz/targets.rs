@@ -15,6 +15,7 @@ use crate::ownership::known_owners::decode_owners;
 use crate::protocol::metadata::{LINK_MARK, pairs_of, value_of};
 use crate::protocol::{Ballot, Kind, Shows};
 use crate::repair::scrub_progress::ScrubProgress;
+use crate::repair::sync_point::SyncPoint;
 use crate::repair::unrecoverable::decode_unrecoverable;
 use crate::space::{ShardStart, decode_shares, encode_shares};
 use openlake_checksum::{Crc64, crc64, crc64_seeded};
@@ -274,6 +275,17 @@ fn of_format() -> Vec<Target> {
             covers: &["repair/scrub_progress.rs decode"],
             encode: |random| [random.bytes(16), vec![random.space() as u8], random.name()].concat(),
             decode: |bytes| ScrubProgress::decode(bytes).is_some(),
+            sealed: None,
+            seal: None,
+        },
+        Target {
+            name: "sync point",
+            covers: &["repair/sync_point.rs decode", "repair/change_log.rs decode"],
+            encode: |random| {
+                let positions = random.below(16) as usize;
+                random.bytes(8 + 17 * positions)
+            },
+            decode: |bytes| SyncPoint::decode(bytes).is_some(),
             sealed: None,
             seal: None,
         },
