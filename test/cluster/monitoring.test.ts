@@ -29,8 +29,8 @@ const TARGET_LABELS = ['namespace', 'instance', 'openlake_cluster', 'node_name',
 /** Metrics of Prometheus itself, and those that only nodes with TLS have (peer-tls.test.ts, s3-tls.test.ts). */
 const ELSEWHERE = ['up', 'openlake_peer_certificate_not_after_seconds', 'openlake_s3_certificate_not_after_seconds'];
 
-/** A link exports only its current state. test/console/links.test.ts and test/linked/loss-cases.ts bring about these. */
-const LINK_FAULTS: readonly LinkStatus['state'][] = ['Denied', 'Suspended', 'Stuck', 'Unavailable', 'Diverged'];
+/** A link exports only its current state. test/console/links.test.ts and the tests of test/linked bring about these. */
+const LINK_FAULTS: readonly LinkStatus['state'][] = ['Denied', 'Suspended', 'Stuck', 'Unavailable', 'Diverged', 'Degraded'];
 
 type Exported = ReadonlyMap<string, ReadonlyMap<string, ReadonlySet<string>>>;
 
