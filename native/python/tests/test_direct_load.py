@@ -1,16 +1,13 @@
 """Direct transfers use all cores of a node, and few of its connections."""
 
 import contextlib
-import os
 import random
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import botocore.session
 from local_cluster import RESOURCE, LocalCluster, options_of, wait_until
-from test_descriptors import count_sockets
-
-from openlake import Client
+from test_descriptors import connected, count_sockets
 
 MIB = 1 << 20
 DATA = random.Random(4).randbytes(8 * MIB) * 12
@@ -27,8 +24,7 @@ def cluster_with(folder, **replacements):
         options = options_of(cluster)
         botocore.session.Session().create_client("s3", **options).create_bucket(Bucket="load")
         before = count_sockets()
-        with Client("direct", concurrency=32, **options) as client:
-            wait_until("the probes", lambda: client.exists(["s3://load/a"]) and all(node["up"] for node in client.stats()["nodes"].values()))
+        with connected("s3://load/a", concurrency=32, **options) as client:
             yield cluster, client, before
 
 
@@ -46,7 +42,8 @@ def test_no_core_does_most_of_the_work_of_a_drive(new_folder):
             before = [cpu_ns_of_cores(pid) for pid in pids]
             for _ in range(4):
                 transfer()
-            used = [[end - start for start, end in zip(old, cpu_ns_of_cores(pid), strict=True)] for pid, old in zip(pids, before, strict=True)]
+            after = [cpu_ns_of_cores(pid) for pid in pids]
+            used = [[end - start for start, end in zip(*node, strict=True)] for node in zip(before, after, strict=True)]
             assert [len(cores) for cores in used] == [4] * 4
             return sum(max(cores) for cores in used) / sum(map(sum, used))
 
@@ -75,5 +72,5 @@ def test_a_client_of_a_wide_set_keeps_to_64_connections(new_folder):
         assert [future.result() for future in futures] == [True] * 4
         direct = client.stats()["transports"]["direct"]
         assert direct["sent_bytes"] == direct["received_bytes"] == 4 * len(DATA)
-        print(f"at most {max(counts)} connections at once, {client.stats()['connections']} in all, on {os.cpu_count()} CPUs")
+        print(f"at most {max(counts)} connections at once, {client.stats()['connections']} in all")
         assert max(counts) <= 64
