@@ -8,10 +8,15 @@ export function policyText(policy: unknown): string {
   return text === '{}' || text === 'null' ? '' : text;
 }
 
+/** None if the text is not a policy in JSON. */
+export function statementsOf(document: string): readonly Record<string, unknown>[] {
+  const policy = parseJson(document);
+  return [isObject(policy) ? policy['Statement'] : undefined].flat().filter(isObject);
+}
+
 /** The statements whose effect is not Allow, which includes a misspelled Deny. Undefined if the text has no statements to read. */
 export function denyStatements(document: string): readonly Record<string, unknown>[] | undefined {
-  const policy = parseJson(document);
-  const statements = [isObject(policy) ? policy['Statement'] : undefined].flat().filter(isObject);
+  const statements = statementsOf(document);
   return statements.length === 0 ? undefined : statements.filter((statement) => statement['Effect'] !== 'Allow');
 }
 

@@ -1,7 +1,7 @@
 /** Builds the IAM policy that grants a user access to buckets. Pure. */
 import { bucketArns, namesBucket } from '../../../node/names/namespace-protocol.ts';
-import { isObject, parseJson } from '../../../node/text/json.ts';
 import type { ACCESS_LEVELS } from '../../api/user.ts';
+import { statementsOf } from '../policy-text.ts';
 
 export type Access = (typeof ACCESS_LEVELS)[number];
 export type BucketAccess = { readonly name: string; readonly access: Access };
@@ -22,8 +22,7 @@ const TELLING = ['s3:Get*', 's3:PutObject', 's3:DeleteObject'];
 
 /** Whether a document of `accessPolicy` grants at least this level. */
 export function grantsAccess(document: string, { name, access }: BucketAccess): boolean {
-  const policy = parseJson(document);
-  const statements = [isObject(policy) ? policy['Statement'] : undefined].flat().filter(isObject);
+  const statements = statementsOf(document);
   const granted = new Set(statements.filter((one) => namesBucket(JSON.stringify(one), name)).flatMap((one) => one['Action']));
   return TELLING.every((action) => granted.has(action) || !ACTIONS[access].includes(action));
 }
