@@ -1,6 +1,6 @@
 """Random sequences of fsspec calls on OpenLake's filesystem, on s3fs and on a local folder. OPENLAKE_SEEDS=N tries N of them.
 
-Each call must give the result of s3fs, unless `difference` names a row of docs/operating/files.md.
+Each call must give the result of s3fs, unless `difference` names a row of docs/reference/client-limits.md.
 """
 
 import contextlib
@@ -243,7 +243,7 @@ def difference(step, ours, theirs, local):
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_calls_have_the_results_of_s3fs(s3, bucket, tmp_path, seed):
-    dice, folder, manual = random.Random(seed), tmp_path / "root", (ROOT / "docs/operating/files.md").read_text()
+    dice, folder, manual = random.Random(seed), tmp_path / "root", (ROOT / "docs/reference/client-limits.md").read_text()
     reference = s3fs.S3FileSystem(use_listings_cache=False, config_kwargs={"signature_version": "s3v4"})
     sides = Side(S3FileSystem(), f"{bucket}/ours", tmp_path / "ours"), Side(reference, f"{bucket}/s3fs", tmp_path / "s3fs")
     on_disk = Side(LocalFileSystem(auto_mkdir=True), str(folder), tmp_path / "local")
