@@ -42,8 +42,14 @@ export type FoundCluster = {
 
 export type ClusterLookup =
   | { readonly kind: 'found'; readonly cluster: FoundCluster }
-  /** `isGone`: there is no such resource, which may change. */
-  | { readonly kind: 'unusable'; readonly finding: Finding; readonly isGone: boolean };
+  | {
+      readonly kind: 'unusable';
+      readonly finding: Finding;
+      /** There is no such resource, which may change. */
+      readonly isGone: boolean;
+      /** Present while erasure sets are down. The nodes then accept no change but the revocation of a key. */
+      readonly forRevocations?: StorageClient | undefined;
+    };
 
 type Sources = { readonly client: KubeClient; readonly caches: Caches; readonly nowMs: () => number };
 
@@ -79,7 +85,8 @@ export function reachCluster({ namespace, clusterRef }: ClusterLookupKey, from: 
   // A full cluster still revokes keys and deletes buckets.
   if (storage === undefined || (ready?.status !== 'True' && ready?.reason !== 'SetsFull')) {
     const why = `OpenLakeCluster ${name} is not ready${ready === undefined ? '' : `: ${ready.message}`}`;
-    return { kind: 'unusable', finding: no('ClusterNotReady', why), isGone: false };
+    const isOutage = ready?.reason === 'SetsUnavailable' || ready?.reason === 'SetsUnknown';
+    return { kind: 'unusable', finding: no('ClusterNotReady', why), isGone: false, forRevocations: isOutage ? storage : undefined };
   }
   const isHome = home === namespace;
   // A resource from before these fields has none.

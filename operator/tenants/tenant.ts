@@ -2,6 +2,7 @@
 import type { Reason } from '../api/reasons.ts';
 import type { Finding } from '../plan/conditions.ts';
 import type { FoundCluster } from './find-cluster.ts';
+import type { StorageClient } from './storage-client.ts';
 
 export type Tenant<Spec, Status> = {
   readonly namespace: string;
@@ -43,6 +44,8 @@ export type TenantKind<Spec, Status> = {
   readonly apply: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<Outcome<Status>>;
   /** Revokes the namespace's access once the cluster no longer allows it. */
   readonly close?: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<void>;
+  /** Revokes the access keys that are due, while the cluster accepts no other change. */
+  readonly revokeKeys?: (tenant: Tenant<Spec, Status>, storage: StorageClient, state: { readonly isDeleted: boolean }) => Promise<void>;
   /** Removes what the resource created. Returns what it waits for, if anything. */
   readonly remove: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<Removal>;
   /** Records that the cluster was deleted, with everything that the resource created in it. */

@@ -245,7 +245,7 @@ function reportRetained(bucket: RawBucket, { record }: TenantOptions): void {
   record({ ...bucket, apiVersion, kind }, { type: 'Warning', reason: 'BucketRetained', message });
 }
 
-/** A cluster that is not ready is swept when it becomes ready. */
+/** A cluster that is not ready is swept when it becomes ready. While a set is down, the sweep deactivates keys, and then fails. */
 async function sweep(
   { namespace, name }: Place,
   options: TenantOptions,
@@ -253,10 +253,11 @@ async function sweep(
 ): Promise<WorkResult> {
   const cluster = options.caches.namespaces.get(namespace)?.clusters.get(name) as OpenLakeCluster | undefined;
   const lookup = reachCluster({ namespace, clusterRef: { name } }, options);
-  if (cluster === undefined || lookup.kind !== 'found') return { kind: 'done', requeueAfterMs: cluster && SWEEP_PERIOD_MS };
+  const storage = lookup.kind === 'found' ? lookup.cluster.storage : lookup.forRevocations;
+  if (cluster === undefined || storage === undefined) return { kind: 'done', requeueAfterMs: cluster && SWEEP_PERIOD_MS };
   const hasMore = await sweepUsers(cluster, {
     client: options.client,
-    storage: lookup.cluster.storage,
+    storage,
     cachedUsers: (of) => users.get(of)?.list(),
     failed,
     onOrphan: (user) => {

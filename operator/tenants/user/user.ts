@@ -46,6 +46,12 @@ export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus>
       const userName = userNameOf(user);
       if ((await findUser(storage, userName))?.namespace === user.namespace) await lockOut(storage, userName);
     },
+    revokeKeys: async (user, storage, { isDeleted }) => {
+      const [userName, { oldKey }] = [userNameOf(user), user.status];
+      const ended = oldKey !== undefined && Date.parse(oldKey.until) <= context.nowMs() ? oldKey.accessKeyId : undefined;
+      if ((isDeleted || ended !== undefined) && (await findUser(storage, userName))?.namespace === user.namespace)
+        await deleteKeys(storage, userName, (key) => isDeleted || key === ended);
+    },
     remove: async (user, { storage }) => {
       const userName = userNameOf(user);
       if ((await findUser(storage, userName))?.namespace === user.namespace) await removeUser(storage, userName);
@@ -262,11 +268,15 @@ async function createKeys(storage: StorageClient, UserName: string): Promise<Key
   return { accessKeyId, secretKey };
 }
 
+async function deleteKeys(storage: StorageClient, UserName: string, isDue: (key: string) => boolean): Promise<void> {
+  for (const AccessKeyId of await listAll(storage, 'ListAccessKeys', 'AccessKeyId', { UserName }))
+    if (isDue(AccessKeyId)) await unlessMissing(storage.iam('DeleteAccessKey', { UserName, AccessKeyId }));
+}
+
 /** Access keys are deleted first, which revokes all access. */
 async function removeUser(storage: StorageClient, UserName: string): Promise<void> {
   const of = { UserName };
-  for (const AccessKeyId of await listAll(storage, 'ListAccessKeys', 'AccessKeyId', of))
-    await unlessMissing(storage.iam('DeleteAccessKey', { UserName, AccessKeyId }));
+  await deleteKeys(storage, UserName, () => true);
   for (const GroupName of await listAll(storage, 'ListGroupsForUser', 'GroupName', of))
     await unlessMissing(storage.iam('RemoveUserFromGroup', { UserName, GroupName }));
   for (const PolicyName of await listPolicies(storage, UserName)) await removePolicy(storage, { UserName, PolicyName });

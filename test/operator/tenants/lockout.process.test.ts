@@ -37,6 +37,30 @@ test('a user whose resource went without its finalizer is locked out, and a late
   await assert.rejects(mayList(client, 'data'), { name: 'InvalidAccessKeyId' });
 });
 
+for (const reason of ['SetsUnavailable', 'SetsUnknown'] as const) {
+  test(`keys end on time while the cluster reports ${reason}`, async () => {
+    await using tenants = await runTenants([]);
+    const { store } = tenants.kube;
+    const [deleted, orphan, rotated] = [user(HOME, 'deleted'), user(HOME, 'orphan'), user(HOME, 'rotated')];
+    const spec = { buckets: [{ name: 'data', access: 'ReadOnly' }] };
+    await tenants.apply(bucket(HOME, 'data'), {});
+    for (const one of [deleted, orphan, rotated]) await tenants.apply(one, spec);
+    const [previous, ...others] = [tenants.clientOf(rotated), tenants.clientOf(deleted), tenants.clientOf(orphan)];
+    await tenants.apply(rotated, { ...spec, keys: { rotation: 'next' } });
+    tenants.allow('All', { notReady: 'set 1', reason });
+    const status = await tenants.waitFor(rotated, 'ClusterNotReady');
+    assert.equal(await mayList(previous, 'data'), true);
+
+    store.put(orphan, { ...store.get(orphan), metadata: { ...store.get(orphan)?.metadata, finalizers: [] } });
+    for (const one of [deleted, orphan]) store.remove(one);
+    store.put(rotated, { ...store.get(rotated), status: { ...status, oldKey: { ...status.oldKey, until: '2020-01-01T00:00:00Z' } } });
+    for (const client of [previous, ...others])
+      await eventually(async () => (await mayList(client, 'data').catch(String)).toString().startsWith('InvalidAccessKeyId'));
+    assert.equal(await mayList(tenants.clientOf(rotated), 'data'), true);
+    assert.notEqual(store.get(deleted), undefined);
+  });
+}
+
 test('users of namespaces that are not watched are locked out when these are deleted or closed', async () => {
   await using tenants = await runTenants([]);
   const { kube, storage } = tenants;

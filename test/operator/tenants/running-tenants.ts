@@ -2,6 +2,7 @@
 import { ListObjectsV2Command, type S3Client, S3ServiceException } from '@aws-sdk/client-s3';
 import { SHARED_FILE } from '../../../node/config/file.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
+import type { Reason } from '../../../operator/api/reasons.ts';
 import type { UserStatus } from '../../../operator/api/user.ts';
 import { createClient } from '../../../operator/kube/client.ts';
 import { startCaches } from '../../../operator/observe/caches.ts';
@@ -30,7 +31,7 @@ export const bucket: (namespace: string, name: string) => Resource = resourceOf(
 export const user: (namespace: string, name: string) => Resource = resourceOf('OpenLakeUser');
 
 /** Further fields of `allowedNamespaces`, and why the cluster is not ready. */
-type ClusterChange = { readonly complianceLock?: string; readonly selector?: object; readonly notReady?: string };
+type ClusterChange = { readonly complianceLock?: string; readonly selector?: object; readonly notReady?: string; readonly reason?: Reason };
 
 export type RunningTenants = AsyncDisposable & {
   readonly kube: FakeKube;
@@ -122,9 +123,9 @@ function portOf({ config }: NodeProcess): number {
 function putCluster(
   { store }: FakeKube,
   node: NodeProcess,
-  { notReady, ...allowedNamespaces }: ClusterChange & { readonly from: string },
+  { notReady, reason, ...allowedNamespaces }: ClusterChange & { readonly from: string },
 ): void {
-  const ready = { type: 'Ready', status: notReady === undefined ? 'True' : 'False', message: notReady ?? '' };
+  const ready = { type: 'Ready', status: notReady === undefined ? 'True' : 'False', reason, message: notReady ?? '' };
   const { metadata } = store.put(
     { collection: `/apis/openlake.dev/v1alpha1/namespaces/${HOME}/openlakeclusters`, name: 'lake' },
     {
