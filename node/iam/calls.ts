@@ -70,7 +70,7 @@ export async function run(
     authorize(operation, form, context);
     return work(context);
   };
-  if (operation.name === 'ListAccessKeys') return attempt(await service.revocations.appliedTo(present)).result;
+  if (operation.showsKeys) return attempt(await service.revocations.appliedTo(present)).result;
   if (isReadOnly) return attempt(present).result;
   // Unauthorized calls do not queue up with the changes.
   authorize(operation, form, { ...common, identities: present });

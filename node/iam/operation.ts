@@ -49,6 +49,7 @@ type Definition<Input> = {
   readonly name: string;
   readonly subject: Subject;
   readonly showsUse?: boolean;
+  readonly showsKeys?: boolean;
   readonly parameters: { readonly [Name in keyof Input]: Parameter<Input[Name]> };
   readonly run: (input: Input, context: Context) => Outcome;
 };
@@ -58,19 +59,22 @@ export type Operation = {
   readonly subject: Subject;
   /** Whether it shows when keys or roles were last used. */
   readonly showsUse: boolean;
+  /** Whether it shows the state of access keys, which includes revocations that are not complete. */
+  readonly showsKeys: boolean;
   /** All that it knows. */
   readonly parameters: readonly string[];
   /** Reads the parameters. Throws IamError for the first that is wrong. */
   readonly read: (form: Form) => (context: Context) => Outcome;
 };
 
-export function operation<Input>({ name, subject, showsUse = false, parameters, run }: Definition<Input>): Operation {
+export function operation<Input>({ name, subject, showsUse = false, showsKeys = false, parameters, run }: Definition<Input>): Operation {
   const fields = Object.keys(parameters) as (keyof Input & string)[];
   const nameOf = (field: keyof Input & string): string => parameters[field].ownName ?? field;
   return {
     name,
     subject,
     showsUse,
+    showsKeys,
     parameters: fields.map(nameOf),
     read: (form) => {
       const input = Object.fromEntries(fields.map((field) => [field, parameters[field](form, nameOf(field))])) as Input;

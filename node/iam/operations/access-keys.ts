@@ -78,6 +78,7 @@ export const accessKeys = [
   }),
   operation({
     name: 'ListAccessKeys',
+    showsKeys: true,
     subject: 'user',
     parameters: { ...owner, ...pageParameters },
     run: ({ UserName, ...page }, context) => {

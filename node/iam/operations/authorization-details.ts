@@ -31,6 +31,7 @@ const MAX_PAGE_BYTES = 256 << 10;
 
 export const authorizationDetails = operation({
   name: 'GetAccountAuthorizationDetails',
+  showsKeys: true,
   subject: 'list',
   parameters: { Filter: listOf(oneOf(...Object.keys(FILTERS)), { most: 5 }), ...pageParameters },
   run: ({ Filter, Marker, MaxItems }, context) => {

@@ -9,6 +9,7 @@ import { anyName, optional } from '../parameters.ts';
 
 export const listNamespaceUsers = operation({
   name: 'ListNamespaceUsers',
+  showsKeys: true,
   subject: 'list',
   parameters: { BucketName: optional(anyName), ...pageParameters },
   run: ({ BucketName, ...page }, { identities }) => {

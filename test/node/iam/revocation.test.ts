@@ -6,6 +6,7 @@ import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { ownerOfKey } from '../../../node/identity/identities.ts';
 import { Revocations } from '../../../node/identity/revocations.ts';
+import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
 import { memoryPrimitives } from '../s3/memory-primitives.ts';
 import { memoryIam, type Result } from './iam-fixture.ts';
 
@@ -44,6 +45,17 @@ test('a call that an intent cannot stand for fails, and leaves none', async () =
   cluster.takesIntents = false;
   assert.match(await iam.refusal('DeleteAccessKey', key), /^503 ServiceUnavailable: not stored/);
   assert.deepEqual(cluster.intents, []);
+});
+
+test('every call that lists keys shows the revocation', async () => {
+  const { cluster, iam, key } = await outage();
+  cluster.isDown = false;
+  await iam.call('TagUser', { UserName: 'alice', 'Tags.member.1.Key': NAMESPACE_TAG, 'Tags.member.1.Value': 'team' });
+  cluster.isDown = true;
+  await iam.call('UpdateAccessKey', { ...key, Status: 'Inactive' });
+  assert.match(JSON.stringify(await iam.call('ListAccessKeys', { UserName: 'alice' })), /"Status":"Inactive"/);
+  assert.match(JSON.stringify(await iam.call('GetAccountAuthorizationDetails', {})), /"Status":"Inactive"/);
+  assert.match(JSON.stringify(await iam.call('ListNamespaceUsers', {})), /"HasActiveKeys":"?false/);
 });
 
 test('an intent stays until the identities have its change', async () => {
