@@ -5,6 +5,7 @@
  */
 import type { V1Secret } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../api/cluster.ts';
+import type { Condition } from '../api/status.ts';
 import { configSecretName } from '../desired/names.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isNotFound, unless } from '../kube/errors.ts';
@@ -85,8 +86,7 @@ export function reachCluster({ namespace, clusterRef }: ClusterLookupKey, from: 
   // A full cluster still revokes keys and deletes buckets.
   if (storage === undefined || (ready?.status !== 'True' && ready?.reason !== 'SetsFull')) {
     const why = `OpenLakeCluster ${name} is not ready${ready === undefined ? '' : `: ${ready.message}`}`;
-    const isOutage = ready?.reason === 'SetsUnavailable' || ready?.reason === 'SetsUnknown';
-    return { kind: 'unusable', finding: no('ClusterNotReady', why), isGone: false, forRevocations: isOutage ? storage : undefined };
+    return { kind: 'unusable', finding: no('ClusterNotReady', why), isGone: false, forRevocations: isOutage(ready) ? storage : undefined };
   }
   const isHome = home === namespace;
   // A resource from before these fields has none.
@@ -104,6 +104,10 @@ export function reachCluster({ namespace, clusterRef }: ClusterLookupKey, from: 
       isApplyingConfig: isApplyingConfig(cluster),
     },
   };
+}
+
+function isOutage(ready: Condition | undefined): boolean {
+  return ready?.reason === 'SetsUnavailable' || ready?.reason === 'SetsUnknown';
 }
 
 function isApplyingConfig({ metadata, status }: OpenLakeCluster): boolean {
