@@ -1,7 +1,7 @@
 /** Clients without retries behind a load balancer, which takes a node out of service before it restarts. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { rawClient } from '../cluster/signed-request.ts';
+import { type RawClient, rawClient } from '../cluster/signed-request.ts';
 
 const BUCKET = '/under-load';
 /** Inline in the record, and staged. */
@@ -12,13 +12,20 @@ export type NodeLoad = {
   readonly end: () => Promise<number>;
 };
 
+type Work = {
+  /** The bodies by path, also those from before a restart. */
+  readonly written: Map<string, Buffer>;
+  /** Further requests of each round. */
+  readonly more: ((client: RawClient, name: string) => Promise<void>) | undefined;
+};
+
 export async function createLoadBucket(env: Readonly<Record<string, string>>): Promise<void> {
   using client = rawClient(env);
   assert.equal((await client.send('PUT', BUCKET)).status, 200);
 }
 
-/** Overwrites and reads keys of its own through one node. `written` holds their bodies, also those from before a restart. */
-export function loadNode(env: Readonly<Record<string, string>>, name: string, written: Map<string, Buffer>): NodeLoad {
+/** Overwrites and reads keys of its own through one node. */
+export function loadNode(env: Readonly<Record<string, string>>, name: string, { written, more }: Work): NodeLoad {
   const state = { isEnding: false, writes: 0 };
   const work = async (): Promise<void> => {
     using client = rawClient(env);
@@ -36,6 +43,7 @@ export function loadNode(env: Readonly<Record<string, string>>, name: string, wr
         written.set(path, body);
         state.writes += 1;
       }
+      await more?.(client, name);
     } while (!state.isEnding);
   };
   const over = work();

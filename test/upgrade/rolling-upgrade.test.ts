@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PREVIOUS_RELEASE } from '../provision/previous-release.mjs';
+import { startLinkedLoad } from './linked-load.ts';
 import { upgradeFrom } from './rolling-upgrade.ts';
 
-test(`nodes of ${PREVIOUS_RELEASE} serve alongside upgraded nodes`, async () => {
-  assert.ok((await upgradeFrom(PREVIOUS_RELEASE)) > 0);
+test(`nodes of ${PREVIOUS_RELEASE} serve alongside upgraded nodes, also linked buckets`, async () => {
+  await using links = await startLinkedLoad();
+  assert.ok((await upgradeFrom(PREVIOUS_RELEASE, links)) > 0);
 });

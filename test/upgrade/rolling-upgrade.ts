@@ -8,11 +8,17 @@ import { NodeProcess } from '../node/engine/node-process.ts';
 import { releaseFolder } from '../provision/previous-release.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import { createLoadBucket, loadNode, type NodeLoad } from './balanced-load.ts';
+import type { LinkedLoad } from './linked-load.ts';
+
+const OWN_DATA_PLANE = ['env', '-u', 'OPENLAKE_DATA_PLANE'];
 
 /** Returns how many writes and reads went through upgraded nodes. */
-export async function upgradeFrom(commit: string): Promise<number> {
+export async function upgradeFrom(commit: string, links?: LinkedLoad): Promise<number> {
   const main = join(releaseFolder(commit), 'node/main.ts');
-  await using cluster = await fourNodes({ encryption: { keys: [makeMasterKey('first')] } }, { main });
+  await using cluster = await fourNodes(
+    { encryption: { keys: [makeMasterKey('first')] }, ...(links && { remotes: links.remotes }) },
+    { main, under: OWN_DATA_PLANE },
+  );
   await using upgraded = new AsyncDisposableStack();
   const endpoints = cluster.configs.map(({ listen }) => `http://${listen.s3}`);
   const round = async (number: number): Promise<void> => {
@@ -22,8 +28,9 @@ export async function upgradeFrom(commit: string): Promise<number> {
   };
   const envOf = (index: number) => ({ ...cluster.envOf(cluster.root), AWS_ENDPOINT_URL: endpoints[index] ?? '' });
   const written = new Map<string, Buffer>();
-  const startLoad = (index: number): NodeLoad => loadNode(envOf(index), `node${index}`, written);
+  const startLoad = (index: number): NodeLoad => loadNode(envOf(index), `node${index}`, { written, more: links?.step });
   await createLoadBucket(envOf(0));
+  await links?.link(envOf(0));
   await round(0);
   const running = [...cluster.nodes];
   const loads = running.map((_, index) => startLoad(index));
@@ -38,5 +45,7 @@ export async function upgradeFrom(commit: string): Promise<number> {
   }
   // The last round ran while the cluster version rose; this one runs after the migrations.
   await round(cluster.nodes.length + 1);
-  return (await Promise.all(loads.map((load) => load.end()))).reduce((sum, writes) => sum + writes);
+  const writes = await Promise.all(loads.map((load) => load.end()));
+  await links?.verify(envOf(0));
+  return writes.reduce((sum, count) => sum + count);
 }

@@ -1,0 +1,96 @@
+/** A remote, a linked bucket of each mode, and requests without retries that keep their links busy during an upgrade. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import type { NodeConfig } from '../../node/config/schema.ts';
+import { LINK_MODES } from '../../node/text/link-options.ts';
+import { openlake } from '../cluster/cluster.ts';
+import { fourNodes } from '../cluster/four-nodes.ts';
+import { type RawClient, rawClient } from '../cluster/signed-request.ts';
+import { Bucket, randomObjects } from '../linked/bucket.ts';
+import type { Environment } from '../linked/remotes.ts';
+import { waitUntil } from '../support/wait.ts';
+
+const UPLOADING = ['backup', 'writeback'];
+
+export type LinkedLoad = AsyncDisposable & {
+  readonly remotes: NonNullable<NodeConfig['remotes']>;
+  readonly link: (env: Environment) => Promise<void>;
+  /** Creates, overwrites, deletes and fetches objects. Steps of the same name must not overlap. */
+  readonly step: (client: RawClient, name: string) => Promise<void>;
+  /** Both sides have exactly what the steps have left. */
+  readonly verify: (env: Environment) => Promise<void>;
+};
+
+export async function startLinkedLoad(): Promise<LinkedLoad> {
+  const stack = new AsyncDisposableStack();
+  const origin = stack.use(await fourNodes({}, { nodes: 1, drivesPerNode: 4 }));
+  const originClient = stack.use(rawClient(origin.envOf(origin.root)));
+  const remote = (bucket: string): Bucket => new Bucket([originClient], bucket);
+  const imported = randomObjects('imported/', 8, 100_000);
+  const written = new Map<string, Buffer>();
+  const steps = new Map<string, number>();
+
+  const link: LinkedLoad['link'] = async (env) => {
+    using client = rawClient(env);
+    await waitUntil('the cluster version of links', async () => {
+      return (await client.send('GET', '/', { query: 'openlake' })).body.includes('"direct"');
+    });
+    for (const mode of LINK_MODES) {
+      const bucket = mode.toLowerCase();
+      await remote(bucket).must('PUT', '');
+      if (mode !== 'Backup') await remote(bucket).put(imported);
+      await remoteCommand(env, [
+        'link',
+        bucket,
+        '--to',
+        `origin/${bucket}`,
+        '--mode',
+        mode,
+        ...(mode === 'Backup' ? ['--deletes', 'Mirror'] : []),
+      ]);
+    }
+  };
+
+  const step: LinkedLoad['step'] = async (client, name) => {
+    const number = steps.get(name) ?? 0;
+    steps.set(name, number + 1);
+    // Most new keys are never written again, so no later upload can hide a lost one.
+    const objects = { [`${name}/${number}`]: randomBytes(number % 16 === 0 ? 600_000 : 2000), [`${name}/latest`]: randomBytes(2000) };
+    // Old enough to have been uploaded.
+    const deleted = number % 4 === 2 ? `${name}/${number / 2}` : undefined;
+    for (const bucket of UPLOADING.map((one) => new Bucket([client], one))) {
+      await bucket.put(objects);
+      await bucket.assertServes(objects);
+      if (deleted !== undefined) await bucket.must('DELETE', deleted);
+    }
+    for (const [key, body] of Object.entries(objects)) written.set(key, body);
+    if (deleted !== undefined) written.delete(deleted);
+    const [key, body] = Object.entries(imported)[number % 8] ?? assert.fail('no object');
+    const readOnly = new Bucket([client], 'readonly');
+    await readOnly.assertServes({ [key]: body });
+    await readOnly.must('POST', '', { query: `remote-evict&prefix=${encodeURIComponent(key)}` });
+  };
+
+  const verify: LinkedLoad['verify'] = async (env) => {
+    using client = rawClient(env);
+    for (const bucket of UPLOADING) {
+      const expected = { ...(bucket === 'writeback' && imported), ...Object.fromEntries(written) };
+      await remoteCommand(env, ['flush', bucket]);
+      await remote(bucket).assertHolds(expected);
+      // These judge by the records that both releases have written.
+      await remoteCommand(env, ['verify', bucket]);
+      if (bucket === 'writeback') await remoteCommand(env, ['evict', bucket]);
+      await new Bucket([client], bucket).assertHolds(expected);
+    }
+    await new Bucket([client], 'readonly').assertHolds(imported);
+  };
+
+  const { access_key, secret_key } = origin.root;
+  const remotes = [{ name: 'origin', endpoint: `http://${origin.config.listen.s3}`, access_key, secret_key }];
+  return { remotes, link, step, verify, [Symbol.asyncDispose]: () => stack.disposeAsync() };
+}
+
+async function remoteCommand(env: Environment, words: readonly string[]): Promise<void> {
+  const { code, stdout, stderr } = await openlake(['remote', ...words], env);
+  assert.equal(code, 0, `openlake remote ${words.join(' ')}: ${stdout}${stderr}`);
+}
