@@ -163,6 +163,25 @@ def test_a_failure_or_a_difference_raises_on_all_ranks_and_leaves_the_group_usab
             assert re.search(pattern, outcome), (rank, outcome)
 
 
+def test_iterators_that_the_ranks_advance_in_different_orders_do_not_mix_their_models(prefix):
+    for number in range(2):
+        save_file({"weight": torch.full((100,), number)}, f"{prefix}{number}.safetensors")
+
+    def job(rank):
+        streams = [iter_tensors(f"{prefix}{number}.safetensors", group=dist.group.WORLD) for number in range(2)]
+        with pytest.raises(ValueError, match="differ in an exchange: rank 1 .*/1.safetensors.*/0.safetensors"):
+            dict(streams[rank])
+        streams[1 - rank].close()
+
+    on_ranks(2, job)
+
+
+def test_a_group_opens_only_the_files_of_its_names(prefix, origin):
+    save_file({"a": torch.ones(4), "b": torch.ones(4)}, prefix, max_shard_bytes=1)
+    origin.delete(next(info.url for info in origin.list(prefix) if "00002-of" in info.url))
+    assert on_ranks(2, lambda _: list(load_file(prefix, names=["a"], group=dist.group.WORLD))) == [["a"]] * 2
+
+
 def test_a_shared_stream_needs_its_bound_and_not_the_model(prefix):
     def peak_mib():
         return int(re.search(r"VmHWM:\s*(\d+)", Path("/proc/self/status").read_text())[1]) >> 10

@@ -12,7 +12,7 @@ import torch.distributed as dist
 
 from .. import Client, ObjectInfo
 from .._threads import Workers, in_parallel, result_of
-from ._group import Ranks
+from ._group import Ranks, digest_of
 from ._process import progress_bar
 from ._tensors import CPU, allocate, copy_into, span_elements, synchronize
 from ._transfer import Read, Stored, begin_reads, read_tensors
@@ -48,7 +48,7 @@ def shared_elements(ranks: Ranks, blocks: Iterable[Block]) -> dict[Stored, range
 
 
 def exchange(
-    client: Client, ranks: Ranks, shared: Mapping[Stored, range], target: torch.device, round_bytes: int
+    client: Client, ranks: Ranks, shared: Mapping[Stored, range], url: str, target: torch.device, round_bytes: int
 ) -> Generator[Segment, None, None]:
     """Yields all elements in order, each segment valid until the next. Only the fetches run on other threads."""
     spans, device = list(shared.items()), ranks.device_for(target)
@@ -75,13 +75,15 @@ def exchange(
         whole = allocate((share_bytes * ranks.size,), torch.uint8, device)
         shares = [allocate((share_bytes,), torch.uint8) for _ in range(_ROUNDS_AHEAD + 1)]
     rounds, workers = range(0, positions[-1], len(whole)), Workers(_ROUNDS_AHEAD)
+    # Several iterators can be open on one group, and the ranks might advance them in different orders.
+    load = f"{url} (selection {digest_of(spans):x})"
     try:
         pending = deque(workers.submit(fetch, number) for number in range(min(_ROUNDS_AHEAD, len(rounds))))
         for number, position in enumerate(rounds):
             own = result_of(pending.popleft())
             if number + _ROUNDS_AHEAD < len(rounds):
                 pending.append(workers.submit(fetch, number + _ROUNDS_AHEAD))
-            ranks.concatenate(own, whole)
+            ranks.concatenate(f"round {number} of {load}", own, whole)
             for stored, first, part in segments(position, whole):
                 yield stored, first, part.view(stored.dtype)
                 if workers.is_inherited:
@@ -123,7 +125,7 @@ def read_together(client: Client, ranks: Ranks | None, reads: Sequence[Read], ur
     total_bytes = sum(len(span) * stored.dtype.itemsize for stored, span in shared.items())
     with (
         progress_bar("Loading", url, total_bytes, progress and bool(shared)) as advance,
-        contextlib.closing(exchange(client, ranks, shared, device, ROUND_BYTES)) as segments,
+        contextlib.closing(exchange(client, ranks, shared, url, device, ROUND_BYTES)) as segments,
     ):
         for stored, first, elements in segments:
             for read in by_stored.get(stored, ()):

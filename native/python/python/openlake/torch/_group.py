@@ -20,6 +20,11 @@ from ._tensors import CPU
 T = TypeVar("T")
 
 
+def digest_of(value: object) -> int:
+    """It fits a tensor of int64, also when negated."""
+    return int.from_bytes(hashlib.sha256(ascii(value).encode()).digest()[:7], "little")
+
+
 class Ranks:
     """All ranks of the group must call the same methods in the same order, on the thread that runs their other collectives."""
 
@@ -53,7 +58,7 @@ class Ranks:
     def check(self, what: str, values: Sequence[str] = (), problem: str | None = None) -> None:
         """Raises if another rank has failed, or has other values."""
         described = [what, *values]
-        digest = int.from_bytes(hashlib.sha256(ascii(described).encode()).digest()[:7], "little")
+        digest = digest_of(described)
         with self._collective():
             flags = torch.tensor([int(problem is not None), digest, -digest], device=self.device_for(CPU))
             dist.all_reduce(flags, dist.ReduceOp.MAX, self._group)
@@ -100,10 +105,15 @@ class Ranks:
             dist.all_reduce(tensor, operation, self._group)
         return tensor.tolist()
 
-    def concatenate(self, own: torch.Tensor, whole: torch.Tensor) -> None:
-        """Fills `whole`, which must be no inference tensor, with the bytes of all ranks."""
+    def agree(self, value: object) -> bool:
+        """Whether all ranks have this value."""
+        highest, negated_lowest = self.reduce([digest := digest_of(value), -digest], dist.ReduceOp.MAX)
+        return highest == -negated_lowest
+
+    def concatenate(self, what: str, own: torch.Tensor, whole: torch.Tensor) -> None:
+        """Fills `whole`, which must be no inference tensor, with the bytes of all ranks. `what` tells it from those of other loads."""
         own = own.to(whole.device)
-        self.check("an exchange", [f"{len(own)} bytes", f"the device {whole.device.type}"])
+        self.check("an exchange", [what, f"{len(own)} bytes", f"the device {whole.device.type}"])
         with self._collective():
             dist.all_gather(list(whole.chunk(self.size)), own, self._group)
 

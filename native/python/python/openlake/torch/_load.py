@@ -75,11 +75,12 @@ def load_file(
 
 
 def _find(client: Client, url: str, wanted: Callable[[str], bool] | Collection[str], ranks: Ranks | None) -> dict[str, Header]:
-    """A group reads the versions that its first rank has found. That one does not know which tensors the others want."""
+    """A group reads the versions that its first rank has found. That one looks for all tensors, unless the ranks name the same."""
     if ranks is None:
         return find_tensors(client, url, wanted)
     ranks.check("url", [repr(url)])
-    return ranks.of_first(lambda: find_tensors(client, url, lambda _: True))
+    is_same = ranks.agree(None if callable(wanted) else sorted(wanted)) and not callable(wanted)
+    return ranks.of_first(lambda: find_tensors(client, url, wanted if is_same else lambda _: True))
 
 
 def _select(client: Client, url: str, names: _Names, slices: _Slices, ranks: Ranks | None) -> list[_Selected]:
@@ -219,7 +220,7 @@ def _exchanged(
         yield "", torch.empty(0, device=CPU)
         # The exchange gets half of the limit, for five rounds: one, the collective's copies of it, and the shares ahead.
         round_bytes = min(ROUND_BYTES, max(limit // 10, _LEAST_ROUND_BYTES))
-        segments = stack.enter_context(contextlib.closing(exchange(client, ranks, shared, device, round_bytes)))
+        segments = stack.enter_context(contextlib.closing(exchange(client, ranks, shared, url, device, round_bytes)))
         unshared = [each for each in selected if each.stored not in shared]
         own = stack.enter_context(contextlib.closing(_stream(client, unshared, device, url, limit // 2, False)))
         advance = stack.enter_context(progress_bar("Loading", url, sum(map(_Selected.size, selected)), progress))
