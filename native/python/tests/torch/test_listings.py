@@ -19,7 +19,7 @@ from ranks import FORK, on_ranks
 from torch.utils.data import DataLoader
 
 from openlake import Client, ObjectInfo, OpenLakeError
-from openlake.torch import IterableDataset, MapDataset, _datasets, _listing, _order, _relay, write_index
+from openlake.torch import IterableDataset, MapDataset, _datasets, _host_files, _listing, _order, _relay, write_index
 
 RANKS = int(os.environ.get("OPENLAKE_TEST_RANKS", 3))
 URL = operator.attrgetter("url")
@@ -147,6 +147,8 @@ def test_a_rank_without_a_process_group_takes_over_from_a_killed_one(prefix, url
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
 def test_an_index_replaces_the_listing(bucket_url, prefix, urls, proxy, proxied):
     write_index(prefix, index := f"{bucket_url}/index")
+    with pytest.raises(FileNotFoundError, match="has no objects"):
+        write_index(prefix + "misspelled/", index)
     proxied.put_from(prefix + "later", b"")
     dataset = IterableDataset(prefix, URL, index=index, shuffle=True, client=proxied)
     assert list(dataset) == list(IterableDataset(urls, URL, shuffle=True))
@@ -176,6 +178,34 @@ def test_without_a_temporary_folder_all_is_in_memory(prefix, urls, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", "/nonexistent")
     monkeypatch.setattr(_order, "_MAX_PRIVATE_SAMPLES", 0)
     assert list(IterableDataset(prefix, URL, shuffle=True)) == expected
+
+
+def test_select_sees_each_url_once_if_the_temporary_folder_is_full(prefix, urls, monkeypatch):
+    monkeypatch.setattr(tempfile, "TemporaryFile", lambda: Path("/dev/full").open("r+b"))  # noqa: SIM115
+    seen = []
+    assert list(IterableDataset(prefix, URL, select=lambda url: seen.append(url) or len(seen) % 3 == 1)) == urls[::3]
+
+
+def test_a_file_system_that_ignores_modes_gets_one_write(monkeypatch):
+    monkeypatch.setattr(os, "fchmod", lambda *_: None)
+    contents = [b"once"]
+    with _host_files.host_file(os.getpid(), lambda file: file.write(contents.pop())) as file:
+        assert os.pread(file.fileno(), 9, 0) == b"once"
+
+
+def test_a_job_does_not_wait_for_another_that_reads_the_same_index(bucket_url, prefix, urls, monkeypatch):
+    write_index(prefix, index := f"{bucket_url}/index")
+    for name, value in {"RANK": "0", "WORLD_SIZE": "2", "MASTER_ADDR": "127.0.0.1", "MASTER_PORT": "1"}.items():
+        monkeypatch.setenv(name, value)
+
+    class Suspended(Client):
+        def get_ranges_into(self, *arguments):
+            monkeypatch.setenv("MASTER_PORT", "2")
+            (other := FORK.Process(target=lambda: MapDataset(prefix, index=index))).start()
+            wait_until("the other job", lambda: other.exitcode == 0)
+            return super().get_ranges_into(*arguments)
+
+    assert len(MapDataset(prefix, index=index, client=Suspended())) == len(urls)
 
 
 @pytest.mark.parametrize("private_samples", [0, 1000])

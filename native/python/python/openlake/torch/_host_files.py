@@ -66,7 +66,7 @@ def host_file(identity: object, write: Callable[[IO[bytes]], None]) -> IO[bytes]
             file = unless_complete.enter_context(_open(path))
             fcntl.flock(file, fcntl.LOCK_EX)
             try:
-                if _has_name(file, path):
+                if is_writer := _has_name(file, path):
                     try:
                         file.truncate(0)
                         write(file)
@@ -76,6 +76,7 @@ def host_file(identity: object, write: Callable[[IO[bytes]], None]) -> IO[bytes]
                     os.fchmod(file.fileno(), _COMPLETE_MODE)
             finally:
                 fcntl.flock(file, fcntl.LOCK_UN)
-            if stat.S_IMODE(os.fstat(file.fileno()).st_mode) == _COMPLETE_MODE:
+            # Some file systems ignore modes. Each process then writes its own file.
+            if is_writer or stat.S_IMODE(os.fstat(file.fileno()).st_mode) == _COMPLETE_MODE:
                 unless_complete.pop_all()
                 return file

@@ -1,6 +1,7 @@
 """Gets the listing of a dataset's prefix: from the store once for all ranks that ask at the same time, or from an index."""
 
 import io
+import itertools
 import os
 from collections.abc import Callable, Iterator
 from typing import IO
@@ -31,7 +32,12 @@ def _spooled(identity: object, write: Callable[[IO[bytes]], None], name: str = "
 
 
 def _job() -> object:
-    """Equal on the ranks of a job. Another job may have written objects after a listing of this one began."""
+    """Equal on the ranks of a job, and None for a single process.
+
+    Jobs share nothing: another may be suspended, or may have written objects after a listing of this one began.
+    """
+    if (known_ranks() or (0, 1))[1] == 1:
+        return None
     master = os.environ.get("MASTER_ADDR"), os.environ.get("MASTER_PORT")
     return master if all(master) else store_address() or os.getppid()
 
@@ -40,10 +46,10 @@ def _list_once(client: Client, prefix: str) -> Listing:
     def pieces() -> Iterator[bytes]:
         return encode(_listed(client, prefix))
 
-    if (known_ranks() or (0, 1))[1] == 1:
+    if (job := _job()) is None:
         return _spooled(None, lambda file: file.writelines(pieces()))
     identity = client.stats()["endpoint_url"], prefix, os.environ.get("TORCHELASTIC_RESTART_COUNT")
-    return _spooled((_job(), identity), lambda file: write_once(identity, pieces, file))
+    return _spooled((job, identity), lambda file: write_once(identity, pieces, file))
 
 
 def _read_index(client: Client, prefix: str, url: str) -> Listing:
@@ -54,7 +60,7 @@ def _read_index(client: Client, prefix: str, url: str) -> Listing:
             client.get_ranges_into(info, [(start, piece := bytearray(min(_COPIED_BYTES, info.size - start)))])
             file.write(piece)
 
-    listing = _spooled((client.stats()["endpoint_url"], info), copy, url)
+    listing = _spooled(None if (job := _job()) is None else (job, client.stats()["endpoint_url"], info), copy, url)
     if listing.prefix != prefix:
         raise ValueError(f"index is {url!r}, which lists {listing.prefix!r}: expected an index of {prefix!r}")
     return listing
@@ -64,8 +70,9 @@ def listing_of(client: Client, prefix: str, index: str | None, select: Callable[
     whole = _list_once(client, prefix) if index is None else _read_index(client, prefix, index)
     if select is None:
         return whole
-    # Functions cannot be compared, so each process applies its own.
-    return _spooled(None, lambda file: file.writelines(encode(entry for entry in whole if select(entry[0]))))
+    # Functions cannot be compared, so each process applies its own. It does so once, because a predicate may have a state.
+    accepted = bytes(bool(select(url)) for url, _ in whole)
+    return _spooled(None, lambda file: file.writelines(encode(whole[each] for each in itertools.compress(range(len(whole)), accepted))))
 
 
 def write_index(prefix: str, url: str, *, client: Client | None = None) -> None:
@@ -77,11 +84,15 @@ def write_index(prefix: str, url: str, *, client: Client | None = None) -> None:
         client: By default, a client that is configured by the environment.
 
     Raises:
+        FileNotFoundError: The prefix has no objects.
         ValueError: `url` is below the prefix, where it would be a sample.
     """
     if url.startswith(prefix):
         raise ValueError(f"url is {url!r}: expected one that does not start with {prefix!r}, because the index would be a sample")
     client = client_or_default(client)
+    entries = _listed(client, prefix)
+    if (first := next(entries, None)) is None:
+        raise FileNotFoundError(f"{prefix} has no objects")
     with client.open(url, "wb") as file:
-        for piece in encode(_listed(client, prefix), prefix):
+        for piece in encode(itertools.chain([first], entries), prefix):
             file.write(piece)
