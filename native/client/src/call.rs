@@ -22,6 +22,7 @@ pub struct Call<'a> {
     /// Only worker threads have it.
     stop: Option<&'a AtomicBool>,
     unreported_bytes: Arc<AtomicU64>,
+    waits_for_sets: Cell<bool>,
 }
 
 impl<'a> Call<'a> {
@@ -33,7 +34,17 @@ impl<'a> Call<'a> {
             is_cancelled: Cell::new(false),
             stop: None,
             unreported_bytes: Arc::default(),
+            waits_for_sets: Cell::new(true),
         }
+    }
+
+    /// Without it, the retries of a request end when two responses name the same unavailable erasure set. Parallel parts always wait.
+    pub fn set_waits_for_sets(&self, waits: bool) {
+        self.waits_for_sets.set(waits);
+    }
+
+    pub(crate) fn waits_for_sets(&self) -> bool {
+        self.waits_for_sets.get()
     }
 
     /// The completed bytes that the observer has not seen.

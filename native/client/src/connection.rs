@@ -118,7 +118,7 @@ impl Connection {
     /// Connects to `address`. With `ca_bundle`, the certificate must be valid for `server_name`.
     pub(crate) fn open(
         wait: Wait<'_>,
-        descriptors: &'static Descriptors,
+        descriptors: &Descriptors,
         address: &Endpoint,
         server_name: &str,
         ca_bundle: Option<&CaBundle>,
@@ -129,7 +129,7 @@ impl Connection {
         let mut stream = wait.until(|| connecting.finish()).map_err(|error| match error.kind {
             Kind::Cancelled => error,
             _ if error.is_shortage() => {
-                descriptors.close_idle(0);
+                descriptors.close_idle();
                 error.about("this process cannot open a connection")
             }
             _ => Error::new(Kind::Unreachable, "ConnectionFailed", format!("cannot connect: {}", error.message)),

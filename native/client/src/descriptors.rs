@@ -1,9 +1,10 @@
-//! Bounds the connections of a process: by the sum of its clients' allowances, and by half of its limit for file descriptors.
+//! Bounds connections: those of a client by its allowance, and those of a process by half of its limit for file descriptors.
 //!
 //! A request waits for a permit, and an idle connection is closed when a new one needs its place. Connections to holders have a queue of
 //! their own: a transfer takes them all at once, perhaps while it has the permit of its request, and never the other way round.
 
 use crate::call::{Call, lock};
+use crate::config::Config;
 use crate::error::{Error, Result};
 use openlake_io::{Instant, blocking};
 use std::collections::VecDeque;
@@ -12,7 +13,9 @@ use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 /// More than any process may open.
-pub(crate) const UNLIMITED: usize = 1 << 20;
+const UNLIMITED: usize = 1 << 20;
+/// With two for each node, thousands of clients fit the nodes' default limit.
+const MIN_CONNECTIONS: usize = 64;
 /// Requests leave this many connections to holders: those of one transfer with 12 + 4.
 const LEFT_FOR_HOLDERS: usize = 16;
 /// Beyond this many, half of all connections stay idle. Otherwise a transfer with another set would have to replace most of its own.
@@ -22,6 +25,13 @@ const BUSY_HOLDERS: usize = 48;
 const REQUEST_STALL: Duration = Duration::from_secs(1);
 /// A direct transfer gives up instead, and is relayed.
 const HOLDERS_STALL: Duration = Duration::from_secs(10);
+
+/// The connections that a client may have to a cluster with so many `nodes`. `None` is another store, which sets its own limits, and may
+/// be so far away that many requests must be in flight.
+pub(crate) fn allowance(config: &Config, nodes: Option<usize>) -> usize {
+    let of_cluster = nodes.map(|nodes| MIN_CONNECTIONS.max(nodes.max(config.concurrency).saturating_mul(2)));
+    config.max_connections.or(of_cluster).unwrap_or(UNLIMITED)
+}
 
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
@@ -58,14 +68,10 @@ impl<T: Send> Closable for Mutex<Option<T>> {
     }
 }
 
+/// The connections of a client, or of a process.
 #[derive(Default)]
-pub(crate) struct Descriptors {
-    pid: u32,
-    /// That of the process from which this one was forked. Its locks may be in any state.
-    parent: Option<&'static Descriptors>,
-    child: OnceLock<Box<Descriptors>>,
-    budget: AtomicUsize,
-    allowances: AtomicUsize,
+struct Budget {
+    limit: AtomicUsize,
     open: AtomicUsize,
     /// By purpose.
     queues: Mutex<[Queue; 2]>,
@@ -75,78 +81,75 @@ pub(crate) struct Descriptors {
 }
 
 /// Counts an open connection. Dropping it takes no lock, so a forked child can drop an inherited one.
-pub(crate) struct Descriptor(&'static Descriptors);
+pub(crate) struct Descriptor([Arc<Budget>; 2]);
 
 impl Drop for Descriptor {
     fn drop(&mut self) {
-        self.0.open.fetch_sub(1, Ordering::Relaxed);
+        for budget in &self.0 {
+            budget.open.fetch_sub(1, Ordering::Relaxed);
+        }
     }
 }
 
-/// The connections that one client adds to the budget of its process.
-pub(crate) struct Allowance {
-    descriptors: &'static Descriptors,
-    count: AtomicUsize,
-}
-
-impl Allowance {
-    pub(crate) fn set(&self, count: usize) {
-        let count = count.min(UNLIMITED);
-        self.descriptors.allowances.fetch_add(count, Ordering::Relaxed);
-        self.descriptors
-            .allowances
-            .fetch_sub(self.count.swap(count, Ordering::Relaxed), Ordering::Relaxed);
-        self.descriptors.read_budget();
-    }
-}
-
-impl Drop for Allowance {
-    fn drop(&mut self) {
-        self.set(0);
-    }
-}
-
-pub(crate) struct Permit {
-    descriptors: &'static Descriptors,
+/// What a permit has taken from one budget.
+struct Share<'a> {
+    budget: &'a Budget,
     purpose: Purpose,
     count: usize,
 }
 
-impl Permit {
-    /// Returns the connections beyond `count`.
-    pub(crate) fn shrink_to(&mut self, count: usize) {
-        let mut queues = lock(&self.descriptors.queues);
+impl Share<'_> {
+    fn shrink_to(&mut self, count: usize) {
+        let mut queues = lock(&self.budget.queues);
         let (queue, returned) = (&mut queues[self.purpose as usize], self.count.saturating_sub(count));
         (queue.taken, self.count) = (queue.taken - returned, self.count - returned);
         if !queue.waiting.is_empty() {
             queue.moved_at = blocking::now();
         }
         if queues.iter().any(|queue| !queue.waiting.is_empty()) {
-            self.descriptors.changed.notify_all();
+            self.budget.changed.notify_all();
         }
-    }
-
-    pub(crate) fn count(&self) -> usize {
-        self.count
     }
 }
 
-impl Drop for Permit {
+impl Drop for Share<'_> {
     fn drop(&mut self) {
         self.shrink_to(0);
     }
 }
 
-impl Descriptors {
-    pub(crate) fn of_process() -> &'static Descriptors {
-        static FIRST: OnceLock<Box<Descriptors>> = OnceLock::new();
+pub(crate) struct Permit<'a>([Share<'a>; 2]);
+
+impl Permit<'_> {
+    /// Returns the connections beyond `count`.
+    pub(crate) fn shrink_to(&mut self, count: usize) {
+        self.0.iter_mut().for_each(|share| share.shrink_to(count));
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.0[0].count
+    }
+}
+
+#[derive(Default)]
+struct Process {
+    pid: u32,
+    /// The process from which this one was forked. Its locks may be in any state.
+    parent: Option<&'static Process>,
+    child: OnceLock<Box<Process>>,
+    budget: Arc<Budget>,
+}
+
+impl Process {
+    fn current() -> &'static Process {
+        static FIRST: OnceLock<Box<Process>> = OnceLock::new();
         let (pid, mut link, mut parent) = (std::process::id(), &FIRST, None);
         loop {
-            let found: &'static Descriptors = link.get_or_init(|| {
-                Box::new(Descriptors {
+            let found: &'static Process = link.get_or_init(|| {
+                Box::new(Process {
                     pid,
                     parent,
-                    ..Descriptors::default()
+                    ..Process::default()
                 })
             });
             if found.pid == pid && found.child.get().is_none() {
@@ -156,41 +159,94 @@ impl Descriptors {
         }
     }
 
-    /// For a new client, which does not know its server yet.
-    pub(crate) fn allowance(&'static self) -> Allowance {
-        let allowance = Allowance {
-            descriptors: self,
-            count: AtomicUsize::new(0),
-        };
-        allowance.set(UNLIMITED);
-        allowance
-    }
-
-    /// What the limit of open files leaves. A program may change that at any time.
-    fn open_files(&self) -> usize {
+    /// A program may change its limit of open files at any time.
+    fn read_limit(&self) {
         let limit = blocking::open_files_limit().min(UNLIMITED as u64) as usize;
         let ancestors = std::iter::successors(self.parent, |parent| parent.parent);
-        let inherited: usize = ancestors.map(|parent| parent.open.load(Ordering::Relaxed)).sum();
-        (limit / 2).saturating_sub(inherited).max(limit / 8)
+        let inherited: usize = ancestors.map(|parent| parent.budget.open.load(Ordering::Relaxed)).sum();
+        self.budget.set_limit((limit / 2).saturating_sub(inherited).max(limit / 8));
+    }
+}
+
+/// The two budgets that a client's connections count against.
+pub(crate) struct Descriptors {
+    own: Arc<Budget>,
+    process: &'static Process,
+}
+
+impl Descriptors {
+    pub(crate) fn new(allowance: usize) -> Descriptors {
+        let descriptors = Descriptors {
+            own: Arc::default(),
+            process: Process::current(),
+        };
+        descriptors.set_allowance(allowance);
+        descriptors
     }
 
-    fn read_budget(&self) -> usize {
-        let budget = self.open_files().min(self.allowances.load(Ordering::Relaxed)).max(2);
-        self.budget.store(budget, Ordering::Relaxed);
-        budget
+    pub(crate) fn set_allowance(&self, allowance: usize) {
+        self.own.set_limit(allowance);
+        self.process.read_limit();
+    }
+
+    /// The client's is first, so that a request which waits for it holds nothing that other clients need.
+    fn budgets(&self) -> [&Arc<Budget>; 2] {
+        [&self.own, &self.process.budget]
     }
 
     /// The most connections that may be in use for a purpose.
     pub(crate) fn capacity(&self, purpose: Purpose) -> usize {
-        let budget = self.budget.load(Ordering::Relaxed);
+        self.own.capacity(purpose).min(self.process.budget.capacity(purpose))
+    }
+
+    /// Waits until `count` more connections may be in use.
+    pub(crate) fn permit(&self, call: &Call<'_>, purpose: Purpose, count: usize) -> Result<Permit<'_>> {
+        let [own, process] = self.budgets();
+        Ok(Permit([own.take(call, purpose, count)?, process.take(call, purpose, count)?]))
+    }
+
+    /// Makes room for a new connection.
+    pub(crate) fn open(&self) -> Descriptor {
+        self.process.read_limit();
+        Descriptor(self.budgets().map(|budget| {
+            budget.open.fetch_add(1, Ordering::Relaxed);
+            budget.close_idle(budget.limit.load(Ordering::Relaxed));
+            Arc::clone(budget)
+        }))
+    }
+
+    /// Closes the idle connections of all clients.
+    pub(crate) fn close_idle(&self) {
+        self.process.budget.close_idle(0);
+    }
+
+    pub(crate) fn park<T: Send + 'static>(&self, connection: T) -> Parked<T> {
+        let parked = Arc::new(Mutex::new(Some(connection)));
+        for budget in self.budgets() {
+            let mut idle = lock(&budget.idle);
+            if idle.len() > 2 * budget.open.load(Ordering::Relaxed) + 16 {
+                idle.retain(|entry| entry.strong_count() > 0);
+            }
+            idle.push_back(Arc::<Mutex<Option<T>>>::downgrade(&parked));
+        }
+        Parked(parked)
+    }
+}
+
+impl Budget {
+    fn set_limit(&self, limit: usize) {
+        self.limit.store(limit.clamp(2, UNLIMITED), Ordering::Relaxed);
+    }
+
+    fn capacity(&self, purpose: Purpose) -> usize {
+        let budget = self.limit.load(Ordering::Relaxed);
         match purpose {
             Purpose::Request => budget - LEFT_FOR_HOLDERS.min(budget * 3 / 4),
             Purpose::Holders => (budget * 3 / 4).min(BUSY_HOLDERS.max(budget / 2)),
         }
     }
 
-    /// Waits until `count` more connections may be in use.
-    pub(crate) fn permit(&'static self, call: &Call<'_>, purpose: Purpose, count: usize) -> Result<Permit> {
+    fn take(&self, call: &Call<'_>, purpose: Purpose, count: usize) -> Result<Share<'_>> {
         let (mut queues, own) = (lock(&self.queues), purpose as usize);
         if !queues[own].waiting.is_empty() || !self.fits(&queues, purpose, count) {
             if queues[own].waiting.is_empty() {
@@ -229,8 +285,8 @@ impl Descriptors {
             queues[own].moved_at = blocking::now();
         }
         queues[own].taken += count;
-        Ok(Permit {
-            descriptors: self,
+        Ok(Share {
+            budget: self,
             purpose,
             count,
         })
@@ -239,33 +295,16 @@ impl Descriptors {
     /// The first of each purpose always fits, so that neither can wait for the other for ever.
     fn fits(&self, queues: &[Queue; 2], purpose: Purpose, count: usize) -> bool {
         let (own, all) = (queues[purpose as usize].taken, queues[0].taken + queues[1].taken);
-        own == 0 || own + count <= self.capacity(purpose) && all + count <= self.budget.load(Ordering::Relaxed)
+        own == 0 || own + count <= self.capacity(purpose) && all + count <= self.limit.load(Ordering::Relaxed)
     }
 
-    /// Makes room for a new connection.
-    pub(crate) fn open(&'static self) -> Descriptor {
-        self.open.fetch_add(1, Ordering::Relaxed);
-        self.close_idle(self.read_budget());
-        Descriptor(self)
-    }
-
-    /// Closes idle connections of any client while more than `kept` are open.
-    pub(crate) fn close_idle(&self, kept: usize) {
+    /// Closes idle connections while more than `kept` are open.
+    fn close_idle(&self, kept: usize) {
         let mut idle = lock(&self.idle);
         while self.open.load(Ordering::Relaxed) > kept
             && let Some(oldest) = idle.pop_front()
         {
             oldest.upgrade().inspect(|connection| connection.close());
         }
-    }
-
-    pub(crate) fn park<T: Send + 'static>(&self, connection: T) -> Parked<T> {
-        let parked = Arc::new(Mutex::new(Some(connection)));
-        let mut idle = lock(&self.idle);
-        if idle.len() > 2 * self.open.load(Ordering::Relaxed) + 16 {
-            idle.retain(|entry| entry.strong_count() > 0);
-        }
-        idle.push_back(Arc::<Mutex<Option<T>>>::downgrade(&parked));
-        Parked(parked)
     }
 }

@@ -86,7 +86,7 @@ fn note_if_unusable(session: &Session, direction: Direction, map: &ShardMap, nee
 }
 
 /// Waits until a transfer may use `count` connections to holders.
-fn permit(session: &Session, call: &Call<'_>, count: usize) -> Result<Permit> {
+fn permit<'a>(session: &'a Session, call: &Call<'_>, count: usize) -> Result<Permit<'a>> {
     let capacity = session.descriptors.capacity(Purpose::Holders);
     if count > capacity {
         let message = format!("a transfer needs {count} connections, but the limit of open files leaves {capacity}");

@@ -3,7 +3,7 @@
 use crate::call::{Call, lock};
 use crate::cluster::{Cluster, NOT_OPENLAKE, description_request, read_description};
 use crate::connection::Wait;
-use crate::descriptors::{Purpose, UNLIMITED};
+use crate::descriptors::{Purpose, allowance};
 use crate::error::{Error, Kind, Result};
 use crate::session::{Features, Session};
 use openlake_io::{blocking, spawn_thread};
@@ -17,8 +17,6 @@ const OTHER_REFRESH: Duration = Duration::from_secs(600);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the endpoint may take while a node could answer instead.
 const ENDPOINT_TIMEOUT: Duration = Duration::from_secs(1);
-/// With two for each node, thousands of clients fit the nodes' default limit.
-const MIN_CONNECTIONS: usize = 64;
 /// How long the first operation waits for the probes, so that it is already spread over the nodes.
 const FIRST_PROBES: Duration = Duration::from_millis(200);
 
@@ -107,12 +105,8 @@ fn discover(session: &Session, call: &Call<'_>) -> Result<Features> {
     // Behind a proxy that terminates TLS, going to the nodes would drop the encryption.
     let is_secure = session.config.endpoint.is_secure;
     cluster.nodes.retain(|(_, address)| address.is_secure == is_secure);
-    // Other stores set their own limits, and may be so far away that many requests must be in flight.
-    let allowance = MIN_CONNECTIONS
-        .max(2 * cluster.nodes.len())
-        .max(session.config.concurrency.saturating_mul(2));
-    let allowance = session.config.max_connections.or(features.is_openlake.then_some(allowance));
-    session.allowance.set(allowance.unwrap_or(UNLIMITED));
+    let nodes = (features.is_openlake || is_guess).then_some(cluster.nodes.len());
+    session.descriptors.set_allowance(allowance(&session.config, nodes));
     session.nodes.update(cluster);
     *lock(&session.features) = Some((features, blocking::now()));
     Ok(features)

@@ -41,6 +41,10 @@ pub struct Error {
     pub message: String,
     /// The HTTP status; 0 if the error is not a response.
     pub status: u16,
+    /// The erasure set in which too few drives have answered.
+    pub unavailable_set: Option<u32>,
+    /// The ID of a multipart upload that could not be aborted.
+    pub open_upload: Option<Box<str>>,
     /// The bucket's region, if the server rejected the one in the request.
     pub(crate) region: Option<String>,
 }
@@ -58,6 +62,8 @@ impl Error {
             code: code.to_owned(),
             message: message.into(),
             status: 0,
+            unavailable_set: None,
+            open_upload: None,
             region: None,
         }
     }

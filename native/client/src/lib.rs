@@ -18,7 +18,7 @@
 //!           cluster              whether a server belongs to the endpoint's cluster
 //!           transports           the rails of `native/arena`, opened on first use
 //!             connection         TCP and TLS
-//!               descriptors      the limit of connections for the whole process
+//!               descriptors      the limits of connections for a client and for its process
 //! ```
 
 #![forbid(unsafe_code)]

@@ -4,7 +4,7 @@ use crate::call::{Call, lock};
 use crate::cluster::{Cluster, ClusterIdentity, description_request, read_description};
 use crate::config::{Config, Credentials, Endpoint};
 use crate::connection::{Connection, Wait};
-use crate::descriptors::{Allowance, Descriptors, Purpose};
+use crate::descriptors::{Descriptors, Purpose, allowance};
 use crate::error::{Error, Kind, Result};
 use crate::exchange::exchange;
 use crate::nodes::{Nodes, Target};
@@ -53,8 +53,7 @@ pub(crate) struct Session {
     pub(crate) counters: Counters,
     /// With the time at which they were last requested.
     pub(crate) features: Mutex<Option<(Features, Instant)>>,
-    pub(crate) descriptors: &'static Descriptors,
-    pub(crate) allowance: Allowance,
+    pub(crate) descriptors: Descriptors,
     /// The last `get` has abandoned the body of a large object.
     pub(crate) expects_large: AtomicBool,
     has_seen_request_id: AtomicBool,
@@ -65,7 +64,8 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) fn new(config: Config) -> Session {
-        let descriptors = Descriptors::of_process();
+        // Until the server has described itself, it may be a cluster.
+        let descriptors = Descriptors::new(allowance(&config, (!config.endpoint.is_amazon_s3()).then_some(0)));
         Session {
             config,
             nodes: Nodes::default(),
@@ -73,7 +73,6 @@ impl Session {
             counters: Counters::default(),
             features: Mutex::default(),
             descriptors,
-            allowance: descriptors.allowance(),
             expects_large: AtomicBool::new(false),
             has_seen_request_id: AtomicBool::new(false),
             identity: Mutex::default(),
@@ -102,7 +101,7 @@ impl Session {
     ) -> Result<T> {
         let max_attempts = request.max_attempts.unwrap_or(self.config.max_attempts);
         let (mut attempts, mut is_redirected) = (0, false);
-        let mut previous = None;
+        let (mut previous, mut unavailable_set) = (None, None);
         loop {
             let target = self.nodes.select(previous.as_ref());
             let timeout = self.timeout(&target, request, attempts);
@@ -129,7 +128,13 @@ impl Session {
                 kind => kind == Kind::Transient || error.is_node_failure(),
             };
             attempts += 1;
-            if !is_retryable || attempts >= max_attempts {
+            // One node alone may be cut off from the set.
+            let is_set_down = error.unavailable_set.is_some() && error.unavailable_set == unavailable_set;
+            if error.is_node_failure() || error.is_gateway_failure() {
+                error.unavailable_set = unavailable_set;
+            }
+            unavailable_set = error.unavailable_set;
+            if !is_retryable || attempts >= max_attempts || is_set_down && !call.waits_for_sets() {
                 return Err(error);
             }
             self.counters.retries.add(1);
@@ -243,7 +248,7 @@ impl Session {
     /// A new connection to whatever server is at `address`.
     pub(crate) fn connect(&self, wait: Wait<'_>, address: &Endpoint, server: &Endpoint) -> Result<Connection> {
         let ca_bundle = self.config.ca_bundle.as_ref().filter(|_| server.is_secure);
-        Connection::open(wait, self.descriptors, address, &server.name, ca_bundle).inspect(|_| self.counters.connections.add(1))
+        Connection::open(wait, &self.descriptors, address, &server.name, ca_bundle).inspect(|_| self.counters.connections.add(1))
     }
 
     /// Checks that a new connection to a node leads to the endpoint's cluster. An address can pass to another server at any time.

@@ -25,6 +25,9 @@ const ABORT_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Existing {
     Replace,
+    /// A node that was paused may carry out an abandoned PutObject long after its retry, and so undo later writes. A multipart upload
+    /// takes effect at most once, so on a cluster this write is one even if it is small.
+    ReplaceOnce,
     /// The write fails with `PreconditionFailed`.
     Keep,
 }
@@ -32,7 +35,7 @@ pub enum Existing {
 impl Existing {
     fn commit(self, request: Request<'_>) -> Request<'_> {
         match self {
-            Existing::Replace => request.committing(),
+            Existing::Replace | Existing::ReplaceOnce => request.committing(),
             Existing::Keep => request.header("if-none-match", "*").committing(),
         }
     }
@@ -48,7 +51,8 @@ pub(crate) fn put(
     headers: &[(String, String)],
 ) -> Result<ObjectInfo> {
     let size: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
-    if size <= PIECE_BYTES {
+    let needs_upload = existing == Existing::ReplaceOnce && size > 0 && discovery::features(session, call)?.is_openlake;
+    if size <= PIECE_BYTES && !needs_upload {
         return upload(
             session,
             call,
@@ -67,6 +71,7 @@ pub(crate) fn put(
     completed.map_err(|error| match abort(session, location, &upload_id) {
         Err(failure) if failure.status != 404 => Error {
             message: format!("{}; multipart upload {upload_id} could not be aborted: {failure}", error.message),
+            open_upload: Some(upload_id.as_str().into()),
             ..error
         },
         _ => error,

@@ -12,7 +12,16 @@ pub(crate) fn read_error(status: u16, body: &[u8]) -> Option<Error> {
         error.message = format!("{} {detail}", error.message);
     }
     error.region = document.region;
+    if error.code == "ServiceUnavailable" {
+        error.unavailable_set = named_set(&error.message);
+    }
     Some(error)
+}
+
+/// A node that lacks a quorum begins a sentence of its message with `set N: `. The document has no element for it.
+fn named_set(message: &str) -> Option<u32> {
+    let number = |sentence: &str| sentence.strip_prefix("set ")?.split_once(": ")?.0.parse().ok();
+    message.split(". ").find_map(number)
 }
 
 /// Parses the body of a success. An `Error` document is an error even with status 200, as CompleteMultipartUpload sends it.

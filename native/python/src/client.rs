@@ -160,22 +160,27 @@ impl Client {
         Ok(version.map(version_of))
     }
 
-    /// Also returns whether the bucket is a cache.
+    /// Also returns whether the bucket is a cache. `_put_mode.py` describes the modes.
     fn put_from(
         &self,
         py: Python<'_>,
         watch: Py<PyAny>,
         url: &str,
         buffers: Vec<Bound<'_, PyAny>>,
-        is_exclusive: bool,
+        mode: &str,
         headers: Pairs,
     ) -> PyResult<(Version, bool)> {
+        let existing = match mode {
+            "once" => Existing::ReplaceOnce,
+            _ => existing(mode == "exclusive"),
+        };
         let sources = buffers.into_iter().map(|buffer| Memory::borrow(buffer, false));
         let sources = sources.collect::<PyResult<Vec<_>>>()?;
         let slices: Vec<Buffer<'_>> = sources.iter().map(Memory::as_source).collect();
         let total_bytes = slices.iter().map(|slice| slice.len()).sum();
         let info = run(py, &watch, total_bytes, |call| {
-            self.client.put(call, url, &slices, existing(is_exclusive), &headers)
+            call.set_waits_for_sets(mode != "movable");
+            self.client.put(call, url, &slices, existing, &headers)
         })?;
         let in_cache = info.in_cache;
         Ok((version_of(info), in_cache))

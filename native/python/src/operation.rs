@@ -12,8 +12,15 @@ pub(crate) fn exception<'py>(py: Python<'py>, error: &Error) -> PyResult<Bound<'
         Kind::Invalid => "invalid",
         _ => "failed",
     };
-    py.import("openlake._errors")?
-        .call_method1(constructor, (error.message.as_str(), error.code.as_str()))
+    let errors = py.import("openlake._errors")?;
+    let exception = errors.call_method1(constructor, (error.message.as_str(), error.code.as_str()))?;
+    if let Some(set) = error.unavailable_set {
+        exception.setattr("unavailable_set", set)?;
+    }
+    if let Some(upload_id) = error.open_upload.as_deref() {
+        exception.setattr("open_upload", upload_id)?;
+    }
+    Ok(exception)
 }
 
 pub(crate) fn raise(py: Python<'_>, error: &Error) -> PyErr {

@@ -59,6 +59,21 @@ def test_clients_share_half_of_the_limit(origin, bucket_url):
     in_new_process(share_a_small_limit, origin.put_from(f"{bucket_url}/object", DATA[:MIB]).url)
 
 
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_each_client_has_its_own_bound(proxy, proxied, origin, bucket_url):
+    url, released = origin.put_from(f"{bucket_url}/object", b"data").url, threading.Event()
+    proxy.before = lambda exchange: released.wait()
+    with Client("http") as _unused, ThreadPoolExecutor(100) as threads:
+        try:
+            futures = [threads.submit(proxied.get, url) for _ in range(100)]
+            wait_until("the requests to hang", lambda: len(proxy.exchanges) >= 48)
+            assert origin.get(url) == b"data"
+        finally:
+            released.set()
+        assert [future.result() for future in futures] == [b"data"] * 100
+    assert proxied.stats()["connections"] <= 64
+
+
 def run_out_of_descriptors(url):
     resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))
     client = connected(url, max_attempts=2)

@@ -179,6 +179,16 @@ def test_a_refused_direct_read_falls_back_and_is_not_offered_again(sidecars, ori
     assert sum("x-openlake-direct" in exchange.headers for proxy in sidecars for exchange in proxy.exchanges) == 1
 
 
+def test_a_holder_whose_address_has_passed_to_another_cluster_is_replaced(sidecars, origin, bucket_url):
+    url = origin.put_from(f"{bucket_url}/object", DATA).url
+    with connect(sidecars, bucket_url, concurrency=1) as client:
+        sidecars[1].description = {"clusterId": "other"}
+        sidecars[1].before = lambda exchange: exchange.path == "/-/shard" and setattr(exchange, "status", 403)
+        assert client.get(url) == DATA
+        assert any(exchange.status == 403 for exchange in sidecars[1].exchanges)
+        assert client.stats()["transports"]["direct"]["received_bytes"] == len(DATA)
+
+
 @pytest.mark.parametrize("dropped", [("x-openlake-",), ("x-openlake-", "x-amz-")], ids=str)
 def test_a_shard_map_without_its_header_is_not_the_object(sidecars, origin, bucket_url, dropped):
     def drop(exchange):

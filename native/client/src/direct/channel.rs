@@ -88,19 +88,24 @@ impl<'a> Channel<'a> {
     }
 
     fn send_on_new_connection(&mut self, head: &str) -> Result<()> {
+        // Only a node of the cluster can serve a grant, so a read needs no check. A write must not send its bytes to another server.
+        self.connect(!head.starts_with("GET"))?;
+        self.with_connection(|connection, wait| connection.send(wait, head.as_bytes(), &[]))
+    }
+
+    fn connect(&mut self, checks_cluster: bool) -> Result<()> {
         self.connection = None;
         let unknown = || Error::wrong_cluster("its address is unknown");
         let (address, cluster) = self.session.nodes.holders.address(self.holder).ok_or_else(unknown)?;
         // A handshake and the check of the cluster take several round trips.
         let timeout = self.wait.timeout.min(self.start_timeout * 4);
         let (session, wait) = (self.session, Wait { timeout, ..self.wait });
-        // Only a node of the cluster can serve a grant, so a read needs no check. A write must not send its bytes to another server.
-        let connected = match head.starts_with("GET") {
-            true => session.connect(wait, &address, &session.config.endpoint),
-            false => session.connect_to_node(wait, &address, &cluster),
+        let connected = match checks_cluster {
+            true => session.connect_to_node(wait, &address, &cluster),
+            false => session.connect(wait, &address, &session.config.endpoint),
         };
         self.connection = Some(connected.map_err(|error| self.blame(error))?);
-        self.with_connection(|connection, wait| connection.send(wait, head.as_bytes(), &[]))
+        Ok(())
     }
 
     /// The head of the next response, if it has this status.
@@ -127,7 +132,12 @@ impl<'a> Channel<'a> {
             self.body = (!head.is_interim()).then(|| Body::new(&head));
             return Ok(head);
         }
-        self.with_connection(|connection, wait| Err(Response::new(head, connection, wait).error("GET")))
+        let refusal = self.with_connection(|connection, wait| Ok(Response::new(head, connection, wait).error("GET")))?;
+        // A refused grant ends the transfer, unless the address has passed to another cluster: then only this holder has failed.
+        if refusal.kind == Kind::Denied {
+            self.connect(true)?;
+        }
+        Err(self.blame(refusal))
     }
 
     pub(super) fn send(&mut self, slices: &[&[u8]]) -> Result<()> {

@@ -26,7 +26,7 @@ struct Round<'a> {
     /// With the CRCs of the blocks that are still to come.
     channels: Vec<(Channel<'a>, VecDeque<u64>)>,
     paced: Paced<'a>,
-    _permit: Permit,
+    _permit: Permit<'a>,
 }
 
 /// The shard whose holder has failed, unless the failure has another cause.

@@ -62,7 +62,7 @@ pub(crate) fn upload_part(session: &Session, call: &Call<'_>, request: Request<'
 }
 
 /// Returns when every holder has staged its shard.
-fn send_shards(session: &Session, call: &Call<'_>, map: &ShardMap, slices: &[&[u8]], connections: &mut Permit) -> Result<()> {
+fn send_shards<'a>(session: &'a Session, call: &Call<'_>, map: &ShardMap, slices: &[&[u8]], connections: &mut Permit<'a>) -> Result<()> {
     let geometry = map.span.geometry;
     if map.shards_where(|holder| session.nodes.is_usable(holder)).count_ones() as usize != geometry.slots() {
         note_if_unusable(session, Direction::Write, map, geometry.slots());

@@ -15,6 +15,7 @@ from ._buffers import Buffer, export, export_all
 from ._engine import Engine, KnownNodes, Progress
 from ._local_files import download_file, upload_file
 from ._object_info import ObjectInfo
+from ._put_mode import put_mode
 from ._reader import READ_AHEAD_BYTES, open_reader
 from ._settings import Options
 from ._verification import Verification
@@ -180,7 +181,7 @@ class Client:
             progress: Called with each number of newly completed bytes.
         """
         engine = self._engine()
-        version, in_cache = engine.native.put_from(engine.start(_checked(progress)), url, export_all(buffer), False, [])
+        version, in_cache = engine.native.put_from(engine.start(_checked(progress)), url, export_all(buffer), put_mode.get(), [])
         return ObjectInfo(url, *version, in_cache)
 
     @overload

@@ -12,7 +12,14 @@ class OpenLakeError(OSError):
     Args:
         message: What has failed.
         code: The S3 error code, or the name of a failure of the client. It is also an attribute.
+
+    Attributes:
+        unavailable_set: The number of the erasure set that lacked a quorum, or None.
+        open_upload: The ID of a multipart upload that `put_from` could not abort, or None.
     """
+
+    unavailable_set: int | None = None
+    open_upload: str | None = None
 
     # A DataLoader re-raises a worker's exception with the message as the only argument.
     def __init__(self, message: str, code: str = "") -> None:

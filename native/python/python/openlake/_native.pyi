@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias
 
+from ._put_mode import PutMode
 from ._settings import Settings
 
 __version__: str
@@ -29,9 +30,7 @@ class Client:
     def get_ranges_into(
         self, watch: _Watch, url: str, version: _Version | None, ranges: Sequence[tuple[int, object]]
     ) -> _Version | None: ...
-    def put_from(
-        self, watch: _Watch, url: str, buffers: Sequence[object], is_exclusive: bool, headers: _Pairs
-    ) -> tuple[_Version, bool]: ...
+    def put_from(self, watch: _Watch, url: str, buffers: Sequence[object], mode: PutMode, headers: _Pairs) -> tuple[_Version, bool]: ...
     def create_upload(self, watch: _Watch, url: str, headers: _Pairs) -> str: ...
     def upload_part(self, watch: _Watch, upload: tuple[str, str], number: int, buffer: object) -> _Part: ...
     def complete_upload(

@@ -11,6 +11,7 @@ from typing import Any
 from ._engine import Engine
 from ._errors import OpenLakeError
 from ._object_info import ObjectInfo
+from ._put_mode import PutMode
 from ._reader import read_range
 from ._server_copy import Part, copy_part, spans_of
 from ._threads import Workers, result_of
@@ -149,7 +150,8 @@ class Upload:
     def _commit(self, engine: Engine) -> ObjectInfo:
         if self._id is None:
             headers = list((self._headers | self._condition).items())
-            version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], self._is_exclusive, headers)
+            mode: PutMode = "exclusive" if self._is_exclusive else "replace"
+            version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], mode, headers)
         else:
             self._finish_parts()
             conditions = list(self._condition.items())

@@ -1,4 +1,4 @@
-"""Checkpoints on a cluster with two erasure sets, one of which is unavailable."""
+"""Saves while a node is paused, or while one of two erasure sets is unavailable."""
 
 import uuid
 
@@ -7,9 +7,10 @@ import pytest
 import torch
 import torch.distributed.checkpoint as dcp
 from local_cluster import RESOURCE, LocalCluster, options_of
+from proxy import forward
 
 from openlake import Client, OpenLakeError
-from openlake.torch import StorageReader, StorageWriter, _checkpoint_writer, delete_checkpoint, delete_incomplete
+from openlake.torch import StorageReader, StorageWriter, _checkpoint_writer, delete_checkpoint, delete_incomplete, load_file, save_file
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
 
@@ -33,6 +34,10 @@ def assert_loads(client, url, seed):
     assert all(torch.equal(found[name], tensor) for name, tensor in state(seed).items())
 
 
+def refuse(exchange, message="set 0: no quorum"):
+    exchange.status, exchange.reply = 503, f"<Error><Code>ServiceUnavailable</Code><Message>{message}</Message></Error>".encode()
+
+
 def is_writable(client, url):
     while True:
         try:
@@ -42,6 +47,41 @@ def is_writable(client, url):
             # Another error is that of a node that was killed.
             if error.code == "ServiceUnavailable":
                 return False
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_names_are_tested_only_after_a_set_has_refused_an_upload(proxy, proxied, prefix):
+    def methods():
+        proxy.exchanges.clear()
+        dcp.save({"weight": torch.ones(4)}, storage_writer=StorageWriter(prefix + uuid.uuid4().hex, client=proxied))
+        return [each.method for each in proxy.exchanges if ".tensors" in each.path]
+
+    assert methods() == ["PUT"]
+    proxy.before = lambda exchange: (exchange.method, exchange.path) == ("PUT", proxy.exchanges[0].path) and refuse(exchange)
+    assert methods() == ["PUT", "PUT", "POST", "DELETE", "PUT", "DELETE"]
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+@pytest.mark.parametrize(("message", "number"), [("The outcome is unknown. set 12: no quorum", 12), ("cannot import data set 3: a", None)])
+def test_an_error_has_the_set_and_the_open_upload(proxy, proxied, s3, bucket, message, number):
+    proxy.before = lambda exchange: exchange.method != "POST" and refuse(exchange, message)
+    with pytest.raises(OpenLakeError) as raised:
+        proxied.put_from(f"s3://{bucket}/set 1: a", bytes(13 << 20))
+    [upload] = s3.list_multipart_uploads(Bucket=bucket)["Uploads"]
+    assert (raised.value.unavailable_set, raised.value.open_upload) == (number, upload["UploadId"])
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_a_commit_that_a_paused_node_repeats_does_not_undo_the_next_save(proxy, proxied, origin, prefix):
+    for number, client in enumerate((proxied, origin)):
+        dcp.save(tensors := {"a": torch.tensor(number), "b": torch.tensor(number)}, storage_writer=StorageWriter(prefix, client=client))
+        save_file(tensors, prefix, max_shard_bytes=1, client=client)
+    commits = [each for each in proxy.exchanges if ".metadata" in each.path or "index.json" in each.path]
+    assert commits
+    for exchange in commits:
+        forward(proxy.upstream, exchange)
+    dcp.load(found := {"a": torch.tensor(9), "b": torch.tensor(9)}, storage_reader=StorageReader(prefix))
+    assert found == load_file(prefix) == tensors
 
 
 @pytest.fixture(scope="module")
@@ -90,7 +130,9 @@ def test_only_the_metadata_depends_on_one_set(two_sets, monkeypatch, caplog):
             lose(7, 6)
             with pytest.raises(OpenLakeError) as raised:
                 super().put_from(target, buffers)
-            raise OpenLakeError(f"{raised.value}; multipart upload {upload_id} could not be aborted", raised.value.code)
+            assert raised.value.unavailable_set is not None
+            raised.value.open_upload = upload_id
+            raise raised.value
 
     with monkeypatch.context() as patch:
         new_name, first = _checkpoint_writer._new_name, [doomed]
@@ -109,10 +151,12 @@ def test_only_the_metadata_depends_on_one_set(two_sets, monkeypatch, caplog):
             return super().put_from(*arguments, **options)
 
     save(counting := Counting(**options), url, 3)
-    assert counting.uploads == OBJECTS + 2, "no upload has gone to the unavailable set"
+    assert counting.uploads == OBJECTS + 3, "only one upload has gone to the unavailable set"
     assert_loads(client, url, 3)
     with pytest.raises(dcp.CheckpointException, match="OpenLakeError"):
         save(hasty, stuck, 2)
+    with pytest.raises(OpenLakeError, match="Nothing was deleted"):
+        delete_incomplete(stuck, client=client)
     assert_loads(client, stuck, 1)
     assert 1 < len(delete_checkpoint(old, client=client)) < OBJECTS + 2
     assert not StorageReader(old, client=client).exists()

@@ -17,6 +17,8 @@ from torch.distributed.checkpoint.planner import SavePlan, SavePlanner, WriteIte
 from torch.futures import Future
 
 from .. import Client, OpenLakeError
+from .._errors import failed
+from .._put_mode import putting
 from ._checkpoint_format import (
     DATA_NAME,
     METADATA_NAME,
@@ -29,7 +31,7 @@ from ._checkpoint_format import (
     leftovers_of,
     prefix_of,
 )
-from ._outages import delete_available, write_under_any_name
+from ._outages import delete_available, refuses_writes, write_under_any_name
 from ._process import client_or_default, error_code, progress_bar, warn_if_cache
 from ._tensors import batches, check_memory, is_plain
 from ._torch_format import envelope
@@ -166,11 +168,12 @@ class StorageWriter(storage.StorageWriter):
             # They are not listed again, or the list would grow with each save that may not delete.
             remaining = []
             _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
-        written = client.put_from(prefix + METADATA_NAME, encode_metadata(metadata, names, {*unused, *remaining}))
+        with putting("once"):
+            written = client.put_from(prefix + METADATA_NAME, encode_metadata(metadata, names, {*unused, *remaining}))
         try:
             if left := len(remaining) + len(delete_available(client, prefix, unused)):
                 _log.warning(
-                    "Saved the checkpoint %s. %d unused objects in unavailable erasure sets stay until the next save", prefix, left
+                    "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save", prefix, left
                 )
         except OSError as error:
             _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", prefix, error)
@@ -191,7 +194,7 @@ def _delete_data(client: Client, prefix: str, names: set[str], metadata: bytes |
     objects = {name: Leftover(name) for name in names} | {each.name: each for each in leftovers_of(metadata or b"") if each.has_failed}
     left = {each.name for each in delete_available(client, prefix, objects.values())}
     if left:
-        _log.warning("%d unused objects at %s are in unavailable erasure sets. Repeat the deletion later", len(left), prefix)
+        _log.warning("Up to %d unused objects at %s are in unavailable erasure sets. Repeat the deletion later", len(left), prefix)
     return [prefix + name for name in sorted(names - left)]
 
 
@@ -203,6 +206,7 @@ def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
         client: By default, a client that is configured by the environment.
 
     Raises:
+        OpenLakeError: The erasure set of its metadata is unavailable, so a failed commit may yet take effect.
         ValueError: Its metadata is not from `StorageWriter`, so any data may be in use.
     """
     client, prefix = client_or_default(client), prefix_of(url)
@@ -212,7 +216,11 @@ def delete_incomplete(url: str, *, client: Client | None = None) -> list[str]:
     if referenced is None and names:
         problem = "has no list of data objects, so any of them may be in use"
         raise ValueError(f"{prefix}{METADATA_NAME} {problem}: expected metadata as StorageWriter wrote it. Nothing was deleted")
-    return _delete_data(client, prefix, names.difference(referenced or ()), metadata)
+    unused = names.difference(referenced or ())
+    if unused and refuses_writes(client, prefix + METADATA_NAME):
+        problem = "is in an unavailable erasure set, where the commit of a failed save may yet take effect"
+        raise failed(f"{prefix}{METADATA_NAME} {problem}. Nothing was deleted; try again later", "ServiceUnavailable")
+    return _delete_data(client, prefix, unused, metadata)
 
 
 def delete_checkpoint(url: str, *, client: Client | None = None) -> list[str]:

@@ -1,7 +1,6 @@
 """Writes and deletes the data objects of checkpoints while an erasure set is unavailable. An object's name decides on its set."""
 
 import contextlib
-import re
 import time
 from collections.abc import Callable, Collection, Sequence
 from xml.etree import ElementTree
@@ -10,6 +9,7 @@ import torch
 
 from .. import Client, OpenLakeError
 from .._engine import Engine
+from .._put_mode import putting
 from .._requests import send
 from .._threads import in_parallel
 from ._checkpoint_format import Leftover
@@ -20,18 +20,18 @@ from ._transfer import write_object
 _MAX_NAMES = 24
 _MAX_SEARCH_SECONDS = 60
 _MAX_UNANSWERED = 3
-_MAX_UPLOADS = 3
+_MAX_UPLOADS = 4
 _THREADS = 16
-_NAMES_SET = re.compile(r"\bset \d+: ")
-_OPEN_UPLOAD = re.compile(r"multipart upload (\S+) could not be aborted")
 
 
 def _is_set_down(error: OSError) -> bool:
-    return error_code(error) == "ServiceUnavailable" and _NAMES_SET.search(str(error)) is not None
+    return isinstance(error, OpenLakeError) and error.unavailable_set is not None
 
 
 def _accepts_writes(engine: Engine, url: str) -> bool | None:
     """None if the response does not tell. An empty upload is the one write that changes no object, and needs only a save's permissions."""
+    if engine.native.stats()["server"] == "s3":
+        return None
     try:
         created = send(engine, "POST", url, {"uploads": ""}, max_attempts=1)
     except OSError as error:
@@ -42,11 +42,17 @@ def _accepts_writes(engine: Engine, url: str) -> bool | None:
     return True
 
 
+def refuses_writes(client: Client, url: str) -> bool:
+    """Whether the erasure set of an object is known to lack its write quorum. A test may go to a node that is down."""
+    answers = (_accepts_writes(client._engine(), url) for _ in range(_MAX_UNANSWERED))
+    return next((answer for answer in answers if answer is not None), None) is False
+
+
 def _choose_name(engine: Engine, prefix: str, new_name: Callable[[], str]) -> tuple[str, bool]:
-    """Also returns whether its set accepts writes. An upload would tell only after all its retries, and might leave data there."""
+    """Also returns whether its set accepts writes. An upload would tell too, but might leave data there."""
     deadline, unanswered = time.monotonic() + _MAX_SEARCH_SECONDS, 0
     for _ in range(_MAX_NAMES):
-        if engine.native.stats()["server"] == "s3" or unanswered == _MAX_UNANSWERED or time.monotonic() > deadline:
+        if unanswered == _MAX_UNANSWERED or time.monotonic() > deadline:
             break
         if accepts := _accepts_writes(engine, prefix + (name := new_name())):
             return name, True
@@ -62,17 +68,22 @@ def write_under_any_name(
     progress: Progress | None,
     leftovers: list[Leftover],
 ) -> str:
-    """Returns the name. Adds each upload that has failed to `leftovers`, because it may have taken effect, or may do so later."""
-    engine, uploads = client._engine(), 0
+    """Returns the name. Adds each upload that has failed to `leftovers`, because it may have taken effect, or may do so later.
+
+    Until one has, names are not tested, and an upload does not wait for its set.
+    """
+    uploads = 0
     while True:
-        (name, was_writable), uploads = _choose_name(engine, prefix, new_name), uploads + 1
+        name, may_move = _choose_name(client._engine(), prefix, new_name) if leftovers else (new_name(), True)
+        uploads += 1
         try:
-            write_object(client, prefix + name, parts, progress)
+            with putting("replace" if leftovers else "movable"):
+                write_object(client, prefix + name, parts, progress)
             return name
         except OSError as error:
-            leftovers.append(Leftover(name, True, upload[1] if (upload := _OPEN_UPLOAD.search(str(error))) else ""))
-            # The last attempt may have gone to a node that is down, which names no set.
-            if not (was_writable and uploads < _MAX_UPLOADS and (_is_set_down(error) or _accepts_writes(engine, prefix + name) is False)):
+            leftovers.append(Leftover(name, True, getattr(error, "open_upload", None) or ""))
+            # A request that times out names no set.
+            if not (may_move and uploads < _MAX_UPLOADS and (_is_set_down(error) or refuses_writes(client, prefix + name))):
                 raise
 
 

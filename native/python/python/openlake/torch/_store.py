@@ -14,6 +14,7 @@ from .. import Client, ObjectInfo, _native
 from .._invalidation import exists, invalidate, invalidate_after, invalidate_unseen, is_invalidated
 from .._local_files import stat_with_checksum
 from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, files_in_index, parse_config
+from .._put_mode import putting
 from .._requests import find_link, is_replicated
 from .._threads import in_parallel
 from .._weight_names import INDEX, SHARD, listing_stems, rivals, superseded, whole_name
@@ -65,6 +66,11 @@ def _in_order(files: Mapping[str, Parts]) -> list[str]:
     return sorted(files, key=lambda name: (not SHARD.fullmatch(name), bool(INDEX.fullmatch(name)), posixpath.basename(name) == CONFIG_NAME))
 
 
+def _write(client: Client, prefix: str, name: str, parts: Parts, advance: Progress | None) -> ObjectInfo:
+    with putting("once" if INDEX.fullmatch(name) else "replace"):
+        return write_object(client, prefix + name, parts, advance)
+
+
 def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progress | None) -> list[ObjectInfo]:
     """Shards have new names, so a failure leaves the previous model as it was."""
     client, prefix = folder.client, folder.prefix
@@ -72,11 +78,11 @@ def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progre
     # Without an index, vLLM loads every file in the folder.
     needs_placeholder = bool(shards and folder.weights()) and INDEX_NAME not in folder.names
     if needs_placeholder:
-        client.put_from(prefix + INDEX_NAME, _PLACEHOLDER)
+        _write(client, prefix, INDEX_NAME, [_PLACEHOLDER], None)
     written: list[ObjectInfo] = []
     try:
         for name, parts in weights.items():
-            written.append(write_object(client, prefix + name, parts, advance))
+            written.append(_write(client, prefix, name, parts, advance))
     except Exception:
         with contextlib.suppress(OSError):
             # The write that failed may have taken effect.
@@ -156,12 +162,12 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
         others[CONFIG_NAME] = [encode_json({**config, WEIGHTS_FIELD: bound})]
     elif changed and INDEX_NAME in indexes:
         # An interrupted save must not leave the previous weights with a new configuration.
-        client.put_from(prefix + INDEX_NAME, _PLACEHOLDER)
+        _write(client, prefix, INDEX_NAME, [_PLACEHOLDER], None)
     rest = [(name, others[name]) for name in _in_order(others)]
     # The last of these switches readers to the new model.
     position = len(rest) - bool(bound)
     rest[position:position] = [(name, [index or b""]) for name in indexes]
-    written += [write_object(client, prefix + name, parts, advance if name in files else None) for name, parts in rest]
+    written += [_write(client, prefix, name, parts, advance if name in files else None) for name, parts in rest]
     if older and not (changed or added):
         warning = invalidate_after(client, [info.url for info in written], [prefix + name for name in older])
     # A delete would cancel the upload of the invalid content, and the configuration hides the file until the next save deletes it.
@@ -194,7 +200,7 @@ def store_files(client: Client, prefix: str, files: Mapping[str, Parts], advance
     older = sorted({name for name in before if name not in files and not SHARD.fullmatch(name)})
     warning = _invalidate(client, prefix, changed, [name for name in added if not SHARD.fullmatch(name)], older, added)
     for name in _in_order(files):
-        written = write_object(client, prefix + name, files[name], advance)
+        written = _write(client, prefix, name, files[name], advance)
     _remove_superseded(client, prefix, files, before)
     if warning:
         warn(warning)
