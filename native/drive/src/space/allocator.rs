@@ -1,7 +1,7 @@
 //! Free and used space: the class of every segment, and a bitmap of granules for those that hold bulk.
 //!
-//! Checkpoints keep images of it (see `image`); a start takes the last one and follows the log from there. Space of uploads that
-//! died is in no image, so it is simply free again.
+//! Checkpoints store images of this state (see `image`). Recovery loads the last image and replays the log. No image includes the space of
+//! unfinished uploads, so a restart frees it.
 
 use crate::format::{Extent, Geometry};
 use crate::space::claim::Supply;
@@ -17,11 +17,11 @@ pub(crate) struct Space {
     pub(super) segments: Vec<Segment>,
     /// Segments below this number are in containers that exist.
     pub(super) made: u32,
-    /// Whether further containers can be made.
+    /// Whether more containers can be created.
     pub(super) grows: bool,
-    /// Free segments that exist.
+    /// The number of free segments in existing containers.
     pub(super) free: u32,
-    /// Which ones they are, and what is borrowed of them.
+    /// The free segments, and their loans.
     free_set: Rc<FreeSegments>,
     pub(super) cursor: u32,
     used_granules: u64,
@@ -33,12 +33,12 @@ pub(crate) struct Space {
     /// Log segments retired since the last image.
     pub(super) retired: Vec<u32>,
     pub(super) live_log_bytes: u64,
-    /// While a checkpoint is written: what was released since its freeze.
+    /// While a checkpoint is written: the granules released since its freeze.
     pub(super) held: Option<Held>,
 }
 
 impl Space {
-    /// All free; only segments below `made` may be given out.
+    /// All segments are free. Only those below `made` can be allocated.
     pub fn new(geometry: Geometry, made: u32) -> Space {
         let free_set = Rc::new(FreeSegments::new(geometry.granules(), 0..made.min(geometry.segments)));
         let segments = vec![Segment::free(); geometry.segments as usize];
@@ -67,7 +67,7 @@ impl Space {
     pub fn segments(&self) -> impl Iterator<Item = (u32, &Segment)> {
         (0..).zip(&self.segments)
     }
-    /// The cut of the space.
+    /// The sizes of segments and granules.
     pub fn geometry(&self) -> &Geometry {
         &self.geometry
     }
@@ -75,15 +75,15 @@ impl Space {
     pub fn free_segments(&self) -> u32 {
         self.free
     }
-    /// Which ones they are, and what is borrowed of them. Borrow only from the current one: a rebuild replaces the whole space.
+    /// The free segments, and their loans. Borrow only from the current set, because a rebuild replaces the whole `Space`.
     pub fn free_set(&self) -> &Rc<FreeSegments> {
         &self.free_set
     }
-    /// Open number of a log segment; it changes when the segment is used again. 0: none.
+    /// The generation of a log segment, which changes on reuse. 0 if it has none.
     pub fn generation(&self, number: u32) -> u64 {
         self.segment(number).map_or(0, |segment| segment.generation)
     }
-    /// Bytes of records that live in the log.
+    /// Bytes of live records in the log.
     pub fn live_log_bytes(&self) -> u64 {
         self.live_log_bytes
     }
@@ -100,7 +100,7 @@ impl Space {
         self.log_bytes() + self.used_granule_bytes()
     }
 
-    /// Marks an extent of a live record as used (at a start). False when it is not in bulk space or is used already.
+    /// Marks a live record's extent as used during recovery. Returns false if it is outside bulk space or already in use.
     pub fn claim_extent(&mut self, extent: Extent) -> bool {
         let granules = self.geometry.granules();
         let end = u32::from(extent.first) + extent.granules;
@@ -111,7 +111,7 @@ impl Space {
             return false;
         }
         if segment.class == SegmentClass::Log {
-            // Retired when the checkpoint was made, used again behind it.
+            // The segment was retired at the checkpoint, and reused after it.
             self.free_log(extent.segment);
         }
         if self.segments[extent.segment as usize].class == SegmentClass::Free {
@@ -140,7 +140,7 @@ impl Space {
         }
         self.mark(extent, true);
     }
-    /// Gives an extent back; a bulk segment without any becomes free.
+    /// Frees an extent, and its segment if that becomes empty.
     pub fn release(&mut self, extent: Extent) {
         self.mark(extent, false);
         self.held.iter_mut().for_each(|held| held.add(extent));
@@ -155,13 +155,13 @@ impl Space {
             self.count_free(extent.segment, true);
         }
     }
-    /// Allocates at least `bytes` in as few extents as the space allows; `None` (nothing taken) when existing containers lack it or
-    /// only what others need is left.
+    /// Allocates at least `bytes` in as few extents as possible. Returns `None`, and allocates nothing, if the existing containers have too
+    /// little unreserved space.
     pub fn allocate(&mut self, bytes: u64, supply: Supply) -> Option<Vec<Extent>> {
         if self.is_full_with(bytes, supply) {
             return None;
         }
-        // What bulk segments lack in free granules, cleaning cannot give them.
+        // On a full drive, cleaning cannot replace a free segment, so only gaps in bulk segments are used.
         let withheld = if self.is_full(supply) {
             u32::MAX
         } else {
@@ -172,22 +172,22 @@ impl Space {
         }
         self.allocate_withholding(bytes, withheld, None)
     }
-    /// The same for the manifest of parts that are stored already, also where there is no room for data.
+    /// Allocates for the manifest of stored parts, even if the drive is too full for data.
     pub fn allocate_for_manifest(&mut self, bytes: u64, supply: Supply) -> Option<Vec<Extent>> {
         self.allocate_withholding(bytes, self.withheld_from_manifests(supply), None)
     }
-    /// As [`Space::allocate`], until only `withheld_segments` are free: for what the drive needs to give space back.
+    /// Allocates for the drive's own structures, which it needs to reclaim space. Leaves `withheld_segments` free.
     pub fn allocate_own(&mut self, bytes: u64, withheld_segments: u32) -> Option<Vec<Extent>> {
         let held = self.held.take();
         let extents = self.allocate_withholding(bytes, withheld_segments, held.as_ref());
         self.held = held;
         extents
     }
-    /// From now on what is released is not given to the drive's own parts.
+    /// Excludes granules that are released from now on from [`Space::allocate_own`].
     pub fn hold_released(&mut self) {
         self.held = Some(Held::default());
     }
-    /// The checkpoint is over.
+    /// Ends [`Space::hold_released`] after the checkpoint.
     pub fn let_go_of_released(&mut self) {
         self.held = None;
     }
@@ -200,7 +200,7 @@ impl Space {
         segment.longest = LongestRuns::UNKNOWN;
         self.count_free(number, false);
     }
-    /// A segment became free, or is free no more, which revokes its loans.
+    /// Records that a segment was freed or allocated. Allocation revokes its loans.
     pub(super) fn count_free(&mut self, number: u32, is_free: bool) {
         if number >= self.made {
             return;
@@ -241,7 +241,7 @@ impl Space {
 }
 
 impl Drop for Space {
-    /// The space that replaces this one knows nothing of its loans.
+    /// Revokes all loans, because a replacement `Space` does not track them.
     fn drop(&mut self) {
         self.free_set.revoke_all();
     }

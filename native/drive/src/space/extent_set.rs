@@ -1,12 +1,11 @@
-//! Extents that free themselves: space is given back when its last user is gone, readers included.
+//! Reference-counted extents, which are freed when their last user or reader drops them.
 //!
-//! A set is *published* while durable entries of rows refer to it, whether those rows are in memory or not; so it keeps its space
-//! when the last of them is evicted. What no durable entry refers to (staged, on its way to the log, dropped and still read, part
-//! of the index) belongs to this run of the process alone: a checkpoint leaves it out of the space it calls used, and so a start
-//! finds it free.
+//! A set is *published* while durable entries refer to it, so it stays allocated when their rows are evicted from memory. Other sets
+//! (staged, not yet logged, deleted but still being read, or part of the index) are tracked only in memory. A checkpoint's image omits
+//! them, so recovery finds their space free.
 //!
-//! Records of several rows can *share* a shard. Each row then has one set of its own with the same extents, and the registry counts these
-//! sets, whether their rows are in memory or not. The extents go back with the last of them. A checkpoint stores how many are published.
+//! Records of several rows can *share* a shard. Each row then has its own set with the same extents. The registry counts these sets,
+//! including those of evicted rows, and frees the extents with the last one. A checkpoint stores how many are published.
 
 use crate::format::{Extent, pieces};
 use crate::space::shares::ShardStart;
@@ -19,9 +18,9 @@ use std::rc::{Rc, Weak};
 pub(crate) struct ExtentRegistry {
     /// Extents whose last holder is gone, waiting to be marked free.
     returned: RefCell<Vec<Extent>>,
-    /// Living sets that no durable entry refers to.
+    /// Sets in memory that no durable entry refers to.
     unpublished: RefCell<BTreeMap<u64, Weak<ExtentSet>>>,
-    /// Segments in which published space changed since the last look.
+    /// Segments whose published extents changed since [`ExtentRegistry::take_changed`].
     changed: RefCell<BTreeSet<u32>>,
     last_number: Cell<u64>,
     /// How many sets a shard has, if it has more than one.
@@ -31,7 +30,7 @@ pub(crate) struct ExtentRegistry {
 }
 
 impl ExtentRegistry {
-    /// Takes what was returned since the last call.
+    /// Takes the extents released since the last call.
     pub fn take_returned(&self) -> Vec<Extent> {
         std::mem::take(&mut *self.returned.borrow_mut())
     }
@@ -70,22 +69,22 @@ impl ExtentRegistry {
         shares.retain(|_, rows| *rows >= 2);
         shares
     }
-    /// Whether any shard was shared since the start, or in what the start found.
+    /// Whether any shard was shared at recovery or since.
     pub fn has_shared(&self) -> bool {
         self.has_shared.get()
     }
-    /// A shard has one more set.
+    /// Increments a shard's reference count.
     pub fn add_holder(&self, start: ShardStart) {
         self.restore_shares([(start, self.holders_of(start) + 1)]);
     }
-    /// Takes over the counts that a checkpoint stored, or that a rebuild found.
+    /// Restores the counts from a checkpoint or a rebuild.
     pub fn restore_shares(&self, shares: impl IntoIterator<Item = (ShardStart, u32)>) {
         for (start, sets) in shares {
             self.holders.borrow_mut().insert(start, sets);
             self.has_shared.set(true);
         }
     }
-    /// Forgets all counts: recovery starts again.
+    /// Clears all counts before recovery is retried.
     pub fn forget_shares(&self) {
         self.holders.borrow_mut().clear();
     }
@@ -96,7 +95,7 @@ impl ExtentRegistry {
     fn holders_of(&self, start: ShardStart) -> u32 {
         self.holders.borrow().get(&start).copied().unwrap_or(1)
     }
-    /// A set is gone. Returns whether the shard has others.
+    /// Decrements a shard's reference count. Returns whether references remain.
     fn remove_holder(&self, start: ShardStart) -> bool {
         let mut holders = self.holders.borrow_mut();
         let Some(sets) = holders.get_mut(&start) else { return false };
@@ -114,8 +113,8 @@ impl ExtentRegistry {
     }
 }
 
-/// The bulk space of one shard, or of a piece of the index. Records, dropped records within their grace, staged writes and running
-/// reads share it; so an extent is never reused under any of them.
+/// The bulk space of one shard, or of a piece of the index. Records, deleted records in their grace period, staged writes and reads in
+/// flight each hold a reference, which prevents reuse.
 pub(crate) struct ExtentSet {
     extents: RefCell<Vec<Extent>>,
     /// Durable entries that refer to it, in memory or not.
@@ -125,7 +124,7 @@ pub(crate) struct ExtentSet {
 }
 
 impl ExtentSet {
-    /// Owns `extents`, which no durable entry refers to yet; they go back to the space in the end.
+    /// Takes ownership of unpublished `extents`.
     pub fn new(extents: Vec<Extent>, registry: &Rc<ExtentRegistry>) -> Rc<ExtentSet> {
         let set = ExtentSet::with_published(extents, 0, registry);
         registry.unpublished.borrow_mut().insert(set.number, Rc::downgrade(&set));
@@ -160,14 +159,14 @@ impl ExtentSet {
     pub fn is_at(&self, extents: &[Extent]) -> bool {
         *self.extents.borrow() == extents
     }
-    /// One more durable entry refers to it.
+    /// Adds a reference from a durable entry.
     pub fn publish(&self) {
         if self.published.replace(self.published.get() + 1) == 0 {
             self.registry.unpublished.borrow_mut().remove(&self.number);
             self.registry.note(&self.extents.borrow());
         }
     }
-    /// One durable entry less refers to it: it left its row.
+    /// Removes the reference of a durable entry that left its row.
     pub fn withdraw(self: &Rc<ExtentSet>) {
         let published = self.published.get().saturating_sub(1);
         if self.published.replace(published) == 1 {
@@ -191,7 +190,7 @@ impl ExtentSet {
     pub fn granules(&self) -> u64 {
         self.extents.borrow().iter().map(|extent| u64::from(extent.granules)).sum()
     }
-    /// Appends extents; the last one grows where the first new one follows it directly.
+    /// Appends extents, and merges adjacent ones.
     pub fn extend(&self, more: Vec<Extent>) {
         let mut extents = self.extents.borrow_mut();
         for extent in more {
@@ -228,7 +227,7 @@ impl ExtentSet {
 impl Drop for ExtentSet {
     fn drop(&mut self) {
         if self.published.get() > 0 {
-            // Rows that are not in memory hold it still.
+            // Evicted rows still refer to it.
             return;
         }
         self.registry.unpublished.borrow_mut().remove(&self.number);

@@ -1,12 +1,12 @@
 //! Granules released while a checkpoint is written.
 //!
-//! The checkpoint's image is of its freeze and shows them as used. The drive's own parts, which the checkpoint may name, must be elsewhere:
-//! a start trusts both and would find them used twice. Records may use them, because the log shows that.
+//! The checkpoint's image dates from its freeze, and shows these granules as used. The checkpoint's own structures must not reuse them, or
+//! recovery would find them allocated twice. Records may reuse them, because replay sees the release first.
 
 use crate::format::Extent;
 use std::collections::BTreeMap;
 
-/// Bitmaps of granules by segment, as long as their highest granule asks for.
+/// A bitmap for each segment, which ends at its highest held granule.
 #[derive(Default)]
 pub(super) struct Held {
     bitmaps: BTreeMap<u32, Vec<u64>>,
@@ -27,7 +27,7 @@ impl Held {
             }
         }
     }
-    /// A segment's bitmap; empty when none of it is held. Behind its end nothing is.
+    /// A segment's bitmap, which may be empty. Granules past its end are not held.
     pub fn bitmap(&self, segment: u32) -> &[u64] {
         self.bitmaps.get(&segment).map_or(&[], Vec::as_slice)
     }

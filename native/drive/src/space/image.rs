@@ -1,7 +1,7 @@
-//! What a checkpoint keeps of the space: bitmaps of bulk segments, and the table of log segments.
+//! The allocation state in a checkpoint: bitmaps of bulk segments, and the table of log segments.
 //!
-//! An image holds what durable records refer to, no more: allocated space less what only this run of the process knows of. Bitmaps
-//! are kept for segments that changed since the image before; a segment without a bit set has none.
+//! An image includes only space that durable records refer to. It has bitmaps for the segments that changed since the previous image. The
+//! bitmap of an unused segment is empty.
 
 use crate::format::{Extent, LogSegmentImage};
 use crate::space::allocator::Space;
@@ -15,7 +15,7 @@ pub(crate) struct BitmapImage {
     pub words: Vec<u64>,
 }
 
-/// The space as of one instant.
+/// A snapshot of the allocation state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SpaceImage {
     pub bitmaps: Vec<BitmapImage>,
@@ -23,12 +23,11 @@ pub(crate) struct SpaceImage {
 }
 
 impl Space {
-    /// An image without `unpublished` extents; bitmaps of segments that changed since the last image, by the space's own knowledge
-    /// or by that of `changed`.
+    /// Takes an image without the `unpublished` extents. It has the bitmaps that changed since the last image, and those in `changed`.
     pub fn image(&mut self, unpublished: &[Extent], changed: BTreeSet<u32>) -> SpaceImage {
         let mut numbers = std::mem::take(&mut self.changed);
         numbers.extend(changed);
-        // What is left out today must be looked at again next time: it may be published by then.
+        // These segments stay dirty, because their extents may be published before the next image.
         self.changed.extend(unpublished.iter().map(|extent| extent.segment));
         let mut by_segment: BTreeMap<u32, Vec<Extent>> = BTreeMap::new();
         for extent in unpublished {
@@ -66,7 +65,7 @@ impl Space {
         }
         BitmapImage { segment, words }
     }
-    /// Takes over a bitmap. False when it does not fit: the segment is used already, or bits are set past its end.
+    /// Restores a bitmap. Returns false if its granules are already in use or past the end of the segment.
     pub fn restore_bitmap(&mut self, image: &BitmapImage) -> bool {
         let mut fits = image.words.len() <= (self.geometry().granules() as usize).div_ceil(64);
         for (at, word) in (0_u32..=u32::from(u16::MAX)).zip(&image.words) {

@@ -1,7 +1,6 @@
-//! Read leases: a segment of the log is not reused while it has readers, or may get some that were promised it.
+//! Read leases, which prevent the reuse of a log segment while reads are in flight or pending.
 //!
-//! A lease is taken in the same step in which the place is looked up, so a segment that is empty and without leases has no readers
-//! and gets none.
+//! A lease is taken atomically with the lookup of a record's location, so an empty segment without leases cannot get new readers.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -13,7 +12,7 @@ pub(crate) struct SegmentLeases {
     readers: RefCell<BTreeMap<u32, u32>>,
 }
 
-/// Keeps one segment from being used again.
+/// Prevents the reuse of one segment.
 pub(crate) struct SegmentLease {
     leases: Rc<SegmentLeases>,
     segment: u32,

@@ -1,5 +1,5 @@
-//! Changes of what is live in the log, gathered while records are replayed: exact to the byte, as the cleaner chooses by it and a segment
-//! without live bytes is reused.
+//! Changes to the live bytes of log segments, accumulated during replay. They must be exact: the cleaner selects its victims by them, and a
+//! segment without live bytes is reused.
 
 use crate::format::Place;
 use crate::space::allocator::Space;
@@ -20,20 +20,20 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
-    /// A record of `bytes` at `place`, of the batch `sequence`, lives.
+    /// Counts a record of the batch `sequence` as live.
     pub fn add(&mut self, place: Place, bytes: u64, sequence: u64) {
         let change = self.changes.entry(place.segment()).or_default();
         change.bytes += bytes as i64;
         change.records += 1;
         change.last_sequence = change.last_sequence.max(sequence);
     }
-    /// A record of `bytes` at `place` is dead.
+    /// Counts a record as dead.
     pub fn remove(&mut self, place: Place, bytes: u64) {
         let change = self.changes.entry(place.segment()).or_default();
         change.bytes -= bytes as i64;
         change.records -= 1;
     }
-    /// Carries the changes over to the segment table.
+    /// Applies the changes to the segment table.
     pub fn settle(self, space: &mut Space) {
         for (segment, change) in self.changes {
             space.change_live(segment, change.bytes, change.records, change.last_sequence);

@@ -16,7 +16,7 @@ impl Space {
             }
         }
     }
-    /// A log segment out of which everything that lives was moved, durably; it is used again two checkpoints later.
+    /// Retires a segment whose live records have durable copies elsewhere. It can be reused two checkpoints later.
     pub fn retire_log(&mut self, number: u32) {
         if let Some(segment) = self.segments.get_mut(number as usize)
             && segment.class == SegmentClass::Log
@@ -30,12 +30,12 @@ impl Space {
     pub fn take_retired(&mut self) -> Vec<u32> {
         std::mem::take(&mut self.retired)
     }
-    /// The checkpoint that an image was for came to nothing: the next one holds what it held.
+    /// Carries the changes of a failed checkpoint over to the next one.
     pub fn forget_image(&mut self, image: &SpaceImage, retired: &[u32]) {
         self.changed.extend(image.bitmaps.iter().map(|bitmap| bitmap.segment));
         self.retired.extend(retired);
     }
-    /// Makes a log segment free: no checkpoint that could be gone back to needs it.
+    /// Frees a log segment. No checkpoint that recovery can fall back to may refer to it.
     pub fn free_log(&mut self, number: u32) {
         if let Some(segment) = self.segments.get_mut(number as usize)
             && segment.class == SegmentClass::Log
@@ -46,8 +46,8 @@ impl Space {
             self.count_free(number, true);
         }
     }
-    /// A log segment as an image describes it. One without life may be used for something else by now: it was retired when the image
-    /// was taken, and free before what the image goes with was written.
+    /// Restores a log segment from its image. Skips one that has no live records and is already in use: it was retired when the image was
+    /// taken, and reused before the checkpoint was written.
     pub fn restore_log(&mut self, number: u32, generation: u64, live: (u64, u64), last_sequence: u64) {
         if live.1 == 0 && self.segment(number).is_some_and(|segment| segment.class != SegmentClass::Free) {
             return;
@@ -55,11 +55,11 @@ impl Space {
         self.claim_log(number, generation);
         self.change_live(number, live.0 as i64, live.1 as i64, last_sequence);
     }
-    /// Retires a segment again that could not be made free: the next checkpoint tries once more.
+    /// Queues a segment that could not be freed, so that the next checkpoint retries.
     pub fn retire_again(&mut self, number: u32) {
         self.retired.push(number);
     }
-    /// Takes a free segment that exists for the log, if more than `withheld` are free.
+    /// Allocates a segment for the log, if more than `withheld` are free.
     pub fn take_log(&mut self, withheld: u32) -> Option<u32> {
         if self.free <= withheld {
             return None;
@@ -68,15 +68,15 @@ impl Space {
         self.claim_log(number, 0);
         Some(number)
     }
-    /// Adds to what is live in a log segment.
+    /// Counts a record as live.
     pub fn add_live(&mut self, number: u32, bytes: u64, sequence: u64) {
         self.change_live(number, bytes as i64, 1, sequence);
     }
-    /// Takes from what is live in a log segment.
+    /// Counts a record as dead.
     pub fn remove_live(&mut self, number: u32, bytes: u64) {
         self.change_live(number, -(bytes as i64), -1, 0);
     }
-    /// Changes what is live in a log segment.
+    /// Adjusts the live bytes and records of a log segment.
     pub fn change_live(&mut self, number: u32, bytes: i64, records: i64, sequence: u64) {
         if let Some(segment) = self.segments.get_mut(number as usize) {
             let before = segment.live_bytes;

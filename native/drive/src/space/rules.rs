@@ -1,37 +1,36 @@
 //! Priorities for space, and when a drive is full.
 //!
-//! Free segments (only those in containers that exist) are given out in an order, so that whatever makes room in the end always finds
-//! what it needs. Each line has its own segments, and may use those of the lines above it:
+//! Free segments in existing containers are reserved by priority, so that work which reclaims space can always proceed. Each level has its
+//! own segments, and may also use those of the levels listed above it:
 //!
 //! ```text
-//!   data       all but the reserve, and but what the index takes once more
-//!   settling   manifests of parts that are stored: like records, but for the next line
-//!   records    about bulk that has its space, rewritten versions, and the cluster's own: what is left of the reserve on larger drives
-//!   removals   tombstones, collections:   REMOVAL  1 segment
-//!   moves      the cleaner's copies:      MOVES    2 segments, more than a victim's life takes
-//!   marks      marks, promises, closing:  MARKS    1 segment
-//!   merges     rewritten runs:            all of it once more, if it is larger than what the next line has
-//!   index      checkpoints:               INDEX    2 segments; a checkpoint is made before changed rows take one
-//!   start      the next run of the drive: START    2 segments
+//!   data       everything except the reserve and room for a second copy of the index
+//!   settling   manifests of stored parts: as records, but without the REMOVAL segment
+//!   records    for allocated bulk, rewritten versions and internal records: the excess reserve of larger drives
+//!   removals   tombstones, collections:    REMOVAL  1 segment
+//!   moves      the cleaner's copies:       MOVES    2 segments, more than a victim's live records need
+//!   marks      marks, promises, shutdown:  MARKS    1 segment
+//!   merges     rewritten runs:             a second copy of the index, as far as INDEX does not cover it
+//!   index      checkpoints:                INDEX    2 segments; a checkpoint starts before dirty rows fill one
+//!   start      the next recovery:          START    2 segments
 //! ```
 //!
-//! This cannot deadlock. Data is taken only while a cleaned log (see below) leaves the reserve free, so when data is refused there is a
-//! segment worth cleaning, or deletes make one. Its copies, the checkpoints that give it back, and the marks that these write have segments
-//! that no line above can take; the cleaner empties one victim at a time and spends no more before it is given back, which is more than its
-//! copies took. A crash at any point gives back what was not named durably; a start on a drive that lacks segments continues in the log's
-//! last segment, so that starts cost nothing however often they are interrupted.
+//! This cannot deadlock. Data is accepted only while a fully cleaned log would leave the reserve free. When data is refused, a segment is
+//! therefore worth cleaning, or becomes so after deletes. The cleaner's copies, the checkpoints that free the victim, and their marks have
+//! segments that no level above can take. The cleaner empties one victim at a time and waits until it is freed, which yields more than the
+//! copies used. A crash frees every allocation without a durable reference. If segments are short, recovery continues in the log's last
+//! segment, so repeated restarts consume none.
 //!
-//! Records and removals keep writing in the last segment that they may take, while little enough lives in it (`last_segment_percent`). When
-//! it ends they take one of the cleaner's, which is safe: the segment that they leave is worth cleaning. So records can be replaced any
-//! number of times, and only their growth is bounded.
+//! Records and removals keep writing in the last segment of their level while its utilization is low (`last_segment_percent`). When it is
+//! full they take one of the cleaner's, which is safe because the segment that they leave is worth cleaning. Records can therefore be
+//! replaced any number of times, and only their growth is bounded.
 //!
-//! An index of a segment or more is another matter than a small one: a copy of a small record makes a checkpoint write the whole row again,
-//! with the metadata of all its versions, so that cleaning may take more for the index than it gains in the log. What was written before
-//! comes back only when it was merged and two checkpoints were made. So no line above merges takes what a merge of the whole index takes;
-//! rows that changed count as if they were in a run already; and neither writers nor the cleaner change more of them than a checkpoint
-//! surely finds space for (`sure_index_bytes`), but for a single row.
+//! An index of one segment or more needs further rules. Moving a small record makes a checkpoint rewrite its whole row, with the metadata
+//! of all versions, so cleaning can grow the index by more than it frees in the log. The old rows are freed only after a merge and two
+//! checkpoints. Therefore the levels above merges leave room to merge the whole index, and dirty rows count toward its size. Writers and
+//! the cleaner also limit dirty rows to the space guaranteed to a checkpoint (`sure_index_bytes`), except for a single row.
 //!
-//! A live byte of the log counts as 1/0.85 (more where segments are small beside records): a log packed more tightly has no segment
+//! A live byte of the log counts as 1/0.85 bytes, or more if segments are small relative to records, because a denser log has no segment
 //! worth cleaning.
 
 use crate::format::Geometry;
@@ -42,16 +41,14 @@ use crate::space::segment::{Segment, SegmentClass};
 
 /// Above this share of live bytes a segment of the log is not worth cleaning.
 ///
-/// The cleaner comes to rest as long as copies fill the segments they go to more than that; otherwise these would be cleaned next, forever.
-/// Copies leave in batches of 64 KiB or more (`Log::append_or_wait`; the last ones of a step, which may be fewer, are packed with others
-/// when they are cleaned once more), each padded by a page at most: 6 %. The largest record takes less than 86 KiB, that much may stay
-/// unused at the end of a segment: 2 % of the smallest there is. Smaller segments, which tests have, are cleaned up to a lower share
-/// (`sure_percent`): of records of 64 KiB three fit into one of 256 KiB, 75 %.
+/// Cleaning terminates only if copies fill their target segments beyond this share. Copies are written in batches of at least 64 KiB
+/// (`Log::append_or_wait`), each padded by at most a page: 6 %. The shorter last batch of a step is packed when it is next cleaned. The
+/// largest record, under 86 KiB, bounds the unused tail of a segment: 2 % of the smallest size. The smaller segments of tests use a lower
+/// share (`sure_percent`): 256 KiB hold three records of 64 KiB, or 75 %.
 const PACKED_PERCENT: u64 = 85;
-/// Where a request waits for space, what is packed somewhat more tightly is cleaned, too. Not more: copies are padded as well, and what
-/// gains nothing would be cleaned as long as they wait.
+/// The same limit while a request waits for space. Above it, padding cancels the gain, and the cleaner would run without progress.
 const PACKED_PERCENT_WHEN_SHORT: u64 = 92;
-/// This much may stay unused at a segment's end, as the next record does not fit.
+/// The tail of a segment that may stay unused because the next record does not fit.
 const END_BYTES: u64 = 64 << 10;
 /// Data is refused when this share of the capacity is in use, as counted here.
 const FULL_PERCENT: u64 = 95;
@@ -59,26 +56,26 @@ const FULL_PERCENT: u64 = 95;
 /// Room for two versions of the largest setting, in a set with one data shard.
 const SETTINGS_GAP_BYTES: u64 = 2 << 20;
 
-/// A start opens one segment and names another.
+/// Recovery opens one segment and allocates its successor.
 const START: u32 = 2;
 /// One checkpoint.
 const INDEX: u32 = 2;
 const MARKS: u32 = 1;
 const MOVES: u32 = 2;
 const REMOVAL: u32 = 1;
-/// What the lines above data keep, at least; what is more goes to records and removals.
+/// The minimum reserve. Any excess goes to records and removals.
 const LEAST_RESERVE: u32 = START + INDEX + MARKS + MOVES + REMOVAL;
-/// Of all segments, the share that is kept.
+/// One in this many segments is reserved.
 const RESERVE_SHARE: u32 = 50;
 
 /// The log's current and next segment, and the last one for data: a drive reports that it is full once it begins that one.
 const OPEN_SEGMENTS: u32 = 3;
 
-/// Free segments that the log never takes but at a start.
+/// Free segments that the log takes only during recovery.
 pub(crate) const WITHHELD_FROM_LOG: u32 = START + INDEX;
 /// Free segments that a merge leaves to checkpoints.
 pub(crate) const WITHHELD_FROM_MERGES: u32 = START + INDEX;
-/// Free segments that a checkpoint leaves to starts.
+/// Free segments that a checkpoint leaves for recovery.
 pub(crate) const WITHHELD_FROM_INDEX: u32 = START;
 /// Untouched segments that loans leave in addition to those that data leaves, so that a little durable data revokes nothing.
 const LOAN_MARGIN: u32 = 2;
@@ -100,7 +97,7 @@ pub(crate) fn packed_percent(geometry: &Geometry, short: bool) -> u64 {
     }
 }
 
-/// Up to which share of live bytes a claim may write in the last segment of its line. Each leaves room for those that matter more.
+/// The utilization up to which a claim may write in the last segment of its level. Each leaves room for higher priorities.
 fn last_segment_percent(claim: Claim, geometry: &Geometry) -> Option<u64> {
     match claim {
         Claim::Removal => Some(sure_percent(geometry)),
@@ -110,12 +107,12 @@ fn last_segment_percent(claim: Claim, geometry: &Geometry) -> Option<u64> {
     }
 }
 
-/// The share of live bytes in the log down to which cleaning surely gains something.
+/// The utilization up to which cleaning a segment is guaranteed to free space.
 fn sure_percent(geometry: &Geometry) -> u64 {
     PACKED_PERCENT.min(95 - lost_percent(geometry))
 }
 
-/// What the ends of segments may cost.
+/// The share of a segment that its unused tail can waste.
 fn lost_percent(geometry: &Geometry) -> u64 {
     (END_BYTES * 100 / u64::from(geometry.segment_bytes)).min(50)
 }
@@ -131,7 +128,7 @@ impl Space {
             }
         }
     }
-    /// Whether further containers can be made, for all that is known.
+    /// Records whether more containers can be created.
     pub fn set_grows(&mut self, grows: bool) {
         self.grows = grows;
     }
@@ -139,22 +136,22 @@ impl Space {
     pub fn reachable_segments(&self) -> u32 {
         if self.grows { self.segments.len() as u32 } else { self.made }
     }
-    /// Free segments, those of containers that can be made included.
+    /// Free segments, including those of containers that can still be created.
     pub fn reachable_free_segments(&self) -> u32 {
         self.free + self.reachable_segments().saturating_sub(self.made)
     }
-    /// Free segments kept for all that is not data.
+    /// Free segments reserved for everything but data.
     pub fn reserve_segments(&self) -> u32 {
         reserve_segments(self.geometry())
     }
     fn index_segments(&self, supply: Supply) -> u32 {
         supply.index_bytes.div_ceil(u64::from(self.geometry().segment_bytes)) as u32
     }
-    /// Segments that the log may still use, excluding those reserved for checkpoints and starts.
+    /// Segments that the log may still use, excluding those reserved for checkpoints and recovery.
     fn spare(&self, supply: Supply) -> u32 {
         supply.ready + self.free_segments().saturating_sub(WITHHELD_FROM_LOG)
     }
-    /// How many of them a claim leaves to others.
+    /// The spare segments that a claim leaves for higher priorities.
     fn withheld_by(&self, claim: Claim, supply: Supply) -> u32 {
         let more = self.reserve_segments() - LEAST_RESERVE;
         let merge = self.merge_segments(supply);
@@ -167,16 +164,15 @@ impl Space {
             Claim::Data => MARKS + MOVES + REMOVAL + more + merge.max(self.index_segments(supply)),
         }
     }
-    /// Segments that the index takes once more, in addition to those reserved for checkpoints: a merge writes all of it again, and two
-    /// checkpoints give back what was merged.
+    /// Segments that a full merge needs beyond the reserve for checkpoints. It rewrites the index, and two checkpoints free its inputs.
     fn merge_segments(&self, supply: Supply) -> u32 {
         let segment_bytes = u64::from(self.geometry().segment_bytes);
         let checkpoints = supply.index_bytes.min(segment_bytes) * 2;
         let needed = (supply.index_bytes + checkpoints).div_ceil(segment_bytes);
         (needed as u32).saturating_sub(INDEX)
     }
-    /// Bytes of changed rows for which a checkpoint surely finds space: half of what is kept for checkpoints, as far as that is free now or
-    /// can be. The other half is for what pages and granules cost, and for the next one, behind which what was replaced comes back.
+    /// Bytes of dirty rows that a checkpoint is guaranteed space for: half of its available reserve. The other half covers the overhead of
+    /// pages and granules, and the next checkpoint, which frees the replaced data.
     pub fn sure_index_bytes(&self) -> u64 {
         let free = self.reachable_free_segments().saturating_sub(START).min(INDEX);
         u64::from(free) * u64::from(self.geometry().segment_bytes) / 2
@@ -209,7 +205,7 @@ impl Space {
     pub(super) fn withheld_from_manifests(&self, supply: Supply) -> u32 {
         (self.withheld_by(Claim::Settling, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
     }
-    /// Bytes in use as the rule above counts them.
+    /// Bytes in use, including the log's overhead at its highest utilization.
     pub fn counted_bytes(&self) -> u64 {
         self.live_log_bytes() / sure_percent(self.geometry()) * 100 + self.used_granule_bytes()
     }
@@ -240,7 +236,7 @@ impl Space {
     pub fn log_segments(&self) -> impl Iterator<Item = (u32, &Segment)> {
         self.segments().filter(|(_, segment)| segment.class == SegmentClass::Log)
     }
-    /// Whether a segment waits to be used again.
+    /// Whether a retired segment awaits reuse.
     pub fn has_retired(&self) -> bool {
         self.log_segments().any(|(_, segment)| segment.retired)
     }
@@ -248,12 +244,12 @@ impl Space {
     pub fn has_room_for(&self, claim: Claim, supply: Supply) -> bool {
         self.may_roll(claim, supply) && (claim < Claim::Data || !self.is_full(supply))
     }
-    /// Log segments that the log has left for good (`current` is the generation in use) and that are not retired yet.
+    /// Log segments before the generation `current` that are not yet retired.
     pub fn left_segments(&self, current: u64) -> impl Iterator<Item = (u32, &Segment)> {
         let left = move |segment: &Segment| (1..current).contains(&segment.generation) && !segment.retired;
         self.log_segments().filter(move |(_, segment)| left(segment))
     }
-    /// Bytes of those that nothing lives in.
+    /// Dead bytes in [`Space::left_segments`].
     pub fn dead_log_bytes(&self, current: u64) -> u64 {
         let segment_bytes = u64::from(self.geometry().segment_bytes);
         let dead = |segment: &Segment| segment_bytes.saturating_sub(segment.live_bytes);

@@ -1,5 +1,4 @@
-//! The search for free runs of granules, which must stay short however many segments are full of holes: all other tasks of the core wait
-//! meanwhile.
+//! The search for free runs of granules. It blocks the core, so it must be fast even on a fragmented drive.
 
 use crate::format::Extent;
 use crate::space::allocator::Space;
@@ -8,18 +7,18 @@ use crate::space::segment::{Segment, SegmentClass};
 
 /// Large shards take runs that start on this boundary, so that their blocks never straddle two extents.
 const RUN_BYTES: u32 = 1 << 20;
-/// More extents than this and a shard is called too fragmented: its record would grow without bound.
+/// The maximum number of extents of an allocation, which bounds the size of its record.
 const EXTENTS_LIMIT: usize = 4096;
 
 impl Space {
-    /// Takes at least `bytes` in as few extents as the space allows, and no free segment where only `withheld_segments` are; `None`
-    /// (nothing taken) when there is too little, or only in too many pieces. What is `held` counts as used.
+    /// Allocates at least `bytes` in as few extents as possible, and leaves `withheld_segments` free. `held` granules count as used.
+    /// Returns `None`, and allocates nothing, if space is insufficient or too fragmented.
     pub(super) fn allocate_withholding(&mut self, bytes: u64, withheld_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
         let found = self.allocate_in_open(bytes, withheld_segments, held);
         if found.is_some() || self.closed.is_empty() {
             return found;
         }
-        // Emptying them can wait.
+        // The allocation takes priority over compaction.
         self.closed.clear();
         self.allocate_in_open(bytes, withheld_segments, held)
     }
@@ -48,8 +47,8 @@ impl Space {
         }
         Some(extents)
     }
-    /// The next run for a shard that still needs `wanted` granules: from the segment in use, from any bulk segment, from a fresh one.
-    /// `fragmented`: there were neither whole runs nor fresh segments for what came before, so there are none for the rest.
+    /// Finds the next run of up to `wanted` granules: in the current segment, then in any bulk segment, then in a free one. `fragmented`:
+    /// an earlier search of this allocation found no whole run and no free segment, so both are skipped.
     fn find(&mut self, wanted: u32, withheld_segments: u32, held: Option<&Held>, fragmented: &mut bool) -> Option<Extent> {
         let granules = self.geometry().granules();
         let run = (RUN_BYTES / self.geometry().granule_bytes).min(granules).max(1);
@@ -85,7 +84,7 @@ impl Space {
         }
         None
     }
-    /// The first run of a segment that starts at a multiple of `step` and has `least` granules or more.
+    /// The first run of a segment that satisfies the `Fit`.
     fn find_in(&mut self, number: u32, wanted: u32, (least, step): (u32, u32), held: Option<&Held>) -> Option<Extent> {
         let granules = self.geometry().granules();
         let segment = self.segments.get_mut(number as usize)?;
@@ -126,12 +125,12 @@ impl Space {
 }
 
 impl Segment {
-    /// Used granules of a word of the bitmap; those in `held` count, and all behind its end.
+    /// One word of the bitmap. Granules in `held` or past the end count as used.
     fn used_word(&self, at: u32, held: &[u64]) -> u64 {
         let word = |words: &[u64]| words.get(at as usize).copied();
         word(&self.bitmap).unwrap_or(u64::MAX) | word(held).unwrap_or(0)
     }
-    /// The first free granule from `first` on; where there is none, one behind the bitmap's end.
+    /// The first free granule at or after `first`, or a position past the end of the bitmap.
     fn next_free(&self, first: u32, held: &[u64]) -> u32 {
         let mut granule = first;
         while (granule / 64) < self.bitmap.len() as u32 {
@@ -143,7 +142,7 @@ impl Segment {
         }
         granule
     }
-    /// Free granules in a row from `first`, at most `limit`.
+    /// Consecutive free granules from `first`, at most `limit`.
     fn free_run(&self, first: u32, limit: u32, held: &[u64]) -> u32 {
         let mut length = 0;
         while length < limit {
@@ -171,7 +170,7 @@ mod tests {
     const GRANULE_BYTES: u32 = 16 << 10;
     const RUN: usize = 64;
 
-    /// The same search, one granule after the other.
+    /// A reference implementation that checks one granule at a time.
     #[derive(Default)]
     struct Plain {
         /// Used granules of bulk segments.

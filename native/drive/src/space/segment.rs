@@ -1,4 +1,4 @@
-//! A segment of the device: what it is used for, and how much of it.
+//! The class and usage of a segment.
 
 /// What a segment is used for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -8,16 +8,16 @@ pub(crate) enum SegmentClass {
     Bulk,
 }
 
-/// No free run of a segment is longer than this, in granules: a search that fails lowers it, so that the next one passes by.
+/// Upper bounds on the length of a segment's free runs, in granules. A failed search lowers them, so that the next one skips the segment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LongestRuns {
     pub anywhere: u32,
-    /// Of those that start on the boundary for large shards.
+    /// The bound for runs that are aligned for large shards.
     pub aligned: u32,
 }
 
 impl LongestRuns {
-    /// Space was released: anything may be there.
+    /// No bound, as after a release.
     pub const UNKNOWN: LongestRuns = LongestRuns {
         anywhere: u32::MAX,
         aligned: u32::MAX,
@@ -28,12 +28,12 @@ impl LongestRuns {
 #[derive(Clone, Debug)]
 pub(crate) struct Segment {
     pub class: SegmentClass,
-    /// Open number while it is a log segment.
+    /// Orders log segments by when they were opened.
     pub generation: u64,
     pub live_bytes: u64,
     pub live_records: u64,
     pub last_sequence: u64,
-    /// Evacuated: nothing in it is needed, but for checkpoints that may still be gone back to.
+    /// Its live records were moved. Only checkpoints that recovery can fall back to still need it.
     pub retired: bool,
     /// One bit per granule, set when used; empty unless the class is bulk.
     pub(super) bitmap: Vec<u64>,

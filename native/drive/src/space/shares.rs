@@ -28,7 +28,7 @@ impl ShardStart {
             granule: extent.first,
         })
     }
-    /// All that begin in a segment.
+    /// The range of all shards that begin in a segment.
     pub fn within(segment: u32) -> RangeInclusive<ShardStart> {
         let at = |granule| ShardStart { segment, granule };
         at(0)..=at(u16::MAX)

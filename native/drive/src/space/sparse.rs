@@ -4,9 +4,9 @@ use crate::space::allocator::Space;
 use crate::space::segment::SegmentClass;
 use std::collections::BTreeSet;
 
-/// Up to this share of used granules a segment is emptied: what is gained costs no more than itself.
+/// The highest utilization at which a segment is compacted. Up to it, compaction frees at least as much as it copies.
 const SPARSE_PERCENT: u64 = 50;
-/// Where a request waits for a segment, it may cost more.
+/// The same limit while a request waits for space.
 const SPARSE_PERCENT_WHEN_SHORT: u64 = 80;
 /// Unless a request waits, this fraction of the reserve must become free at once, because finding the affected keys reads the entire index.
 const LEAST_SHARE: usize = 8;
@@ -14,8 +14,8 @@ const LEAST_SHARE: usize = 8;
 const MAX_GRANULES: u64 = 1 << 20;
 
 impl Space {
-    /// The bulk segments that are best emptied together, none of them `pinned`; their data fits into the others. No more than the reserve
-    /// has: that many free ones end the need. `short`: a request waits.
+    /// Selects bulk segments to compact, except `pinned` ones, whose data fits into the gaps of the others. Selects at most the size of the
+    /// reserve, which is enough to end a shortage. `short`: a request waits for space.
     pub fn sparse_segments(&self, short: bool, pinned: impl FnOnce() -> BTreeSet<u32>) -> BTreeSet<u32> {
         let granules = u64::from(self.geometry().granules());
         let percent = if short { SPARSE_PERCENT_WHEN_SHORT } else { SPARSE_PERCENT };
@@ -47,7 +47,7 @@ impl Space {
         }
         if chosen.len() < least { BTreeSet::new() } else { chosen }
     }
-    /// From now on nothing is put into these segments, unless it fits nowhere else.
+    /// Excludes these segments from allocations that fit elsewhere.
     pub fn close_to_bulk(&mut self, segments: BTreeSet<u32>) {
         self.closed = segments;
     }
