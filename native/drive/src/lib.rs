@@ -63,7 +63,6 @@ mod queries;
 mod recovery;
 mod repair;
 mod shards;
-mod signal;
 mod space;
 mod versions;
 mod volume;

@@ -12,13 +12,12 @@ use crate::format::{Extent, Features};
 use crate::health::Health;
 use crate::health::state::Concern;
 use crate::protocol::{Answer, Key, StagePart, WriteId};
-use crate::signal::Signal;
 use crate::space::{ExtentRegistry, ExtentSet, SegmentLease, SegmentLeases, Space, Supply};
 use crate::versions::{Entry, RetiredVersions};
 use crate::volume::flushes::Flushes;
 use crate::volume::shared::{SharedShard, SharedShards};
 use crate::volume::staged::{Staged, StagedShards};
-use openlake_io::{Instant, Runtime};
+use openlake_io::{Instant, Notify, Runtime};
 use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::io;
 use std::rc::Rc;
@@ -55,9 +54,9 @@ pub(crate) struct Volume {
     features: Cell<Features>,
     is_writing_feature: Cell<bool>,
     /// Room, durability or segments changed: those who wait for space or for the log look again.
-    pub changed: Signal,
+    pub changed: Notify,
     /// Segments or containers may be wanted: those who provide them look again.
-    pub wanted: Signal,
+    pub wanted: Notify,
 }
 
 impl Volume {
@@ -78,8 +77,8 @@ impl Volume {
             grow_for_loans_after: Cell::new(Instant(0)),
             features: Cell::default(),
             is_writing_feature: Cell::new(false),
-            changed: Signal::default(),
-            wanted: Signal::default(),
+            changed: Notify::default(),
+            wanted: Notify::default(),
         }
     }
     /// Segments and what is free in them.

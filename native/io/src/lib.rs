@@ -14,7 +14,7 @@
 //!
 //! [`utc_date`] is the calendar, and [`line_format`] decodes stored settings. [`blocking`] serves the client library, which has no runtime.
 //! [`ReceiveWindow`] sizes the traffic to a network port, for nodes and clients. [`chunked`] and [`http_date`] are the syntax that the
-//! HTTP server shares with the client for remotes.
+//! HTTP server shares with the client for remotes. [`Notify`] wakes the tasks of one core.
 
 pub mod blocking;
 pub mod chunked;
@@ -22,6 +22,7 @@ mod engine;
 pub mod http_date;
 pub mod line_format;
 mod memory;
+mod notify;
 mod poll;
 mod process;
 mod receive_window;
@@ -41,6 +42,7 @@ pub use engine::time::{Elapsed, Instant};
 pub use memory::arena::{SharedArena, arena_bytes};
 pub use memory::buffer::{ALIGNMENT_BYTES, AlignedBuffer};
 pub use memory::recycling::{BufferMemory, buffer_memory, keep_at_most};
+pub use notify::Notify;
 pub use process::cpu::{available_cores, pin_to_core, process_time, spawn_thread};
 pub use process::limits::{is_locked_memory_unlimited, raise_open_files, refuse_giant_pages};
 pub use process::line_output::LineOutput;

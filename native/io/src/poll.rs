@@ -123,7 +123,7 @@ impl Engine for PollEngine {
     }
 
     fn wake_handle(&self) -> Arc<dyn WakeUp> {
-        Arc::new(Notify(self.waker.clone()))
+        Arc::new(PollWaker(self.waker.clone()))
     }
 
     fn platform(&mut self) -> &mut dyn Platform {
@@ -131,9 +131,9 @@ impl Engine for PollEngine {
     }
 }
 
-struct Notify(Arc<Waker>);
+struct PollWaker(Arc<Waker>);
 
-impl WakeUp for Notify {
+impl WakeUp for PollWaker {
     fn wake_up(&self) {
         // This fails only if the poll itself is broken, and the sleeping side reports that.
         let _ = self.0.wake();

@@ -10,7 +10,7 @@
 //! look   read_back   receipt   checksum   faults
 //! records   findings   context                           changes of a key's record and of the health record; what a core knows
 //! lease  node  job  state  health  link_status  settings  step  tally  difference
-//! holds  stamp  strikes  stuck  window  failure  stored  signal  wire
+//! holds  stamp  strikes  stuck  window  failure  stored  wire
 //! ```
 
 #[macro_use]
@@ -59,7 +59,6 @@ mod room;
 mod round;
 mod send;
 pub(crate) mod settings;
-mod signal;
 mod stamp;
 mod state;
 pub(crate) mod step;

@@ -15,7 +15,6 @@ mod handshake;
 mod link;
 mod local;
 mod mesh;
-mod notify;
 mod port;
 mod rdma;
 mod serve;

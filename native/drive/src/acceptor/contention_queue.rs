@@ -8,8 +8,7 @@
 //! Leases do not affect safety, because a drive may always delay an answer. See protocol.md, "Contended keys".
 
 use crate::protocol::{Ballot, Key};
-use crate::signal::Signal;
-use openlake_io::{Instant, Runtime};
+use openlake_io::{Instant, Notify, Runtime};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::rc::Rc;
@@ -42,7 +41,7 @@ struct Contention {
     /// The lease holder, and when its lease expires.
     holder: Option<(Ballot, Instant)>,
     waiting: BTreeSet<Ballot>,
-    changed: Rc<Signal>,
+    changed: Rc<Notify>,
 }
 
 impl Contention {
@@ -172,7 +171,7 @@ impl ContentionQueue {
     }
 
     /// Joins the queue of a contended key.
-    fn join<'queue>(&'queue self, key: &'queue Key, ballot: Ballot) -> Option<(Place<'queue>, Rc<Signal>)> {
+    fn join<'queue>(&'queue self, key: &'queue Key, ballot: Ballot) -> Option<(Place<'queue>, Rc<Notify>)> {
         let mut keys = self.keys.borrow_mut();
         let contention = keys.get_mut(key)?;
         if self.waiting.get() >= WAITING_LIMIT || !contention.waiting.insert(ballot) {

@@ -1,6 +1,6 @@
 //! Counts writes from their admission to their end, so that a new handoff state can wait for those that it would have refused.
 
-use crate::signal::Signal;
+use openlake_io::Notify;
 use std::cell::Cell;
 
 /// The writes in flight.
@@ -10,7 +10,7 @@ pub(crate) struct AdmittedWrites {
     state: Cell<u64>,
     current: Cell<u32>,
     earlier: Cell<u32>,
-    ended: Signal,
+    ended: Notify,
 }
 
 /// A write is in flight while this guard lives.

@@ -5,8 +5,7 @@
 
 use crate::health::Health;
 use crate::health::state::OpenError;
-use crate::signal::Signal;
-use openlake_io::Runtime;
+use openlake_io::{Notify, Runtime};
 use std::cell::{Cell, RefCell};
 
 /// Records put into the index between two looks at what else there is to do: about 200 us of work.
@@ -33,7 +32,7 @@ pub(crate) struct Rebuilding {
     progress: Cell<RebuildProgress>,
     boot: Cell<u32>,
     records: Cell<usize>,
-    changed: Signal,
+    changed: Notify,
 }
 
 impl Rebuilding {

@@ -1,6 +1,6 @@
 //! Tracks when the next checkpoint is due. Components request one here; the checkpoint task waits here.
 
-use crate::signal::Signal;
+use openlake_io::Notify;
 use std::cell::Cell;
 
 /// What speaks for a checkpoint.
@@ -10,7 +10,7 @@ pub(crate) struct CheckpointDue {
     log_bytes: Cell<u64>,
     log_limit_bytes: u64,
     /// Wakes the task that makes checkpoints.
-    pub changed: Signal,
+    pub changed: Notify,
 }
 
 impl CheckpointDue {
@@ -20,7 +20,7 @@ impl CheckpointDue {
             is_wanted: Cell::new(false),
             log_bytes: Cell::new(0),
             log_limit_bytes,
-            changed: Signal::default(),
+            changed: Notify::default(),
         }
     }
     /// Asks for a checkpoint soon.

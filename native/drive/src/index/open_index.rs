@@ -15,10 +15,9 @@ use crate::index::run_key::encode_key;
 use crate::index::run_writer::RunWriter;
 use crate::index::shape::{RunShape, RunSize, SHAPES};
 use crate::protocol::{Answer, Key};
-use crate::signal::Signal;
 use crate::volume::{DeviceParts, Volume};
 use bytes::Bytes;
-use openlake_io::Runtime;
+use openlake_io::{Notify, Runtime};
 use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::rc::Rc;
 
@@ -38,9 +37,9 @@ pub(crate) struct OpenIndex {
     is_damage_reported: Cell<bool>,
     pub due: CheckpointDue,
     /// Wakes the merges.
-    pub runs_changed: Signal,
+    pub runs_changed: Notify,
     /// Rows were written out, or never will be.
-    pub memory_changed: Signal,
+    pub memory_changed: Notify,
 }
 
 impl OpenIndex {
@@ -57,8 +56,8 @@ impl OpenIndex {
             is_damaged: Cell::new(false),
             is_damage_reported: Cell::new(false),
             due,
-            runs_changed: Signal::default(),
-            memory_changed: Signal::default(),
+            runs_changed: Notify::default(),
+            memory_changed: Notify::default(),
         }
     }
     /// The index as it is.

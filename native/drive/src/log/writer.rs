@@ -7,10 +7,9 @@ use crate::health::state::DriveState;
 use crate::log::append::{Log, LogFailed, LogWrite};
 use crate::log::batch::ClosedBatch;
 use crate::protocol::Answer;
-use crate::signal::Signal;
 use crate::versions::Effect;
 use crate::volume::{DeviceParts, Volume};
-use openlake_io::{Durability, Instant, Runtime};
+use openlake_io::{Durability, Instant, Notify, Runtime};
 use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::collections::HashSet;
 use std::future::poll_fn;
@@ -40,7 +39,7 @@ pub(crate) struct LogWriter {
     pub seed: DriveSeed,
     log: RefCell<Log<Effect>>,
     has_work: Cell<bool>,
-    woken: Signal,
+    woken: Notify,
     last_error: Cell<Option<Instant>>,
     /// Segments with zeros written into them in this run.
     pub(super) zeroed: RefCell<HashSet<u32>>,
@@ -57,7 +56,7 @@ impl LogWriter {
             seed,
             log: RefCell::new(log),
             has_work: Cell::new(false),
-            woken: Signal::default(),
+            woken: Notify::default(),
             last_error: Cell::new(None),
             zeroed: RefCell::default(),
         }

@@ -1,9 +1,8 @@
 //! Commit marks on their way to the log.
 
 use crate::protocol::Key;
-use crate::signal::Signal;
 use crate::versions::{Entry, Mark};
-use openlake_io::Instant;
+use openlake_io::{Instant, Notify};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -34,7 +33,7 @@ impl WaitingMarks {
 #[derive(Default)]
 pub(crate) struct Backlog {
     pub wanted: Cell<bool>,
-    pub changed: Signal,
+    pub changed: Notify,
     /// It continues here; `None`: at the start.
     pub next: RefCell<Option<Key>>,
     pub fetched_at: Cell<Option<Instant>>,

@@ -1,8 +1,8 @@
 //! A drive's record of the slot owners of its set, and its encoding.
 
 use crate::protocol::{Ballot, SlotOwner};
-use crate::signal::Signal;
 use bytes::{BufMut, Bytes, BytesMut};
+use openlake_io::Notify;
 use std::cell::{Cell, RefCell};
 
 /// Slot owners, as one drive knows them.
@@ -14,7 +14,7 @@ pub(crate) struct KnownOwners {
     pub changes: Cell<u64>,
     pub written: Cell<u64>,
     pub writing: Cell<bool>,
-    pub was_written: Signal,
+    pub was_written: Notify,
     /// The record of an earlier run is unreadable: nothing can be reported.
     pub is_lost: Cell<bool>,
 }

@@ -6,8 +6,8 @@
 
 use crate::format::Extent;
 use crate::mutation::{Mutation, is_on};
-use crate::signal::Signal;
 use crate::space::holes::Holes;
+use openlake_io::Notify;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -58,7 +58,7 @@ pub(crate) struct FreeSegments {
     table: RefCell<Table>,
     /// Callers of [`FreeSegments::drain_writes`]. No write begins while there is one.
     draining: Cell<u32>,
-    writes_changed: Signal,
+    writes_changed: Notify,
 }
 
 impl FreeSegments {
@@ -71,7 +71,7 @@ impl FreeSegments {
                 ..Table::default()
             }),
             draining: Cell::new(0),
-            writes_changed: Signal::default(),
+            writes_changed: Notify::default(),
         }
     }
     /// Revokes all loans, and leaves nothing to borrow.

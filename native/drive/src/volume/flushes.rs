@@ -4,8 +4,7 @@
 
 use crate::device::io::DriveIo;
 use crate::health::Health;
-use crate::signal::Signal;
-use openlake_io::Runtime;
+use openlake_io::{Notify, Runtime};
 use std::cell::Cell;
 use std::rc::Rc;
 
@@ -17,7 +16,7 @@ pub(crate) struct Flushes {
     started: Cell<u64>,
     finished: Cell<u64>,
     running: Cell<bool>,
-    changed: Signal,
+    changed: Notify,
 }
 
 impl Flushes {
@@ -30,7 +29,7 @@ impl Flushes {
             started: Cell::new(0),
             finished: Cell::new(0),
             running: Cell::new(false),
-            changed: Signal::default(),
+            changed: Notify::default(),
         }
     }
     /// Returns when the caller's bulk writes are durable, all of which completed before this call. `failed_flushes`: as the device had

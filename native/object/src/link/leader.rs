@@ -181,7 +181,7 @@ impl Leader {
                 Ending::Complete if coordinator.runtime.now().since(began) > TICK => TICK / 20,
                 _ => TICK.max(PAUSE_PER_SET * coordinator.slots.layout().sets.len() as u32),
             };
-            lease.round_wanted.wait(&coordinator.runtime, pause).await;
+            lease.round_wanted.wait_timeout(&coordinator.runtime, pause).await;
         }
     }
 
@@ -194,7 +194,7 @@ impl Leader {
             let link = self.link();
             let is_awaited = lease.flushed_round.get() > lease.synced_round.get();
             let pause = if is_awaited { TICK } else { TICK * pauses.min(10) };
-            lease.round_wanted.wait(&link.coordinator().runtime, pause).await;
+            lease.round_wanted.wait_timeout(&link.coordinator().runtime, pause).await;
             let is_wanted = || lease.flushed_round.get() > lease.round.get();
             if is_wanted() || !lease.state.borrow().upload_failure.as_ref().is_some_and(is_unavailable) {
                 return;

@@ -3,12 +3,11 @@
 use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::link::health::Health;
-use crate::link::signal::Signal;
 use crate::link::state::{Doubt, State};
 use crate::link::wire::hash;
 use crate::set::coordinator::Coordinator;
 use openlake_drive::Ballot;
-use openlake_io::Instant;
+use openlake_io::{Instant, Notify};
 use openlake_peer::MAX_SKEW_MS;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,14 +44,14 @@ pub(super) struct Lease {
     /// Counts the requests to write the record, and those that a write has served.
     wanted: Cell<u64>,
     saved: Cell<u64>,
-    save_wanted: Signal,
-    save_ended: Signal,
+    save_wanted: Notify,
+    save_ended: Notify,
     /// The number of the last round that began, of the last complete one, and of the last that a flush waits for.
     pub round: Cell<u64>,
     pub synced_round: Cell<u64>,
     pub flushed_round: Cell<u64>,
-    pub round_wanted: Signal,
-    pub round_ended: Signal,
+    pub round_wanted: Notify,
+    pub round_ended: Notify,
 }
 
 impl Lease {
@@ -83,13 +82,13 @@ impl Lease {
             unchanged: RefCell::new(unchanged),
             wanted: Cell::new(0),
             saved: Cell::new(0),
-            save_wanted: Signal::default(),
-            save_ended: Signal::default(),
+            save_wanted: Notify::default(),
+            save_ended: Notify::default(),
             round: Cell::new(0),
             synced_round: Cell::new(0),
             flushed_round: Cell::new(0),
-            round_wanted: Signal::default(),
-            round_ended: Signal::default(),
+            round_wanted: Notify::default(),
+            round_ended: Notify::default(),
         };
         lease.write().await?;
         Ok(Some(Rc::new(lease)))
@@ -101,7 +100,7 @@ impl Lease {
         let mut renewed = coordinator.runtime.now();
         loop {
             if self.saved.get() == self.wanted.get() {
-                self.save_wanted.wait(&coordinator.runtime, RENEW_EVERY).await;
+                self.save_wanted.wait_timeout(&coordinator.runtime, RENEW_EVERY).await;
             }
             let wanted = self.wanted.get();
             if self.write().await.is_ok() {
@@ -163,7 +162,7 @@ impl Lease {
         self.publish();
         let wanted = self.wanted.get();
         while self.saved.get() < wanted {
-            self.save_ended.wait(&self.coordinator.runtime, RENEW_EVERY).await;
+            self.save_ended.wait_timeout(&self.coordinator.runtime, RENEW_EVERY).await;
         }
     }
     /// Removes the record of a link that has ended, once it protects no later one from a late request.

@@ -13,13 +13,13 @@ use crate::link::node::{NodeLink, NodeLinks};
 use crate::link::operations;
 use crate::link::report::LinkReport;
 use crate::link::settings::LinkSettings;
-use crate::link::signal::Signal;
 use crate::link::step::{LinkOperation, Step};
 use crate::link::wire::{decode, encode};
 use crate::link::worker::Worker;
 use crate::store::Store;
 use futures_channel::mpsc;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use openlake_io::Notify;
 use openlake_remote::Remotes;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ pub struct Links {
     context: Rc<Context>,
     /// On the core that leads: the id of each linked bucket's link and of the bucket, by name.
     known: Rc<RefCell<BTreeMap<String, (u64, u64)>>>,
-    changed: Rc<Signal>,
+    changed: Rc<Notify>,
 }
 
 /// Lives as long as the core's tasks. The cached links refer to their context.
@@ -170,7 +170,7 @@ impl Links {
         let (context, store) = (&self.context, &self.context.store);
         let mut seen = 0;
         for tick in 1_u32.. {
-            self.changed.wait(&store.coordinator.runtime, TICK).await;
+            self.changed.wait_timeout(&store.coordinator.runtime, TICK).await;
             if !store.state.fences.is_loaded() {
                 continue;
             }

@@ -191,7 +191,7 @@ impl Worker {
         }
         let (runtime, until) = (&link.coordinator().runtime, link.coordinator().after(STEP));
         while lease.synced_round.get() < round && runtime.now() < until {
-            lease.round_ended.wait(runtime, until.since(runtime.now())).await;
+            lease.round_ended.wait_timeout(runtime, until.since(runtime.now())).await;
         }
         let is_done = lease.synced_round.get() >= round;
         Ok(Outcome::Flushing { round, is_done })

@@ -4,9 +4,9 @@
 
 use crate::SlotId;
 use crate::codec::frame::MAX_BULK_BYTES;
-use crate::notify::Notify;
 use foldhash::HashMap;
 use openlake_drive::{Request, SMALL_PAYLOAD_BYTES, Shard, Want};
+use openlake_io::Notify;
 use std::cell::RefCell;
 use std::rc::Rc;
 

@@ -1,11 +1,10 @@
 //! The requests of a link that await a response.
 
 use crate::CallError;
-use crate::notify::Notify;
 use crate::rdma::delivery::LeaseRequest;
 use foldhash::HashMap;
 use openlake_drive::Answer;
-use openlake_io::Instant;
+use openlake_io::{Instant, Notify};
 use std::cell::{Cell, RefCell};
 use std::pin::Pin;
 use std::rc::Rc;

@@ -4,7 +4,6 @@
 //! client's connection is open (wire-protocol.md, "Leases").
 
 use crate::cluster::layout::SlotId;
-use crate::notify::Notify;
 use crate::port::{Grant, Port, Urgency};
 use crate::rdma::client_credit::ClientCredit;
 use bytes::Bytes;
@@ -13,7 +12,7 @@ use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, join_all};
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_fabric::{FabricError, Region, RemoteRegion, TRANSFER_TIMEOUT};
-use openlake_io::{Instant, Runtime};
+use openlake_io::{Instant, Notify, Runtime};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -2,7 +2,7 @@
 
 use crate::Grant;
 use crate::flow::schedule::Total;
-use crate::notify::Notify;
+use openlake_io::Notify;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 

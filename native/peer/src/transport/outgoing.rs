@@ -12,11 +12,10 @@ use crate::codec::frame::{BulkPlace, FrameError, FrameKind, HEADER_BYTES, Header
 use crate::codec::{Wire, Writer, arena};
 use crate::flow::credit::{Allowance, Credit};
 use crate::flow::schedule::{Schedule, Total};
-use crate::notify::Notify;
 use crate::port::UNSCHEDULED_BYTES;
 use crate::transport::stream::Stream;
 use bytes::Bytes;
-use openlake_io::{Instant, Runtime};
+use openlake_io::{Instant, Notify, Runtime};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io;
