@@ -13,9 +13,6 @@
 //! holds  stamp  strikes  stuck  window  failure  stored  wire
 //! ```
 
-#[macro_use]
-mod wire;
-
 mod admission;
 mod audit;
 mod backup_check;
@@ -71,4 +68,5 @@ mod upload;
 mod verify;
 mod warm;
 mod window;
+mod wire;
 mod worker;

@@ -13,6 +13,9 @@
 //! | `list T` | count u32, that many T |
 //! | `ballot` | clock u64, node u32, boot u32 |
 
+#[macro_use]
+mod macros;
+
 mod answer;
 pub mod arena;
 mod cache;
@@ -29,7 +32,6 @@ mod region;
 mod request;
 mod stage;
 mod state;
-mod step;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -54,21 +56,7 @@ pub trait Wire: Sized {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError>;
 }
 
-impl Wire for Ballot {
-    const MIN_BYTES: usize = 16;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.clock);
-        writer.u32(self.node);
-        writer.u32(self.boot);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Ballot, DecodeError> {
-        Ok(Ballot {
-            clock: cursor.u64()?,
-            node: cursor.u32()?,
-            boot: cursor.u32()?,
-        })
-    }
-}
+wire_struct!(Ballot { clock, node, boot }, min_bytes = 16);
 
 impl Wire for WriteId {
     const MIN_BYTES: usize = 16;

@@ -7,6 +7,7 @@
 
 mod call;
 mod cluster;
+#[macro_use]
 mod codec;
 mod core_state;
 mod event;

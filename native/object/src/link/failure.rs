@@ -2,6 +2,7 @@
 
 use crate::error::{BodyError, StoreError};
 use crate::read::version::ReadError;
+use openlake_peer::{wire_enum, wire_struct};
 use openlake_remote::{Fault, RemoteError};
 
 /// A status shows the last of these that occurred in a round.

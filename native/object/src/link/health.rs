@@ -14,6 +14,7 @@
 //! ```
 
 use crate::link::tally::Tally;
+use openlake_peer::wire_struct;
 
 /// Losses within this time add up, so that a remote cannot lose everything a few objects at a time.
 const DROPPED_FOR_MS: u64 = 24 * 3_600_000;

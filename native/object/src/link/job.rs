@@ -20,6 +20,7 @@
 use crate::link::failure::Failure;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
+use openlake_peer::{wire_enum, wire_struct};
 
 #[derive(Clone, Debug)]
 pub(super) struct Job {

@@ -8,6 +8,7 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::records::PAGE;
 use crate::link::wire::{decode, encode};
 use openlake_checksum::{hex, vec_from_hex};
+use openlake_peer::wire_struct;
 use openlake_remote::{ListedPage, RemoteBucket};
 
 const SEPARATOR: char = '\u{1}';

@@ -23,6 +23,7 @@ use crate::link::wire::encode;
 use crate::set::bucket_view::LinkView;
 use crate::set::coordinator::Coordinator;
 use openlake_drive::{Ballot, Head, Kind};
+use openlake_peer::wire_struct;
 use std::rc::Rc;
 
 /// A request for this version of a key may take effect at the remote until this time. Only its distance from `renewed_ms` counts.

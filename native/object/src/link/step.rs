@@ -5,6 +5,7 @@ use crate::link::difference::Difference;
 use crate::link::tally::Tally;
 use crate::link::wire::{decode, encode};
 use openlake_checksum::{hex, vec_from_hex};
+use openlake_peer::{wire_enum, wire_struct};
 use std::time::Duration;
 
 /// How long a step works before it reports.

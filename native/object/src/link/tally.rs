@@ -2,6 +2,7 @@
 
 use crate::link::difference::is_loss;
 use crate::link::state::KeyNote;
+use openlake_peer::wire_struct;
 
 pub(super) const BULK_OBJECTS: u64 = 10;
 /// Fewer bytes say nothing about the worth of an object.

@@ -3,43 +3,6 @@
 use bytes::Bytes;
 use openlake_peer::{Wire, Writer, decode_all};
 
-/// A field after a semicolon is not encoded, and has its default when decoded.
-macro_rules! wire_struct {
-    ($name:ident { $($field:ident),* $(; $other:ident)? }) => {
-        impl openlake_peer::Wire for $name {
-            const MIN_BYTES: usize = 1;
-            fn encode(&self, writer: &mut openlake_peer::Writer<'_>) {
-                $(openlake_peer::Wire::encode(&self.$field, writer);)*
-            }
-            fn decode(cursor: &mut openlake_peer::Cursor<'_>) -> Result<Self, openlake_peer::DecodeError> {
-                Ok($name { $($field: openlake_peer::Wire::decode(cursor)?,)* $($other: Default::default())? })
-            }
-        }
-    };
-}
-
-macro_rules! wire_enum {
-    ($name:ident { $($tag:literal => $variant:ident { $($field:ident),* }),* $(,)? }) => {
-        impl openlake_peer::Wire for $name {
-            const MIN_BYTES: usize = 1;
-            fn encode(&self, writer: &mut openlake_peer::Writer<'_>) {
-                match self {
-                    $($name::$variant { $($field),* } => {
-                        writer.u8($tag);
-                        $(openlake_peer::Wire::encode($field, writer);)*
-                    })*
-                }
-            }
-            fn decode(cursor: &mut openlake_peer::Cursor<'_>) -> Result<Self, openlake_peer::DecodeError> {
-                match cursor.u8()? {
-                    $($tag => Ok($name::$variant { $($field: openlake_peer::Wire::decode(cursor)?),* }),)*
-                    value => Err(openlake_peer::DecodeError::Unknown { field: stringify!($name), value: value.into() }),
-                }
-            }
-        }
-    };
-}
-
 pub(super) fn encode(value: &impl Wire) -> Bytes {
     let mut bytes = Vec::new();
     value.encode(&mut Writer::new(&mut bytes, &mut Vec::new()));

@@ -14,23 +14,15 @@ pub const CACHES_SINCE: u8 = 3;
 /// Before this version, a home acknowledges a write that it declines like one that it stores.
 pub const DECLINES_SINCE: u8 = 4;
 
-impl Wire for CacheRoute {
-    const MIN_BYTES: usize = 28;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.generation);
-        writer.u64(self.share_bytes);
-        writer.u64(self.max_bytes);
-        writer.u32(self.max_age_seconds);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<CacheRoute, DecodeError> {
-        Ok(CacheRoute {
-            generation: cursor.u64()?,
-            share_bytes: cursor.u64()?,
-            max_bytes: cursor.u64()?,
-            max_age_seconds: cursor.u32()?,
-        })
-    }
-}
+wire_struct!(
+    CacheRoute {
+        generation,
+        share_bytes,
+        max_bytes,
+        max_age_seconds
+    },
+    min_bytes = 28
+);
 
 impl Wire for CacheUsage {
     const MIN_BYTES: usize = CacheUsage::FIELDS * 8;

@@ -128,29 +128,9 @@ impl Wire for RequestEnvelope {
     }
 }
 
-impl Wire for AnswerEnvelope {
-    const MIN_BYTES: usize = 12;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u32(self.generation);
-        writer.u64(self.clock);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<AnswerEnvelope, DecodeError> {
-        Ok(AnswerEnvelope {
-            generation: cursor.u32()?,
-            clock: cursor.u64()?,
-        })
-    }
-}
+wire_struct!(AnswerEnvelope { generation, clock }, min_bytes = 12);
 
-impl Wire for NodeEnvelope {
-    const MIN_BYTES: usize = 8;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.clock);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<NodeEnvelope, DecodeError> {
-        Ok(NodeEnvelope { clock: cursor.u64()? })
-    }
-}
+wire_struct!(NodeEnvelope { clock }, min_bytes = 8);
 
 impl<A: Wire, B: Wire> Wire for (A, B) {
     const MIN_BYTES: usize = A::MIN_BYTES + B::MIN_BYTES;

@@ -32,22 +32,4 @@ impl Wire for Box<Cursors> {
     }
 }
 
-impl Wire for HandoffStatus {
-    const MIN_BYTES: usize = 29;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.sequence);
-        writer.u32(self.epoch);
-        writer.u8(u8::from(self.is_purged));
-        writer.u64(self.used_bytes);
-        writer.u64(self.capacity_bytes);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<HandoffStatus, DecodeError> {
-        Ok(HandoffStatus {
-            sequence: cursor.u64()?,
-            epoch: cursor.u32()?,
-            is_purged: cursor.flag("purged")?,
-            used_bytes: cursor.u64()?,
-            capacity_bytes: cursor.u64()?,
-        })
-    }
-}
+wire_struct!(HandoffStatus { sequence, epoch, is_purged as "purged", used_bytes, capacity_bytes }, min_bytes = 29);

@@ -19,8 +19,19 @@ macro_rules! primitive {
 }
 
 primitive!(bool, 1, |value, writer| writer.u8(u8::from(*value)), |cursor| cursor.flag("flag"));
+primitive!(u8, 1, |value, writer| writer.u8(*value), |cursor| cursor.u8());
 primitive!(u16, 2, |value, writer| writer.u16(*value), |cursor| cursor.u16());
 primitive!(u32, 4, |value, writer| writer.u32(*value), |cursor| cursor.u32());
 primitive!(u64, 8, |value, writer| writer.u64(*value), |cursor| cursor.u64());
 primitive!(String, 4, |value, writer| writer.bytes(value.as_bytes()), |cursor| cursor.text());
 primitive!(Bytes, 4, |value, writer| writer.bytes(value), |cursor| cursor.bytes());
+
+impl<const N: usize> Wire for [u8; N] {
+    const MIN_BYTES: usize = N;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.raw(self);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<[u8; N], DecodeError> {
+        cursor.array()
+    }
+}

@@ -83,19 +83,7 @@ impl Wire for Key {
     }
 }
 
-impl Wire for ShardName {
-    const MIN_BYTES: usize = Key::MIN_BYTES + WriteId::MIN_BYTES;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        self.key.encode(writer);
-        self.write_id.encode(writer);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<ShardName, DecodeError> {
-        Ok(ShardName {
-            key: Wire::decode(cursor)?,
-            write_id: Wire::decode(cursor)?,
-        })
-    }
-}
+wire_struct!(ShardName { key, write_id }, min_bytes = Key::MIN_BYTES + WriteId::MIN_BYTES);
 
 impl Wire for Coding {
     const MIN_BYTES: usize = 4;

@@ -36,7 +36,7 @@ use super::list::{LIST, LIST_PENDING, LIST_VERSIONS, SCAN, decode_range, encode_
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::stage::{decode_stage, encode_stage};
 use super::{Cursor, DIRECT_SINCE, DecodeError, HANDOFFS_SINCE, Wire, Writer, cache};
-use openlake_drive::{Key, Request, ShardName, Space, Want, WriteId};
+use openlake_drive::{Key, Request, ShardName, Space, Step, Want, WriteId};
 
 /// The protocol versions that added `stage copy`, `usage`, `stage share` and `inline shards`.
 const COPIES_SINCE: u8 = 2;
@@ -59,34 +59,8 @@ fn nobodys_blocks(key: &Key, write_id: WriteId) -> Request {
     }
 }
 
-impl Wire for Want {
-    const MIN_BYTES: usize = 1;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        match self {
-            Want::Heads => writer.u8(0),
-            Want::Base => writer.u8(2),
-            Want::Blocks { first, count } => {
-                writer.u8(1);
-                writer.u32(*first);
-                writer.u32(*count);
-            }
-        }
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Want, DecodeError> {
-        match cursor.u8()? {
-            0 => Ok(Want::Heads),
-            1 => Ok(Want::Blocks {
-                first: cursor.u32()?,
-                count: cursor.u32()?,
-            }),
-            2 => Ok(Want::Base),
-            value => Err(DecodeError::Unknown {
-                field: "want",
-                value: value.into(),
-            }),
-        }
-    }
-}
+wire_enum!(Want { 0 => Heads {}, 1 => Blocks { first, count }, 2 => Base {} }, field = "want");
+wire_enum!(Step { 0 => Ask {}, 1 => Announce { round }, 2 => Take { round, owner }, 3 => Filled { slot, generation } }, field = "step");
 
 impl Wire for Request {
     const MIN_BYTES: usize = 2;

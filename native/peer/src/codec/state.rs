@@ -51,56 +51,8 @@ impl Wire for Block {
     }
 }
 
-impl Wire for ShardBytes {
-    const MIN_BYTES: usize = 24;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        self.write_id.encode(writer);
-        writer.u32(self.first);
-        self.blocks.encode(writer);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<ShardBytes, DecodeError> {
-        Ok(ShardBytes {
-            write_id: Wire::decode(cursor)?,
-            first: cursor.u32()?,
-            blocks: Wire::decode(cursor)?,
-        })
-    }
-}
+wire_struct!(ShardBytes { write_id, first, blocks }, min_bytes = 24);
 
-impl Wire for SlotOwner {
-    const MIN_BYTES: usize = 22;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u8(self.slot);
-        writer.u32(self.generation);
-        writer.raw(&self.drive);
-        writer.u8(u8::from(self.filled));
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<SlotOwner, DecodeError> {
-        Ok(SlotOwner {
-            slot: cursor.u8()?,
-            generation: cursor.u32()?,
-            drive: cursor.array()?,
-            filled: cursor.flag("filled")?,
-        })
-    }
-}
+wire_struct!(SlotOwner { slot, generation, drive, filled as "filled" }, min_bytes = 22);
 
-impl Wire for SetView {
-    const MIN_BYTES: usize = 26;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u32(self.generation);
-        writer.u8(u8::from(self.backfilling));
-        writer.u8(u8::from(self.serves));
-        self.round.encode(writer);
-        self.owners.encode(writer);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<SetView, DecodeError> {
-        Ok(SetView {
-            generation: cursor.u32()?,
-            backfilling: cursor.flag("backfilling")?,
-            serves: cursor.flag("serves")?,
-            round: Wire::decode(cursor)?,
-            owners: Wire::decode(cursor)?,
-        })
-    }
-}
+wire_struct!(SetView { generation, backfilling as "backfilling", serves as "serves", round, owners }, min_bytes = 26);

@@ -12,7 +12,6 @@
 //! connects, it takes effect as requests finish; credit is never revoked.
 
 use crate::codec::frame::MAX_BULK_BYTES;
-use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use std::cell::Cell;
 
 /// With less credit, a sender would stall after each frame.
@@ -26,15 +25,7 @@ pub struct Credit {
     pub granted: u64,
 }
 
-impl Wire for Credit {
-    const MIN_BYTES: usize = 8;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.granted);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Credit, DecodeError> {
-        Ok(Credit { granted: cursor.u64()? })
-    }
-}
+wire_struct!(Credit { granted }, min_bytes = 8);
 
 /// The credit of each session when `sharers` sessions share `budget_bytes`.
 pub fn credit_bytes(budget_bytes: u64, sharers: usize) -> u64 {

@@ -8,7 +8,6 @@
 //! ```
 //! Small frames need no grant and overtake large ones that wait. A frame may exceed the remaining grant.
 
-use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use crate::port::UNSCHEDULED_BYTES;
 use std::cell::Cell;
 
@@ -21,15 +20,7 @@ pub struct Total {
     pub bytes: u64,
 }
 
-impl Wire for Total {
-    const MIN_BYTES: usize = 8;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.bytes);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Total, DecodeError> {
-        Ok(Total { bytes: cursor.u64()? })
-    }
-}
+wire_struct!(Total { bytes }, min_bytes = 8);
 
 /// The sender's book of one connection.
 #[derive(Debug, Default)]

@@ -96,58 +96,22 @@ impl Wire for Hello {
     }
 }
 
-impl Wire for Welcome {
-    const MIN_BYTES: usize = 109;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.raw(&self.cluster);
-        writer.u32(self.node);
-        writer.u32(self.boot);
-        writer.u32(self.epoch);
-        writer.raw(&self.layout_hash);
-        writer.raw(&self.nonce);
-        writer.u8(self.version);
-        writer.raw(&self.proof);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Welcome, DecodeError> {
-        Ok(Welcome {
-            cluster: cursor.array()?,
-            node: cursor.u32()?,
-            boot: cursor.u32()?,
-            epoch: cursor.u32()?,
-            layout_hash: cursor.array()?,
-            nonce: cursor.array()?,
-            version: cursor.u8()?,
-            proof: cursor.array()?,
-        })
-    }
-}
+wire_struct!(
+    Welcome {
+        cluster,
+        node,
+        boot,
+        epoch,
+        layout_hash,
+        nonce,
+        version,
+        proof
+    },
+    min_bytes = 109
+);
 
-impl Wire for Confirm {
-    const MIN_BYTES: usize = 32;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.raw(&self.proof);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Confirm, DecodeError> {
-        Ok(Confirm { proof: cursor.array()? })
-    }
-}
+wire_struct!(Confirm { proof }, min_bytes = 32);
 
-impl Wire for Ready {
-    const MIN_BYTES: usize = 8;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u64(self.credit);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Ready, DecodeError> {
-        Ok(Ready { credit: cursor.u64()? })
-    }
-}
+wire_struct!(Ready { credit }, min_bytes = 8);
 
-impl Wire for Refused {
-    const MIN_BYTES: usize = 4;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.bytes(self.reason.as_bytes());
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Refused, DecodeError> {
-        Ok(Refused { reason: cursor.text()? })
-    }
-}
+wire_struct!(Refused { reason }, min_bytes = 4);

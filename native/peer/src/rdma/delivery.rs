@@ -7,7 +7,6 @@
 //! delivered      block: length u32, checksum u64
 //! ```
 
-use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use openlake_fabric::RemoteRegion;
 use std::time::Duration;
 
@@ -55,60 +54,10 @@ impl LeaseGrant {
 /// All blocks that were asked for; none: some may be missing.
 pub type Delivered = Option<Vec<DeliveredBlock>>;
 
-impl Wire for Destination {
-    const MIN_BYTES: usize = RemoteRegion::MIN_BYTES + 16;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        self.region.encode(writer);
-        writer.u64(self.first);
-        writer.u64(self.stride);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Destination, DecodeError> {
-        Ok(Destination {
-            region: Wire::decode(cursor)?,
-            first: cursor.u64()?,
-            stride: cursor.u64()?,
-        })
-    }
-}
+wire_struct!(Destination { region, first, stride }, min_bytes = RemoteRegion::MIN_BYTES + 16);
 
-impl Wire for DeliveredBlock {
-    const MIN_BYTES: usize = 12;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u32(self.length);
-        writer.u64(self.checksum);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<DeliveredBlock, DecodeError> {
-        Ok(DeliveredBlock {
-            length: cursor.u32()?,
-            checksum: cursor.u64()?,
-        })
-    }
-}
+wire_struct!(DeliveredBlock { length, checksum }, min_bytes = 12);
 
-impl Wire for LeaseRequest {
-    const MIN_BYTES: usize = 8;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u32(self.blocks);
-        writer.u32(self.block_bytes);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<LeaseRequest, DecodeError> {
-        Ok(LeaseRequest {
-            blocks: cursor.u32()?,
-            block_bytes: cursor.u32()?,
-        })
-    }
-}
+wire_struct!(LeaseRequest { blocks, block_bytes }, min_bytes = 8);
 
-impl Wire for LeaseGrant {
-    const MIN_BYTES: usize = 12;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        writer.u32(self.blocks);
-        writer.u64(self.duration_us);
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<LeaseGrant, DecodeError> {
-        Ok(LeaseGrant {
-            blocks: cursor.u32()?,
-            duration_us: cursor.u64()?,
-        })
-    }
-}
+wire_struct!(LeaseGrant { blocks, duration_us }, min_bytes = 12);
