@@ -3,8 +3,8 @@ import { BATCH_KEYS, LARGE_BYTES, type Latencies, type Profile, SMALL_BYTES, typ
 import { isLarge, type Workload } from './options.ts';
 
 /** A percentile is shown only if ten requests lie beyond it. */
-export const LEAST_REQUESTS = { p50: 20, p99: 1000 } as const;
-export type Percentile = keyof typeof LEAST_REQUESTS;
+export const MIN_REQUESTS = { p50: 20, p99: 1000 } as const;
+export type Percentile = keyof typeof MIN_REQUESTS;
 
 export type NodeResult = StepResult & {
   readonly profile: Profile;
@@ -62,7 +62,7 @@ export function quantileUs(histograms: readonly Latencies[], quantile: number): 
 }
 
 export function hasPercentile({ requests }: Pick<Totals, 'requests'>, percentile: Percentile): boolean {
-  return requests >= LEAST_REQUESTS[percentile];
+  return requests >= MIN_REQUESTS[percentile];
 }
 
 export function isSmall(workload: Workload): boolean {

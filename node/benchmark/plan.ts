@@ -19,7 +19,7 @@ const DEFAULT = { objects: 100_000, parts: Math.floor((16 * 1024 * MIB) / LARGE_
 /** One stream writes the shared object. About 1 GiB takes it seconds. */
 const MAX_SHARED_PARTS = 85;
 /** Less data would measure nothing. */
-const LEAST = { objects: 1000, parts: 4 } as const;
+const MIN = { objects: 1000, parts: 4 } as const;
 
 /** The memory of a load generator: Node.js with the data of a write; a buffer and an RDMA slot for each stream; a connection with TLS. */
 export const GENERATOR = { baseBytes: 128 * MIB, streamBytes: 28 * MIB, connectionBytes: 0.625 * MIB } as const;
@@ -86,7 +86,7 @@ function planData(
   const partBytes = copies * LARGE_BYTES * profiles.length;
   const askedParts = options.sizeBytes === undefined ? undefined : Math.floor(options.sizeBytes / LARGE_BYTES);
   const neededBytes =
-    (options.objects ?? LEAST.objects) * objectBytes + (askedParts ?? LEAST.parts) * partBytes + has('shared') * LARGE_BYTES;
+    (options.objects ?? MIN.objects) * objectBytes + (askedParts ?? MIN.parts) * partBytes + has('shared') * LARGE_BYTES;
   const { bytes, drive } = room(profiles);
   if (neededBytes > bytes) {
     const asked = options.objects !== undefined || askedParts !== undefined;
@@ -100,7 +100,7 @@ function planData(
   const sharedParts = Math.min(MAX_SHARED_PARTS, askedParts ?? Infinity, 1 + Math.floor((bytes - neededBytes) / 4 / sharedPartBytes));
   const spareBytes = bytes - neededBytes - has('shared') * (sharedParts - 1) * sharedPartBytes;
   const fitting = (amount: 'objects' | 'parts', eachBytes: number): number =>
-    eachBytes === 0 ? LEAST[amount] : Math.min(DEFAULT[amount], LEAST[amount] + Math.floor(spareBytes / 2 / eachBytes));
+    eachBytes === 0 ? MIN[amount] : Math.min(DEFAULT[amount], MIN[amount] + Math.floor(spareBytes / 2 / eachBytes));
   return { objects: options.objects ?? fitting('objects', objectBytes), parts: askedParts ?? fitting('parts', partBytes), sharedParts };
 }
 

@@ -11,7 +11,7 @@ const OUTLIER_SLOWDOWN = 2;
 /** Round trips vary more, and there are many more links of which one can be unlucky. */
 const LINK_OUTLIER_SLOWDOWN = 4;
 /** The mean of fewer operations says little about a drive. */
-const LEAST_OPERATIONS = 10;
+const MIN_OPERATIONS = 10;
 
 export type Ranked = {
   readonly name: string;
@@ -84,7 +84,7 @@ function answerTimes(measurement: Measurement): Timed[] {
 function driveTimes({ nodes }: Measurement): Timed[] {
   return nodes.flatMap(({ profile, usage }) =>
     usage.drives
-      .filter(({ operations }) => operations >= LEAST_OPERATIONS)
+      .filter(({ operations }) => operations >= MIN_OPERATIONS)
       .map(({ index, operations, seconds }) => ({
         name: `${profile.name} drive ${index} (${profile.drives.find((drive) => drive.index === index)?.path})`,
         nodes: [profile.name],

@@ -5,7 +5,7 @@ export const TARGET_P99_US = 1000;
 
 const GROWTH = 4;
 /** With less gain from four times the load, the cluster is saturated. */
-const LEAST_GAIN = 1.1;
+const MIN_GAIN = 1.1;
 /** The search ends when the concurrencies within and beyond the target are this close. */
 const RESOLUTION = 1.25;
 
@@ -27,7 +27,7 @@ export function nextConcurrency(points: readonly Point[], most: number): number 
   const top = sorted.at(-1);
   if (top === undefined) return 1;
   const before = Math.max(0, ...sorted.slice(0, -1).map(({ objectsPerSecond }) => objectsPerSecond));
-  const gains = top.errors === 0 && top.objectsPerSecond > before * LEAST_GAIN;
+  const gains = top.errors === 0 && top.objectsPerSecond > before * MIN_GAIN;
   if (top.concurrency < most && (gains || meetsTarget(top))) return Math.min(most, top.concurrency * GROWTH);
   const low = sorted.findLast(meetsTarget)?.concurrency;
   const high = sorted.find(({ concurrency }) => concurrency > (low ?? Infinity))?.concurrency;

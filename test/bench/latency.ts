@@ -41,7 +41,7 @@ Drives are directories in $TMPDIR, which needs 8 GiB. Exit codes: 0 success, 1 a
 
 const ROUND_MS = 1500;
 /** Fewer requests leave too few above the 99.9th percentile. */
-const LEAST_SAMPLES = 2000;
+const MIN_SAMPLES = 2000;
 /** How long background work has after a round to show that it continues. */
 const AFTER_ROUND_MS = 1500;
 const POLL_MS = 50;
@@ -226,7 +226,7 @@ function formatRow(rounds: readonly Round[], quiet: readonly Round[], background
     ...(['p99Us', 'p999Us'] as const).map((figure) => (medianOf(rounds, figure) / medianOf(quiet, figure)).toFixed(1)),
   ];
   const work = background && `${medianOf(rounds, 'backgroundMibPerSecond').toFixed(0)} MiB/s ${background.verb}`;
-  const warning = samples < LEAST_SAMPLES ? ` (p99.9 of only ${Math.round(samples)} requests)` : '';
+  const warning = samples < MIN_SAMPLES ? ` (p99.9 of only ${Math.round(samples)} requests)` : '';
   return formatLine(background?.title ?? 'quiet', cells, `${work ?? ''}${warning}`);
 }
 

@@ -24,7 +24,7 @@ const PURGE_DELAY_OPTION: c_int = 15;
 /// not track the pages that a forced collection returns.
 const PURGE_DELAY_MS: c_long = 60_000;
 /// The headroom covers what the allocator can add between two calls of [`trim`]: this, or an eighth of the budget.
-const LEAST_HEADROOM_BYTES: u64 = 64 << 20;
+const MIN_HEADROOM_BYTES: u64 = 64 << 20;
 
 #[global_allocator]
 static ALLOCATOR: CountingAllocator<Trimming> = CountingAllocator(Trimming);
@@ -100,7 +100,7 @@ fn resident_bytes() -> u64 {
 
 /// Sets the memory budget of the data plane.
 pub fn set_budget(budget_bytes: u64) {
-    let headroom_bytes = LEAST_HEADROOM_BYTES.max(budget_bytes / 8);
+    let headroom_bytes = MIN_HEADROOM_BYTES.max(budget_bytes / 8);
     THRESHOLD_BYTES.store(budget_bytes.saturating_sub(headroom_bytes), Ordering::Relaxed);
     trim();
 }

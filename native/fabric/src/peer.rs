@@ -43,7 +43,7 @@ const PAUSE: (Duration, Duration) = (Duration::from_micros(50), Duration::from_m
 
 /// The remote endpoint in the address vector of a local one.
 #[derive(Clone)]
-struct Link {
+struct FabricPath {
     transfers: Rc<Transfers>,
     remote: Rc<Remote>,
     device: Device,
@@ -75,7 +75,7 @@ pub(crate) struct Peer {
     target: Option<Address>,
     /// Resolves when there is a first link, or a failure.
     prepared: Shared<oneshot::Receiver<()>>,
-    link: RefCell<Option<Link>>,
+    link: RefCell<Option<FabricPath>>,
     failure: OnceCell<Failure>,
     candidates: RefCell<VecDeque<Candidate>>,
     /// The devices of all links so far.
@@ -166,7 +166,7 @@ impl Peer {
         let _ = self.failure.set(Failure { error, retry_at });
     }
 
-    fn link(&self) -> Result<Link, FabricError> {
+    fn link(&self) -> Result<FabricPath, FabricError> {
         match self.failure() {
             Some(failure) => Err(failure.error),
             None => self.link.borrow().clone().ok_or_else(closed),
@@ -199,7 +199,7 @@ impl Peer {
     }
 
     /// `None` if the candidate's device was already tried, or is to be tried later.
-    async fn try_candidate(&self, candidate: Candidate, is_fallback: bool) -> Result<Option<Link>, FabricError> {
+    async fn try_candidate(&self, candidate: Candidate, is_fallback: bool) -> Result<Option<FabricPath>, FabricError> {
         // This also fills the kernel's neighbor cache. libfabric 1.17 resolves the address again when it connects, and blocks on a miss.
         let (wire, query) = (
             self.wire,
@@ -227,7 +227,7 @@ impl Peer {
         let transfers = self.endpoints.get(wire, description).await?;
         // SAFETY: `address_of_endpoint` found a complete socket address, or a terminated string.
         let remote = unsafe { transfers.remotes.get(&self.name) };
-        Ok(Some(Link {
+        Ok(Some(FabricPath {
             transfers,
             remote,
             device,
@@ -299,7 +299,7 @@ impl Peer {
         }
     }
 
-    async fn attempt(&self, link: &Link, request: &Request, at: RemoteSpan, deadline: Instant) -> Result<Transfer, Setback> {
+    async fn attempt(&self, link: &FabricPath, request: &Request, at: RemoteSpan, deadline: Instant) -> Result<Transfer, Setback> {
         let (runtime, began) = (&self.endpoints.runtime, self.now());
         let transfer = link.transfers.prepare(&link.remote, request).map_err(Setback::Other)?;
         // The route of TCP to a NIC's address need not be that of RDMA.

@@ -13,7 +13,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// Sizes are powers of two from here on.
-const LEAST_BYTES: usize = 64 << 10;
+const MIN_BYTES: usize = 64 << 10;
 
 /// Longer than any write can last, including connection setup, timeouts and delayed packets.
 const LATEST: Duration = TRANSFER_TIMEOUT.saturating_add(Duration::from_secs(10));
@@ -49,7 +49,7 @@ impl RegionPool {
     /// A region of at least `length` bytes. Returns `None` if the pool is full or registration fails.
     pub fn take(self: &Rc<Self>, length: usize) -> Option<PooledRegion> {
         self.withdraw_abandoned();
-        let size = length.max(LEAST_BYTES).checked_next_power_of_two()?;
+        let size = length.max(MIN_BYTES).checked_next_power_of_two()?;
         let region = self.idle_one(size).or_else(|| self.open(size))?;
         Some(PooledRegion {
             remote: region.remote().clone(),

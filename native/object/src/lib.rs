@@ -90,7 +90,7 @@ pub use metadata::info::{CacheWrite, ObjectInfo};
 pub use metadata::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RETAIN_UNTIL, Retention, RetentionMode, cannot_lock};
 pub use metadata::version_id::{NoVersionId, VersionId};
 pub use metadata::{INITIATOR, METADATA_BYTES, Metadata, STORAGE_CLASS};
-pub use multipart::complete::{LEAST_PART_BYTES, check_order as check_part_order, etag_of as etag_of_parts};
+pub use multipart::complete::{MIN_PART_BYTES, check_order as check_part_order, etag_of as etag_of_parts};
 pub use multipart::finished::must_have as must_have_checksum;
 pub use multipart::list_uploads::start_of as start_of_uploads;
 pub use multipart::part::{CompletePart, PartInfo, PartList, PartRange};

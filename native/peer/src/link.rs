@@ -87,8 +87,8 @@ pub struct LinkState {
     pub rdma: RdmaCounts,
 }
 
-/// The link to one peer.
-pub struct Link {
+/// The connection to one peer, across reconnects.
+pub struct PeerConnection {
     shared: Rc<CoreState>,
     node: u32,
     pub address: SocketAddr,
@@ -118,11 +118,11 @@ pub struct Link {
     counted: Cell<(u64, u64)>,
 }
 
-impl Link {
+impl PeerConnection {
     /// Starts connecting to a node.
-    pub fn start(shared: &Rc<CoreState>, node: u32, address: SocketAddr) -> Rc<Link> {
+    pub fn start(shared: &Rc<CoreState>, node: u32, address: SocketAddr) -> Rc<PeerConnection> {
         let change = Rc::new(Notify::default());
-        let link = Rc::new(Link {
+        let link = Rc::new(PeerConnection {
             shared: shared.clone(),
             node,
             address,

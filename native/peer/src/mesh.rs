@@ -9,7 +9,7 @@ mod replacement;
 use crate::cluster::fence::CoreFences;
 use crate::core_state::CoreState;
 use crate::handshake::key_id;
-use crate::link::Link;
+use crate::link::PeerConnection;
 use crate::local::LocalDrive;
 use crate::rdma::remote_memory::RemoteMemory;
 use crate::serve::Sessions;
@@ -64,7 +64,7 @@ pub struct MeshOptions {
 #[derive(Clone)]
 pub struct Mesh {
     shared: Rc<CoreState>,
-    links: Rc<RefCell<BTreeMap<u32, Rc<Link>>>>,
+    links: Rc<RefCell<BTreeMap<u32, Rc<PeerConnection>>>>,
     sessions: Rc<Sessions>,
     local_address: Rc<Cell<Option<SocketAddr>>>,
     /// The newest drive that responded for each slot. Responses from earlier drives are discarded.
@@ -243,7 +243,7 @@ impl Mesh {
     /// Sends what the links have queued, such as commit marks that wait for another request, and then shuts down.
     pub async fn close(&self) {
         // The links stay in the mesh meanwhile, so that `watch` detects a peer that has stopped receiving.
-        let links: Vec<Rc<Link>> = self.links.borrow().values().cloned().collect();
+        let links: Vec<Rc<PeerConnection>> = self.links.borrow().values().cloned().collect();
         join_all(links.iter().map(|link| link.flush(SHUTTING_DOWN))).await;
         self.shutdown();
     }
@@ -273,7 +273,7 @@ impl Mesh {
         for node in layout.nodes.iter().filter(|node| node.id != self.shared.node) {
             links
                 .entry(node.id)
-                .or_insert_with(|| Link::start(&self.shared, node.id, node.address));
+                .or_insert_with(|| PeerConnection::start(&self.shared, node.id, node.address));
         }
     }
 
@@ -289,7 +289,7 @@ impl Mesh {
             let stalled = Duration::from_nanos(now.0 - last.0) > STALL;
             last = now;
             // Taken out first: listeners that hear of it may change the links.
-            let links: Vec<Rc<Link>> = self.links.borrow().values().cloned().collect();
+            let links: Vec<Rc<PeerConnection>> = self.links.borrow().values().cloned().collect();
             links.iter().for_each(|link| link.watch(stalled));
             self.sessions.watch(now, stalled);
             self.watch_incarnations(now);

@@ -30,12 +30,12 @@ type Renewal = Shared<LocalBoxFuture<'static, Opened>>;
 pub struct HttpRemotes {
     runtime: Runtime,
     source: Rc<dyn AccessSource>,
-    links: Rc<RefCell<HashMap<(String, Target), Link>>>,
+    links: Rc<RefCell<HashMap<(String, Target), CachedAccess>>>,
     services: Rc<RefCell<Vec<Weak<Service>>>>,
 }
 
 #[derive(Default)]
-struct Link {
+struct CachedAccess {
     /// The last answer, and when it came.
     answer: Option<(Instant, Opened)>,
     /// The last request, and when it began.

@@ -3,7 +3,7 @@ import { count } from '../../text/count.ts';
 import { formatLatency } from '../../text/duration.ts';
 import { formatSize } from '../../text/size.ts';
 import { nameOf, ownershipOf, percent } from '../cores.ts';
-import { hasPercentile, highest, isSmall, LEAST_REQUESTS, type Percentile, sumOf, type Totals } from '../measurement.ts';
+import { hasPercentile, highest, isSmall, MIN_REQUESTS, type Percentile, sumOf, type Totals } from '../measurement.ts';
 import { isLarge, type Workload } from '../options.ts';
 import type { Ranked } from '../slowest.ts';
 import { meetsTarget } from '../sweep.ts';
@@ -121,7 +121,7 @@ export function notesOf({ rows, skipped, warnings }: Report): string[] {
     return `Not measured: ${titles.join(', ')} (${reason})`;
   });
   const tooFew =
-    `Not shown: a p50 of fewer than ${count(LEAST_REQUESTS.p50, 'request')}, and a p99 of fewer than ${formatRate(LEAST_REQUESTS.p99)}. ` +
+    `Not shown: a p50 of fewer than ${count(MIN_REQUESTS.p50, 'request')}, and a p99 of fewer than ${formatRate(MIN_REQUESTS.p99)}. ` +
     'Raise --duration, or for checkpoints --size.';
   return [...notMeasured, ...(rows.every((row) => hasPercentile(row, 'p99')) ? [] : [tooFew]), ...warnings];
 }

@@ -14,10 +14,10 @@ const MEBIBYTE = 2 ** 20;
 const LEFT_BYTES = 1024 * MEBIBYTE;
 const LEFT_SHARE = 20;
 /** A smaller drive would have almost no room for data. */
-const LEAST_DRIVE_BYTES = 256 * MEBIBYTE;
+const MIN_DRIVE_BYTES = 256 * MEBIBYTE;
 /** What a new drive preallocates: two of its 64 files, and at least 19 segments of 4 MiB. */
 const FIRST_SHARE = 32;
-const LEAST_FIRST_BYTES = 76 * MEBIBYTE;
+const MIN_FIRST_BYTES = 76 * MEBIBYTE;
 
 export type DiskShare = { readonly driveBytes: number; readonly note: string };
 
@@ -32,14 +32,14 @@ export function shareDisk(root: string, folders: readonly string[]): DiskShare |
   const freeBytes = bavail * bsize;
   const leftBytes = Math.max(LEFT_BYTES, (blocks * bsize) / LEFT_SHARE);
   const driveBytes = Math.floor((freeBytes - leftBytes) / drives / MEBIBYTE) * MEBIBYTE;
-  if (driveBytes < LEAST_DRIVE_BYTES) {
-    const neededBytes = leftBytes + drives * LEAST_DRIVE_BYTES;
+  if (driveBytes < MIN_DRIVE_BYTES) {
+    const neededBytes = leftBytes + drives * MIN_DRIVE_BYTES;
     throw new LocalError(
       `Cannot start: the disk of ${root} has ${gigabytes(freeBytes)} free: expected at least ${gigabytes(neededBytes)} for ${drives} drives ` +
         `(${gigabytes(leftBytes)} of it are kept free); use a directory on another disk (--data) or fewer drives`,
     );
   }
-  const firstBytes = drives * Math.max(driveBytes / FIRST_SHARE, LEAST_FIRST_BYTES);
+  const firstBytes = drives * Math.max(driveBytes / FIRST_SHARE, MIN_FIRST_BYTES);
   const note = `of ${gigabytes(freeBytes)} of free disk space, ${drives} drives may use ${gigabytes(drives * driveBytes)} and preallocate ${gigabytes(firstBytes)}`;
   return { driveBytes, note };
 }

@@ -9,7 +9,7 @@ const POD_OVERHEAD_BYTES = 512 * MIB;
 const MAX_UNEXPLAINED = 0.1;
 const MAX_GROWTH = 0.1;
 /** Below this, the load did not test the limits of the index and the cache. */
-const LEAST_FILL = 0.9;
+const MIN_FILL = 0.9;
 
 export type Reading = {
   readonly node: string;
@@ -90,7 +90,7 @@ export function evaluate(readings: readonly Reading[], memoryBytes: number): rea
     atMost('Peak resident memory', peak('peakResidentBytes'), memoryBytes + POD_OVERHEAD_BYTES, mebibytes),
     atMost('Growth, last third over second third', Math.max(...growths), MAX_GROWTH),
     atMost('Resident memory that metrics do not explain', peak('unexplained'), MAX_UNEXPLAINED),
-    { name: 'Peak fill of index and cache', value: percent(fill), bound: `at least ${percent(LEAST_FILL)}`, holds: fill >= LEAST_FILL },
+    { name: 'Peak fill of index and cache', value: percent(fill), bound: `at least ${percent(MIN_FILL)}`, holds: fill >= MIN_FILL },
   ];
 }
 

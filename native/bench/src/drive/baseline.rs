@@ -11,7 +11,7 @@ const FILE: &str = "baseline";
 const SMALL_BYTES: u64 = 4096;
 const LARGE_BYTES: u64 = 1 << 20;
 /// More than the disk's own cache holds.
-const LEAST_LARGE_WRITES: u64 = 256;
+const MIN_LARGE_WRITES: u64 = 256;
 /// Reads and durable writes of 4 KiB.
 const SMALL_OPERATIONS: u64 = 50_000;
 
@@ -29,7 +29,7 @@ pub(super) async fn measure(runtime: &Runtime, options: &DriveBenchOptions) -> R
         ..OpenOptions::default()
     };
     let file = runtime.open(&path, &create).await.map_err(failed)?;
-    let writes = options.bulk_count.max(LEAST_LARGE_WRITES);
+    let writes = options.bulk_count.max(MIN_LARGE_WRITES);
     file.allocate(0, writes * LARGE_BYTES).await.map_err(failed)?;
     let baseline = Baseline {
         runtime,

@@ -15,7 +15,7 @@ pub(super) const LOOKUP_PIN: Duration = Duration::from_secs(10);
 pub(super) const READ_PIN: Duration = Duration::from_secs(2);
 /// A write pins its open upload until the next part. A staged write that is silent for as long gives way to others.
 pub(super) const WRITE_PIN: Duration = Duration::from_secs(60);
-const LEAST_INDEX_BYTES: u64 = 256 << 10;
+const MIN_INDEX_BYTES: u64 = 256 << 10;
 
 pub(super) struct Contents {
     pub buckets: BTreeMap<u64, Bucket>,
@@ -36,7 +36,7 @@ impl Contents {
             retired: Retired::default(),
             hot: Hot::new(memory_bytes / 4),
             index: Meter::default(),
-            index_limit_bytes: (memory_bytes / 2).max(LEAST_INDEX_BYTES),
+            index_limit_bytes: (memory_bytes / 2).max(MIN_INDEX_BYTES),
         }
     }
     /// The row of a name. A stale one is evicted instead.

@@ -10,7 +10,7 @@ use std::time::Duration;
 pub(crate) const STEP_BYTES: usize = 256 << 10;
 /// Rest after a step on a drive that others use too, as a multiple of the step's time: at first, and where requests are not slowed.
 const REST_AT_FIRST: f64 = 9.0;
-const LEAST_REST: f64 = 3.0;
+const MIN_REST: f64 = 3.0;
 /// A hundredth of the drive is left: a 99th percentile does not see more.
 const MAX_REST: f64 = 99.0;
 /// Of a multiple, what remains after a step that slowed no request.
@@ -105,7 +105,7 @@ impl Pace {
         self.multiple = if self.capacity.health.impact.is_high() {
             (self.multiple * 2.0).min(MAX_REST)
         } else {
-            (self.multiple * EASING).max(LEAST_REST)
+            (self.multiple * EASING).max(MIN_REST)
         };
         self.multiple
     }

@@ -22,7 +22,7 @@ const ITEM_OVERHEAD_BYTES: usize = 224;
 /// The window's share, and that of the largest item: one item may not push out most of the others.
 const WINDOW_SHARE: usize = 8;
 /// Minimum length of the ghost list of keys that left the window; otherwise it is the number of items.
-const LEAST_GHOSTS: usize = 64;
+const MIN_GHOSTS: usize = 64;
 
 /// Queue entries looked at for each item that comes, where most of them are left from forgotten ones.
 const STALE_STEPS: usize = 8;
@@ -135,7 +135,7 @@ impl<K: Copy + Eq + Hash> Cache<K> {
         let items = &self.items;
         for queue in [&mut self.window, &mut self.main] {
             for _ in 0..STALE_STEPS {
-                if queue.len() <= items.len() * 2 + LEAST_GHOSTS {
+                if queue.len() <= items.len() * 2 + MIN_GHOSTS {
                     break;
                 }
                 if let Some((key, stamp)) = queue.pop_front()
@@ -198,7 +198,7 @@ impl<K: Copy + Eq + Hash> Cache<K> {
         if self.is_ghost.insert(key, ()).is_none() {
             self.ghosts.push_back(key);
         }
-        while self.ghosts.len() > self.items.len().max(LEAST_GHOSTS) {
+        while self.ghosts.len() > self.items.len().max(MIN_GHOSTS) {
             if let Some(oldest) = self.ghosts.pop_front() {
                 self.is_ghost.remove(&oldest);
             }

@@ -11,7 +11,7 @@ use std::ops::Bound;
 /// Rows looked at by one call: more than one call can have brought in, so that memory shrinks, yet no task pauses.
 const STEP_ROWS: usize = 128;
 /// Of the budget, the share that is left to rows and cached blocks whatever filters and fences take.
-const LEAST_UNPINNED_SHARE: usize = 8;
+const MIN_UNPINNED_SHARE: usize = 8;
 
 /// What the memory of an index is used for, bytes.
 pub(crate) struct IndexParts {
@@ -47,7 +47,7 @@ impl Index {
     /// What these leave of the budget.
     pub fn unpinned_limit_bytes(&self) -> usize {
         let left = self.limit_bytes.saturating_sub(self.pinned_bytes());
-        left.max(self.limit_bytes / LEAST_UNPINNED_SHARE)
+        left.max(self.limit_bytes / MIN_UNPINNED_SHARE)
     }
     /// What filters and fences may take.
     pub fn runs_budget(&self) -> RunsBudget {

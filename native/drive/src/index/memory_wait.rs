@@ -14,7 +14,7 @@ use std::time::Duration;
 /// Of the index's memory for rows and blocks, the share that rows may take before they are written out.
 const ROWS_SHARE: usize = 4;
 /// However small that memory is.
-const LEAST_ROWS_BYTES: usize = 64 << 10;
+const MIN_ROWS_BYTES: usize = 64 << 10;
 /// Whatever happens, those who wait look again.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 /// Where checkpoints fail, a writer waits this long at most.
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 impl OpenIndex {
     /// Rows that changed may take this much before a checkpoint is due.
     fn rows_limit_bytes(&self) -> usize {
-        (self.borrow().unpinned_limit_bytes() / ROWS_SHARE).max(LEAST_ROWS_BYTES)
+        (self.borrow().unpinned_limit_bytes() / ROWS_SHARE).max(MIN_ROWS_BYTES)
     }
     /// Whether the rows that changed take more than their share of the index's memory.
     pub fn rows_overflow(&self) -> bool {

@@ -9,9 +9,9 @@ use crate::index::filter::filter_bytes;
 /// rest.
 const PLANNED_SHARE: u64 = 3;
 /// However small the budget is.
-const LEAST_PLANNED_BYTES: u64 = 256 << 10;
+const MIN_PLANNED_BYTES: u64 = 256 << 10;
 /// A run is not rewritten to save less.
-const LEAST_SAVING_BYTES: u64 = 16 << 10;
+const MIN_SAVING_BYTES: u64 = 16 << 10;
 /// The offsets of fences have 32 bits. Half of that leaves room for a wrong estimate.
 pub(super) const FENCES_LIMIT_BYTES: u64 = 2 << 30;
 
@@ -90,7 +90,7 @@ impl RunSize {
         let (after, block_bytes) = (self.in_shape(shape), shape.block_bytes as u64);
         let has_fewer_blocks = self.data_bytes * 2 <= block_bytes * self.blocks && self.data_bytes * 4 <= block_bytes * self.entries;
         let saving = self.memory_bytes().saturating_sub(after.memory_bytes());
-        let is_worth_it = saving >= (self.memory_bytes() / 4).max(LEAST_SAVING_BYTES);
+        let is_worth_it = saving >= (self.memory_bytes() / 4).max(MIN_SAVING_BYTES);
         (is_worth_it && (has_fewer_blocks || after.filter_bytes < self.filter_bytes)).then_some(saving)
     }
 }
@@ -104,7 +104,7 @@ pub(crate) struct RunsBudget {
 impl RunsBudget {
     pub fn of(index_bytes: usize) -> RunsBudget {
         RunsBudget {
-            planned_bytes: (index_bytes as u64 / PLANNED_SHARE).max(LEAST_PLANNED_BYTES),
+            planned_bytes: (index_bytes as u64 / PLANNED_SHARE).max(MIN_PLANNED_BYTES),
         }
     }
     /// Above this, runs that were shaped for fewer keys or a larger budget are rewritten.

@@ -5,7 +5,7 @@ use crate::protocol::{Key, Space};
 use bytes::Bytes;
 
 /// Fewer deleted keys in a row are not worth a range.
-const LEAST_ROWS: usize = 64;
+const MIN_ROWS: usize = 64;
 
 /// The deleted keys that a list has passed since the last other row.
 pub(super) struct DeletedWalk<'index> {
@@ -53,7 +53,7 @@ impl<'index> DeletedWalk<'index> {
             self.has_looked = true;
         }
         if let Some((_, to)) = self.ahead.filter(|(from, _)| from[..] <= *name) {
-            self.rows += LEAST_ROWS;
+            self.rows += MIN_ROWS;
             to[..].clone_into(&mut self.to);
             return Some(to);
         }
@@ -65,14 +65,14 @@ impl<'index> DeletedWalk<'index> {
     /// The ranges that it has passed. `unread`: where the next piece begins, whose first range is to touch the last one of this.
     pub fn finish(mut self, unread: Option<&[u8]>) -> Vec<(Bytes, Bytes)> {
         if let Some(unread) = unread.filter(|_| self.rows > 0) {
-            self.rows += LEAST_ROWS;
+            self.rows += MIN_ROWS;
             unread.clone_into(&mut self.to);
         }
         self.close();
         self.found
     }
     fn close(&mut self) {
-        if self.rows >= LEAST_ROWS {
+        if self.rows >= MIN_ROWS {
             let range = (Bytes::copy_from_slice(&self.from), Bytes::copy_from_slice(&self.to));
             self.found.push(range);
         }

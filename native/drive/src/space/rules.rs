@@ -64,7 +64,7 @@ const MARKS: u32 = 1;
 const MOVES: u32 = 2;
 const REMOVAL: u32 = 1;
 /// The minimum reserve. Any excess goes to records and removals.
-const LEAST_RESERVE: u32 = START + INDEX + MARKS + MOVES + REMOVAL;
+const MIN_RESERVE: u32 = START + INDEX + MARKS + MOVES + REMOVAL;
 /// One in this many segments is reserved.
 const RESERVE_SHARE: u32 = 50;
 
@@ -85,7 +85,7 @@ const _: () = assert!(MAX_WRITTEN_SEGMENTS <= WITHHELD_FROM_LOG && MAX_WRITTEN_S
 
 /// Segments that data never takes.
 pub(crate) fn reserve_segments(geometry: &Geometry) -> u32 {
-    (geometry.segments / RESERVE_SHARE).max(LEAST_RESERVE)
+    (geometry.segments / RESERVE_SHARE).max(MIN_RESERVE)
 }
 
 /// The share of live bytes above which a segment is not worth cleaning; `short`: a request waits.
@@ -153,7 +153,7 @@ impl Space {
     }
     /// The spare segments that a claim leaves for higher priorities.
     fn withheld_by(&self, claim: Claim, supply: Supply) -> u32 {
-        let more = self.reserve_segments() - LEAST_RESERVE;
+        let more = self.reserve_segments() - MIN_RESERVE;
         let merge = self.merge_segments(supply);
         match claim {
             Claim::Mark => 0,

@@ -9,7 +9,7 @@ const SPARSE_PERCENT: u64 = 50;
 /// The same limit while a request waits for space.
 const SPARSE_PERCENT_WHEN_SHORT: u64 = 80;
 /// Unless a request waits, this fraction of the reserve must become free at once, because finding the affected keys reads the entire index.
-const LEAST_SHARE: usize = 8;
+const MIN_SHARE: usize = 8;
 /// Granules moved at once: the affected keys are held in memory meanwhile.
 const MAX_GRANULES: u64 = 1 << 20;
 
@@ -29,7 +29,7 @@ impl Space {
             }
         }
         let most = self.reserve_segments() as usize;
-        let least = if short { 1 } else { most / LEAST_SHARE };
+        let least = if short { 1 } else { most / MIN_SHARE };
         if sparse.len() < least {
             return BTreeSet::new();
         }

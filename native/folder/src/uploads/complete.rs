@@ -8,8 +8,7 @@ use crate::uploads::upload::{find_upload, remove_upload};
 use crate::write::commit::commit;
 use crate::write::staged::stage;
 use openlake_object::{
-    CompletePart, Condition, LEAST_PART_BYTES, ObjectInfo, StoreError, check_part_order, etag_of_parts, finished_metadata,
-    must_have_checksum,
+    CompletePart, Condition, MIN_PART_BYTES, ObjectInfo, StoreError, check_part_order, etag_of_parts, finished_metadata, must_have_checksum,
 };
 
 /// The arguments of CompleteMultipartUpload.
@@ -70,7 +69,7 @@ fn choose<'stored>(named: &[CompletePart], stored: &'stored [StoredPart]) -> Res
             let text = format!("part {}: not uploaded, or its ETag differs", part.number);
             return Err(StoreError::InvalidPart(text));
         };
-        if position + 1 < named.len() && found.info.size < LEAST_PART_BYTES {
+        if position + 1 < named.len() && found.info.size < MIN_PART_BYTES {
             return Err(StoreError::EntityTooSmall);
         }
         Ok(found)

@@ -3,7 +3,7 @@
 /// A sender waits if this much is unread or on its way. It is as large as the kernel's buffers.
 pub(crate) const WINDOW_BYTES: usize = 256 * 1024;
 /// The congestion window after a timeout, and its growth per round trip without losses: a few large segments.
-const LEAST_WINDOW_BYTES: usize = 16 * 1024;
+const MIN_WINDOW_BYTES: usize = 16 * 1024;
 
 /// How far losses have reduced the congestion window below the size of the kernel's buffer.
 #[derive(Default)]
@@ -25,8 +25,8 @@ impl Congestion {
             return;
         }
         self.recovers_at = now + round_trip;
-        self.threshold = (self.window() / 2).max(LEAST_WINDOW_BYTES);
-        self.narrowed = WINDOW_BYTES - if timeout { LEAST_WINDOW_BYTES } else { self.threshold };
+        self.threshold = (self.window() / 2).max(MIN_WINDOW_BYTES);
+        self.narrowed = WINDOW_BYTES - if timeout { MIN_WINDOW_BYTES } else { self.threshold };
     }
 
     pub(crate) fn widen(&mut self, bytes: usize) {
@@ -34,7 +34,7 @@ impl Congestion {
         let growth = if window < self.threshold {
             bytes
         } else {
-            bytes * LEAST_WINDOW_BYTES / window
+            bytes * MIN_WINDOW_BYTES / window
         };
         self.narrowed = self.narrowed.saturating_sub(growth);
     }

@@ -16,7 +16,7 @@ use std::time::Duration;
 const MAX_FAILURES: u32 = 3;
 
 /// Smaller messages use TCP.
-const LEAST_BYTES: usize = 64 << 10;
+const MIN_BYTES: usize = 64 << 10;
 
 /// How long no memory region is offered if no NIC works.
 const REST: Duration = Duration::from_secs(10);
@@ -59,7 +59,7 @@ impl RdmaLinks {
         Some(RemoteMemory {
             others: others.clone(),
             own: RegionPool::new(offers, usize::try_from(limit_bytes).unwrap_or(usize::MAX)),
-            least_bytes: LEAST_BYTES,
+            least_bytes: MIN_BYTES,
             allow_with_tls: self.always,
         })
     }

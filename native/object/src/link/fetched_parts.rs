@@ -13,7 +13,7 @@ use crate::multipart::manifest::{Excerpt, ManifestPart};
 use crate::multipart::part::CompletePart;
 use crate::multipart::part_reader::PartReader;
 use crate::multipart::upload::UploadId;
-use crate::read::stripe_reader::LEAST_BYTES;
+use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::store::object_body::{ObjectBody, Source};
 use crate::store::object_key;
 use bytes::Bytes;
@@ -61,7 +61,10 @@ async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, s
     let Some(mut check) = Check::of_span(link, key, stub, 0).await? else {
         return Ok(());
     };
-    let (metadata, place) = (link.open_upload(key, stub, id).await?, link.coordinator().admit(LEAST_BYTES).await?);
+    let (metadata, place) = (
+        link.open_upload(key, stub, id).await?,
+        link.coordinator().admit(MIN_READER_BYTES).await?,
+    );
     let mut body = open_parts(link, (key, stub), (stored, &metadata), 0..stub.size, place).await?;
     while let Some(bytes) = body.next().await.transpose()? {
         link.coordinator().runtime.bulk_turn().await;

@@ -14,7 +14,7 @@ use crate::link::records::{has_same_bytes, with_headers};
 use crate::link::worker::ABSENT_FOR;
 use crate::metadata::link_mark::{is_stub, lacks_headers};
 use crate::metadata::version_id::VersionId;
-use crate::read::stripe_reader::LEAST_BYTES;
+use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::set::bucket_view::BucketView;
 use crate::store::get::{Opened, Purpose, Range};
 use crate::store::object_body::{Continuation, ObjectBody, Source};
@@ -140,7 +140,7 @@ impl Reader {
         drop(body);
         let store = &self.context.store;
         let operation = store.operation(self.bucket, &self.key, Intent::Read).await?;
-        let needed = LEAST_BYTES + needed_to_store(&operation, encrypted_length(self.end - first));
+        let needed = MIN_READER_BYTES + needed_to_store(&operation, encrypted_length(self.end - first));
         self.memory = Some(store.coordinator.admit(needed).await?);
         Ok(ObjectBody::empty())
     }
@@ -185,7 +185,7 @@ impl Reader {
         self.context
             .store
             .coordinator
-            .admit(if self.memory.is_some() { 0 } else { length.min(LEAST_BYTES) })
+            .admit(if self.memory.is_some() { 0 } else { length.min(MIN_READER_BYTES) })
             .await
     }
 

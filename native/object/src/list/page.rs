@@ -18,7 +18,7 @@ use openlake_drive::{Head, Key, Shows, Space, behind_prefix, common_prefix_bytes
 use std::rc::Rc;
 
 /// Fewest rows to ask for, so that a set with more than its share rarely needs a second round.
-const LEAST_ROWS: usize = 16;
+const MIN_ROWS: usize = 16;
 
 /// A row of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -187,8 +187,8 @@ pub(crate) async fn walk_past_unknown(
         let missing = listing.limit.saturating_sub(count) + 1;
         // A key is in one set, but a common prefix may be in all.
         let rows = missing.saturating_add(missing.saturating_mul(merge.repeated_rows) / count.max(1));
-        let share = (rows / merge.cursors.len().max(1) * 5 / 4 + LEAST_ROWS)
-            .min(missing.max(LEAST_ROWS))
+        let share = (rows / merge.cursors.len().max(1) * 5 / 4 + MIN_ROWS)
+            .min(missing.max(MIN_ROWS))
             .min(MAX_ROWS);
         match merge.fill(share, MAX_PASSED).await {
             Ok(()) => {}

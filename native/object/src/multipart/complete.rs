@@ -33,7 +33,7 @@ use std::collections::HashSet;
 use std::rc::Rc;
 
 /// Smallest size of all parts but the last.
-pub const LEAST_PART_BYTES: u64 = 5 << 20;
+pub const MIN_PART_BYTES: u64 = 5 << 20;
 /// An older Complete is only looked for, never proposed again. After an hour, a tombstone that would show that the object was deleted
 /// meanwhile may be collected.
 const REPEATABLE_MS: u64 = 45 * 60 * 1000;
@@ -328,7 +328,7 @@ fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)],
                 part.number
             )));
         };
-        if position + 1 < named.len() && info.size < LEAST_PART_BYTES {
+        if position + 1 < named.len() && info.size < MIN_PART_BYTES {
             return Err(StoreError::EntityTooSmall);
         }
         parts.push(ManifestPart::of(info, head.write_id));

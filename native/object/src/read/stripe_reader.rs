@@ -20,7 +20,7 @@ const SPAN_BYTES: u64 = 1 << 20;
 /// The same for the first read, and if memory is short.
 const SHORT_SPAN_BYTES: u64 = 512 << 10;
 /// What a reader needs to make progress: the block that is being sent, and the next one.
-pub(crate) const LEAST_BYTES: u64 = 2 << BLOCK_SHIFT;
+pub(crate) const MIN_READER_BYTES: u64 = 2 << BLOCK_SHIFT;
 /// Reads ahead of the one that is being sent: enough to hide a round trip.
 const AHEAD_SPANS: usize = 2;
 

@@ -8,11 +8,11 @@ use std::time::Duration;
 pub(crate) const BUCKETS: usize = 80;
 /// A latency twice as long is this many buckets higher.
 pub(crate) const BUCKETS_PER_DOUBLING: usize = 4;
-const LEAST_US: u64 = 16;
+const MIN_US: u64 = 16;
 
 pub(crate) fn bucket_of(latency: Duration) -> usize {
-    let us = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX).max(LEAST_US);
-    let doublings = (us.ilog2() - LEAST_US.ilog2()) as usize;
+    let us = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX).max(MIN_US);
+    let doublings = (us.ilog2() - MIN_US.ilog2()) as usize;
     let quarter = ((us >> (us.ilog2() - 2)) & 3) as usize;
     (doublings * BUCKETS_PER_DOUBLING + quarter).min(BUCKETS - 1)
 }

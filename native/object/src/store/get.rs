@@ -15,7 +15,7 @@ use crate::read::find::find;
 use crate::read::locate::{self, Need};
 use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::MIN_DELIVERED_BYTES;
-use crate::read::stripe_reader::LEAST_BYTES;
+use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
@@ -218,10 +218,10 @@ fn first_blocks(operation: &Operation, range: Option<Range>, most: u32) -> Need 
 fn needed_bytes(head: &Head, length: u64) -> u64 {
     if head.coding.manifest {
         // A manifest without page headers is read entirely.
-        return head.payload_size + length.min(LEAST_BYTES);
+        return head.payload_size + length.min(MIN_READER_BYTES);
     }
     let is_inline = geometry_of(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
-    if is_inline { length } else { length.min(LEAST_BYTES) }
+    if is_inline { length } else { length.min(MIN_READER_BYTES) }
 }
 
 /// Finds and opens the parts that hold the range.

@@ -2,7 +2,7 @@
 
 use crate::body::held_memory::HeldMemory;
 use crate::error::Pending;
-use crate::read::stripe_reader::LEAST_BYTES;
+use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::store::Store;
 use futures_util::future::LocalBoxFuture;
 use openlake_checksum::crc64;
@@ -113,7 +113,7 @@ impl GrantedShard {
 
     /// Drops blocks from its end, until it needs no more memory than a relayed read.
     pub fn shorten(&mut self) {
-        let count = (LEAST_BYTES / self.grant.span.geometry.block()).max(1);
+        let count = (MIN_READER_BYTES / self.grant.span.geometry.block()).max(1);
         self.stripes.end = self.stripes.end.min(self.stripes.start + count);
     }
 
@@ -122,7 +122,7 @@ impl GrantedShard {
         let (grant, count) = (&self.grant, self.stripes.end - self.stripes.start);
         Box::pin(async move {
             let mut shard = self.read_stored(Verifier::Caller).await?;
-            if self.stored_bytes() > LEAST_BYTES {
+            if self.stored_bytes() > MIN_READER_BYTES {
                 self.runtime.bulk_turn().await;
             }
             let is_intact = |block: &Block| block.verified || crc64(&block.bytes) == block.checksum;

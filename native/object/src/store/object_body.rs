@@ -8,7 +8,7 @@ use crate::error::{Pending, StoreError};
 use crate::multipart::part_reader::PartReader;
 use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::Piece;
-use crate::read::stripe_reader::LEAST_BYTES;
+use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::set::grants::Offer;
 use bytes::Bytes;
 use openlake_direct::ShardMap;
@@ -207,7 +207,7 @@ impl ObjectBody {
         }
         if let Some(place) = self.place.as_mut().filter(|_| has_rested) {
             // A list of parts stays.
-            let kept = place.bytes.saturating_sub(LEAST_BYTES as usize);
+            let kept = place.bytes.saturating_sub(MIN_READER_BYTES as usize);
             self.given_back = place.bytes - kept;
             place.shrink_to(kept);
         }

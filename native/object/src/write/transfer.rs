@@ -16,7 +16,7 @@ use crate::protocol::proposer::Proposer;
 use crate::read::gather::STRAGGLER_FACTOR;
 use crate::read::locate::Need;
 use crate::read::loss::locate_for_copy;
-use crate::read::stripe_reader::{LEAST_BYTES, read_payload};
+use crate::read::stripe_reader::{MIN_READER_BYTES, read_payload};
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::count;
@@ -45,7 +45,7 @@ pub(crate) enum Transferred {
 /// The memory that a copy needs. It is taken at once: a copy that waited for memory while it holds some could wait for another one that
 /// does the same.
 pub(crate) fn needed_to_transfer(target: &Operation, head: &Head) -> u64 {
-    head.payload_size.min(LEAST_BYTES) + needed_to_store(target, head.payload_size)
+    head.payload_size.min(MIN_READER_BYTES) + needed_to_store(target, head.payload_size)
 }
 
 /// Commits the version `located` of the source in the target, with its origin, write id, metadata and stored bytes, on enough drives for a

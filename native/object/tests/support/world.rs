@@ -4,7 +4,7 @@ mod link;
 
 use super::acceptor::Acceptor;
 use super::describe::{describe_answer, describe_request};
-use link::Link;
+use link::NodeSlots;
 use openlake_drive::{Answer, Ballot, Key, Record, Request, Space};
 use openlake_io::Runtime;
 use openlake_object::{BucketView, LocalSlot, NodeState, Store, StoreOptions, TouchedListener};
@@ -138,7 +138,7 @@ impl World {
             slots: self.slots_of(node),
             drives: Vec::new(),
         };
-        Store::over(&self.runtime, Rc::new(Link { world: self.clone(), node }), options)
+        Store::over(&self.runtime, Rc::new(NodeSlots { world: self.clone(), node }), options)
     }
     pub fn states(&self) -> impl Iterator<Item = &NodeState> {
         self.nodes.iter().map(|node| &*node.state)

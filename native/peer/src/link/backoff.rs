@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-const LEAST_MS: u64 = 50;
+const MIN_MS: u64 = 50;
 const MAX_MS: u64 = 2_000;
 
 /// Doubling waits with jitter, so that nodes that lost a peer at once do not all come back at once.
@@ -13,7 +13,7 @@ pub struct Backoff {
 
 impl Default for Backoff {
     fn default() -> Backoff {
-        Backoff { ceiling_ms: LEAST_MS }
+        Backoff { ceiling_ms: MIN_MS }
     }
 }
 

@@ -1,6 +1,6 @@
 //! The connection loop of a link: connect, authenticate, receive responses until the connection closes, back off, and repeat.
 
-use super::{Line, Link};
+use super::{Line, PeerConnection};
 use crate::PeerEvent;
 use crate::codec::frame::{FrameKind, MAX_HANDSHAKE_BYTES};
 use crate::codec::{AnswerEnvelope, NodeEnvelope, decode_all};
@@ -34,9 +34,9 @@ struct Connected {
     peer: Peer,
 }
 
-impl Link {
+impl PeerConnection {
     /// Connects again and again until closed.
-    pub(super) async fn run(self: Rc<Link>) {
+    pub(super) async fn run(self: Rc<PeerConnection>) {
         let runtime = self.shared.runtime.clone();
         let mut backoff = Backoff::default();
         while !self.closed.get() {
@@ -139,7 +139,7 @@ impl Link {
     }
 
     /// Activates a connection, replacing any older one.
-    fn begin(self: &Rc<Link>, connected: Connected) {
+    fn begin(self: &Rc<PeerConnection>, connected: Connected) {
         let Connected { stream, incoming, peer } = connected;
         self.leave_replaced_machine();
         if self.closed.get() || peer.incarnation < self.shared.incarnations().current(self.node) {
@@ -187,7 +187,7 @@ impl Link {
     }
 
     /// Carries answers until the connection ends.
-    async fn serve(self: Rc<Link>, line: Rc<Line>, mut incoming: Incoming) {
+    async fn serve(self: Rc<PeerConnection>, line: Rc<Line>, mut incoming: Incoming) {
         let reason = loop {
             let received = match incoming.next().await {
                 Ok(Some(received)) => received,

@@ -1,10 +1,10 @@
 //! Keeps a link away from a replaced machine, and renews it when it has news of a replacement for its peer.
 
-use super::{Line, Link};
+use super::{Line, PeerConnection};
 use crate::handshake::ROSTERS_SINCE;
 use openlake_io::Instant;
 
-impl Link {
+impl PeerConnection {
     /// Whether a new handshake would tell the peer more than the one of `line` did.
     pub(super) fn predates_replacement(&self, line: &Line) -> bool {
         let incarnations = self.shared.incarnations();

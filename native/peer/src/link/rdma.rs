@@ -1,6 +1,6 @@
 //! RDMA on a link: responses arrive in local memory regions, and the bulk of requests is written to the peer's.
 
-use super::{Asking, Line, Link};
+use super::{Asking, Line, PeerConnection};
 use crate::codec::Wire;
 use crate::codec::frame::{BulkPlace, FrameKind, VISIBLE_WRITES_SINCE};
 use crate::link::pending::AnyAnswer;
@@ -16,7 +16,7 @@ use std::time::Duration;
 /// The retry delay after the peer had no memory region. It may lack RDMA, or be temporarily out of memory.
 const NO_REGION: Duration = Duration::from_millis(50);
 
-impl Link {
+impl PeerConnection {
     /// The RDMA settings, if RDMA is allowed for this connection.
     fn remote_memory(&self, line: &Line) -> Option<RemoteMemory> {
         let memory = self.shared.remote_memory.as_ref();

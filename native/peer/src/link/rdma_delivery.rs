@@ -1,6 +1,6 @@
 //! The coordinator's side of a direct delivery: it asks a peer for blocks, and issues leases until they are in the client's memory.
 
-use super::{Line, Link};
+use super::{Line, PeerConnection};
 use crate::codec::RequestEnvelope;
 use crate::codec::frame::{FrameKind, VISIBLE_WRITES_SINCE};
 use crate::link::pending::AnyAnswer;
@@ -31,7 +31,7 @@ impl Drop for Unfinished<'_> {
     }
 }
 
-impl Link {
+impl PeerConnection {
     /// Has the peer write the requested blocks into a client's memory. Returns them with the drive's generation if all have arrived.
     pub async fn deliver(
         &self,

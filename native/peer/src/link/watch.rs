@@ -3,7 +3,7 @@
 //! An idle link is pinged. After a ping timeout the peer counts as disconnected: requests fail immediately while pings continue. After a
 //! longer timeout the connection is replaced.
 
-use super::{Line, Link};
+use super::{Line, PeerConnection};
 use crate::codec::frame::FrameKind;
 use crate::{NodeRequest, PeerEvent};
 use openlake_io::Instant;
@@ -16,7 +16,7 @@ const PING_TIMEOUT: Duration = Duration::from_millis(750);
 /// Silence after which the connection is given up.
 const CLOSE_AFTER: Duration = Duration::from_secs(5);
 
-impl Link {
+impl PeerConnection {
     /// Checks the peer's liveness; called a few times per second. With `stalled` this core itself was paused, so silence is ignored.
     pub fn watch(&self, stalled: bool) {
         let Some(line) = self.line.borrow().clone() else { return };

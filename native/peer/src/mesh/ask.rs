@@ -4,7 +4,7 @@ use super::{Mesh, Newest};
 use crate::codec::frame::FrameKind;
 use crate::codec::{CACHES_SINCE, RequestEnvelope};
 use crate::link::pending::AnyAnswer;
-use crate::link::{Asking, Link};
+use crate::link::{Asking, PeerConnection};
 use crate::local::{self, Reply};
 use crate::{CallError, Fence, MAX_SKEW_MS, NodeAnswer, NodeRequest, SlotId};
 use futures_channel::oneshot;
@@ -110,15 +110,15 @@ impl Mesh {
 
     /// Sends without waiting for an answer (committed marks); batched with other traffic, lost if the link is down.
     pub fn send(&self, slot: SlotId, request: Request) {
-        self.send_by(slot, request, Link::notice);
+        self.send_by(slot, request, PeerConnection::notice);
     }
 
     /// Like `send`, for a request that blocks nobody: on a busy link it waits briefly for the next call, and shares its send.
     pub fn piggyback(&self, slot: SlotId, request: Request) {
-        self.send_by(slot, request, Link::piggyback);
+        self.send_by(slot, request, PeerConnection::piggyback);
     }
 
-    fn send_by(&self, slot: SlotId, request: Request, queue: fn(&Link, &(RequestEnvelope, Request)) -> bool) {
+    fn send_by(&self, slot: SlotId, request: Request, queue: fn(&PeerConnection, &(RequestEnvelope, Request)) -> bool) {
         let Ok(node) = self.node_of(slot) else { return };
         let envelope = self.envelope(slot, None, self.current_route(), Duration::MAX);
         if node != self.shared.node {
@@ -232,7 +232,7 @@ impl Mesh {
         layout.place(slot).map(|place| place.node).ok_or_else(unknown)
     }
 
-    pub(super) fn link(&self, node: u32) -> Result<Rc<Link>, CallError> {
+    pub(super) fn link(&self, node: u32) -> Result<Rc<PeerConnection>, CallError> {
         let unknown = || {
             CallError::Unreachable(format!(
                 "the layout of epoch {} has no node {node}",

@@ -2,7 +2,7 @@
 
 use super::Mesh;
 use crate::handshake::ROSTERS_SINCE;
-use crate::link::Link;
+use crate::link::PeerConnection;
 use crate::{PeerEvent, SetLayout};
 use openlake_io::Instant;
 use std::collections::BTreeSet;
@@ -91,7 +91,7 @@ impl Mesh {
         self.sessions
             .close(|session| session.peer.incarnation < incarnations.current(session.peer.node));
         // Taken out first: listeners that hear of it may change the links.
-        let links: Vec<Rc<Link>> = self.links.borrow().values().cloned().collect();
+        let links: Vec<Rc<PeerConnection>> = self.links.borrow().values().cloned().collect();
         for link in links {
             link.leave_replaced_machine();
             link.renew();

@@ -3,7 +3,7 @@
 use crate::value::{first_wrong_byte, value_of};
 use bytes::Bytes;
 use openlake_checksum::{hex, md5, vec_from_hex};
-use openlake_object::{LEAST_PART_BYTES, Metadata};
+use openlake_object::{MIN_PART_BYTES, Metadata};
 use openlake_remote::RemoteObject;
 use std::collections::BTreeMap;
 
@@ -111,7 +111,7 @@ impl Contents {
         let part = |(number, etag): (u16, &String)| upload.parts.get(&number).filter(|part| part.etag == *etag);
         let parts: Vec<&StoredObject> = (1..).zip(etags).map(part).collect::<Option<_>>()?;
         let (size, leading) = (parts.first()?.bytes.len(), parts.split_last()?.1);
-        let is_regular = |part: &&StoredObject| part.bytes.len() == size && size as u64 >= LEAST_PART_BYTES;
+        let is_regular = |part: &&StoredObject| part.bytes.len() == size && size as u64 >= MIN_PART_BYTES;
         let digests: Vec<u8> = etags.iter().filter_map(|etag| vec_from_hex(etag)).flatten().collect();
         leading.iter().all(is_regular).then(|| StoredObject {
             bytes: parts.iter().map(|part| &part.bytes[..]).collect::<Vec<_>>().concat().into(),

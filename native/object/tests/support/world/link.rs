@@ -12,12 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// One node's way to the others.
-pub struct Link {
+pub struct NodeSlots {
     pub world: Rc<World>,
     pub node: u32,
 }
 
-impl Slots for Link {
+impl Slots for NodeSlots {
     fn layout(&self) -> Arc<ClusterLayout> {
         self.world.layout.clone()
     }
