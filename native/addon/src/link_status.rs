@@ -199,26 +199,15 @@ fn status_object(status: object::LinkStatus) -> LinkStatus {
 }
 
 fn counters_object(counters: object::LinkCounters) -> LinkCounters {
-    let [
-        hits,
-        misses,
-        evictions,
-        uploaded_objects,
-        uploaded_bytes,
-        downloaded_bytes,
-        succeeded,
-        throttled,
-        failed,
-    ] = counters.map(|count| count as f64);
     LinkCounters {
-        hits,
-        misses,
-        evictions,
-        uploaded_objects,
-        uploaded_bytes,
-        downloaded_bytes,
-        succeeded_requests: succeeded,
-        throttled_requests: throttled,
-        failed_requests: failed,
+        hits: counters.hits as f64,
+        misses: counters.misses as f64,
+        evictions: counters.evictions as f64,
+        uploaded_objects: counters.uploaded_objects as f64,
+        uploaded_bytes: counters.uploaded_bytes as f64,
+        downloaded_bytes: counters.downloaded_bytes as f64,
+        succeeded_requests: counters.succeeded_requests as f64,
+        throttled_requests: counters.throttled_requests as f64,
+        failed_requests: counters.failed_requests as f64,
     }
 }

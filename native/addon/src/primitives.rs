@@ -6,8 +6,8 @@ use crate::queue::{Failure, Found, Payload, RawDeletion};
 use bytes::Bytes;
 use openlake_node::Serving;
 use openlake_object::{
-    AskedLock, BucketQuery, BucketView, CompletePart, Condition, ENCRYPTION_REPLY_HEADERS, INITIATOR, LEGAL_HOLD, Listing, METADATA_BYTES,
-    Metadata, ObjectInfo, PartRange, PutTarget, StoreError, VersionId, Versioning,
+    AskedLock, BucketQuery, BucketView, CompletePart, Condition, ENCRYPTION_REPLY_HEADERS, ExpectedChecksum, INITIATOR, LEGAL_HOLD,
+    Listing, METADATA_BYTES, Metadata, ObjectInfo, PartRange, PutTarget, StoreError, VersionId, Versioning,
 };
 
 /// How a call ends.
@@ -219,7 +219,7 @@ pub async fn complete_upload(serving: Serving, place: UploadPlace, parts: Vec<Co
     };
     let lock = serving.storage.lock_of_new(&place.bucket, target.bucket, AskedLock::default());
     let lock = lock.await?;
-    let expected = terms.checksum.as_ref().map(|(name, value)| (name.as_str(), value.as_str()));
+    let expected = terms.checksum.as_ref().map(|(name, value)| ExpectedChecksum { name, value });
     let info = serving
         .storage
         .complete_upload_expecting(target, place.upload, &parts, expected, &lock)

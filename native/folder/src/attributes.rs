@@ -12,7 +12,7 @@ use bytes::Bytes;
 use openlake_checksum::{Algorithm, Hasher};
 use openlake_drive::Ballot;
 use openlake_io::{AttributeSet, Entry, EntryKind, EntryStatus};
-use openlake_object::{Metadata, ObjectInfo, StoreError, VersionId};
+use openlake_object::{ByteSpan, Metadata, ObjectInfo, StoreError, VersionId};
 use std::ffi::CStr;
 use std::io;
 
@@ -40,8 +40,8 @@ pub(crate) struct Label {
 }
 
 impl Label {
-    /// First byte and length of each part. An object that was stored at once is its own part.
-    pub(crate) fn spans(&self, size: u64) -> Vec<(u64, u64)> {
+    /// The range of each part. An object that was stored at once is its own part.
+    pub(crate) fn spans(&self, size: u64) -> Vec<ByteSpan> {
         let mut first = 0;
         let sizes = self
             .groups
@@ -50,10 +50,13 @@ impl Label {
         let spans: Vec<_> = sizes
             .map(|length| {
                 first += length;
-                (first - length, length)
+                ByteSpan {
+                    first: first - length,
+                    length,
+                }
             })
             .collect();
-        if spans.is_empty() { vec![(0, size)] } else { spans }
+        if spans.is_empty() { vec![ByteSpan::whole(size)] } else { spans }
     }
     fn encode(&self, status: &EntryStatus) -> Vec<u8> {
         let mut bytes = vec![1];

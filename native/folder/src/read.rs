@@ -9,7 +9,7 @@ use bytes::Bytes;
 use openlake_checksum::crc64;
 use openlake_http::ObjectReader;
 use openlake_io::{Entry, EntryStatus};
-use openlake_object::StoreError;
+use openlake_object::{ByteSpan, StoreError};
 use std::sync::Arc;
 
 /// What is read at once.
@@ -38,8 +38,9 @@ struct Piece {
 impl FileReader {
     pub(crate) fn new(
         shared: Arc<Shared>,
-        (file, opened): (Entry, EntryStatus),
-        (at, length): (u64, u64),
+        file: Entry,
+        opened: EntryStatus,
+        ByteSpan { first: at, length }: ByteSpan,
         first: Option<Bytes>,
     ) -> FileReader {
         FileReader {
@@ -66,7 +67,7 @@ impl ObjectReader for FileReader {
         let (file, opened, at, end) = (self.file.clone(), self.opened, self.at, self.end);
         let mut read = std::mem::take(&mut self.read);
         let piece = self.shared.run(move |_| {
-            let bytes = read_piece(&file, &opened, (at, end), &mut read)?;
+            let bytes = read_piece(&file, &opened, at, end, &mut read)?;
             Ok((bytes, read))
         });
         Some(piece.await.map(|(bytes, read)| {
@@ -82,7 +83,7 @@ impl ObjectReader for FileReader {
     }
 }
 
-fn read_piece(file: &Entry, opened: &EntryStatus, (at, end): (u64, u64), read: &mut Vec<Piece>) -> Result<Bytes, StoreError> {
+fn read_piece(file: &Entry, opened: &EntryStatus, at: u64, end: u64, read: &mut Vec<Piece>) -> Result<Bytes, StoreError> {
     let wanted = PIECE_BYTES.min(end - at);
     let bytes = file.read(at, wanted as usize).map_err(fault)?;
     read.push(Piece::new(at, &bytes));

@@ -8,7 +8,7 @@ use crate::attributes::{Label, label_of};
 use crate::fault::fault;
 use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_io::{Entry, EntryKind, EntryStatus};
-use openlake_object::{Metadata, StoreError};
+use openlake_object::{ByteSpan, Metadata, StoreError};
 use std::collections::HashMap;
 use std::ffi::CStr;
 use std::io;
@@ -131,7 +131,9 @@ fn matches_checksum(file: &Entry, status: &EntryStatus, label: &Label) -> io::Re
         return Ok(None);
     };
     let Some((composite, _)) = value.split_once('-') else {
-        return Ok(Some(base64::encode(&digest(file, algorithm, (0, status.size_bytes))?) == value));
+        return Ok(Some(
+            base64::encode(&digest(file, algorithm, ByteSpan::whole(status.size_bytes))?) == value,
+        ));
     };
     if label.groups.is_empty() {
         return Ok(None);
@@ -143,7 +145,7 @@ fn matches_checksum(file: &Entry, status: &EntryStatus, label: &Label) -> io::Re
     Ok(Some(base64::encode(&hasher.finish()) == composite))
 }
 
-fn digest(file: &Entry, algorithm: Algorithm, (first, length): (u64, u64)) -> io::Result<Vec<u8>> {
+fn digest(file: &Entry, algorithm: Algorithm, ByteSpan { first, length }: ByteSpan) -> io::Result<Vec<u8>> {
     let mut hasher = Hasher::new(algorithm);
     for done in (0..length).step_by(PIECE_BYTES as usize) {
         hasher.update(&file.read(first + done, PIECE_BYTES.min(length - done) as usize)?);

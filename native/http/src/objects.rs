@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use openlake_direct::ShardMap;
 use openlake_object::{
-    AskedEncryption, AskedLock, Bearer, Body, BucketView, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory, LinkedStore,
-    MemoryLease, NewEncryption, ObjectBody, ObjectInfo, Piece, Purpose, PutTarget, Range, Removed, SmallObject, Store, StoreError,
-    StoredBytes, UploadInfo, VersionId,
+    AskedEncryption, AskedLock, Bearer, Body, BucketView, ByteSpan, CallMark, ClientRegion, CustomerKey, EtagAlgorithm, HeldMemory,
+    LinkedStore, MemoryLease, NewEncryption, ObjectBody, ObjectInfo, PartQuery, Piece, Purpose, PutTarget, Range, Removed, SmallObject,
+    Store, StoreError, StoredBytes, UploadInfo, VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
@@ -120,15 +120,14 @@ pub trait Objects: Clone + 'static {
             Ok(found)
         }
     }
-    /// The metadata, and the part's span in the object as (first, length). `with_checksum` returns the part's checksum instead of the
-    /// object's.
+    /// The metadata, and the part's span in the object.
     fn part_span(
         &self,
         bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
-        part: (u16, bool),
-    ) -> impl Future<Output = Result<(ObjectInfo, Option<(u64, u64)>), StoreError>>;
+        part: PartQuery,
+    ) -> impl Future<Output = Result<(ObjectInfo, Option<ByteSpan>), StoreError>>;
     /// The Object Lock settings of a new version, from its request or its bucket's default. A store without Object Lock rejects a requested
     /// lock.
     fn lock_of_new(
@@ -299,8 +298,8 @@ impl Objects for LinkedStore {
         bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
-        part: (u16, bool),
-    ) -> Result<(ObjectInfo, Option<(u64, u64)>), StoreError> {
+        part: PartQuery,
+    ) -> Result<(ObjectInfo, Option<ByteSpan>), StoreError> {
         LinkedStore::part_span(self, bucket, key, version, part).await
     }
     async fn lock_of_new(&self, name: &str, bucket: BucketView, asked: AskedLock) -> Result<Vec<(String, String)>, StoreError> {

@@ -5,8 +5,8 @@ use openlake_folder::Folder;
 use openlake_http::Objects;
 use openlake_object::{
     AskedEncryption, AskedLock, BodyError, BucketQuery, BucketReport, BucketSettings, BucketView, CacheLimits, CompletePart, Condition,
-    LinkedStore, ListPage, Listing, LockChange, Metadata, MetadataChange, NewEncryption, ObjectInfo, PartInfo, PartList, PartRange,
-    PutTarget, RemainsKind, Removed, Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
+    ExpectedChecksum, LinkedStore, ListPage, Listing, LockChange, Metadata, MetadataChange, NewEncryption, ObjectInfo, PartInfo, PartList,
+    PartRange, PutTarget, RemainsKind, Removed, Store, StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
 };
 
 /// One core's access to the objects. [`Store`] documents the guarantees of each operation.
@@ -176,7 +176,7 @@ impl Storage {
         target: PutTarget,
         upload: [u8; 16],
         parts: &[CompletePart],
-        expected: Option<(&str, &str)>,
+        expected: Option<ExpectedChecksum<'_>>,
         lock: &[(String, String)],
     ) -> Result<ObjectInfo, StoreError> {
         match self {

@@ -1,5 +1,6 @@
 //! Request and response bodies: their memory, encryption, and division into stripes.
 
+pub(crate) mod byte_span;
 pub(crate) mod checksum_kind;
 pub(crate) mod encrypted_body;
 pub(crate) mod encryption;

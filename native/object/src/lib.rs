@@ -49,6 +49,7 @@ mod store;
 mod versions;
 mod write;
 
+pub use body::byte_span::ByteSpan;
 pub use body::checksum_kind::ChecksumKind;
 pub use body::encryption::{AskedEncryption, CustomerKey, NewEncryption};
 pub use body::held_memory::HeldMemory;
@@ -91,7 +92,7 @@ pub use metadata::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RE
 pub use metadata::version_id::{NoVersionId, VersionId};
 pub use metadata::{INITIATOR, METADATA_BYTES, Metadata, STORAGE_CLASS};
 pub use multipart::complete::{MIN_PART_BYTES, check_order as check_part_order, etag_of as etag_of_parts};
-pub use multipart::finished::must_have as must_have_checksum;
+pub use multipart::finished::{ExpectedChecksum, must_have as must_have_checksum};
 pub use multipart::list_uploads::start_of as start_of_uploads;
 pub use multipart::part::{CompletePart, PartInfo, PartList, PartRange};
 pub use multipart::part_checksum::{PartChecksum, finished as finished_metadata, named as checksum_of_upload, of_part as checksum_of_part};
@@ -110,7 +111,7 @@ pub use set::placement::place;
 pub use set::slots::{Slots, TouchedListener};
 pub use store::change_metadata::MetadataChange;
 pub use store::encryption::opens as opens_object;
-pub use store::get::{Purpose, Range, clip};
+pub use store::get::{PartQuery, Purpose, Range, clip};
 pub use store::granted_shard::{GrantedShard, ShardRefusal, ShardRequest};
 pub use store::object_body::ObjectBody;
 pub use store::remains::RemainsKind;

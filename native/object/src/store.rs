@@ -21,6 +21,7 @@ mod versions;
 mod writes;
 
 use crate::admission::{Intent, destination_of, operation_on};
+use crate::body::byte_span::ByteSpan;
 use crate::body::held_memory::HeldMemory;
 use crate::bucket::buckets::Buckets;
 use crate::bucket::quota_check::Quotas;
@@ -209,15 +210,14 @@ impl Store {
             found.map(|(_, located)| ObjectInfo::of(&located.head))
         })
     }
-    /// An object without its body, and the range of its part: (first, length). A plain object is its own part 1. `part`: its number, and
-    /// whether its checksum is wanted instead of the object's.
+    /// An object without its body, and the range of its part. A plain object is its own part 1.
     pub fn part_span<'a>(
         &'a self,
         bucket: BucketView,
         key: &'a Bytes,
         version: Option<VersionId>,
-        part: (u16, bool),
-    ) -> Pending<'a, (ObjectInfo, Option<(u64, u64)>)> {
+        part: get::PartQuery,
+    ) -> Pending<'a, (ObjectInfo, Option<ByteSpan>)> {
         Box::pin(async move {
             let (head, span) = following(async || {
                 let operation = self.operation(bucket, key, Intent::Read).await?;

@@ -4,7 +4,7 @@ use crate::support::body::{collect, pattern};
 use crate::support::run;
 use crate::support::upload::{KEY, part, start};
 use crate::support::world::World;
-use openlake_object::{BucketView, Condition, Range, Store};
+use openlake_object::{BucketView, ByteSpan, Condition, PartQuery, Range, Store};
 use std::rc::Rc;
 
 const PARTS: u16 = 10_000;
@@ -65,8 +65,13 @@ impl Object {
         for number in (1..PARTS).step_by(97).chain([64, 65, 9984, 9985, PARTS]) {
             let first = self.start_of(number);
             costs.push(self.read(first, &pattern(number.into(), HELD)).await);
-            let (_, span) = self.store.part_span(self.bucket, &KEY, None, (number, false)).await.expect("span");
-            assert_eq!(span, Some((first, (self.size_of)(number))), "part {number}");
+            let (_, span) = self
+                .store
+                .part_span(self.bucket, &KEY, None, part_query(number))
+                .await
+                .expect("span");
+            let length = (self.size_of)(number);
+            assert_eq!(span, Some(ByteSpan { first, length }), "part {number}");
             costs.push(self.take_cost());
         }
         let [before, after] = FULL.map(|number| pattern(number.into(), (self.size_of)(number) as usize));
@@ -74,7 +79,7 @@ impl Object {
         costs.push(self.read(self.start_of(FULL[1]) - 9, &across).await);
         let (_, span) = self
             .store
-            .part_span(self.bucket, &KEY, None, (PARTS + 1, false))
+            .part_span(self.bucket, &KEY, None, part_query(PARTS + 1))
             .await
             .expect("span");
         assert_eq!(span, None);
@@ -120,4 +125,11 @@ fn a_manifest_that_was_written_beside_older_nodes_has_no_pages_and_stays_readabl
         let costs = object.costs().await;
         assert!(costs[0] >= MANIFEST_BYTES, "{costs:?}");
     });
+}
+
+fn part_query(number: u16) -> PartQuery {
+    PartQuery {
+        number,
+        with_checksum: false,
+    }
 }

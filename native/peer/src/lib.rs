@@ -38,7 +38,7 @@ pub use mesh::{Mesh, MeshOptions};
 pub use port::{Grant, GrantCounts, Port, PortStatus, SharedPort, Urgency};
 pub use rdma::client_credit::{AddressCredits, ClientCredit};
 pub use rdma::client_region::{CLIENT_KEEPALIVE_TIMEOUT, ClientRegion, RDMA_QUARANTINE};
-pub use rdma::delivery::{Delivered, DeliveredBlock};
+pub use rdma::delivery::{BlockOffsets, Delivered, DeliveredBlock};
 pub use rdma::remote_memory::RemoteMemory;
 pub use shard_grant::{Bearer, Protection, ShardGrant};
 pub use tls::{PeerTls, TlsOptions};

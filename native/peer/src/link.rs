@@ -234,7 +234,8 @@ impl PeerConnection {
         let runtime = &self.shared.runtime;
         let now = runtime.now();
         self.piggyback.note_request(now);
-        let (bytes, end) = (bulk_bytes(&message.1), now.after(deadline));
+        let (_, request) = message;
+        let (bytes, end) = (bulk_bytes(request), now.after(deadline));
         let _place = match bytes {
             0 => None,
             _ => match select(pin!(self.lanes.enter(slot, bytes)), pin!(runtime.sleep_until(end))).await {
@@ -244,7 +245,7 @@ impl PeerConnection {
         };
         let asking = Asking {
             bulk_bytes: bytes,
-            answer_bytes: answer_bytes(&message.1),
+            answer_bytes: answer_bytes(request),
             timed,
         };
         self.ask(FrameKind::Request, message, asking, end).await

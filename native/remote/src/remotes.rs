@@ -4,7 +4,7 @@ use crate::access::{Access, AccessReply, AccessSource, WantedAccess};
 use crate::bucket::{Call, RemoteBucket, Remotes, Target};
 use crate::error::{Fault, RemoteError};
 use crate::s3_bucket::S3Bucket;
-use crate::service::Service;
+use crate::service::{ServerTrust, Service};
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, Shared};
 use openlake_io::{Instant, Runtime};
@@ -30,8 +30,14 @@ type Renewal = Shared<LocalBoxFuture<'static, Opened>>;
 pub struct HttpRemotes {
     runtime: Runtime,
     source: Rc<dyn AccessSource>,
-    links: Rc<RefCell<HashMap<(String, Target), CachedAccess>>>,
+    links: Rc<RefCell<HashMap<LinkKey, CachedAccess>>>,
     services: Rc<RefCell<Vec<Weak<Service>>>>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct LinkKey {
+    bucket: String,
+    target: Target,
 }
 
 #[derive(Default)]
@@ -52,7 +58,7 @@ impl HttpRemotes {
         }
     }
 
-    async fn open_bucket(&self, key: (String, Target)) -> Opened {
+    async fn open_bucket(&self, key: LinkKey) -> Opened {
         let now = self.runtime.now();
         let (fallback, (began, renewal)) = {
             let mut links = self.links.borrow_mut();
@@ -79,18 +85,18 @@ impl HttpRemotes {
         }
     }
 
-    async fn renew(self, key: (String, Target), previous: Option<Rc<S3Bucket>>) -> Opened {
+    async fn renew(self, key: LinkKey, previous: Option<Rc<S3Bucket>>) -> Opened {
         let wanted = WantedAccess {
-            bucket: key.0.clone(),
-            target: key.1.clone(),
+            bucket: key.bucket.clone(),
+            target: key.target.clone(),
             known_service: previous.as_ref().map(|bucket| bucket.service.id.clone()).unwrap_or_default(),
             are_keys_expired: previous.as_ref().is_some_and(|bucket| bucket.are_keys_expired.get()),
         };
         let opened = match self.runtime.timeout(DEADLINE, self.source.ask(wanted)).await {
-            Ok(Some(reply)) => self.read(&reply, &key.1),
+            Ok(Some(reply)) => self.read(&reply, &key.target),
             _ => Err((Fault::Unavailable, "the control plane does not answer".to_owned())),
         };
-        let opened = opened.map_err(|(fault, text)| RemoteError::new(fault, format!("remote {}: {text}", key.1.remote)));
+        let opened = opened.map_err(|(fault, text)| RemoteError::new(fault, format!("remote {}: {text}", key.target.remote)));
         let (now, mut links) = (self.runtime.now(), self.links.borrow_mut());
         links.retain(|_, link| link.renewal.as_ref().is_some_and(|(began, _)| now.since(*began) < GRACE + DEADLINE));
         if !is_transient(&opened) {
@@ -116,7 +122,7 @@ impl HttpRemotes {
         let mut services = self.services.borrow_mut();
         services.retain(|service| service.strong_count() > 0);
         let known = services.iter().filter_map(Weak::upgrade).find(|service| service.id == id);
-        let tls = reply.field("server-name").map(|name| (name, &*body));
+        let tls = reply.field("server-name").map(|name| ServerTrust { name, ca_pem: &body });
         let start = || Service::start(&self.runtime, id, tls).inspect(|service| services.push(Rc::downgrade(service)));
         let (service, target) = (known.map_or_else(start, Ok).map_err(|text| (Fault::Denied, text))?, target.clone());
         Ok(Rc::new(S3Bucket {
@@ -130,7 +136,10 @@ impl HttpRemotes {
 
 impl Remotes for HttpRemotes {
     fn open<'a>(&'a self, bucket: &'a str, target: &'a Target) -> Call<'a, Rc<dyn RemoteBucket>> {
-        Box::pin(async move { Ok(self.open_bucket((bucket.to_owned(), target.clone())).await? as Rc<dyn RemoteBucket>) })
+        Box::pin(async move {
+            let (bucket, target) = (bucket.to_owned(), target.clone());
+            Ok(self.open_bucket(LinkKey { bucket, target }).await? as Rc<dyn RemoteBucket>)
+        })
     }
 }
 

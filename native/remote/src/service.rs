@@ -36,10 +36,18 @@ pub(crate) struct Service {
     pub refuses_checksum_mode: Cell<bool>,
 }
 
+/// What the server's certificate is verified against.
+#[derive(Clone, Copy)]
+pub(crate) struct ServerTrust<'a> {
+    pub name: &'a str,
+    pub ca_pem: &'a str,
+}
+
 impl Service {
-    /// `tls`: the server's name and the CAs as PEM.
-    pub(crate) fn start(runtime: &Runtime, id: &str, tls: Option<(&str, &str)>) -> Result<Rc<Service>, String> {
-        let tls = tls.map(|(name, pem)| CaBundle::new(pem).map(|bundle| (bundle.with_record_bytes(RECORD_BYTES), name.to_owned())));
+    pub(crate) fn start(runtime: &Runtime, id: &str, tls: Option<ServerTrust<'_>>) -> Result<Rc<Service>, String> {
+        let tls = tls.map(|ServerTrust { name, ca_pem }| {
+            CaBundle::new(ca_pem).map(|bundle| (bundle.with_record_bytes(RECORD_BYTES), name.to_owned()))
+        });
         let service = Rc::new(Service {
             runtime: runtime.clone(),
             id: id.to_owned(),

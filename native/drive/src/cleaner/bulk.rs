@@ -79,7 +79,7 @@ impl Cleaner {
             let failed_flushes = self.io.failed_flushes();
             let mut copies = Vec::new();
             for key in keys.by_ref().take(VERSIONS_A_FLUSH) {
-                let copied = self.copy_bulk((&key, may_copy), segments, &mut shared, pace).await;
+                let copied = self.copy_bulk(&key, may_copy, segments, &mut shared, pace).await;
                 may_copy &= copied.is_ok();
                 copies.extend(copied.ok().flatten());
             }
@@ -148,7 +148,8 @@ impl Cleaner {
     /// known to be committed yet, and so about to change.
     async fn copy_bulk(
         self: &Rc<Cleaner>,
-        (key, may_copy): (&Key, bool),
+        key: &Key,
+        may_copy: bool,
         segments: &BTreeSet<u32>,
         shared: &mut SharedCopies,
         pace: &mut Pace,

@@ -3,7 +3,9 @@
 use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::handoff::gate::{PageRequest, omitting};
-use crate::protocol::{Answer, ClientRequest, ExpectedShard, Key, MAX_READ_NAMES, Request, Route, Space, Verifier, Want, WriteId};
+use crate::protocol::{
+    Answer, ClientRequest, ExpectedShard, Key, MAX_READ_NAMES, Request, Route, ShardName, Space, Verifier, Want, WriteId,
+};
 use crate::queries::copy::HeldBlocks;
 use crate::repair::change_log::CHANGE_LOG;
 use bytes::Bytes;
@@ -187,7 +189,13 @@ impl Drive {
                     write_id,
                     source,
                     source_write_id,
-                } => Box::pin(queries.stage_share(key, write_id, (source, source_write_id))).await,
+                } => {
+                    let source = ShardName {
+                        key: source,
+                        write_id: source_write_id,
+                    };
+                    Box::pin(queries.stage_share(key, write_id, source)).await
+                }
                 Request::OpenIntake(shard) => match parts.health.failure() {
                     Some(text) => Answer::Failed(text),
                     None => parts.intakes.open(*shard),

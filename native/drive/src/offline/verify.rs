@@ -10,7 +10,7 @@ use crate::log::salvage::salvage;
 use crate::parts::Parts;
 use crate::protocol::{Ballot, Key, Kind, LOCAL_BUCKET};
 use crate::recovery::manifests::known_segments;
-use crate::recovery::rebuild::Counted;
+use crate::recovery::rebuild::{Counted, Live};
 use crate::recovery::replay::apply;
 use crate::recovery::walk::walk_rows;
 use crate::space::{ExtentRegistry, Ledger, SegmentClass};
@@ -149,14 +149,17 @@ fn check_accounts(parts: &Parts, counted: &Counted, found: &mut Verification) {
         let counted = counted.live.get(&number).copied().unwrap_or_default();
         if segment.class == SegmentClass::Log {
             found.log_segments += 1;
-        } else if counted != (0, 0) {
+        } else if counted != Live::default() {
             found.error(format!("segment {number} contains records but is not a log segment"));
         }
-        let reported = (segment.live_bytes, segment.live_records);
+        let reported = Live {
+            bytes: segment.live_bytes,
+            records: segment.live_records,
+        };
         if segment.class == SegmentClass::Log && reported != counted {
             found.error(format!(
                 "log segment {number}: {} bytes in {} records are counted as live, but {} in {} are live",
-                reported.0, reported.1, counted.0, counted.1
+                reported.bytes, reported.records, counted.bytes, counted.records
             ));
         }
     }

@@ -55,8 +55,8 @@ impl Queries {
     }
     /// Stages the whole shard of `source` by reference under `write_id`, which is for `key`. [`Answer::Gone`]: the drive does not hold it,
     /// or it is inline.
-    pub async fn stage_share(&self, key: Key, write_id: WriteId, source: (Key, WriteId)) -> Answer {
-        let entry = match self.held(&source.0, source.1).await {
+    pub async fn stage_share(&self, key: Key, write_id: WriteId, source: ShardName) -> Answer {
+        let entry = match self.held(&source.key, source.write_id).await {
             Ok(entry) => entry,
             Err(answer) => return answer,
         };

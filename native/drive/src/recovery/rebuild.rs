@@ -4,7 +4,7 @@
 //! known: in between, dead records claim what live ones use. If the rows do not fit into memory, a second pass writes them out on the way,
 //! to space that no record of the log claims.
 
-use crate::format::{AcceptorState, Extent, LogRecord, mark_bytes};
+use crate::format::{AcceptorState, Extent, LogRecord, LogSegmentImage, mark_bytes};
 use crate::index::Run;
 use crate::log::recover::{Found, Recovered, Replay};
 use crate::log::salvage::{Salvaged, salvage};
@@ -137,9 +137,15 @@ async fn count(parts: &Rc<Parts>, gatherer: &Gatherer) -> Result<Vec<String>, St
         let class = space.segment(*segment).map(|row| row.class);
         match (class, live) {
             // Used for something else since.
-            (Some(SegmentClass::Bulk), (0, 0)) => {}
+            (Some(SegmentClass::Bulk), Live { bytes: 0, records: 0 }) => {}
             (Some(SegmentClass::Bulk), _) => conflicts.push(format!("segment {segment} holds both bulk and records of the log")),
-            _ => space.restore_log(*segment, *generation, live, *last),
+            _ => space.restore_log(LogSegmentImage {
+                segment: *segment,
+                generation: *generation,
+                live_bytes: live.bytes,
+                live_records: live.records,
+                last_sequence: *last,
+            }),
         }
     }
     parts.volume.extents().take_returned();
@@ -148,10 +154,17 @@ async fn count(parts: &Rc<Parts>, gatherer: &Gatherer) -> Result<Vec<String>, St
     Ok(conflicts)
 }
 
+/// The live records of a log segment.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Live {
+    pub bytes: u64,
+    pub records: u64,
+}
+
 /// Space that is referred to.
 pub(crate) struct Counted {
     /// Bytes and records by log segment.
-    pub live: BTreeMap<u32, (u64, u64)>,
+    pub live: BTreeMap<u32, Live>,
     /// The bulk of it.
     pub space: Space,
     /// Extents of rows.
@@ -214,7 +227,7 @@ impl Counted {
     }
     fn add_live(&mut self, segment: u32, bytes: u64) {
         let live = self.live.entry(segment).or_default();
-        live.0 += bytes;
-        live.1 += 1;
+        live.bytes += bytes;
+        live.records += 1;
     }
 }

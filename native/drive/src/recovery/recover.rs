@@ -170,8 +170,7 @@ async fn take_in(parts: &Rc<Parts>, place: &ManifestPlace, base: RootBase) -> Re
             }
             continue;
         }
-        let live = (row.live_bytes, row.live_records);
-        space.restore_log(row.segment, row.generation, live, row.last_sequence);
+        space.restore_log(*row);
     }
     {
         let mut index = parts.index.borrow_mut();

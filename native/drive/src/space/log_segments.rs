@@ -1,5 +1,6 @@
 //! The life cycle of log segments: allocated, in use, retired once all live records were moved, and freed.
 
+use crate::format::LogSegmentImage;
 use crate::space::allocator::Space;
 use crate::space::image::SpaceImage;
 use crate::space::segment::{Segment, SegmentClass};
@@ -48,12 +49,13 @@ impl Space {
     }
     /// Restores a log segment from its image. Skips one that has no live records and is already in use: it was retired when the image was
     /// taken, and reused before the checkpoint was written.
-    pub fn restore_log(&mut self, number: u32, generation: u64, live: (u64, u64), last_sequence: u64) {
-        if live.1 == 0 && self.segment(number).is_some_and(|segment| segment.class != SegmentClass::Free) {
+    pub fn restore_log(&mut self, image: LogSegmentImage) {
+        let number = image.segment;
+        if image.live_records == 0 && self.segment(number).is_some_and(|segment| segment.class != SegmentClass::Free) {
             return;
         }
-        self.claim_log(number, generation);
-        self.change_live(number, live.0 as i64, live.1 as i64, last_sequence);
+        self.claim_log(number, image.generation);
+        self.change_live(number, image.live_bytes as i64, image.live_records as i64, image.last_sequence);
     }
     /// Queues a segment that could not be freed, so that the next checkpoint retries.
     pub fn retire_again(&mut self, number: u32) {

@@ -10,6 +10,13 @@ const RUN_BYTES: u32 = 1 << 20;
 /// The maximum number of extents of an allocation, which bounds the size of its record.
 const EXTENTS_LIMIT: usize = 4096;
 
+/// A run fits if it starts at a multiple of `step` granules, and has at least `least`.
+#[derive(Clone, Copy)]
+struct Fit {
+    least: u32,
+    step: u32,
+}
+
 impl Space {
     /// Allocates at least `bytes` in as few extents as possible, and leaves `withheld_segments` free. `held` granules count as used.
     /// Returns `None`, and allocates nothing, if space is insufficient or too fragmented.
@@ -52,7 +59,11 @@ impl Space {
     fn find(&mut self, wanted: u32, withheld_segments: u32, held: Option<&Held>, fragmented: &mut bool) -> Option<Extent> {
         let granules = self.geometry().granules();
         let run = (RUN_BYTES / self.geometry().granule_bytes).min(granules).max(1);
-        let fit = if wanted >= run { (run, run) } else { (wanted, 1) };
+        let fit = if wanted >= run {
+            Fit { least: run, step: run }
+        } else {
+            Fit { least: wanted, step: 1 }
+        };
         if (wanted < run || !*fragmented)
             && let Some(extent) = self.find_from_cursor(wanted, fit, held)
         {
@@ -67,13 +78,13 @@ impl Space {
             return self.find_in(number, wanted, fit, held);
         }
         *fragmented = true;
-        self.find_from_cursor(wanted, (1, 1), held)
+        self.find_from_cursor(wanted, Fit { least: 1, step: 1 }, held)
     }
     fn fresh_segment(&self, held: Option<&Held>) -> Option<u32> {
         self.free_set()
             .next_for_durable(|number| held.is_none_or(|held| held.bitmap(number).is_empty()))
     }
-    fn find_from_cursor(&mut self, wanted: u32, fit: (u32, u32), held: Option<&Held>) -> Option<Extent> {
+    fn find_from_cursor(&mut self, wanted: u32, fit: Fit, held: Option<&Held>) -> Option<Extent> {
         let count = (self.made as usize).min(self.segments.len()) as u32;
         let cursor = self.cursor.min(count);
         for number in (cursor..count).chain(0..cursor) {
@@ -84,8 +95,8 @@ impl Space {
         }
         None
     }
-    /// The first run of a segment that satisfies the `Fit`.
-    fn find_in(&mut self, number: u32, wanted: u32, (least, step): (u32, u32), held: Option<&Held>) -> Option<Extent> {
+    /// The first run of a segment that fits.
+    fn find_in(&mut self, number: u32, wanted: u32, Fit { least, step }: Fit, held: Option<&Held>) -> Option<Extent> {
         let granules = self.geometry().granules();
         let segment = self.segments.get_mut(number as usize)?;
         let bound = if step > 1 {

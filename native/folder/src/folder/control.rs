@@ -12,8 +12,9 @@ use crate::uploads::upload::{create_upload, remove_upload};
 use bytes::Bytes;
 use openlake_io::AttributeSet;
 use openlake_object::{
-    BucketQuery, BucketSettings, BucketView, CompletePart, Condition, ListPage, Listing, Metadata, MetadataChange, ObjectInfo, PartInfo,
-    PartList, PartRange, PutTarget, StoreError, VersionId, VersionMarker, VersionPage, VersionRow, Versioning,
+    BucketQuery, BucketSettings, BucketView, ByteSpan, CompletePart, Condition, ExpectedChecksum, ListPage, Listing, Metadata,
+    MetadataChange, ObjectInfo, PartInfo, PartList, PartRange, PutTarget, StoreError, VersionId, VersionMarker, VersionPage, VersionRow,
+    Versioning,
 };
 
 impl Folder {
@@ -120,7 +121,7 @@ impl Folder {
                 } else {
                     label.spans(info.size)
                 };
-                let part = |(number, (_, size)): (u16, (u64, u64))| PartInfo {
+                let part = |(number, ByteSpan { length: size, .. })| PartInfo {
                     number,
                     size,
                     etag: [0; 16],
@@ -154,13 +155,13 @@ impl Folder {
         target: PutTarget,
         upload: [u8; 16],
         parts: &[CompletePart],
-        expected: Option<(&str, &str)>,
+        expected: Option<ExpectedChecksum<'_>>,
     ) -> Result<ObjectInfo, StoreError> {
         let completion = Completion {
             upload,
             parts: parts.to_vec(),
             condition: target.condition,
-            checksum: expected.map(|(name, value)| (name.to_owned(), value.to_owned())),
+            checksum: expected.map(|ExpectedChecksum { name, value }| (name.to_owned(), value.to_owned())),
         };
         self.shared.run(move |shared| complete(shared, &target.key, &completion)).await
     }

@@ -12,7 +12,9 @@ use crate::write::delete::delete;
 use crate::write::staged::receive;
 use bytes::Bytes;
 use openlake_http::Objects;
-use openlake_object::{Body, BucketView, CallMark, Condition, ObjectInfo, Purpose, PutTarget, Range, Removed, StoreError, VersionId, clip};
+use openlake_object::{
+    Body, BucketView, ByteSpan, CallMark, Condition, ObjectInfo, PartQuery, Purpose, PutTarget, Range, Removed, StoreError, VersionId, clip,
+};
 use std::rc::Rc;
 
 /// How often a small file is read again because of concurrent writes.
@@ -62,7 +64,13 @@ impl Objects for Folder {
         must_be_null(version)?;
         let key = key.clone();
         let (found, at, length, first) = self.shared.run(move |shared| open(shared, &key, range)).await?;
-        let reader = FileReader::new(self.shared.clone(), (found.entry, found.status), (at, length), first);
+        let reader = FileReader::new(
+            self.shared.clone(),
+            found.entry,
+            found.status,
+            ByteSpan { first: at, length },
+            first,
+        );
         Ok((found.info, at, length, reader))
     }
     async fn head(&self, _bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
@@ -75,8 +83,8 @@ impl Objects for Folder {
         _bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
-        (number, _): (u16, bool),
-    ) -> Result<(ObjectInfo, Option<(u64, u64)>), StoreError> {
+        PartQuery { number, .. }: PartQuery,
+    ) -> Result<(ObjectInfo, Option<ByteSpan>), StoreError> {
         must_be_null(version)?;
         let key = key.clone();
         self.shared

@@ -8,7 +8,8 @@ use crate::uploads::upload::{find_upload, remove_upload};
 use crate::write::commit::commit;
 use crate::write::staged::stage;
 use openlake_object::{
-    CompletePart, Condition, MIN_PART_BYTES, ObjectInfo, StoreError, check_part_order, etag_of_parts, finished_metadata, must_have_checksum,
+    CompletePart, Condition, ExpectedChecksum, MIN_PART_BYTES, ObjectInfo, StoreError, check_part_order, etag_of_parts, finished_metadata,
+    must_have_checksum,
 };
 
 /// The arguments of CompleteMultipartUpload.
@@ -39,7 +40,7 @@ pub(crate) fn complete(shared: &Shared, key: &[u8], completion: &Completion) -> 
     let parts = choose(&completion.parts, &stored)?;
     let sums: Vec<_> = parts.iter().map(|part| (part.info.size, part.info.checksum.clone())).collect();
     let metadata = finished_metadata(&upload.metadata, &sums);
-    let expected = completion.checksum.as_ref().map(|(name, value)| (name.as_str(), value.as_str()));
+    let expected = completion.checksum.as_ref().map(|(name, value)| ExpectedChecksum { name, value });
     must_have_checksum(&metadata, expected)?;
     let label = Label {
         etag,

@@ -16,7 +16,7 @@ use crate::request::range;
 use crate::state::ServerState;
 use crate::transport::stream::Client;
 use bytes::Bytes;
-use openlake_object::{BucketView, ObjectInfo, Purpose, Range, StoreError};
+use openlake_object::{BucketView, ByteSpan, ObjectInfo, Purpose, Range, StoreError};
 
 /// GetObject: the object or one range of it, under the conditions of RFC 9110.
 pub(crate) fn get_object<O: Objects>(
@@ -59,7 +59,7 @@ pub(crate) async fn get_object_by<O: Objects>(
         return Ok(reply);
     }
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
-    let reply = object_head(request, bucket, &info, range.map(|_| (first, length)))?;
+    let reply = object_head(request, bucket, &info, range.map(|_| ByteSpan { first, length }))?;
     let reply = with_expiration(state, request, &info, reply).await;
     if length > request.max_length()? {
         return Ok(with_length_only(reply, length));
@@ -96,7 +96,8 @@ pub(crate) async fn head_object<O: Objects>(
         range if range::is_end_of_nothing(range, info.size) => None,
         Some(range) => Some(range::resolve(range, info.size).ok_or(StoreError::InvalidRange { size: info.size })?),
     };
-    let length = range.map_or(info.size, |(_, length)| length);
+    let range = range.map(|(first, length)| ByteSpan { first, length });
+    let length = range.map_or(info.size, |range| range.length);
     let reply = object_head(request, bucket, &info, range)?.with(Content::HeadOnly(length));
     Ok(with_expiration(state, request, &info, reply).await)
 }

@@ -10,7 +10,7 @@ use crate::operations::object_reply::{evaluate_conditions, object_head, wants_ch
 use crate::request::{Request, encryption};
 use crate::state::ServerState;
 use bytes::Bytes;
-use openlake_object::{BucketView, CustomerKey, ObjectInfo, Purpose, Range, StoreError};
+use openlake_object::{BucketView, ByteSpan, CustomerKey, ObjectInfo, PartQuery, Purpose, Range, StoreError};
 
 /// The maximum lookups of a part if the object is overwritten before each read.
 const TRIES: u32 = 4;
@@ -28,17 +28,15 @@ pub(crate) async fn get_part<O: Objects>(
     refuse_range(request)?;
     let version = request.version()?;
     for _ in 0..TRIES {
-        let (info, span) = state
-            .objects
-            .part_span(bucket, key, version, (number, wants_checksum(request)))
-            .await?;
+        let (info, span) = state.objects.part_span(bucket, key, version, part_query(request, number)).await?;
         authorize_read(request, &info.metadata, true)?;
         encryption::must_open(customer.as_ref(), bucket, key, &info)?;
         if let Some(reply) = evaluate_conditions(request, bucket, &info)? {
             return Ok(reply);
         }
-        let (first, length) = span.ok_or_else(|| no_such_part(number, &info))?;
-        let reply = with_expiration(state, request, &info, part_head(request, bucket, &info, (first, length))?).await;
+        let span = span.ok_or_else(|| no_such_part(number, &info))?;
+        let reply = with_expiration(state, request, &info, part_head(request, bucket, &info, span)?).await;
+        let ByteSpan { first, length } = span;
         if length == 0 {
             return Ok(reply.with(Content::Bytes(Bytes::new())));
         }
@@ -67,7 +65,7 @@ pub(crate) async fn head_part<O: Objects>(
     refuse_range(request)?;
     let (info, span) = state
         .objects
-        .part_span(bucket, key, request.version()?, (number, wants_checksum(request)))
+        .part_span(bucket, key, request.version()?, part_query(request, number))
         .await?;
     authorize_read(request, &info.metadata, wants_checksum(request))?;
     encryption::must_open(customer.as_ref(), bucket, key, &info)?;
@@ -75,13 +73,18 @@ pub(crate) async fn head_part<O: Objects>(
         return Ok(reply);
     }
     let span = span.ok_or_else(|| no_such_part(number, &info))?;
-    let reply = part_head(request, bucket, &info, span)?.with(Content::HeadOnly(span.1));
+    let reply = part_head(request, bucket, &info, span)?.with(Content::HeadOnly(span.length));
     Ok(with_expiration(state, request, &info, reply).await)
 }
 
-fn part_head<R>(request: &Request<'_>, bucket: BucketView, info: &ObjectInfo, span: (u64, u64)) -> Result<Reply<R>, Failure> {
+fn part_query(request: &Request<'_>, number: u16) -> PartQuery {
+    let with_checksum = wants_checksum(request);
+    PartQuery { number, with_checksum }
+}
+
+fn part_head<R>(request: &Request<'_>, bucket: BucketView, info: &ObjectInfo, span: ByteSpan) -> Result<Reply<R>, Failure> {
     // Content-Range cannot express zero bytes.
-    let mut reply = object_head(request, bucket, info, (span.1 > 0).then_some(span))?;
+    let mut reply = object_head(request, bucket, info, (span.length > 0).then_some(span))?;
     if info.parts_count() > 0 {
         reply.header("x-amz-mp-parts-count", &info.parts_count().to_string());
     }

@@ -13,7 +13,9 @@ use crate::request::{Request, attributes, encryption, version_id};
 use bytes::Bytes;
 use openlake_direct::ShardMap;
 use openlake_io::http_date::push_http_date;
-use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, Purpose, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
+use openlake_object::{
+    BucketView, ByteSpan, LEGAL_HOLD, LOCK_MODE, ObjectInfo, Purpose, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning,
+};
 
 /// Names the version that a reply is about.
 pub(crate) const VERSION_ID: &str = "x-amz-version-id";
@@ -93,15 +95,15 @@ pub(crate) fn evaluate_conditions<R>(request: &Request<'_>, bucket: BucketView, 
     }
 }
 
-/// The reply's head: 200, or 206 if `range` (first byte, length) is given.
+/// The reply's head: 200, or 206 if `range` is given.
 pub(crate) fn object_head<R>(
     request: &Request<'_>,
     bucket: BucketView,
     info: &ObjectInfo,
-    range: Option<(u64, u64)>,
+    range: Option<ByteSpan>,
 ) -> Result<Reply<R>, Failure> {
     let partial = range.is_some();
-    let (first, length) = range.unwrap_or((0, info.size));
+    let ByteSpan { first, length } = range.unwrap_or(ByteSpan::whole(info.size));
     let mut reply = Reply::new(if partial { 206 } else { 200 });
     push_validators(&mut reply, bucket, info);
     reply.object_bytes = Some(info.size);

@@ -7,8 +7,8 @@ use openlake_drive::Ballot;
 use openlake_http::{ObjectReader, Objects};
 use openlake_io::Runtime;
 use openlake_object::{
-    Access, Body, BucketView, CacheLimits, CallMark, EtagAlgorithm, Metadata, ObjectInfo, Purpose, PutTarget, Range, Removed, StoreError,
-    VersionId, Versioning,
+    Access, Body, BucketView, ByteSpan, CacheLimits, CallMark, EtagAlgorithm, Metadata, ObjectInfo, PartQuery, Purpose, PutTarget, Range,
+    Removed, StoreError, VersionId, Versioning,
 };
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -220,12 +220,12 @@ impl Objects for Memory {
         bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
-        (number, _): (u16, bool),
-    ) -> Result<(ObjectInfo, Option<(u64, u64)>), StoreError> {
+        PartQuery { number, .. }: PartQuery,
+    ) -> Result<(ObjectInfo, Option<ByteSpan>), StoreError> {
         must_be_null(version)?;
         let (info, _) = self.find(bucket, key)?;
         let size = info.size;
-        Ok((info, (number == 1).then_some((0, size))))
+        Ok((info, (number == 1).then_some(ByteSpan::whole(size))))
     }
     async fn etag_of_new(&self, _bucket: &str, _has_customer_key: bool) -> Result<EtagAlgorithm, StoreError> {
         Ok(self.0.borrow().etag_algorithm)

@@ -35,8 +35,8 @@ impl SimRandom {
     }
 
     /// Nanoseconds within an inclusive range.
-    pub(crate) fn within(&mut self, range: (Duration, Duration)) -> u64 {
-        let (least, most) = (range.0.as_nanos() as u64, range.1.as_nanos() as u64);
+    pub(crate) fn within(&mut self, (least, most): (Duration, Duration)) -> u64 {
+        let (least, most) = (least.as_nanos() as u64, most.as_nanos() as u64);
         least + self.below(most.saturating_sub(least) + 1)
     }
 

@@ -1,5 +1,6 @@
 //! Checks fetched bytes against whatever checksum is known (linked-buckets.md, "Fetches and eviction").
 
+use crate::body::byte_span::ByteSpan;
 use crate::body::checksum_kind::ChecksumKind;
 use crate::link::context::{Context, Link};
 use crate::link::failure::{Cause, Failure};
@@ -66,7 +67,7 @@ pub(super) fn has_checked_parts(head: &Head) -> bool {
 /// The fewest bytes around an offset that can have a checksum: its part, or the whole object.
 pub(super) fn checked_span(head: &Head, offset: u64) -> Range<u64> {
     let parts = Parts::of(head.size).filter(|_| has_checked_parts(head));
-    let (first, length) = parts.map_or((0, head.size), |parts| parts.span(parts.number_at(offset)));
+    let ByteSpan { first, length } = parts.map_or(ByteSpan::whole(head.size), |parts| parts.span(parts.number_at(offset)));
     first..first + length
 }
 
@@ -163,7 +164,7 @@ impl Check {
             return Ok(Some(check));
         }
         let is_suspect = link.context.strikes.has(!check.id);
-        let mut sizes = Box::pin(part_sizes(link, key, (stub.size, count), is_suspect)).await?.into_iter();
+        let mut sizes = Box::pin(part_sizes(link, key, stub.size, count, is_suspect)).await?.into_iter();
         Ok(sizes.next().map(|left_bytes| {
             let digests = Hasher::new(Algorithm::Md5);
             let composite = Some(Composite {

@@ -6,7 +6,7 @@ use crate::error::StoreError;
 use crate::link::failure::{Cause, Failure};
 use crate::link::job::{Job, Outcome, PART_BYTES, Task};
 use crate::link::lease::Lease;
-use crate::link::node::{Count, Counters, LinkCounters, NodeLinks, Reads};
+use crate::link::node::{Count, Counters, Counts, LinkCounters, NodeLinks, Reads};
 use crate::link::settings::{Binding, LinkSettings, setting_name};
 use crate::link::state::State;
 use crate::link::strikes::Strikes;
@@ -324,13 +324,15 @@ impl Link {
     }
     pub async fn reports(&self, with_reads: bool) -> Reports {
         let (nodes, key, mut all) = (self.context.reachable(), Bytes::new(), Reports::default());
+        let mut counts = Counts::default();
         for report in join_all(nodes.iter().map(|node| self.run_on(*node, &key, Task::Report { with_reads }))).await {
             if let Ok(Outcome::Report { counters, fill, reads }) = report {
-                all.counters.iter_mut().zip(counters).for_each(|(sum, count)| *sum += count);
+                counts.iter_mut().zip(counters).for_each(|(sum, count)| *sum += count);
                 all.fill = all.fill.max(fill);
                 all.reads.merge(&reads);
             }
         }
+        all.counters = LinkCounters::of(counts);
         all
     }
     /// As how many requests the transfer of an object, or of one of its parts, counts. Few nodes must not get many large ones.

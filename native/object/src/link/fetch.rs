@@ -1,6 +1,7 @@
 //! Stores the data of a stub. A large object is a hidden multipart upload, whose id is the stub's origin, until it has all parts.
 
 use crate::admission::Intent;
+use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::AskedEncryption;
 use crate::body::stream::{Body, Finish};
 use crate::bucket::quota_ledger::{Admission, Amount};
@@ -195,7 +196,7 @@ impl Link {
         if let Some(outcome) = stored().await? {
             return Ok(outcome);
         }
-        let (first, length) = parts.span(number);
+        let ByteSpan { first, length } = parts.span(number);
         Box::pin(refuse_if_damaged(self, key, stub)).await?;
         let _admission = self.admit_fetch(key, Amount::of_part(length)).await?;
         let download = self.download(key, stub, Some(first..first + length)).await?;

@@ -1,6 +1,7 @@
 //! Reads the fetched parts of a large stub, and makes an object of them once they are complete and correct.
 
 use crate::admission::Intent;
+use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::commit::condition::Condition;
@@ -31,25 +32,20 @@ pub(super) async fn open_parts(
     let cut = Parts::of(stub.size).ok_or_else(Failure::superseded)?;
     let part = |&(number, write_id): &(u16, WriteId)| ManifestPart {
         number,
-        size: cut.span(number).1,
+        size: cut.span(number).length,
         write_id,
         etag: [0; 16],
         origin: Ballot::ZERO,
     };
     let excerpt = Excerpt {
         upload: stub.origin.to_bytes(),
-        start: cut.span(cut.number_at(range.start)).0,
+        start: cut.span(cut.number_at(range.start)).first,
         parts: stored.iter().map(part).collect(),
     };
     let opening = Opening::of(&link.coordinator().keys, &object_key(link.bucket, key), metadata).await?;
     let operation = link.store().operation(link.bucket, key, Intent::Read).await?;
-    let reader = PartReader::open(
-        &operation,
-        (excerpt, opening.clone()),
-        (range.start, range.end - range.start),
-        false,
-    )
-    .await?;
+    let (first, length) = (range.start, range.end - range.start);
+    let reader = PartReader::open(&operation, (excerpt, opening.clone()), ByteSpan { first, length }, false).await?;
     Ok(ObjectBody::new(Source::Parts(Box::new(reader)), opening, place))
 }
 

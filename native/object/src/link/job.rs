@@ -17,6 +17,7 @@
 //!
 //! Nodes of 0.3.0 give no outcome for tasks 8 to 12, so the node that asked does 8 to 11 itself, and sends 2 for 12.
 
+use crate::body::byte_span::ByteSpan;
 use crate::link::failure::Failure;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
@@ -189,10 +190,11 @@ impl Parts {
     pub fn number_at(self, offset: u64) -> u16 {
         (offset / self.part_bytes + 1) as u16
     }
-    /// The first byte and the length of a part.
-    pub fn span(self, number: u16) -> (u64, u64) {
+    /// The range of a part.
+    pub fn span(self, number: u16) -> ByteSpan {
         let first = (u64::from(number.max(1) - 1) * self.part_bytes).min(self.size);
-        (first, self.part_bytes.min(self.size - first))
+        let length = self.part_bytes.min(self.size - first);
+        ByteSpan { first, length }
     }
 }
 
@@ -205,9 +207,9 @@ mod tests {
         #[test]
         fn parts_cover_an_object_within_the_limits_of_providers(size in (24..46u32).prop_flat_map(|bits| (1u64 << bits) + 1..2 << bits)) {
             let parts = Parts::of(size).expect("it is large");
-            let (first, length) = parts.span(parts.count());
+            let ByteSpan { first, length } = parts.span(parts.count());
             prop_assert!(parts.count() <= 10_000 && length > 0 && first + length == size);
-            prop_assert_eq!(first, u64::from(parts.count() - 1) * parts.span(1).1);
+            prop_assert_eq!(first, u64::from(parts.count() - 1) * parts.span(1).length);
             prop_assert_eq!((parts.number_at(first - 1), parts.number_at(size - 1)), (parts.count() - 1, parts.count()));
         }
     }

@@ -7,7 +7,6 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::health::Health;
 use crate::link::import::{Consent, Imported, Importer, Pass};
 use crate::link::lease::Lease;
-use crate::link::node::Count;
 use crate::link::room::{RELIEF_TAKES, keep_below_limit};
 use crate::link::round::{self, Ending};
 use crate::link::send::abort_uploads;
@@ -292,7 +291,7 @@ impl Leader {
             }
             let Reports { counters, fill, .. } = link.reports(false).await;
             self.fill.set(fill);
-            let failures = counters[Count::FailedRequests as usize] + counters[Count::ThrottledRequests as usize];
+            let failures = counters.failed_requests + counters.throttled_requests;
             let is_suspect =
                 std::mem::replace(&mut known_failures, failures) < failures || self.lease.state.borrow().import_failure.is_some();
             if is_suspect && !self.has_import_failed.get() && self.lease.state.borrow().importing.is_none() {

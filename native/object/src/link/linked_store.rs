@@ -1,5 +1,6 @@
 //! The store as clients use it: each request on a linked bucket passes through its link first.
 
+use crate::body::byte_span::ByteSpan;
 use crate::body::stream::Body;
 use crate::bucket::quota_ledger::Amount;
 use crate::commit::call_mark::CallMark;
@@ -13,10 +14,11 @@ use crate::list::page::{ListPage, Listing};
 use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
+use crate::multipart::finished::ExpectedChecksum;
 use crate::multipart::part::{CompletePart, PartInfo, PartRange};
 use crate::set::bucket_view::BucketView;
 use crate::store::change_metadata::MetadataChange;
-use crate::store::get::{Purpose, Range};
+use crate::store::get::{PartQuery, Purpose, Range};
 use crate::store::object_body::ObjectBody;
 use crate::store::small_objects::SmallObject;
 use crate::store::{PutTarget, Store};
@@ -114,8 +116,8 @@ impl LinkedStore {
         bucket: BucketView,
         key: &'a Bytes,
         version: Option<VersionId>,
-        part: (u16, bool),
-    ) -> Pending<'a, (ObjectInfo, Option<(u64, u64)>)> {
+        part: PartQuery,
+    ) -> Pending<'a, (ObjectInfo, Option<ByteSpan>)> {
         self.looked_up(bucket, key, self.store.part_span(bucket, key, version, part))
     }
     pub fn object_parts<'a>(
@@ -247,7 +249,7 @@ impl LinkedStore {
         target: PutTarget,
         upload: [u8; 16],
         parts: &'a [CompletePart],
-        expected: Option<(&'a str, &'a str)>,
+        expected: Option<ExpectedChecksum<'a>>,
         lock: &'a [(String, String)],
     ) -> Pending<'a, ObjectInfo> {
         let (bucket, key, write) = (target.bucket, target.key.clone(), Write::change(&target.condition));

@@ -9,7 +9,7 @@ use crate::link::context::{Context, not_linked};
 use crate::link::leader::stand_by;
 use crate::link::link_status::LinkStatus;
 use crate::link::linked_store::LinkedStore;
-use crate::link::node::{NodeLink, NodeLinks};
+use crate::link::node::{LinkCounters, NodeLink, NodeLinks};
 use crate::link::operations;
 use crate::link::report::LinkReport;
 use crate::link::settings::LinkSettings;
@@ -150,7 +150,7 @@ impl Links {
             });
             NodeLink {
                 bucket: name.clone(),
-                counters: node.counted(*link),
+                counters: LinkCounters::of(node.counted(*link)),
                 status,
             }
         };

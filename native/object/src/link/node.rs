@@ -15,6 +15,7 @@ const TIME_MASK: u64 = (1 << 44) - 1;
 
 pub(super) type Queued = (Job, oneshot::Sender<Outcome>);
 
+/// Reports between nodes list the counts in this order.
 #[derive(Clone, Copy)]
 pub(super) enum Count {
     Hits,
@@ -28,9 +29,38 @@ pub(super) enum Count {
     FailedRequests,
 }
 
-/// What nodes have counted for a link since they started: hits, misses, evictions, uploaded objects and bytes, downloaded bytes, and the
-/// requests that succeeded, were throttled, and failed.
-pub type LinkCounters = [u64; 9];
+/// Indexed by [`Count`].
+pub(super) type Counts = [u64; 9];
+
+/// What nodes have counted for a link since they started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LinkCounters {
+    pub hits: u64,
+    pub misses: u64,
+    pub evictions: u64,
+    pub uploaded_objects: u64,
+    pub uploaded_bytes: u64,
+    pub downloaded_bytes: u64,
+    pub succeeded_requests: u64,
+    pub throttled_requests: u64,
+    pub failed_requests: u64,
+}
+
+impl LinkCounters {
+    pub(super) fn of(counts: Counts) -> LinkCounters {
+        LinkCounters {
+            hits: counts[Count::Hits as usize],
+            misses: counts[Count::Misses as usize],
+            evictions: counts[Count::Evictions as usize],
+            uploaded_objects: counts[Count::UploadedObjects as usize],
+            uploaded_bytes: counts[Count::UploadedBytes as usize],
+            downloaded_bytes: counts[Count::DownloadedBytes as usize],
+            succeeded_requests: counts[Count::SucceededRequests as usize],
+            throttled_requests: counts[Count::ThrottledRequests as usize],
+            failed_requests: counts[Count::FailedRequests as usize],
+        }
+    }
+}
 
 /// A linked bucket on this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,7 +116,7 @@ impl NodeLinks {
         lock(&self.counters).entry(link).or_default().push(counters.clone());
         counters
     }
-    pub(super) fn counted(&self, link: u64) -> LinkCounters {
+    pub(super) fn counted(&self, link: u64) -> Counts {
         let all = lock(&self.counters);
         std::array::from_fn(|index| all.get(&link).into_iter().flatten().map(|core| core.0[index].load(Relaxed)).sum())
     }

@@ -9,7 +9,7 @@ const PARTS_AT_ONCE: usize = 16;
 const FEW_PARTS: u16 = 6;
 
 /// Empty: the remote does not tell. If the first and the last of many fit equal parts, the others are asked for only if `is_suspect`.
-pub(super) async fn part_sizes(link: &Link, key: &[u8], (size, count): (u64, u16), is_suspect: bool) -> Result<Vec<u64>, Failure> {
+pub(super) async fn part_sizes(link: &Link, key: &[u8], size: u64, count: u16, is_suspect: bool) -> Result<Vec<u64>, Failure> {
     if count == 1 {
         return Ok(vec![size]);
     }

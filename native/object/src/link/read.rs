@@ -1,6 +1,7 @@
 //! A client's read of a linked bucket: from the drives, from parts as they are fetched, or straight from the remote.
 
 use crate::admission::Intent;
+use crate::body::byte_span::ByteSpan;
 use crate::body::memory::Hold;
 use crate::error::{Pending, StoreError};
 use crate::link::checksum::{Check, checked_span, has_checked_parts};
@@ -221,7 +222,10 @@ impl Reader {
         let Outcome::Fetched { write_id, metadata } = outcome.map_err(|_| Failure::superseded())?? else {
             return Err(Failure::superseded());
         };
-        let (start, size) = parts.span(number);
+        let ByteSpan {
+            first: start,
+            length: size,
+        } = parts.span(number);
         let end = self.end.min(start + size);
         let place = self.admit(end - first).await?;
         open_parts(link, (&self.key, &self.head), (&[(number, write_id)], &metadata), first..end, place).await

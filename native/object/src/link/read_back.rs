@@ -1,5 +1,6 @@
 //! Reads a clean object's bytes back from the remote, and compares them with the local ones.
 
+use crate::body::byte_span::ByteSpan;
 use crate::link::checksum::Check;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
@@ -73,7 +74,7 @@ pub(super) async fn prove_parts(link: &Link, key: &Bytes, head: &Head, numbers: 
 pub(super) async fn prove_part(link: &Link, key: &Bytes, origin: Ballot, number: u16) -> Result<(), Failure> {
     let head = link.current(key).await?.filter(|head| head.origin == origin);
     let head = head.ok_or_else(Failure::superseded)?;
-    let (first, length) = Parts::of(head.size).ok_or_else(Failure::superseded)?.span(number);
+    let ByteSpan { first, length } = Parts::of(head.size).ok_or_else(Failure::superseded)?.span(number);
     let proven = prove_range(link, &*link.remote().await?, (key, &head), first..first + length).await;
     if proven.as_ref().is_err_and(|failure| failure.is_damage) {
         link.set_damaged(key, &head, true).await?;
@@ -131,7 +132,7 @@ async fn check_without_local(
 ) -> Result<Option<Check>, Failure> {
     let check = match Parts::of(head.size).map(|parts| (parts, parts.number_at(range.start))) {
         _ if is_stub(head) || range.is_empty() => return Ok(None),
-        Some((parts, number)) if parts.span(number).1 == range.end - range.start => Check::of_part(link, key, head, number),
+        Some((parts, number)) if parts.span(number).length == range.end - range.start => Check::of_part(link, key, head, number),
         None if *range == (0..head.size) => Check::of_object(link, key, head, theirs).await?,
         _ => return Ok(None),
     };

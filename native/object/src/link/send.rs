@@ -1,5 +1,6 @@
 //! The leader's side of one key's upload or delete: chooses nodes, retries, and notes which requests are in doubt.
 
+use crate::body::byte_span::ByteSpan;
 use crate::link::checksum::part_digests;
 use crate::link::conflict::{Rival, refusal, rival_of};
 use crate::link::context::Link;
@@ -194,7 +195,7 @@ impl Sender<'_> {
         let mut sent: Vec<_> = sent.try_collect().await?;
         sent.sort_unstable();
         let receipts = sent.iter().filter_map(|(number, etag, md5)| {
-            let ((first, length), md5) = (parts.span(*number), md5.as_deref()?);
+            let (ByteSpan { first, length }, md5) = (parts.span(*number), md5.as_deref()?);
             let range = first..first + length;
             Some(Receipt { range, md5, etag })
         });

@@ -1,5 +1,6 @@
 //! A worker's side of an upload: sends one object, part or delete to the remote.
 
+use crate::body::byte_span::ByteSpan;
 use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
@@ -112,7 +113,7 @@ impl Link {
             let Payload { length, md5, content } = payload;
             self.counted(remote.put(name, &headers, Payload { length, md5, content })).await
         };
-        let (etag, md5) = match self.send_range(operation, located, (0, head.size), put).await {
+        let (etag, md5) = match self.send_range(operation, located, ByteSpan::whole(head.size), put).await {
             Err(failure) if failure.cause == Cause::Superseded => {
                 let tombstone = self.current(key).await?.filter(|head| head.kind == Kind::Tombstone);
                 return tombstone.map(|tombstone| Outcome::Deleted { tombstone }).ok_or(failure);
@@ -185,13 +186,13 @@ impl Link {
         &self,
         operation: &Rc<Operation>,
         located: Located,
-        (first, length): (u64, u64),
+        ByteSpan { first, length }: ByteSpan,
         send: impl AsyncFnOnce(Payload<'_>) -> Result<String, Failure>,
     ) -> Result<(String, String), Failure> {
         let (coordinator, version) = (self.coordinator(), Located::new(located.head.clone(), located.holders));
         let open = async |located| {
             operation.deadline.restart();
-            Box::pin(open_range(operation, (located, None), (first, length), Purpose::Reply)).await
+            Box::pin(open_range(operation, (located, None), ByteSpan { first, length }, Purpose::Reply)).await
         };
         let mut body = open(located).await?;
         let room = self.context.kept.take(length as usize);

@@ -1,5 +1,6 @@
 //! Fetches all stubs with a prefix. Fetches that a step leaves running go on at their nodes, and the next step joins them.
 
+use crate::body::byte_span::ByteSpan;
 use crate::error::StoreError;
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
@@ -93,7 +94,7 @@ impl Link {
             }
             let parts = Parts::of(head.size).filter(|_| number > 0);
             if let Some(parts) = parts.filter(|parts| number < parts.count()) {
-                let (first, length) = parts.span(number);
+                let ByteSpan { first, length } = parts.span(number);
                 (progress.version, progress.count, progress.partial_bytes) = (head.origin.clock, number.into(), first + length);
                 continue;
             }

@@ -12,7 +12,7 @@ use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::link_mark::parse_etag;
 use crate::metadata::version_id::first_proposed;
-use crate::multipart::finished::{finished_metadata, must_have};
+use crate::multipart::finished::{ExpectedChecksum, finished_metadata, must_have};
 use crate::multipart::manifest::{Manifest, ManifestPart, PAGED_SINCE};
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{CompletePart, PartInfo};
@@ -43,12 +43,12 @@ const RACES: u32 = 16;
 
 impl UploadId<'_> {
     /// Chooses the manifest by a conditional write on the upload's record, writes the object, and marks the record as done. `expected`:
-    /// header name and value of the checksum that the whole object must have. `lock`: metadata that locks it, if the upload brings none.
+    /// the checksum that the whole object must have. `lock`: metadata that locks it, if the upload brings none.
     pub async fn complete(
         &self,
         named: &[CompletePart],
         condition: &Condition,
-        expected: Option<(&str, &str)>,
+        expected: Option<ExpectedChecksum<'_>>,
         lock: &[(String, String)],
     ) -> Result<ObjectInfo, StoreError> {
         let record = self.record()?;
@@ -85,7 +85,7 @@ impl UploadId<'_> {
         record: &Rc<Operation>,
         named: &[CompletePart],
         condition: &Condition,
-        expected: Option<(&str, &str)>,
+        expected: Option<ExpectedChecksum<'_>>,
         lock: &[(String, String)],
     ) -> Result<Option<ObjectInfo>, StoreError> {
         record.deadline.restart();

@@ -20,9 +20,20 @@ pub(super) fn finished_metadata(upload: &Metadata, manifest: &Manifest, stored: 
     part_checksum::finished(upload, &parts)
 }
 
+/// The checksum that a client expects of a completed object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExpectedChecksum<'a> {
+    /// The header, such as `x-amz-checksum-crc32`.
+    pub name: &'a str,
+    /// In base64.
+    pub value: &'a str,
+}
+
 /// Refuses if the object's checksum is not the expected one, or cannot be compared with it.
-pub fn must_have(metadata: &Metadata, expected: Option<(&str, &str)>) -> Result<(), StoreError> {
-    let Some((name, value)) = expected else { return Ok(()) };
+pub fn must_have(metadata: &Metadata, expected: Option<ExpectedChecksum<'_>>) -> Result<(), StoreError> {
+    let Some(ExpectedChecksum { name, value }) = expected else {
+        return Ok(());
+    };
     let refuse = |detail: String| {
         let algorithm = Algorithm::from_header(name).map_or(name, |algorithm| algorithm.name());
         let message = format!("The {algorithm} you specified did not match the calculated checksum.");
@@ -53,7 +64,8 @@ mod tests {
         let metadata = |value: &str| Metadata {
             pairs: vec![(name.to_owned(), value.to_owned())],
         };
-        let evaluated = |found: &str, expected: (&str, &str)| must_have(&metadata(found), Some(expected)).is_ok();
+        let evaluated =
+            |found: &str, (name, value): (&str, &str)| must_have(&metadata(found), Some(ExpectedChecksum { name, value })).is_ok();
         assert!(must_have(&metadata("AAAAAA=="), None).is_ok());
         assert!(evaluated("AAAAAA==", (name, "AAAAAA==")) && evaluated("AAAAAA==-3", (name, "AAAAAA==")));
         assert!(!evaluated("AAAAAA==", (name, "BBBBBB==")) && !evaluated("AAAAAA==-3", (name, "BBBBBB==-3")));

@@ -16,6 +16,7 @@
 //!
 //! A part's key consists of object key, upload id, part number and write id. So a part that comes later never replaces one in a manifest.
 
+use crate::body::byte_span::ByteSpan;
 use crate::error::StoreError;
 use crate::multipart::part::{CompletePart, PartInfo};
 use crate::read::stripe_reader::read_all;
@@ -145,11 +146,12 @@ impl Excerpt {
     pub fn bytes(&self) -> Range<u64> {
         self.start..end_of(self.start, &self.parts)
     }
-    /// A part's range in the object: (first, length).
-    pub fn span(&self, number: u16) -> Option<(u64, u64)> {
+    /// A part's range in the object.
+    pub fn span(&self, number: u16) -> Option<ByteSpan> {
         let place = self.parts.iter().position(|part| part.number == number)?;
         let (before, from) = self.parts.split_at_checked(place)?;
-        Some((end_of(self.start, before), from.first()?.size))
+        let (first, length) = (end_of(self.start, before), from.first()?.size);
+        Some(ByteSpan { first, length })
     }
 }
 
@@ -265,7 +267,13 @@ mod tests {
         assert_eq!(Manifest::decode(&bytes), Some(manifest.clone()));
         assert_eq!(manifest.size(), Some(10 << 30));
         let all = Excerpt::from(manifest);
-        assert_eq!(all.span(10_000), Some((5 << 30, 5 << 30)));
+        assert_eq!(
+            all.span(10_000),
+            Some(ByteSpan {
+                first: 5 << 30,
+                length: 5 << 30
+            })
+        );
         assert_eq!(all.span(2), None);
         for length in 0..bytes.len() {
             assert_eq!(Manifest::decode(&bytes[..length]), None, "{length}");

@@ -3,6 +3,7 @@
 //! A block is the least that a drive verifies and sends, so a page costs the block that holds it. The search interpolates: if the parts are
 //! of one size, as clients make them, its first block is the right one. No block is read twice.
 
+use crate::body::byte_span::ByteSpan;
 use crate::error::StoreError;
 use crate::multipart::manifest::{Excerpt, ManifestPart, page_bytes, page_count, read_manifest};
 use crate::read::version::{Located, ReadError, Version};
@@ -15,7 +16,11 @@ use std::rc::Rc;
 const PAGED_SHARE: u64 = 4;
 
 /// Parts that cover bytes `first..first + length` of the object.
-pub(crate) async fn parts_of_range(operation: &Rc<Operation>, located: Located, (first, length): (u64, u64)) -> Result<Excerpt, ReadError> {
+pub(crate) async fn parts_of_range(
+    operation: &Rc<Operation>,
+    located: Located,
+    ByteSpan { first, length }: ByteSpan,
+) -> Result<Excerpt, ReadError> {
     let size = located.head.size;
     if length <= size / PAGED_SHARE
         && let Some(mut pages) = Pages::of(operation, &located)

@@ -1,5 +1,6 @@
 //! Finds the parts that hold a byte range of a multipart object.
 
+use crate::body::byte_span::ByteSpan;
 use crate::body::memory::Hold;
 use crate::body::stripe::BLOCK_SHIFT;
 use crate::error::StoreError;
@@ -20,7 +21,7 @@ pub(crate) struct PartRange {
 }
 
 /// Divides bytes `first..first + length` of the object among its parts.
-pub(crate) fn part_ranges(excerpt: &Excerpt, (first, length): (u64, u64)) -> Result<Vec<PartRange>, ReadError> {
+pub(crate) fn part_ranges(excerpt: &Excerpt, ByteSpan { first, length }: ByteSpan) -> Result<Vec<PartRange>, ReadError> {
     let end = first.saturating_add(length);
     let mut start = excerpt.start;
     let mut ranges = Vec::new();
@@ -52,7 +53,8 @@ pub(crate) async fn find_part(
     object: &Operation,
     upload: [u8; 16],
     part: &ManifestPart,
-    (first, count): (u64, u32),
+    first: u64,
+    count: u32,
 ) -> Result<(Rc<Operation>, Located, Option<Hold>), ReadError> {
     let key = part_key(object.key.bucket, object.key.placement_name(), upload, part.number, part.write_id);
     // Parts never change, so each may be read in another set than the manifest.

@@ -1,5 +1,6 @@
 //! Streams a byte range of a multipart object, part by part.
 
+use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::error::StoreError;
@@ -44,10 +45,10 @@ impl PartReader {
     pub async fn open(
         operation: &Rc<Operation>,
         (excerpt, opening): (Excerpt, Option<Rc<Opening>>),
-        (first, length): (u64, u64),
+        span: ByteSpan,
         to_region: bool,
     ) -> Result<PartReader, ReadError> {
-        let ranges = part_ranges(&excerpt, (first, length))?;
+        let ranges = part_ranges(&excerpt, span)?;
         let mut reader = PartReader {
             operation: operation.clone(),
             upload: excerpt.upload,
@@ -160,11 +161,12 @@ impl PartReader {
             return;
         }
         let (operation, upload, part) = (self.operation.clone(), self.upload, next.part);
-        let (blocks, (sender, receiver)) = ((next.first, self.first_blocks(next.length)), oneshot::channel());
+        let (first, blocks) = (next.first, self.first_blocks(next.length));
+        let (sender, receiver) = oneshot::channel();
         self.ahead = Some(receiver);
         // A failure is reported by the lookup that repeats this one.
         self.operation.coordinator.runtime.spawn(async move {
-            if let Ok(found) = find_part(&operation, upload, &part, blocks).await {
+            if let Ok(found) = find_part(&operation, upload, &part, first, blocks).await {
                 drop(sender.send(found));
             }
         });
@@ -189,11 +191,11 @@ impl PartReader {
             let opening = self.opening.clone().map(|opening| (opening, Some(range.part.write_id)));
             let (operation, located, brought) = match found.take() {
                 Some(found) => found,
-                None => find_part(&self.operation, self.upload, &range.part, (first, self.first_blocks(length))).await?,
+                None => find_part(&self.operation, self.upload, &range.part, first, self.first_blocks(length)).await?,
             };
             operation.deadline.restart();
             let version = Version::new(&operation, located);
-            match PayloadReader::open(version, opening, (first, length), brought, self.to_region).await {
+            match PayloadReader::open(version, opening, ByteSpan { first, length }, brought, self.to_region).await {
                 Ok(reader) => return Ok(reader),
                 Err(ReadError::Vanished) => {}
                 Err(error) => return Err(error),

@@ -1,5 +1,6 @@
 //! Decrypts a byte range of one payload while it is read.
 
+use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::error::StoreError;
@@ -36,7 +37,7 @@ impl DecryptingReader {
     pub async fn open(
         version: Version,
         (opening, part): (Rc<Opening>, Option<WriteId>),
-        (first, length): (u64, u64),
+        ByteSpan { first, length }: ByteSpan,
         brought: Option<Hold>,
     ) -> Result<DecryptingReader, ReadError> {
         let size = version.head.size;

@@ -1,5 +1,6 @@
 //! Reads the payload of one version, encrypted or not.
 
+use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
@@ -26,13 +27,13 @@ impl PayloadReader {
     pub async fn open(
         version: Version,
         opening: Option<(Rc<Opening>, Option<WriteId>)>,
-        (first, length): (u64, u64),
+        ByteSpan { first, length }: ByteSpan,
         brought: Option<Hold>,
         to_region: bool,
     ) -> Result<PayloadReader, ReadError> {
         Ok(match opening {
             Some(opening) => {
-                let reader = Box::pin(DecryptingReader::open(version, opening, (first, length), brought)).await?;
+                let reader = Box::pin(DecryptingReader::open(version, opening, ByteSpan { first, length }, brought)).await?;
                 PayloadReader::Decrypting(Box::new(reader))
             }
             None if to_region && brought.is_none() && version.is_deliverable(length) => {

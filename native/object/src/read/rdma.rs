@@ -13,7 +13,7 @@ use futures_util::future::{LocalBoxFuture, join, join_all, try_join_all};
 use openlake_checksum::{combine, crc64};
 use openlake_drive::{Request, ShardBytes};
 use openlake_fabric::FabricError;
-use openlake_peer::{ClientRegion, DeliveredBlock};
+use openlake_peer::{BlockOffsets, ClientRegion, DeliveredBlock};
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -130,7 +130,10 @@ impl Delivery {
             count: u32::try_from(count).ok()?,
         };
         let first = self.block(slot, stripes.start);
-        let place = (self.in_region(first.start), version.geometry.stripe());
+        let place = BlockOffsets {
+            first: self.in_region(first.start),
+            stride: version.geometry.stripe(),
+        };
         let blocks = version.operation.deliver(slot, request, &self.client, place).await?;
         let is_complete = blocks.len() as u64 == count && blocks.iter().all(|block| u64::from(block.length) == first.end - first.start);
         is_complete.then(|| stripes.map(|index| self.block(slot, index).start).zip(blocks).collect())

@@ -5,7 +5,8 @@ use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Drive, Request, Route};
 use openlake_io::Instant;
 use openlake_peer::{
-    CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, JobHandler, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency,
+    BlockOffsets, CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, JobHandler, Mesh, NodeAnswer, NodeRequest, SetLayout,
+    SlotId, Urgency,
 };
 use std::rc::Rc;
 use std::sync::Arc;
@@ -51,7 +52,7 @@ pub trait Slots {
         _fence: Option<Fence>,
         _request: Request,
         _client: Rc<ClientRegion>,
-        _place: (u64, u64),
+        _place: BlockOffsets,
     ) -> LocalBoxFuture<'static, Delivered> {
         ready(None).boxed_local()
     }
@@ -127,7 +128,7 @@ impl Slots for Mesh {
         fence: Option<Fence>,
         request: Request,
         client: Rc<ClientRegion>,
-        place: (u64, u64),
+        place: BlockOffsets,
     ) -> LocalBoxFuture<'static, Delivered> {
         let mesh = self.clone();
         async move { mesh.deliver(slot, fence, request, &client, place).await }.boxed_local()

@@ -1,6 +1,7 @@
 //! GET and HEAD of an object, single-part or multipart. One version is chosen, and all bytes come from it.
 
 use crate::admission::{Intent, operation_on};
+use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::body::stripe::{BLOCK_SHIFT, INLINE_BYTES, geometry_of};
@@ -95,7 +96,7 @@ pub(crate) async fn get(
         let (operation, located) = find(&operation, version, need).await?;
         let head = located.head.clone();
         let (first, length) = clip(range, head.size)?;
-        match open_range(&operation, (located, brought), (first, length), purpose).await {
+        match open_range(&operation, (located, brought), ByteSpan { first, length }, purpose).await {
             Ok(body) => return Ok((head, first, length, body)),
             Err(ReadError::Vanished) if operation.target().is_absent() => return Err(StoreError::NoSuchKey),
             Err(ReadError::Vanished) => {}
@@ -114,9 +115,10 @@ pub(crate) async fn get(
 pub(crate) async fn open_range(
     operation: &Rc<Operation>,
     (mut located, mut brought): (Located, Option<Hold>),
-    (first, length): (u64, u64),
+    span: ByteSpan,
     purpose: Purpose,
 ) -> Result<ObjectBody, ReadError> {
+    let length = span.length;
     let (coordinator, head, to_region) = (&operation.coordinator, located.head.clone(), purpose == Purpose::Region);
     if length == 0 || is_stub(&head) {
         return Ok(ObjectBody::empty());
@@ -141,14 +143,14 @@ pub(crate) async fn open_range(
         }
     };
     let offers = match (purpose, &opening) {
-        (Purpose::Direct, None) => Box::pin(offer_range(operation, &located, (first, length))).await,
+        (Purpose::Direct, None) => Box::pin(offer_range(operation, &located, span)).await,
         _ => Ok(None),
     };
     if let Some(offers) = offers.transpose() {
         offers.map(ObjectBody::of_offers)
     } else if head.coding.manifest {
         drop(brought);
-        let parts = Box::pin(open_parts(operation, located, opening.clone(), (first, length), to_region)).await;
+        let parts = Box::pin(open_parts(operation, located, opening.clone(), span, to_region)).await;
         parts.map(|reader| {
             // Of the manifest, only the parts of the range stay in memory.
             let unused = (head.payload_size as usize).saturating_sub(reader.list_bytes());
@@ -157,23 +159,30 @@ pub(crate) async fn open_range(
         })
     } else {
         let with_key = opening.clone().map(|opening| (opening, None));
-        let reader = PayloadReader::open(Version::new(operation, located), with_key, (first, length), brought, to_region).await;
+        let reader = PayloadReader::open(Version::new(operation, located), with_key, span, brought, to_region).await;
         reader.map(|reader| ObjectBody::new(Source::Payload(reader), opening, place))
     }
 }
 
-/// The head of an object, and the range of its part `number`: (first, length). `None`: it has no such part. `with_checksum`: with the
-/// checksum of the part instead of the object's.
+/// The part that a GET or HEAD asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PartQuery {
+    pub number: u16,
+    /// Whether to report the part's checksum instead of the object's.
+    pub with_checksum: bool,
+}
+
+/// The head of an object, and the range of a part. `None`: it has no such part.
 pub(crate) async fn part_span(
     newest: &Rc<Operation>,
     version: Option<VersionId>,
-    (number, with_checksum): (u16, bool),
-) -> Result<(Head, Option<(u64, u64)>), StoreError> {
+    PartQuery { number, with_checksum }: PartQuery,
+) -> Result<(Head, Option<ByteSpan>), StoreError> {
     for _ in 0..RESTARTS {
         let (operation, located) = find(newest, version, first_blocks(newest, None, MANIFEST_BLOCKS)).await?;
         let mut head = located.head.clone();
         if !head.coding.manifest || is_fetched(&head) {
-            return Ok((head.clone(), (number == 1).then_some((0, head.size))));
+            return Ok((head.clone(), (number == 1).then_some(ByteSpan::whole(head.size))));
         }
         let excerpt = match parts_around(&operation, located, number).await {
             Ok(excerpt) => excerpt,
@@ -229,7 +238,7 @@ async fn open_parts(
     operation: &Rc<Operation>,
     located: Located,
     opening: Option<Rc<Opening>>,
-    range: (u64, u64),
+    range: ByteSpan,
     to_region: bool,
 ) -> Result<PartReader, ReadError> {
     let excerpt = parts_of_range(operation, located, range).await?;

@@ -10,6 +10,7 @@ use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::evictable::with_check;
+use crate::multipart::finished::ExpectedChecksum;
 use crate::multipart::list_uploads;
 use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::upload::{UploadInfo, new_upload_id};
@@ -105,14 +106,14 @@ impl Store {
         let key = key.clone();
         self.complete_upload_expecting(PutTarget { bucket, key, condition }, upload, parts, None, &[])
     }
-    /// The same if the whole object has the checksum `expected` (header name and base64 value). Otherwise `Body` with BadDigest. `lock`:
+    /// The same if the whole object has the checksum `expected`. Otherwise `Body` with BadDigest. `lock`:
     /// what [`Store::lock_of_new`] returns for a version without a lock of its own.
     pub fn complete_upload_expecting<'a>(
         &'a self,
         target: PutTarget,
         upload: [u8; 16],
         parts: &'a [CompletePart],
-        expected: Option<(&'a str, &'a str)>,
+        expected: Option<ExpectedChecksum<'a>>,
         lock: &'a [(String, String)],
     ) -> Pending<'a, ObjectInfo> {
         Box::pin(following(async move || {

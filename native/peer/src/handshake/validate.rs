@@ -1,7 +1,7 @@
 //! Validates the peer's handshake messages. The functions are pure, and each rejection names both nodes.
 
 use super::proof::{Side, equal};
-use super::versions::advice;
+use super::versions::{NodeVersions, advice};
 use super::{Confirm, Credentials, Hello, KnownBoots, Welcome, key_id, prove};
 use crate::tls::{Channel, PeerTls};
 use openlake_checksum::hex;
@@ -67,7 +67,8 @@ pub fn hello<'a>(me: &'a Credentials, hello: &Hello, channel: Option<&Channel>) 
         None => {}
     }
     let Some(version) = me.versions.agree(hello.versions) else {
-        return refuse(advice((me.node, me.versions), (hello.from, hello.versions)));
+        let of = |node, versions| NodeVersions { node, versions };
+        return refuse(advice(of(me.node, me.versions), of(hello.from, hello.versions)));
     };
     match me.secrets.iter().find(|secret| key_id(secret) == hello.key_id) {
         Some(secret) => Ok((secret, version)),

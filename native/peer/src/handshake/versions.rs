@@ -32,9 +32,16 @@ impl fmt::Display for Versions {
     }
 }
 
+/// The versions that a node supports.
+#[derive(Clone, Copy)]
+pub struct NodeVersions {
+    pub node: u32,
+    pub versions: Versions,
+}
+
 /// The upgrade advice for two nodes without a common version.
-pub fn advice(one: (u32, Versions), other: (u32, Versions)) -> String {
-    let (behind, ahead) = if one.1.newest < other.1.newest {
+pub fn advice(one: NodeVersions, other: NodeVersions) -> String {
+    let (behind, ahead) = if one.versions.newest < other.versions.newest {
         (one, other)
     } else {
         (other, one)
@@ -42,7 +49,7 @@ pub fn advice(one: (u32, Versions), other: (u32, Versions)) -> String {
     format!(
         "no protocol version in common: node {} supports {}, node {} supports {}; upgrade node {} to a release that supports version {}, \
          through the releases in between",
-        one.0, one.1, other.0, other.1, behind.0, ahead.1.oldest
+        one.node, one.versions, other.node, other.versions, behind.node, ahead.versions.oldest
     )
 }
 
@@ -70,7 +77,7 @@ mod tests {
 
     #[test]
     fn both_sides_advise_upgrading_the_older_node() {
-        let (old, new) = ((4, versions(1, 1)), (7, versions(2, 3)));
+        let [old, new] = [(4, versions(1, 1)), (7, versions(2, 3))].map(|(node, versions)| NodeVersions { node, versions });
         for text in [advice(old, new), advice(new, old)] {
             assert!(
                 text.contains("node 4 supports 1") && text.contains("node 7 supports 2 to 3"),

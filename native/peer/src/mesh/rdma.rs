@@ -2,7 +2,7 @@
 
 use super::Mesh;
 use crate::rdma::client_region::ClientRegion;
-use crate::rdma::delivery::{Delivered, Destination, PREPARE_TIMEOUT};
+use crate::rdma::delivery::{BlockOffsets, Delivered, Destination, PREPARE_TIMEOUT};
 use crate::{Fence, SlotId};
 use openlake_drive::{Answer, Request};
 use openlake_fabric::Wire;
@@ -17,7 +17,7 @@ impl Mesh {
         fence: Option<Fence>,
         request: Request,
         client: &Rc<ClientRegion>,
-        (first, stride): (u64, u64),
+        BlockOffsets { first, stride }: BlockOffsets,
     ) -> Delivered {
         let node = self.node_of(slot).ok().filter(|node| *node != self.shared.node)?;
         let link = self.link(node).ok()?;

@@ -13,6 +13,13 @@ use std::time::Duration;
 /// How long a holder may take to read its blocks and ask for a lease. It equals the longest hedge delay.
 pub const PREPARE_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// Where consecutive blocks go in a region: at the offset `first`, and then `stride` bytes apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BlockOffsets {
+    pub first: u64,
+    pub stride: u64,
+}
+
 /// The destination of a response's blocks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Destination {

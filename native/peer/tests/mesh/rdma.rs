@@ -7,7 +7,7 @@ use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Request, ShardBytes, StagePart, WriteId};
 use openlake_fabric::{LocalRegion, LocalRegions, RegionPool, Regions, SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime};
-use openlake_peer::{ClientCredit, ClientRegion, Delivered, RemoteMemory, Versions};
+use openlake_peer::{BlockOffsets, ClientCredit, ClientRegion, Delivered, RemoteMemory, Versions};
 use std::time::Duration;
 
 const COUNT: u32 = 6;
@@ -93,7 +93,7 @@ fn nothing_leaves_a_link_with_tls() {
 }
 
 /// Node 1 has node 2 deliver to a region with a credit of two blocks, and waits as it would before a response.
-fn deliver(world: &World, memory: &SimMemory, region: &dyn LocalRegion, request: Request, place: (u64, u64)) -> Delivered {
+fn deliver(world: &World, memory: &SimMemory, region: &dyn LocalRegion, request: Request, place: BlockOffsets) -> Delivered {
     let (runtime, mesh, remote) = (world.runtimes[0].clone(), world.nodes[0].mesh.clone(), region.remote().clone());
     let regions = memory.of_node(&runtime);
     world.run(async move {
@@ -121,7 +121,7 @@ fn blocks_go_into_the_memory_of_a_client_or_nothing_does() {
             for _ in 0..5 {
                 world.world.run_for(Duration::from_millis(200));
                 let region = LocalRegions::open(&*client, length as usize).expect("simulated memory");
-                let outcome = deliver(&world, &memory, &*region, blocks(), (first, stride));
+                let outcome = deliver(&world, &memory, &*region, blocks(), BlockOffsets { first, stride });
                 // Even after a failure, no write may still arrive.
                 let bytes = region.bytes(length as usize);
                 let Some(blocks) = outcome else { continue };
@@ -149,7 +149,10 @@ fn a_drive_that_is_slow_delivers_nothing() {
         ballot: Ballot::ZERO,
     };
     let began = world.world.now();
-    assert_eq!(deliver(&world, &memory, &*region, never, (0, 0)), None);
+    assert_eq!(
+        deliver(&world, &memory, &*region, never, BlockOffsets { first: 0, stride: 0 }),
+        None
+    );
     assert!(world.world.now().since(began) < SECOND);
 }
 
@@ -183,7 +186,7 @@ fn a_delivery_needs_a_coordinator_with_leases_and_a_holder_that_confirms_its_wri
         restart_with(&mut world, &memory, old + 1, versions);
         let client = memory.of_node(&world.runtimes[0]);
         let region = LocalRegions::open(&*client, BLOCK_BYTES).expect("simulated memory");
-        let delivered = deliver(&world, &memory, &*region, blocks(), (0, 0));
+        let delivered = deliver(&world, &memory, &*region, blocks(), BlockOffsets { first: 0, stride: 0 });
         assert_eq!((delivered.is_some(), memory.counts().transfers > 0), (newest == 4, newest == 4));
     }
 }

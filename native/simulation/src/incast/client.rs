@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use openlake_drive::{Request, WriteId};
 use openlake_fabric::{LocalRegions, Regions, SimMemory};
 use openlake_io::{PortCounts, Runtime, SimOptions, SimWorld};
-use openlake_peer::{ClientCredit, ClientRegion, Mesh, SharedPort, SlotId};
+use openlake_peer::{BlockOffsets, ClientCredit, ClientRegion, Mesh, SharedPort, SlotId};
 use std::cell::Cell;
 use std::rc::Rc;
 
@@ -115,7 +115,11 @@ impl Coordinator {
                 first: 0,
                 count: BLOCKS,
             };
-            let delivered = self.mesh.deliver(slot, None, request, client, (at, BLOCK_BYTES as u64)).await;
+            let place = BlockOffsets {
+                first: at,
+                stride: BLOCK_BYTES as u64,
+            };
+            let delivered = self.mesh.deliver(slot, None, request, client, place).await;
             self.declined.set(self.declined.get() + u64::from(delivered.is_none()));
         }
     }
