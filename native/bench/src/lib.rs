@@ -2,6 +2,16 @@
 //!
 //! It runs on several threads, with keep-alive connections and a SigV4 signature for each request. With `verify`, it also tests: every body
 //! follows from its key, version and seed, and is compared byte by byte when it is read.
+//!
+//! ```text
+//! run                a complete run against one server
+//!   worker             the loop of one connection, verified by `plan` and `content`
+//! load/              one node's share of a cluster benchmark
+//!     client             signed requests over a `connection`
+//!     report             rates and latencies, from a `histogram`
+//! drive/             the benchmark of a drive, without a network
+//! responder          a server that stores nothing
+//! ```
 
 #![forbid(unsafe_code)]
 

@@ -1,7 +1,7 @@
 //! Files, sockets, clocks and random numbers for everything above, so that a whole cluster can also run in a simulated world.
 //!
-//! All other crates are asynchronous code on a [`Runtime`]: one for each core, on one thread, which is never blocked. Below it, an engine
-//! completes the I/O.
+//! A node's data plane is asynchronous code on a [`Runtime`]: one for each core, on one thread, which is never blocked. Below it, an
+//! engine completes the I/O.
 //!
 //! ```text
 //! runtime/      tasks, timers, files and sockets of one core

@@ -2,6 +2,20 @@
 //!
 //! Links use a framed binary protocol over TCP, with optional mTLS and mutual authentication by a shared secret. Delivery is at most once:
 //! a message is never replayed. A transport failure is reported as a missing response, never as a rejection.
+//!
+//! ```text
+//! mesh/                 routes a request to a local or remote slot
+//!   link/, serve/         the connection to one peer; requests from peers
+//!     core_state            what both share on a core
+//!       shard_grant           a client's permission to transfer a shard
+//!         handshake/            mutual authentication, and the choice of a protocol version
+//!           transport/            sends and receives frames
+//!             flow/, rdma/          flow control; transfers into remote memory
+//!               local                 calls the drives of this node
+//!                 codec/                the wire format
+//!                   cluster/, port/, tls/   layout, clock and fences; pacing; certificates
+//!                   call, event             the types of calls and log events
+//! ```
 
 #![forbid(unsafe_code)]
 

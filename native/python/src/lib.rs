@@ -1,4 +1,6 @@
 //! The extension module `openlake._native`: bindings of `native/client`, without logic. `python/openlake/_native.pyi` declares them.
+//!
+//! `client` is the class. It runs each call as an `operation`, on borrowed `memory` (a buffer or a `dlpack` capsule) or into `new_bytes`.
 
 #![cfg(feature = "extension")]
 

@@ -3,6 +3,14 @@
 //!
 //! A seed decides everything: shape, load, faults, and the order in which things happen. The same seed gives the same events, so
 //! whatever is found can be replayed.
+//!
+//! ```text
+//! case                  runs a seed as a cluster (`simulation`) or as a single `drive`
+//!   plan, checkers        what the seed determines; the guarantees to verify
+//!     workload, faults      what clients do; what breaks, and when
+//!       cluster, node         the nodes in their simulated world
+//!         theme, shape          the focus of a run, and the cluster's size
+//! ```
 
 #![forbid(unsafe_code)]
 

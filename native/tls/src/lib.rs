@@ -1,6 +1,8 @@
 //! TLS over `openlake_io` sockets: sessions, cipher suites, PEM parsing, a client's CA bundle, and the clock for certificate validation.
 //!
 //! Peer links and the S3 port both use it. Each configures its own certificates and trusted CAs.
+//!
+//! `session` encrypts a socket, and `ca_bundle` configures a client. Below them are `certificates`, `suites` and the clock, `wall`.
 
 #![forbid(unsafe_code)]
 
