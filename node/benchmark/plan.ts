@@ -85,8 +85,7 @@ function planData(
   const objectBytes = has('small', 'batch', 'list') * STORED_SMALL_BYTES * profiles.length;
   const partBytes = copies * LARGE_BYTES * profiles.length;
   const askedParts = options.sizeBytes === undefined ? undefined : Math.floor(options.sizeBytes / LARGE_BYTES);
-  const neededBytes =
-    (options.objects ?? MIN.objects) * objectBytes + (askedParts ?? MIN.parts) * partBytes + has('shared') * LARGE_BYTES;
+  const neededBytes = (options.objects ?? MIN.objects) * objectBytes + (askedParts ?? MIN.parts) * partBytes + has('shared') * LARGE_BYTES;
   const { bytes, drive } = room(profiles);
   if (neededBytes > bytes) {
     const asked = options.objects !== undefined || askedParts !== undefined;

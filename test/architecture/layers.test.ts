@@ -1,7 +1,7 @@
-/** Imports point down the table in ARCHITECTURE.md, in TypeScript and in Rust. */
+/** Imports point down the table in imports.txt, in TypeScript and in Rust. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { importTable, readSource, repositoryImports, sourceFiles } from './sources.ts';
+import { IMPORT_TABLE, importTable, readSource, repositoryImports, sourceFiles } from './sources.ts';
 
 /** What the operator may take from the node. */
 const operatorMayTake = [/^node\/(layout|text|names|runtime|xml|tls|client|config|benchmark)\//, /^node\/admin\/schemas\.ts$/];
@@ -32,10 +32,8 @@ test('TypeScript imports point down the import table', () => {
   assert.deepEqual(wrong, []);
 });
 
-/** Folders of TypeScript whose own files and folders have an order in ARCHITECTURE.md. */
-const orderedFolders = new Set(
-  Array.from(readSource('ARCHITECTURE.md').matchAll(/^ {4}((?:node|operator)\/\w+): /gm), ([, name]) => name ?? ''),
-);
+/** Folders of TypeScript whose own files and folders have an order in imports.txt. */
+const orderedFolders = new Set(Array.from(readSource(IMPORT_TABLE).matchAll(/^((?:node|operator)\/\w+): /gm), ([, name]) => name ?? ''));
 
 for (const folder of orderedFolders) {
   const roomOf = (path: string): string => (path.slice(folder.length + 1).split('/')[0] ?? '').replace(/\.ts$/, '');
@@ -64,6 +62,19 @@ test('every name of the import table is a folder or a file', () => {
       .filter((path) => !files.some((file) => file === `${path}.ts` || file.startsWith(`${path}/`))),
   );
   assert.deepEqual(missing, []);
+});
+
+test('the layers in ARCHITECTURE.md follow from the import table', () => {
+  const lines = [...readSource('ARCHITECTURE.md').matchAll(/^ {4}([\w/]+): (.* <- .*)$/gm)];
+  assert.ok(lines.length > 0);
+  const wrong = lines.flatMap(([, tree = '', order = '']) => {
+    const table = importTable(tree);
+    const layers = order.split(' <- ').map((layer) => layer.split(', '));
+    return layers.flatMap((layer, index) =>
+      layer.filter((name) => layers[index - 1]?.some((lower) => table.get(name)?.has(lower) !== true)),
+    );
+  });
+  assert.deepEqual(wrong, []);
 });
 
 test('the layer check itself refuses an upward import', () => {

@@ -1,11 +1,11 @@
-/** Inside a Rust crate: its folders are layered as ARCHITECTURE.md lists them, and the files of no crate form a cycle. */
+/** Inside a Rust crate: its folders are layered as imports.txt lists them, and the files of no crate form a cycle. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { methodsElsewhere, modulesOf, type Reference, referencesOf } from './rust-modules.ts';
-import { importTable, readSource, sourceFiles } from './sources.ts';
+import { IMPORT_TABLE, importTable, readSource, sourceFiles } from './sources.ts';
 
-/** Crates whose folders have an order in ARCHITECTURE.md. */
-const crates = [...new Set(Array.from(readSource('ARCHITECTURE.md').matchAll(/^ {4}native\/(\w+): /gm), ([, crate]) => crate as string))];
+/** Crates whose folders have an order in imports.txt. */
+const crates = [...new Set(Array.from(readSource(IMPORT_TABLE).matchAll(/^native\/(\w+): /gm), ([, crate]) => crate as string))];
 
 /** The folder of a crate that a file stands in, or the file itself where it is loose. */
 function roomOf(file: string): string {

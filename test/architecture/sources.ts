@@ -29,11 +29,13 @@ export function repositoryImports(path: string): readonly string[] {
   return found.map((specifier) => posix.join(posix.dirname(path), specifier));
 }
 
+export const IMPORT_TABLE = 'test/architecture/imports.txt';
+
 /** For each name of the import table of a tree, or of a crate (`native/drive`): every name it may import. */
 export function importTable(tree: string): ReadonlyMap<string, ReadonlySet<string>> {
-  const lines = readSource('ARCHITECTURE.md')
+  const lines = readSource(IMPORT_TABLE)
     .split('\n')
-    .filter((line) => line.startsWith(`    ${tree}: `));
+    .filter((line) => line.startsWith(`${tree}: `));
   const below = new Map<string, Set<string>>();
   for (const line of lines) {
     const layers = line
