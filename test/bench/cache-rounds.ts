@@ -1,7 +1,5 @@
 /** What the rows of the table `cache` need beyond `openlake bench`: HeadObjects, a concurrent load, and proof that writes were stored. */
 
-import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
-import { parseResponse } from '../../node/client/aws-client.ts';
 import { cacheTotals } from '../cluster/cache/cache-metrics.ts';
 import { rawClient } from '../cluster/signed-request.ts';
 import { MIB } from './loads.ts';
@@ -9,22 +7,6 @@ import { type Figures, generate, IDLE_PRIORITY, measure, measureClient, OVERRUN_
 import { cancellation } from './processes.ts';
 import type { RunningStore } from './stores.ts';
 import { bucketOf, CACHE_BYTES, type CacheFeature, type Workload } from './workloads.ts';
-
-/** Creates a user with a policy for the bucket, and returns their credentials. */
-export async function createUser(store: Store, bucket: string): Promise<Store['env']> {
-  const access = s3Access(store.env, { endpoint: store.endpoints[0] });
-  const call = async (Action: string, parameters: Readonly<Record<string, string>> = {}): Promise<string> => {
-    const body = new URLSearchParams({ Action, Version: '2010-05-08', UserName: 'engine', ...parameters }).toString();
-    return (await sendS3(access, { method: 'POST', path: '/', service: 'iam', body })).body;
-  };
-  const Resource = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
-  const Statement = [{ Effect: 'Allow', Action: ['s3:GetObject', 's3:PutObject', 's3:ListBucket'], Resource }];
-  await call('CreateUser');
-  await call('PutUserPolicy', { PolicyName: 'cache', PolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }) });
-  const key = parseResponse(await call('CreateAccessKey'));
-  const [id = '', secret = ''] = ['AccessKeyId', 'SecretAccessKey'].map((name) => key.texts(name)[0]);
-  return { ...store.env, AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret };
-}
 
 /** One request at a time for all keys of the row, to each node in turn. Throws unless all are found. */
 export async function measureExists(store: Store, workload: Workload, seconds: number): Promise<Figures> {

@@ -50,11 +50,8 @@ async function measureRow(
   const isShort = hasShortRounds(workload);
   const seconds = isShort ? options.seconds / 2 : options.seconds;
   const baseRounds: Figures[] = [];
-  for (
-    let round = 0;
-    round < options.rounds[workload.table === 'main' || workload.table === 'client' || base !== undefined ? 'main' : 'others'];
-    round += 1
-  ) {
+  const kind = workload.table === 'main' || workload.table === 'client' ? 'main' : 'others';
+  for (let round = 0; round < options.rounds[base === undefined ? kind : 'pairs']; round += 1) {
     for (const [side, seen] of rounds) {
       const figures = await attempt(failures, side.store.name, () => side.round(own(side), seconds, folder));
       if (figures === undefined) rounds.delete(side);

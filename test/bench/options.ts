@@ -10,13 +10,14 @@ export const HELP = `Usage: npm run bench -- [OPTIONS]
 Measures the server CPU time per request or MiB of four OpenLake nodes and four MinIO servers, with one drive each and 2 + 2.
 All servers share one CPU and the client has another. The stores alternate in each round, and figures are medians of the rounds.
 
-  --only TEXT        a table (client, main, further, cache, linked, extra), a row, or else all rows that contain TEXT; repeatable
-                     (default: client, main, further, cache, linked)
+  --only TEXT        a table (client, main, further, protection, cache, linked, extra), a row, or else all rows that contain TEXT;
+                     repeatable (default: all tables but extra)
   --list             print the selected rows and exit
-  --seconds N        length of a round; half of it in the tables cache and linked (default: 3)
+  --seconds N        length of a round; half of it in the tables protection, cache and linked (default: 3)
   --rounds N         rounds per row (default: 3 in the tables client and main, otherwise 2)
+  --pairs N          rounds of a row that alternates with its baseline (default: as in the table main)
   --quick            one round of 1 s, and smaller data sets
-  --minutes N        time limit of the run; rows that it cuts off are reported (default: 45)
+  --minutes N        time limit of the run; rows that it cuts off are reported (default: 60)
   --fill-seconds N   time limit for writing one data set (default: 90)
   --keys N           keys in the listed bucket (default: ${MINIMUM_KEYS})
   --peer-keys N      the same for MinIO, whose pages are as full with fewer keys (default: ${MINIMUM_KEYS})
@@ -24,8 +25,8 @@ All servers share one CPU and the client has another. The stores alternate in ea
   --floors           measure the floors even with --no-peer
   --no-four          one server per store, with all the drives
   --no-sha           repeat the rows of large objects without the CPU's SHA instructions
-  --addon FILE       also measure a cluster that runs another build of native/openlake.node
-  --chart FILE       write the tables client and main as an SVG chart
+  --addon FILE       also measure a cluster that runs another build of native/openlake.node, or another checkout's node/main.ts
+  --chart FILE       write the ratios of six rows of large objects as an SVG chart
   --markdown FILE    write all tables as Markdown
   --json             print JSON at the end; rows then go to standard error
 
@@ -37,7 +38,7 @@ export type Options = Selection &
     readonly help: boolean;
     readonly list: boolean;
     readonly seconds: number;
-    readonly rounds: { readonly main: number; readonly others: number };
+    readonly rounds: { readonly main: number; readonly pairs: number; readonly others: number };
     readonly minutes: number;
     readonly fillSeconds: number;
     readonly peerKeys: number;
@@ -68,6 +69,7 @@ export function parseOptions(words: readonly string[]): Options {
       list: FLAG,
       seconds: TEXT,
       rounds: TEXT,
+      pairs: TEXT,
       quick: FLAG,
       minutes: TEXT,
       'fill-seconds': TEXT,
@@ -92,8 +94,8 @@ export function parseOptions(words: readonly string[]): Options {
     only: values.only ?? [],
     quick,
     seconds: positive('--seconds', values.seconds ?? (quick ? '1' : '3')),
-    rounds: { main: rounds ?? 3, others: rounds ?? 2 },
-    minutes: positive('--minutes', values.minutes ?? '45'),
+    rounds: { main: rounds ?? 3, pairs: Math.max(1, numberOption('--pairs', values.pairs ?? String(rounds ?? 3), 0)), others: rounds ?? 2 },
+    minutes: positive('--minutes', values.minutes ?? '60'),
     fillSeconds: positive('--fill-seconds', values['fill-seconds'] ?? '90'),
     keys: numberOption('--keys', values.keys ?? String(MINIMUM_KEYS), MINIMUM_KEYS),
     peerKeys: numberOption('--peer-keys', values['peer-keys'] ?? String(MINIMUM_KEYS), MINIMUM_KEYS),

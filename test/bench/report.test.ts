@@ -117,14 +117,14 @@ test('a row is compared with its base by the figure that it names', () => {
   assert.match(note('PUT 4 KiB, beside cache writes', { p99Us: 108_000 }), /3.00 x the p99 of PUT 4 KiB, durable/);
 });
 
-test('the chart is well-formed, and its bars are in proportion to the ratios of the main table', () => {
-  const rows = [row('GET 4 KiB', 100, 3000), row('PUT 4 KiB', 100, 1500), row('GET 128 KiB', 100), row('GET 4 KiB, TLS', 100, 900)];
+test('the chart is well-formed, and its bars are on one scale across the tables', () => {
+  const rows = [row('Read', 100, 300), row('Write', 100), row('GET 4 KiB', 100, 3000), row('GET 16 MiB, TLS', 100, 150)];
   const svg = formatChart(rows, 'R&D <machine>');
   const labels = parseXml(Buffer.from(svg)).texts('text');
   assert.ok(labels.includes('R&D <machine>'));
   assert.deepEqual(
-    labels.filter((label) => /KiB|\d x$/.test(label)),
-    ['GET 4 KiB', '30.0 x', 'PUT 4 KiB', '15.0 x'],
+    labels.filter((label) => /client|\d x$/.test(label)),
+    ['Python client, read', '3.0 x', 'Other clients, GET with TLS', '1.5 x'],
   );
   const [first, second] = Array.from(svg.matchAll(/width="(\d+)" height="14"/g), ([, width]) => Number(width));
   assert.equal(first, 2 * (second ?? 0));

@@ -38,13 +38,15 @@ function report(options: Options, rows: readonly Row[], cutOff: readonly string[
   const shape = options.oneNode ? 'One server with four drives' : 'Four servers with one drive each';
   const subtitle = `${shape}, 2 + 2, over loopback, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
   const versions = `Linux ${release()}${options.peer ? `, MinIO ${MINIO_VERSION}` : ''}`;
-  const shortRounds = rows.some(({ workload }) => hasShortRounds(workload)) ? ' Those of cache and linked buckets are half as long.' : '';
+  const shortRounds = rows.some(({ workload }) => hasShortRounds(workload))
+    ? ' Those of the tables protection, cache and linked are half as long.'
+    : '';
   const conditions = `${subtitle}. ${versions}.\nMedians of rounds of ${seconds} s: ${rounds.main} in the tables client and main, otherwise ${rounds.others}.${shortRounds}`;
   if (options.json) console.log(JSON.stringify({ conditions, seconds, rounds, keys, peerKeys, rows, cutOff }, null, 2));
   if (options.markdown !== undefined) writeFileSync(options.markdown, formatMarkdown(rows, conditions));
   if (options.chart === undefined) return;
   if (!rows.some(isCharted)) {
-    throw new Error(`${options.chart} was not written: no row of the tables client and main has a ratio to MinIO`);
+    throw new Error(`${options.chart} was not written: none of its rows has a ratio to MinIO`);
   }
   writeFileSync(options.chart, formatChart(rows, subtitle));
 }

@@ -2,19 +2,23 @@
 import { join } from 'node:path';
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { sdkClient } from '../provision/bench-client.mjs';
-import { createUser, measureBeside, measureExists, measureStored } from './cache-rounds.ts';
+import { measureBeside, measureExists, measureStored } from './cache-rounds.ts';
 import type { LinkedRounds } from './linked-rounds.ts';
-import { fillsOf } from './loads.ts';
+import { DEFAULT_BUCKET, fillsOf } from './loads.ts';
 import { type Figures, fill, generate, measure, measureSdk, runClient, type Store, settle } from './measure.ts';
 import { pause, waitForStart } from './processes.ts';
 import { fillWithPython, measurePython } from './python-client.ts';
 import { measureS5cmd } from './s5cmd.ts';
 import type { RunningStore } from './stores.ts';
+import { createUser } from './user.ts';
 import { bucketOf, CACHE_BYTES, isCache, type Workload } from './workloads.ts';
 
 export const OPENLAKE: string = join(import.meta.dirname, '../../operator/cli/main.ts');
 const VERSIONING =
   '<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Status>Enabled</Status></VersioningConfiguration>';
+const ENCRYPTION = `<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>
+  <SSEAlgorithm>AES256</SSEAlgorithm>
+</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>`;
 /** Random reads of a fifth of the objects repeat one in ten, which is the hit rate of a cache a tenth their size. */
 const UNCACHED_SHARE = 0.2;
 
@@ -58,15 +62,13 @@ export class Side {
   }
 
   async round(row: Workload, seconds: number, folder: string): Promise<Figures> {
-    const { store } = this;
+    const env = row.asUser ? await (this.#userEnv ??= createUser(this.store, DEFAULT_BUCKET)) : this.store.env;
+    const store = { ...this.store, env };
     await store.emptyTrash?.();
     const workload = { ...row, words: this.#withRetries(row.words) };
     if (this.#links && row.linked) return await this.#links.round(store, row, row.linked, seconds);
     if (workload.client === 's5cmd') return await measureS5cmd(store, workload, folder);
-    if (workload.client === 'exists') {
-      const env = workload.asUser ? await (this.#userEnv ??= createUser(store, bucketOf('cache'))) : store.env;
-      return await measureExists({ ...store, env }, workload, seconds);
-    }
+    if (workload.client === 'exists') return await measureExists(store, workload, seconds);
     if (workload.beside !== undefined) return await measureBeside(store, workload, workload.beside, seconds);
     if (this.role !== 'peer' && isCache(workload.feature) && workload.operation === 'put') {
       return await measureStored(store, workload, workload.feature, seconds);
@@ -113,6 +115,7 @@ export class Side {
     }
     await sendS3(access, { method: 'PUT', path: `/${bucket}` });
     if (feature === 'versioning') await sendS3(access, { method: 'PUT', path: `/${bucket}`, query: 'versioning', body: VERSIONING });
+    else if (feature === 'encrypted') await sendS3(access, { method: 'PUT', path: `/${bucket}`, query: 'encryption', body: ENCRYPTION });
     else if (this.role !== 'peer') await configure('--etag', 'crc64');
   }
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Static } from 'typebox';
 import type { SetsView } from '../../node/admin/schemas.ts';
 import { httpRequest } from '../../node/client/http-request.ts';
+import { makeMasterKey } from '../../node/config/master-keys.ts';
 import type { RemoteConfig } from '../../node/config/remotes.ts';
 import { layoutHash } from '../../node/layout/hash.ts';
 import { layoutPool } from '../../node/layout/layout.ts';
@@ -34,7 +35,7 @@ export function clientEnvironment(accessKey: string, secretKey: string, ca: Cert
 }
 
 type Extras = {
-  /** Another build of the data plane. */
+  /** Another build of the data plane, or the `node/main.ts` of another checkout. */
   readonly addon?: string;
   readonly remotes?: RemoteConfig[] | undefined;
 };
@@ -55,12 +56,19 @@ export async function startOpenLake(parent: string, setup: Setup, { addon, remot
     s3_tls: { mode: 'require' as const, certificate_file: files.certificate_file, key_file: files.key_file },
     peer_tls: { mode: 'require' as const, ...files },
   };
-  const variables = [...(setup.sha ? [] : ['OPENLAKE_WITHOUT_INSTRUCTIONS=sha']), ...(addon ? [`OPENLAKE_DATA_PLANE=${addon}`] : [])];
+  const checkout = addon?.endsWith('.ts') ? { main: addon } : undefined;
+  const variables = [
+    ...(setup.sha ? [] : ['OPENLAKE_WITHOUT_INSTRUCTIONS=sha']),
+    ...(addon && !checkout ? [`OPENLAKE_DATA_PLANE=${addon}`] : []),
+  ];
+  const encryption = { keys: [makeMasterKey('bench')] };
   const nodes = configs.map((config) => {
     const io = { ...config.io, memory_bytes: setup.memoryBytes / count };
     const layout = { epoch: 1, hash: layoutHash({ epoch: 1, sets }) };
     const under = [...DIES_WITH_PARENT, 'env', ...variables];
-    return stack.use(new NodeProcess(folder, { ...config, sets, layout, io, ...tls, ...(remotes && { remotes }) }, { under }));
+    return stack.use(
+      new NodeProcess(folder, { ...config, sets, layout, io, encryption, ...tls, ...(remotes && { remotes }) }, { under, ...checkout }),
+    );
   });
   for (const node of nodes) {
     await node.ready();

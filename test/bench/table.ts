@@ -152,6 +152,7 @@ const TITLES = {
   client: 'The Python client',
   main: 'Other clients',
   further: 'Further workloads',
+  protection: 'Encryption at rest and policies',
   cache: 'Cache buckets',
   linked: 'Linked buckets',
   extra: 'Additional workloads',

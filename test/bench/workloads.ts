@@ -16,7 +16,7 @@ export type Setup = {
   readonly sha: boolean;
 };
 
-export const TABLES = ['client', 'main', 'further', 'cache', 'linked', 'extra'] as const;
+export const TABLES = ['client', 'main', 'further', 'protection', 'cache', 'linked', 'extra'] as const;
 
 /** The sizes of the cache buckets. */
 export const CACHE_BYTES = { cache: 1024 * MIB, 'small-cache': 128 * MIB } as const;
@@ -31,7 +31,7 @@ export type Workload = Load &
     /** MinIO lacks the feature, or would take minutes to fill. */
     readonly withoutPeer?: true;
     /** The load's bucket has this feature, and is named `openlake-bench-FEATURE`. MinIO has only versioning, and otherwise a plain bucket. */
-    readonly feature?: 'versioning' | 'crc64' | CacheFeature;
+    readonly feature?: 'versioning' | 'crc64' | 'encrypted' | CacheFeature;
     /** Reads come from the drives: the data set is at least ten times the caches. */
     readonly uncached?: true;
     /** Default: `openlake bench`. `exists` looks up all objects with each request. */
@@ -42,7 +42,7 @@ export type Workload = Load &
     readonly transport?: 'http';
     /** One server is killed before the row, and stays down. */
     readonly nodeDown?: true;
-    /** The client of `exists` is an IAM user, whose policy is evaluated for each key. */
+    /** The client is an IAM user, whose policies are evaluated for each key. */
     readonly asUser?: true;
     /** A run of `openlake bench` that writes to the small cache during each round. */
     readonly beside?: readonly string[];
@@ -88,7 +88,7 @@ export function bucketOf(feature: NonNullable<Workload['feature']>): string {
 
 /** Half as long as the others, because two loads alternate. */
 export function hasShortRounds({ table }: Workload): boolean {
-  return table === 'cache' || table === 'linked';
+  return table === 'protection' || table === 'cache' || table === 'linked';
 }
 
 export function isCache(feature: Workload['feature']): feature is CacheFeature {
@@ -218,12 +218,32 @@ function against(base: Unplaced, relativeFigure: NonNullable<Workload['relativeF
   return { ...row, relativeTo: base.work, relativeFigure };
 }
 
+function alone(row: Unplaced): Unplaced {
+  return { ...row, withoutPeer: true };
+}
+
+/** The cost of encryption at rest and of policies. That of TLS is in the other tables. */
+function protectionRows(): readonly Unplaced[] {
+  const smallGet = load('GET 4 KiB', 'get', SMALL);
+  const others = [
+    load('PUT 4 KiB', 'put', { ...SMALL, ...NEW_KEYS }),
+    load('GET 16 MiB', 'get', LARGE),
+    load('PUT 16 MiB', 'put', LARGE_PUT, UNSIGNED),
+  ];
+  const plain = (row: Unplaced): Unplaced => alone({ ...row, work: `${row.work}, plain` });
+  const variant = (row: Unplaced, name: string): Unplaced =>
+    against(plain(row), 'processorUs', alone({ ...row, work: `${row.work}, ${name}` }));
+  return [
+    ...[smallGet, ...others].flatMap((row) => [plain(row), inBucket('encrypted', variant(row, 'encrypted'))]),
+    { ...variant(smallGet, 'user'), asUser: true },
+  ];
+}
+
 /** Every upload is unsigned, for all stores and buckets: SHA-256 of the body would dominate the CPU time of a cache. */
 function cacheRows(): readonly Unplaced[] {
   // Five times what the nodes keep of a cache in memory, and half of the bucket.
   const blocks = { prefix: '2m/', sizeBytes: 2 * MIB, concurrency: 8, objects: 256 };
   const newBlocks = { ...blocks, ...NEW_KEYS, prefix: '2m-put/' };
-  const alone = (row: Unplaced): Unplaced => ({ ...row, withoutPeer: true });
   const put = (work: string, objects: Objects = newBlocks): Unplaced => load(work, 'put', objects, UNSIGNED);
   const get = (work: string): Unplaced => load(work, 'get', blocks, UNSIGNED);
   const [durablePut, durableGet] = [alone(put('PUT 2 MiB, unsigned, durable')), alone(get('GET 2 MiB, durable'))];
@@ -282,6 +302,7 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
     ]),
     ...place('further', { tls: true }, variants('TLS')),
     ...place('further', WIDE, variants('8 + 4')),
+    ...place('protection', {}, protectionRows()),
     ...place('cache', {}, cacheRows()),
     ...place('linked', {}, linkedRows({ quick })),
     ...place('extra', {}, extraRows()),
@@ -307,7 +328,7 @@ export function selectWorkloads(scale: Scale, { only, oneNode, withoutSha }: Sel
   const wanted = new Set((only.length > 0 ? only : TABLES.filter((table) => table !== 'extra')).flatMap((text) => matching(all, text)));
   const rows = all.filter((row) => wanted.has(row));
   const repeated = rows
-    .filter(({ unit, table }) => withoutSha && unit === 'MiB' && table !== 'cache' && table !== 'linked' && table !== 'client')
+    .filter((row) => withoutSha && row.unit === 'MiB' && !hasShortRounds(row) && row.table !== 'client')
     .map((row): Workload => ({ ...row, work: `${row.work}, no SHA`, table: 'extra', setup: { ...row.setup, sha: false } }));
   if (!oneNode) return [...rows, ...repeated];
   return [...rows.filter(({ nodeDown }) => nodeDown !== true), ...repeated].map((row) => ({
