@@ -1,6 +1,8 @@
 //! SHA-256 (FIPS 180-4) and HMAC-SHA256 (RFC 2104), for payload hashes and signatures.
 
 use crate::block_buffer::{BlockBuffer, pad};
+use crate::simd::digest_kernels::compress_without_md5;
+use crate::simd::md5::Lane;
 use crate::simd::sha256_alone::compress;
 use crate::simd::words::BLOCK_BYTES;
 
@@ -52,6 +54,10 @@ impl Default for Sha256 {
 /// Ends a digest of `length` bytes. `partial`: the last ones, less than a block.
 pub(crate) fn finish(mut state: [u32; 8], partial: &[u8], length: u64) -> [u8; 32] {
     pad(partial, length.wrapping_mul(8).to_be_bytes(), |blocks| compress(&mut state, blocks));
+    digest_of(state)
+}
+
+fn digest_of(state: [u32; 8]) -> [u8; 32] {
     let mut digest = [0; 32];
     for (bytes, word) in digest.as_chunks_mut().0.iter_mut().zip(state) {
         *bytes = word.to_be_bytes();
@@ -64,6 +70,22 @@ pub fn digest(bytes: &[u8]) -> [u8; 32] {
     let mut hash = Sha256::new();
     hash.update(bytes);
     hash.finish()
+}
+
+/// The SHA-256s of messages that fit into one block with their padding, side by side where that is faster.
+pub fn short_digests<const BYTES: usize, const COUNT: usize>(messages: [[u8; BYTES]; COUNT]) -> [[u8; 32]; COUNT] {
+    const { assert!(BYTES + 9 <= BLOCK_BYTES) };
+    let mut padded = [[[0; BLOCK_BYTES]]; COUNT];
+    for (padded, message) in padded.iter_mut().zip(&messages) {
+        pad(message, (8 * BYTES as u64).to_be_bytes(), |blocks| padded.copy_from_slice(blocks));
+    }
+    let mut lanes = padded.each_ref().map(|blocks| Lane {
+        sha256: Some(START),
+        blocks,
+        ..Lane::default()
+    });
+    compress_without_md5(&mut lanes);
+    lanes.map(|lane| digest_of(lane.sha256.unwrap_or(START)))
 }
 
 /// A prepared key for HMAC-SHA256. It saves two blocks for each signature.

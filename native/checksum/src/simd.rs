@@ -37,4 +37,7 @@ pub(crate) mod words;
 mod words_neon;
 #[cfg(target_arch = "x86_64")]
 #[allow(unsafe_code)]
+mod words_ternary;
+#[cfg(target_arch = "x86_64")]
+#[allow(unsafe_code)]
 mod words_x86;

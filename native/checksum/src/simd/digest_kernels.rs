@@ -29,7 +29,7 @@ macro_rules! md5 {
     ($register:ty, $lanes:literal x $chains:literal, ternary: $ternary:literal $(, $features:literal)?) => {{
         $(#[target_feature(enable = $features)])?
         unsafe fn compress_md5(lanes: &mut [Lane<'_>]) {
-            // SAFETY: this function has the instructions of the register.
+            // SAFETY: a kernel is chosen only for a CPU with the instructions of its register.
             unsafe { md5::compress::<$register, $lanes, $chains, $ternary>(lanes) }
         }
         Kernel { messages: $lanes * $chains, compress: compress_md5 }
@@ -64,6 +64,7 @@ static PLAIN: Kernels = Kernels {
 #[cfg(target_arch = "x86_64")]
 mod x86 {
     use super::{Kernel, Kernels, Lane, SCALAR_1, SCALAR_2, md5};
+    use crate::simd::words_ternary::Ternary;
     use crate::simd::words_x86::{Eight, Four, Sixteen};
 
     static FUSED_SCALAR_1: Kernel = fused!(u32, 1 x 1, ternary: false, 1 + 0, "sha,sse4.1");
@@ -99,6 +100,16 @@ mod x86 {
             fused!(Four, 4 x 1, ternary: false, 2 + 2, "sha,avx2"),
         ],
         most_fused: usize::MAX,
+    };
+    pub(super) static AVX512VL: Kernels = Kernels {
+        md5: &[
+            md5!(Ternary<Four>, 1 x 1, ternary: true, "avx2"),
+            md5!(Ternary<Four>, 2 x 1, ternary: true, "avx2"),
+            md5!(Ternary<Four>, 4 x 1, ternary: true, "avx2"),
+            md5!(Ternary<Eight>, 8 x 1, ternary: true, "avx2"),
+            md5!(Ternary<Eight>, 8 x 2, ternary: true, "avx2"),
+        ],
+        ..AVX2
     };
     pub(super) static AVX512: Kernels = Kernels {
         md5: &[
@@ -160,6 +171,8 @@ impl Kernels {
             #[cfg(target_arch = "x86_64")]
             Registers::Avx512 => x86::AVX512,
             #[cfg(target_arch = "x86_64")]
+            Registers::Avx512Vl => x86::AVX512VL,
+            #[cfg(target_arch = "x86_64")]
             Registers::Avx2 => x86::AVX2,
             #[cfg(target_arch = "x86_64")]
             Registers::Ssse3 => x86::SSSE3,
@@ -196,7 +209,7 @@ pub(crate) fn most_sha256s() -> usize {
 
 /// Whether a SHA-256 is much cheaper beside others than alone. With SHA instructions, it costs little beside its own MD5.
 pub(crate) fn sha256_needs_lanes() -> bool {
-    !sha256::is_supported() && most_sha256s() > FEW_SHA256S
+    !sha256::is_supported() && most_sha256s() > Registers::detect().few_sha256s()
 }
 
 /// Adds the blocks of each message to its states. All have the same number of blocks, and those with a SHA-256 come first.
@@ -239,13 +252,11 @@ pub(crate) fn compress_md5(state: &mut [u32; 4], blocks: Blocks<'_>) {
     *state = lanes[0].md5;
 }
 
-/// Up to this many messages are faster one after the other than side by side.
-const FEW_SHA256S: usize = 2;
-
 /// SHA-256 in vector lanes, unless the messages are few.
 fn compress_sha256s(lanes: &mut [Lane<'_>]) {
-    for lanes in lanes.chunks_mut(Registers::detect().messages()) {
-        if lanes.len() <= FEW_SHA256S || !side_by_side::compress(lanes) {
+    let registers = Registers::detect();
+    for lanes in lanes.chunks_mut(registers.messages()) {
+        if lanes.len() <= registers.few_sha256s() || !side_by_side::compress(lanes) {
             for lane in lanes {
                 if let Some(state) = &mut lane.sha256 {
                     sha256_alone::compress(state, lane.blocks);
@@ -266,7 +277,7 @@ mod tests {
     fn runnable() -> Vec<Kernels> {
         let classes: &[Kernels] = match Registers::detect() {
             #[cfg(target_arch = "x86_64")]
-            Registers::Avx512 => &[x86::ZEN5, x86::AVX512, x86::AVX2, x86::SSSE3],
+            Registers::Avx512 | Registers::Avx512Vl => &[x86::ZEN5, x86::AVX512, x86::AVX512VL, x86::AVX2, x86::SSSE3],
             #[cfg(target_arch = "x86_64")]
             Registers::Avx2 => &[x86::AVX2, x86::SSSE3],
             _ => &[Kernels::detect(), PLAIN],

@@ -111,14 +111,14 @@ fn step<W: Word, const TERNARY: bool>(state: &mut [W; 4], word: W, step: usize) 
     let not_d = d.xor(d.all(u32::MAX));
     let selects = TERNARY || W::HAS_BIT_SELECT;
     let sum = match step / 16 {
-        0 if selects => early.add(b.and(c.xor(d)).xor(d)),
+        0 if selects => early.add(b.choose(c, d)),
         0 => early.add(c.xor(d).pinned().and(b).xor(d)),
-        1 if selects => early.add(d.and(b.xor(c)).xor(c)),
+        1 if selects => early.add(d.choose(b, c)),
         // The halves of G have no bit in common, so they can be added separately. Pinned, `d` is copied instead of `b`.
         1 => early.add(not_d.and(c)).pinned().add(d.pinned().and(b)),
-        2 if TERNARY => early.add(b.xor(c).xor(d)),
+        2 if TERNARY => early.add(b.parity(c, d)),
         2 => early.add(c.xor(d).pinned().xor(b)),
-        _ => early.add(not_d.or(b).xor(c)),
+        _ => early.add(b.or_not_xor(c, d)),
     };
     // Each word takes the role of the next one.
     *state = [d, sum.rotate_left(ROTATIONS[step / 16][step % 4]).add(b), b, c];

@@ -18,15 +18,15 @@ pub(super) const ROOTS: [u32; 64] = [
 /// The exclusive or of a word rotated right by three numbers of bits.
 #[inline(always)]
 fn rotations<W: Word>(word: W, [first, second, third]: [i32; 3]) -> W {
-    let pair = word.rotate_left(32 - first).xor(word.rotate_left(32 - second));
-    pair.xor(word.rotate_left(32 - third))
+    word.rotate_left(32 - first)
+        .parity(word.rotate_left(32 - second), word.rotate_left(32 - third))
 }
 
 /// The same, but the last one is shifted.
 #[inline(always)]
 fn mixed<W: Word>(word: W, [first, second, shift]: [i32; 3]) -> W {
-    let pair = word.rotate_left(32 - first).xor(word.rotate_left(32 - second));
-    pair.xor(word.shift_right(shift))
+    word.rotate_left(32 - first)
+        .parity(word.rotate_left(32 - second), word.shift_right(shift))
 }
 
 /// Computes one of the next sixteen words, in place of its predecessor. `word` must be a constant.
@@ -40,11 +40,9 @@ pub(super) fn extend<W: Word>(words: &mut [W; BLOCK_WORDS], word: usize) {
 #[inline(always)]
 pub(super) fn round<W: Word>(state: &mut [W; 8], word: W, root: u32) {
     let [a, b, c, d, e, f, g, h] = *state;
-    let chosen = e.and(f.xor(g)).xor(g);
+    let chosen = e.choose(f, g);
     let first = h.add(word.add(h.all(root))).add(chosen).add(rotations(e, [6, 11, 25]));
-    // The next round uses a ^ b as its b ^ c.
-    let majority = a.xor(b).and(b.xor(c)).xor(b);
-    let second = majority.add(rotations(a, [2, 13, 22]));
+    let second = a.majority(b, c).add(rotations(a, [2, 13, 22]));
     *state = [first.add(second), a, b, c, d.add(first), e, f, g];
 }
 

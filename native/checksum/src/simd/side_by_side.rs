@@ -6,6 +6,8 @@ use super::words::{Blocks, Words, block_of};
 #[cfg(target_arch = "aarch64")]
 use super::words_neon::Four;
 #[cfg(target_arch = "x86_64")]
+use super::words_ternary::Ternary;
+#[cfg(target_arch = "x86_64")]
 use super::words_x86::{Eight, Four, Sixteen};
 #[cfg(target_arch = "x86_64")]
 use crate::cpu::{Instructions, allows};
@@ -22,6 +24,8 @@ const STATE: usize = 8;
 pub(crate) enum Registers {
     /// 512 bits.
     Avx512,
+    /// The instructions of AVX-512 on at most 256 bits.
+    Avx512Vl,
     /// 256 bits, and BMI1 for scalar code.
     Avx2,
     /// 128 bits.
@@ -40,14 +44,17 @@ impl Registers {
             let avx512 =
                 || is_x86_feature_detected!("avx512f") && is_x86_feature_detected!("avx512bw") && is_x86_feature_detected!("avx512vl");
             // Skylake, Cascade Lake and Cooper Lake lower their clock as soon as registers of 512 bits are used, which also slows down
-            // other programs. They lack GFNI, which all later CPUs with AVX-512 have. AVX-512 with shorter registers is no solution,
-            // since the compiler then copies memory with the long ones.
+            // other programs. They lack GFNI, which all later CPUs with AVX-512 have.
             let keeps_clock = allows(Instructions::Gfni) && is_x86_feature_detected!("gfni");
             if allows(Instructions::Avx512) && keeps_clock && avx512() {
                 return Registers::Avx512;
             }
             if allows(Instructions::Avx2) && is_x86_feature_detected!("avx2") && is_x86_feature_detected!("bmi1") {
-                return Registers::Avx2;
+                return if allows(Instructions::Avx512) && avx512() {
+                    Registers::Avx512Vl
+                } else {
+                    Registers::Avx2
+                };
             }
             if is_x86_feature_detected!("ssse3") {
                 return Registers::Ssse3;
@@ -60,11 +67,19 @@ impl Registers {
         }
     }
 
+    /// Up to this many SHA-256s are faster one after the other than side by side.
+    pub(crate) fn few_sha256s(self) -> usize {
+        match self {
+            Registers::Avx512 | Registers::Avx512Vl => 1,
+            _ => 2,
+        }
+    }
+
     /// How many messages have one lane each.
     pub(crate) fn messages(self) -> usize {
         match self {
             Registers::Avx512 => 16,
-            Registers::Avx2 => 8,
+            Registers::Avx512Vl | Registers::Avx2 => 8,
             Registers::Ssse3 | Registers::Neon => 4,
             Registers::Plain => 1,
         }
@@ -95,6 +110,8 @@ pub(super) fn compress(lanes: &mut [Lane<'_>]) -> bool {
             (Registers::Avx512, 1..=4) => avx512::<Four>(&mut states, &messages, count),
             (Registers::Avx512, 5..=8) => avx512::<Eight>(&mut states, &messages, count),
             (Registers::Avx512, _) => avx512::<Sixteen>(&mut states, &messages, count),
+            (Registers::Avx512Vl, 1..=4) => avx2::<Ternary<Four>>(&mut states, &messages, count),
+            (Registers::Avx512Vl, _) => avx2::<Ternary<Eight>>(&mut states, &messages, count),
             (Registers::Avx2, 1..=4) => avx2::<Four>(&mut states, &messages, count),
             (Registers::Avx2, _) => avx2::<Eight>(&mut states, &messages, count),
             _ => ssse3::<Four>(&mut states, &messages, count),
@@ -123,7 +140,7 @@ macro_rules! compiled_for {
             messages: &[Blocks<'_>; MAX_MESSAGES],
             count: usize,
         ) {
-            // SAFETY: the instructions of this function are those of all widths that it is called for.
+            // SAFETY: `compress` calls it only for registers whose instructions `detect` saw.
             unsafe { compress_with::<W>(states, messages, count) };
         }
     )*};

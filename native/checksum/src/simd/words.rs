@@ -34,6 +34,26 @@ pub(crate) trait Word: Copy {
     fn rotate_left(self, bits: i32) -> Self {
         self.shift_left(bits).or(self.shift_right(32 - bits))
     }
+    /// The exclusive or of three words.
+    #[inline(always)]
+    fn parity(self, second: Self, third: Self) -> Self {
+        self.xor(second).xor(third)
+    }
+    /// The bits of `second` where this word has ones, and otherwise those of `third`.
+    #[inline(always)]
+    fn choose(self, second: Self, third: Self) -> Self {
+        self.and(second.xor(third)).xor(third)
+    }
+    /// The bits that at least two words have. The next round of SHA-256 uses `self ^ second` as its `second ^ third`.
+    #[inline(always)]
+    fn majority(self, second: Self, third: Self) -> Self {
+        self.xor(second).and(second.xor(third)).xor(second)
+    }
+    /// The function I of MD5.
+    #[inline(always)]
+    fn or_not_xor(self, second: Self, third: Self) -> Self {
+        third.xor(third.all(u32::MAX)).or(self).xor(second)
+    }
 }
 
 /// One word of each of `LANES` messages. Values only come from `load` and `of_messages`, so the CPU has the instructions.

@@ -103,7 +103,7 @@ impl Words for Four {
 
 /// Eight messages, by avx2.
 #[derive(Clone, Copy)]
-pub(crate) struct Eight(__m256i);
+pub(crate) struct Eight(pub(super) __m256i);
 
 impl Word for Eight {
     pinned!(__m256i, ymm_reg, "avx");
