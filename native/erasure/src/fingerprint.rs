@@ -7,17 +7,20 @@
 //! seed. This needs no multiplication, so it is equally fast without GFNI.
 
 use crate::simd::shifted_sum::{CHUNK_BYTES, Chunk, SHIFTS, ShiftedSum, add_to_all};
-use openlake_checksum::sha256::digest;
+use openlake_checksum::sha256::short_digests;
 
 const SUMS: usize = 3;
 /// One SHA-256 has 16 bits for each offset of this many chunks.
 const CHUNKS_PER_DIGEST: u64 = 5;
+/// This many are computed side by side.
+const DIGESTS: usize = 8;
+const CHUNKS_PER_BATCH: u64 = DIGESTS as u64 * CHUNKS_PER_DIGEST;
 
 /// The fingerprint of a shard whose bytes arrive in order.
 pub struct Fingerprint {
     seed: [u8; 16],
     chunks: u64,
-    offsets: [u8; 32],
+    offsets: [[u8; 32]; DIGESTS],
     sums: Box<[ShiftedSum; SUMS]>,
 }
 
@@ -59,27 +62,30 @@ impl Fingerprint {
 
     /// The fingerprint, which [`crate::Code::encode`] takes like a shard.
     pub fn finish(&self) -> Vec<u8> {
-        self.sums.iter().flat_map(ShiftedSum::bytes).collect()
+        self.sums.each_ref().map(ShiftedSum::bytes).concat()
     }
 
     fn add(&mut self, chunk: &Chunk) {
         let place = (self.chunks % CHUNKS_PER_DIGEST) as usize;
+        let words = self.offsets[(self.chunks / CHUNKS_PER_DIGEST) as usize % DIGESTS].as_chunks().0;
         self.chunks += 1;
-        let words = self.offsets.as_chunks().0;
         let shifts = std::array::from_fn(|sum| usize::from(u16::from_le_bytes(words[place * SUMS + sum])) % SHIFTS);
         add_to_all(&mut self.sums, chunk, shifts);
-        if self.chunks.is_multiple_of(CHUNKS_PER_DIGEST) {
+        if self.chunks.is_multiple_of(CHUNKS_PER_BATCH) {
             self.offsets = offsets_of(self.seed, self.chunks);
         }
     }
 }
 
-/// The digest that has the offsets of a chunk.
-fn offsets_of(seed: [u8; 16], chunk: u64) -> [u8; 32] {
-    let mut message = [0; 24];
-    message[..16].copy_from_slice(&seed);
-    message[16..].copy_from_slice(&(chunk - chunk % CHUNKS_PER_DIGEST).to_le_bytes());
-    digest(&message)
+/// The batch of digests that has the offsets of a chunk.
+fn offsets_of(seed: [u8; 16], chunk: u64) -> [[u8; 32]; DIGESTS] {
+    short_digests(std::array::from_fn(|digest| {
+        let first_chunk = chunk - chunk % CHUNKS_PER_BATCH + digest as u64 * CHUNKS_PER_DIGEST;
+        let mut message = [0; 24];
+        message[..16].copy_from_slice(&seed);
+        message[16..].copy_from_slice(&first_chunk.to_le_bytes());
+        message
+    }))
 }
 
 #[cfg(test)]
@@ -88,12 +94,12 @@ mod tests {
 
     #[test]
     fn merged_pieces_give_the_fingerprint_of_the_whole() {
-        let bytes: Vec<u8> = (0..12 * CHUNK_BYTES as u32 + 7)
+        let bytes: Vec<u8> = (0..42 * CHUNK_BYTES as u32 + 7)
             .map(|at| (at.wrapping_mul(2_654_435_761) >> 24) as u8)
             .collect();
         let mut whole = Fingerprint::new([7; 16]);
         whole.update(&bytes);
-        for cut in (0..=12).map(|chunks| chunks * CHUNK_BYTES) {
+        for cut in (0..=42).map(|chunks| chunks * CHUNK_BYTES) {
             let (mut first, mut rest) = (Fingerprint::new([7; 16]), Fingerprint::at([7; 16], cut as u64));
             first.update(&bytes[..cut]);
             rest.update(&bytes[cut..]);

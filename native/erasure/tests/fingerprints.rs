@@ -52,3 +52,20 @@ fn a_fingerprint_depends_on_its_seed() {
     assert_ne!(fingerprints([1; 16], &shards), fingerprints([2; 16], &shards));
     assert_eq!(fingerprints([1; 16], &shards)[0].len(), Fingerprint::BYTES);
 }
+
+/// Nodes of different releases compare their fingerprints.
+#[test]
+fn a_fingerprint_follows_its_definition() {
+    let shard: Vec<u8> = (0..83 * CHUNK_BYTES as u32 + 5)
+        .map(|at| (at.wrapping_mul(2_654_435_761) >> 24) as u8)
+        .collect();
+    let mut sums = [[0; CHUNK_BYTES + 2048]; 3];
+    for (number, chunk) in shard.chunks(CHUNK_BYTES).enumerate() {
+        let digest = openlake_checksum::sha256::digest(&[&[9; 16][..], &(number as u64 / 5 * 5).to_le_bytes()].concat());
+        for (sum, word) in sums.iter_mut().zip(&digest.as_chunks().0[number % 5 * 3..]) {
+            let offset = usize::from(u16::from_le_bytes(*word)) % 2048;
+            sum[offset..].iter_mut().zip(chunk).for_each(|(sum, byte)| *sum ^= byte);
+        }
+    }
+    assert!(fingerprints([9; 16], &[shard])[0] == sums.concat());
+}

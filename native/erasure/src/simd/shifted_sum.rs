@@ -10,6 +10,10 @@ pub(crate) const CHUNK_BYTES: usize = 4096;
 /// The number of offsets.
 pub(crate) const SHIFTS: usize = 2048;
 const LANE_BYTES: usize = 32;
+/// Eight lanes are loaded before any is stored.
+const STEP_BYTES: usize = 8 * LANE_BYTES;
+/// A load waits for a recent store whose address differs by a multiple of this (4K aliasing).
+const ALIAS_BYTES: usize = 4096;
 const CHUNK_LANES: usize = CHUNK_BYTES / LANE_BYTES;
 
 pub(crate) type Chunk = [u8; CHUNK_BYTES];
@@ -27,8 +31,8 @@ impl ShiftedSum {
         pairs.for_each(|(byte, other)| *byte ^= other);
     }
 
-    pub(crate) fn bytes(&self) -> impl Iterator<Item = u8> {
-        self.0.as_flattened().iter().copied()
+    pub(crate) fn bytes(&self) -> &[u8] {
+        self.0.as_flattened()
     }
 }
 
@@ -59,18 +63,43 @@ fn add<const SUMS: usize>(sums: &mut [ShiftedSum; SUMS], chunk: &Chunk, shifts: 
         let in_first = LANE_BYTES - shift % LANE_BYTES;
         let (first, rest) = lanes.split_at_mut(LANE_BYTES);
         let (middle, last) = rest.split_at_mut(CHUNK_BYTES - LANE_BYTES);
-        add_lanes(middle, &chunk[in_first..]);
+        add_steps(middle, &chunk[in_first..][..CHUNK_BYTES - LANE_BYTES]);
         add_lanes(first, &edges[LANE_BYTES + in_first..]);
         add_lanes(last, &edges[in_first..]);
     }
 }
 
+/// Goes in the direction in which loads do not follow the stores that they alias.
+#[inline(always)]
+fn add_steps(sum: &mut [u8], bytes: &[u8]) {
+    let is_sum_ahead = sum.as_ptr().addr().wrapping_sub(bytes.as_ptr().addr()) % ALIAS_BYTES < ALIAS_BYTES / 2;
+    let ((steps, rest), (others, other_rest)) = (sum.as_chunks_mut::<STEP_BYTES>(), bytes.as_chunks());
+    let pairs = steps.iter_mut().zip(others);
+    if is_sum_ahead {
+        for (step, other) in pairs.rev() {
+            add_array(step, *other);
+        }
+    } else {
+        for (step, other) in pairs {
+            add_array(step, *other);
+        }
+    }
+    add_lanes(rest, other_rest);
+}
+
 #[inline(always)]
 fn add_lanes(sum: &mut [u8], bytes: &[u8]) {
-    let (lanes, others) = (sum.as_chunks_mut::<LANE_BYTES>().0, bytes.as_chunks::<LANE_BYTES>().0);
-    for (lane, other) in lanes.iter_mut().zip(others) {
-        *lane = std::array::from_fn(|at| lane[at] ^ other[at]);
+    for (lane, other) in sum.as_chunks_mut::<LANE_BYTES>().0.iter_mut().zip(bytes.as_chunks().0) {
+        add_array(lane, *other);
     }
+}
+
+#[inline(always)]
+fn add_array<const BYTES: usize>(sum: &mut [u8; BYTES], mut other: [u8; BYTES]) {
+    for (other, byte) in other.iter_mut().zip(&*sum) {
+        *other ^= byte;
+    }
+    *sum = other;
 }
 
 #[cfg(test)]
@@ -84,7 +113,7 @@ mod tests {
             let mut sums = [ShiftedSum::ZERO];
             add_to_all(&mut sums, &chunk, [shift]);
             let expected = [&vec![0; shift], &chunk[..], &vec![0; SHIFTS - shift]].concat();
-            assert!(sums[0].bytes().eq(expected), "{shift}");
+            assert!(sums[0].bytes() == expected, "{shift}");
         }
     }
 }
