@@ -147,6 +147,7 @@ pub(crate) trait Platform {
     fn peer_address(&mut self, handle: &Handle) -> io::Result<SocketAddr>;
     fn is_open(&mut self, handle: &Handle) -> bool;
     fn keep_alive(&mut self, handle: &Handle, timeout: Duration) -> io::Result<()>;
+    fn set_low_water_mark(&mut self, handle: &Handle, bytes: u32) -> io::Result<()>;
     fn shutdown(&mut self, handle: &Handle);
     fn shutdown_send(&mut self, handle: &Handle);
     /// Takes over a connection of another runtime.

@@ -73,6 +73,10 @@ impl Platform for System {
     fn is_open(&mut self, handle: &Handle) -> bool {
         handle.system().is_ok_and(|handle| sockets::is_open(handle.raw()))
     }
+    fn set_low_water_mark(&mut self, handle: &Handle, bytes: u32) -> io::Result<()> {
+        sockets::set_low_water_mark(handle.system()?.raw(), bytes)
+    }
+
     fn keep_alive(&mut self, handle: &Handle, timeout: Duration) -> io::Result<()> {
         sockets::keep_alive(handle.system()?.raw(), timeout)
     }

@@ -5,6 +5,7 @@
 //! buffer, and nothing more is received until they are answered.
 
 mod closing;
+mod pieces;
 
 use crate::message::head::{Framing, HEAD_BYTES, HeadError, Scan};
 use crate::transport::pace::Pace;
@@ -334,50 +335,6 @@ impl Input {
                 return Ok(data);
             }
         }
-    }
-
-    /// Receives 1 to `want` bytes. `fill`: the body has that many, so wait until the piece is full.
-    async fn receive_piece(&mut self, want: u64, fill: bool) -> Result<Bytes, BodyEnd> {
-        let want = want.min(self.piece_bytes);
-        let held = self.buffer.unread().len();
-        if held > 0 && (!fill || held as u64 >= want) {
-            return Ok(self.buffer.take(want));
-        }
-        let want = want as usize;
-        let mut buffer = AlignedBuffer::with_stale_capacity(want);
-        buffer.append(self.buffer.unread());
-        self.buffer.skip(held);
-        while buffer.is_empty() || fill && buffer.len() < want {
-            buffer = self.receive(buffer).await?;
-        }
-        let mut piece = buffer.freeze();
-        let surplus = piece.split_off(want.min(piece.len()));
-        self.buffer.give_back(&surplus);
-        Ok(piece)
-    }
-
-    /// Appends the next bytes of the body, unless the client is too slow.
-    async fn receive(&mut self, buffer: AlignedBuffer) -> Result<AlignedBuffer, BodyEnd> {
-        let began = self.runtime.now();
-        let receive = self.timer.limit(began.after(self.pace.left), self.stream.receive(buffer));
-        let lease = self.lease.upgrade();
-        let received = match &lease {
-            Some(lease) => lease.while_it_lasts(&self.runtime, receive).await,
-            None => Ok(receive.await),
-        };
-        let waited = self.runtime.now().since(began);
-        let bytes = match &received {
-            Ok(Ok(Ok((_, length)))) => *length,
-            _ => 0,
-        };
-        self.pace.note(bytes, waited);
-        let received = received.map_err(|_| BodyEnd::GaveWay(self.pace))?;
-        let received = received.map_err(|_| BodyEnd::Slow(self.pace))?;
-        let (buffer, _) = received.ok().filter(|(_, length)| *length > 0).ok_or(BodyEnd::Broken)?;
-        if let Some(lease) = lease {
-            lease.note_moved(bytes);
-        }
-        Ok(buffer)
     }
 
     fn after(&self, duration: Duration) -> Instant {

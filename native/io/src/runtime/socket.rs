@@ -215,6 +215,12 @@ impl Socket {
         self.state.executor.engine.borrow_mut().platform().is_open(&self.state.handle)
     }
 
+    /// Lets a receive that finds no bytes wait until there are this many, or the connection ends. The peer must owe that many. Initially 1.
+    pub fn set_low_water_mark(&self, bytes: u32) -> io::Result<()> {
+        let mut engine = self.state.executor.engine.borrow_mut();
+        engine.platform().set_low_water_mark(&self.state.handle, bytes)
+    }
+
     /// Makes the connection fail if it is idle and its peer is unreachable for `timeout`.
     pub fn keep_alive(&self, timeout: Duration) -> io::Result<()> {
         self.state

@@ -71,6 +71,10 @@ impl Platform for SimEngine {
         connection.is_some_and(|connection| !connection.ends.iter().any(|end| end.is_deaf()))
     }
 
+    fn set_low_water_mark(&mut self, _handle: &Handle, _bytes: u32) -> io::Result<()> {
+        Ok(())
+    }
+
     /// `is_open` sees the other end without probes.
     fn keep_alive(&mut self, _handle: &Handle, _timeout: Duration) -> io::Result<()> {
         Ok(())

@@ -100,6 +100,14 @@ fn set_number(raw: RawFd, level: i32, option: i32, value: libc::c_int) -> io::Re
     check(unsafe { libc::setsockopt(raw, level, option, (&raw const value).cast(), length) }).map(drop)
 }
 
+/// Only on Linux, which makes room for that many bytes, and ends the wait early if the receive window closes.
+pub(crate) fn set_low_water_mark(raw: RawFd, bytes: u32) -> io::Result<()> {
+    if !cfg!(target_os = "linux") {
+        return Ok(());
+    }
+    set_number(raw, libc::SOL_SOCKET, libc::SO_RCVLOWAT, bytes.cast_signed())
+}
+
 /// Enables TCP keepalive, so that an idle connection fails if its peer is unreachable for `timeout`.
 pub(crate) fn keep_alive(raw: RawFd, timeout: Duration) -> io::Result<()> {
     const PROBES: libc::c_int = 3;
