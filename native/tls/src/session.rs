@@ -10,6 +10,13 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io::{self, IoSlice, Read, Write};
 
+/// For `max_fragment_size` of a configuration: a bit less than the 16 KiB that a record may have.
+///
+/// Bodies are aligned to 4 KiB, and so are the buffers into which rustls copies each record before encrypting it. If both start at nearly
+/// the same page offset (4K aliasing), the CPU copies at a quarter of its speed. This length makes the offsets drift apart, which halves
+/// the encryption time.
+pub const RECORD_BYTES: usize = 5 + RECORD_PLAIN_BYTES;
+const RECORD_PLAIN_BYTES: usize = (16 << 10) - 64;
 /// An upper bound for the overhead of a segment: 22 bytes per record of up to 16 KiB, and a key update.
 const SEGMENT_OVERHEAD_BYTES: usize = 4096;
 const ALERT: u8 = 21;
@@ -109,7 +116,13 @@ impl Session {
             if count > 0 || is_over {
                 return Ok((buffer, count));
             }
-            let room = self.receive_bytes.get();
+            // A caller with a large buffer waits for a body, even if the last receive was short.
+            let expects_body = buffer.capacity() >= self.room.busy_bytes;
+            let room = if expects_body {
+                self.room.busy_bytes
+            } else {
+                self.receive_bytes.get()
+            };
             let received = receive(socket, room).await?;
             if received.is_empty() {
                 return Ok((buffer, 0));
@@ -147,7 +160,7 @@ impl Session {
         }
         parts.reverse();
         while !parts.is_empty() {
-            let encrypted = self.encrypt(&cut_segment(&mut parts, self.room.busy_bytes))?;
+            let encrypted = self.encrypt(cut_segment(&mut parts, self.room.busy_bytes))?;
             socket.send(encrypted).await?;
         }
         Ok(())
@@ -161,7 +174,7 @@ impl Session {
             parts.reverse();
             let segment = cut_segment(&mut parts, self.room.busy_bytes);
             taken = segment.iter().map(Bytes::len).sum();
-            self.unsent.replace(self.encrypt(&segment)?.into());
+            self.unsent.replace(self.encrypt(segment)?.into());
         }
         let buffers = self.unsent.borrow().iter().cloned().collect();
         let sent = socket.send_some(buffers, given_up).await?;
@@ -182,21 +195,30 @@ impl Session {
         let end = {
             let mut connection = self.connection.borrow_mut();
             connection.send_close_notify();
-            drain(&mut connection, SEGMENT_OVERHEAD_BYTES)?
+            drain(&mut connection)?
         };
         self.unsent.borrow_mut().extend(end);
         self.send(socket, Vec::new()).await
     }
 
-    fn encrypt(&self, segment: &[Bytes]) -> io::Result<Vec<Bytes>> {
+    /// Record by record, so that the copy that rustls makes of each is still in the CPU cache when it is collected.
+    fn encrypt(&self, mut segment: Vec<Bytes>) -> io::Result<Vec<Bytes>> {
         let mut connection = self.connection.borrow_mut();
-        let slices: Vec<IoSlice<'_>> = segment.iter().map(|part| IoSlice::new(part)).collect();
-        let plain_bytes: usize = segment.iter().map(Bytes::len).sum();
-        let taken = connection.writer().write_vectored(&slices)?;
-        if taken != plain_bytes {
-            return Err(io::Error::other(format!("TLS took {taken} of {plain_bytes} bytes")));
+        let segment_bytes: usize = segment.iter().map(Bytes::len).sum();
+        let mut output = Output(AlignedBuffer::with_stale_capacity(segment_bytes + SEGMENT_OVERHEAD_BYTES));
+        segment.reverse();
+        while !segment.is_empty() {
+            let record = cut_segment(&mut segment, RECORD_PLAIN_BYTES);
+            let slices: Vec<IoSlice<'_>> = record.iter().map(|part| IoSlice::new(part)).collect();
+            let plain_bytes: usize = record.iter().map(Bytes::len).sum();
+            let taken = connection.writer().write_vectored(&slices)?;
+            if taken != plain_bytes {
+                return Err(io::Error::other(format!("TLS took {taken} of {plain_bytes} bytes")));
+            }
+            output.collect(&mut connection)?;
         }
-        drain(&mut connection, plain_bytes + SEGMENT_OVERHEAD_BYTES)
+        let collected = Some(output.0.freeze()).filter(|collected| !collected.is_empty());
+        Ok(collected.into_iter().chain(drain(&mut connection)?).collect())
     }
 }
 
@@ -237,19 +259,19 @@ fn feed(connection: &mut Connection, ciphertext: &mut Bytes) -> io::Result<()> {
         .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-/// The pending output of rustls, which is usually at most `expected_bytes`.
-fn drain(connection: &mut Connection, expected_bytes: usize) -> io::Result<Vec<Bytes>> {
+/// The pending output of rustls.
+fn drain(connection: &mut Connection) -> io::Result<Vec<Bytes>> {
     let mut drained = Vec::new();
     while connection.wants_write() {
-        let mut output = Output(AlignedBuffer::with_stale_capacity(expected_bytes));
-        while connection.wants_write() && connection.write_tls(&mut output)? > 0 {}
+        let mut output = Output(AlignedBuffer::with_stale_capacity(SEGMENT_OVERHEAD_BYTES));
+        output.collect(connection)?;
         drained.push(output.0.freeze());
     }
     Ok(drained)
 }
 
 async fn flush(socket: &Socket, connection: &mut Connection) -> io::Result<()> {
-    let drained = drain(connection, SEGMENT_OVERHEAD_BYTES)?;
+    let drained = drain(connection)?;
     if drained.is_empty() {
         return Ok(());
     }
@@ -269,6 +291,13 @@ fn broken(error: io::Error) -> NoSession {
 
 /// Collects the output of rustls, up to its capacity.
 struct Output(AlignedBuffer);
+
+impl Output {
+    fn collect(&mut self, connection: &mut Connection) -> io::Result<()> {
+        while connection.wants_write() && connection.write_tls(self)? > 0 {}
+        Ok(())
+    }
+}
 
 impl Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
