@@ -14,8 +14,8 @@ use openlake_io::{Instant, blocking};
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// What one request asks of a holder: one drive read.
-const REQUEST_BYTES: u64 = 2 << 20;
+/// What one request asks of a holder: with four data shards, its whole share of a piece.
+const REQUEST_BYTES: u64 = 3 << 20;
 /// A holder that another can replace is late after this multiple of the usual latency.
 const LATE_FACTOR: u32 = 8;
 
