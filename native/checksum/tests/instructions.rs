@@ -41,7 +41,6 @@ fn no_instructions_change_a_digest() {
         "avx512",
         "gfni",
         "sha,gfni",
-        "sha,gfni",
         "sha,avx512",
         "sha avx512 AVX2",
         "sha,avx512,avx2,vpclmulqdq,gfni",
