@@ -93,8 +93,10 @@ pub use protocol::{
     ShardBytes, ShardName, Shows, SlotOwner, Space, StagePart, Step, Want, WriteId, behind_prefix, common_prefix_bytes,
     may_be_delete_marker,
 };
-pub use repair::change_log::{LogPosition, changes_in};
+pub use repair::change_log::{Change, ChangePage, LogPosition};
+pub use repair::dirty_keys::{DirtyKeys, DirtySet};
 pub use repair::gaps::HealProgress;
+pub use repair::queue::MISSED_LIMIT;
 pub use repair::scrub_progress::ScrubProgress;
 pub use repair::sync_point::SyncPoint;
 pub use versions::ReplacedManifest;

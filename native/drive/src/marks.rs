@@ -14,6 +14,7 @@ use crate::log::writer::LogWriter;
 use crate::marks::waiting::{Backlog, SWEEP_LENGTH, WaitingMarks};
 use crate::protocol::Key;
 use crate::repair::change_log::ChangeLog;
+use crate::repair::dirty_keys::DirtyKeys;
 use crate::shards::read::ShardReader;
 use crate::versions::{Entry, ReplacedManifests};
 use crate::volume::{DeviceParts, Volume};
@@ -39,6 +40,8 @@ pub(crate) struct Marks {
     sweep_at: Cell<usize>,
     backlog: Backlog,
     pub changes: ChangeLog,
+    pub tombstones: Rc<DirtyKeys>,
+    pub uploads: Rc<DirtyKeys>,
     /// Manifests whose parts are to be removed.
     pub replaced: RefCell<ReplacedManifests>,
     /// Keys of which the log holds nothing but the trace of a collected tombstone.
@@ -50,6 +53,8 @@ pub(crate) struct Marks {
 impl Marks {
     /// None yet.
     pub fn new(device: DeviceParts, records: RecordParts, reader: &Rc<ShardReader>) -> Marks {
+        let changes = ChangeLog::new(records.index.borrow().limit_bytes());
+        let dirty_keys = || Rc::new(DirtyKeys::new(changes.limit_bytes / 2));
         Marks {
             runtime: device.runtime.clone(),
             io: device.io.clone(),
@@ -63,7 +68,9 @@ impl Marks {
             unresolved: RefCell::default(),
             sweep_at: Cell::new(SWEEP_LENGTH),
             backlog: Backlog::default(),
-            changes: ChangeLog::new(records.index.borrow().limit_bytes()),
+            tombstones: dirty_keys(),
+            uploads: dirty_keys(),
+            changes,
             replaced: RefCell::default(),
             traces: RefCell::default(),
             traces_due: Cell::new(false),

@@ -4,13 +4,14 @@
 //! cross the network once; and the pace follows the load of the drive that is written to.
 //!
 //! A healer (`schedule.rs`) has four sources of work: a drive to backfill (all keys in order), hints and damaged blocks (single keys),
-//! the changes of the other drives during an outage, and a periodic anti-entropy comparison (everything else).
+//! the change logs of the other drives, and a periodic anti-entropy comparison (everything else).
 
 mod adoption;
 mod backfill;
 mod barrier;
 mod batch;
 mod catch_up;
+mod change_logs;
 mod collect;
 mod compare;
 pub(crate) mod context;

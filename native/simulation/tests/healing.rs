@@ -38,7 +38,11 @@ fn filled(count: usize, largest: u64, healing: HealOptions) -> (Cluster, BucketV
 }
 
 fn filled_of(shape: Shape, count: usize, largest: u64, healing: HealOptions) -> (Cluster, BucketView) {
-    let mut cluster = Cluster::new(7, (shape, 1), SimOptions::default(), History::default());
+    let cluster = Cluster::new(7, (shape, 1), SimOptions::default(), History::default());
+    fill(cluster, count, largest, healing)
+}
+
+fn fill(mut cluster: Cluster, count: usize, largest: u64, healing: HealOptions) -> (Cluster, BucketView) {
     cluster.set_healing(healing);
     cluster.start_all();
     assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());

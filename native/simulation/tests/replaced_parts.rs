@@ -6,6 +6,7 @@ use openlake_io::SimOptions;
 use openlake_object::{BucketView, CompletePart, Condition, HealOptions, Metadata, ObjectBody, PutTarget, Store};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
+use openlake_simulation::interceptor::Action;
 use openlake_simulation::shape::Shape;
 use openlake_simulation::value::{ValueBody, content};
 use std::cell::Cell;
@@ -27,6 +28,7 @@ fn with_objects(count: u64) -> (Cluster, BucketView) {
     };
     let mut cluster = Cluster::new(5, (shape, 1), SimOptions::default(), History::default());
     cluster.set_healing(HealOptions::default());
+    cluster.intercept();
     cluster.start_all();
     assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
     cluster.end_bootstrap();
@@ -150,4 +152,23 @@ fn parts_whose_removal_was_interrupted_are_found_within_a_quarter_of_an_hour() {
     assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
     cluster.run_for(Duration::from_secs(15 * 60));
     assert_eq!(parts(&mut cluster, bucket), [3; 4]);
+}
+
+#[test]
+fn a_sweep_reads_only_the_uploads_that_have_changed() {
+    let (mut cluster, bucket) = with_objects(2);
+    let read_by_next_sweep = |cluster: &mut Cluster| {
+        let rules = [0, 1].map(|number| {
+            let is_read = move |request: &Request| matches!(request, Request::Read { key: read, .. } if read.name == key(number));
+            cluster.intercept().add(Action::Pass, move |call| is_read(call.request))
+        });
+        cluster.run_for(Duration::from_secs(620));
+        rules.map(|rule| rule.has_matched())
+    };
+    assert_eq!(read_by_next_sweep(&mut cluster), [true, true]);
+    delete(&mut cluster, bucket, 1);
+    // The upload's record stays for an hour, so each sweep returns to it.
+    for _ in 0..2 {
+        assert_eq!(read_by_next_sweep(&mut cluster), [false, true]);
+    }
 }

@@ -7,6 +7,7 @@
 pub mod accepted;
 pub mod bugs;
 pub mod cache;
+pub mod catch_up;
 pub mod config;
 pub mod coordinator;
 pub mod decodable;

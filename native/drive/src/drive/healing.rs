@@ -5,6 +5,8 @@ use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::health::Health;
 use crate::protocol::{Answer, Ballot, Key, Record, ShardName, Want, WriteId};
+use crate::repair::change_log::{ChangePage, LogPosition};
+use crate::repair::dirty_keys::DirtyKeys;
 use crate::repair::gaps::HealProgress;
 use crate::repair::scrub_progress::ScrubProgress;
 use crate::repair::sync_point::SyncPoint;
@@ -107,6 +109,26 @@ impl Drive {
     /// Stores it durably.
     pub fn store_sync_point(&self, point: &SyncPoint) -> LocalBoxFuture<'_, Result<(), Answer>> {
         self.if_serving(self.parts().acceptor.keep_local(SyncPoint::key(), point.encode()))
+    }
+    /// The end of the drive's change log.
+    pub fn end_of_changes(&self) -> LogPosition {
+        self.parts().marks.changes.end(&self.parts().runtime)
+    }
+    /// A page of that log. `None`: it does not have the position.
+    pub fn changes_from(&self, from: LogPosition) -> Option<ChangePage> {
+        self.parts().marks.changes.page(from)
+    }
+    /// Whether it has grown so much that the logs of the other drives, which grow alike, should be read.
+    pub fn has_many_changes_since(&self, position: LogPosition) -> bool {
+        self.parts().marks.changes.has_many_since(position.offset)
+    }
+    /// The keys that may have a tombstone to collect.
+    pub fn dirty_tombstones(&self) -> Rc<DirtyKeys> {
+        self.parts().marks.tombstones.clone()
+    }
+    /// The names of the objects whose uploads may have left something behind, in the space of uploads.
+    pub fn dirty_uploads(&self) -> Rc<DirtyKeys> {
+        self.parts().marks.uploads.clone()
     }
     async fn local(&self, key: Key) -> Result<Option<Bytes>, Answer> {
         self.refuse_unless_serving().map_err(Answer::Failed)?;

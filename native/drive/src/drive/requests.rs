@@ -4,10 +4,10 @@ use crate::drive::Drive;
 use crate::drive::handoff::OWN_ROUTE;
 use crate::handoff::gate::{PageRequest, omitting};
 use crate::protocol::{
-    Answer, ClientRequest, ExpectedShard, Key, MAX_READ_NAMES, Request, Route, ShardName, Space, Verifier, Want, WriteId,
+    Answer, ClientRequest, Covers, ExpectedShard, Key, MAX_READ_NAMES, Request, Route, ScanRows, ShardName, Space, Verifier, Want, WriteId,
 };
 use crate::queries::copy::HeldBlocks;
-use crate::repair::change_log::CHANGE_LOG;
+use crate::repair::change_log::{CHANGE_LOG, ChangePage, LogPosition};
 use bytes::Bytes;
 use futures_util::future::{LocalBoxFuture, join_all, ready};
 
@@ -222,15 +222,10 @@ impl Drive {
                     let answer = Box::pin(queries.next_space(after)).await;
                     handoff.why_unsealed(route).unwrap_or(answer)
                 }
-                Request::HealScan {
-                    bucket,
-                    space,
-                    from,
-                    limit,
-                    ..
-                } if (bucket, space) == CHANGE_LOG => {
+                Request::HealScan { bucket, space, from, .. } if (bucket, space) == CHANGE_LOG => {
                     let backfilling = acceptor.state().backfilling.is_some();
-                    let (rows, covers) = parts.marks.changes.page(&parts.runtime, &from, limit as usize);
+                    let page = drive.changes_from(LogPosition::decode(&from).unwrap_or_else(|| drive.end_of_changes()));
+                    let (rows, covers) = (ScanRows::default(), page.map_or(Covers::End, ChangePage::into_covers));
                     Answer::Page { rows, covers, backfilling }
                 }
                 Request::HealScan {

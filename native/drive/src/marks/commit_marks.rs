@@ -3,7 +3,7 @@
 use crate::format::{MarkKind, MarkParts, Place, mark_bytes};
 use crate::marks::Marks;
 use crate::mutation::{Mutation, is_on};
-use crate::protocol::{Answer, Ballot, Key};
+use crate::protocol::{Answer, Ballot, Key, Kind, Space};
 use crate::space::Claim;
 use crate::versions::{Effect, Entry, Mark};
 use std::rc::Rc;
@@ -40,6 +40,12 @@ impl Marks {
         let (min_ballot, superseded) = (row.min_ballot(), row.set_mark(None));
         drop(index);
         self.changes.note(key, ballot);
+        if entry.head.kind == Kind::Tombstone {
+            self.tombstones.note((key.bucket, key.space), Some(&key.name));
+        }
+        if matches!(key.space, Space::Upload | Space::Part) || dropped.iter().any(|entry| entry.head.coding.manifest) {
+            self.uploads.note((key.bucket, Space::Upload), Some(key.placement_name()));
+        }
         if let Some(mark) = superseded {
             self.volume.space_mut().remove_live(mark.segment(), mark_bytes(key) as u64);
         }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 
 /// More keys than this are not recorded; a comparison with the other drives finds them.
-const MISSED_LIMIT: usize = 65_536;
+pub const MISSED_LIMIT: usize = 65_536;
 const DAMAGED_LIMIT: usize = 4_096;
 
 /// What waits to be healed on a drive.

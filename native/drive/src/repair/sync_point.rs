@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub struct SyncPoint {
     /// When the last comparison of all keys ended, in milliseconds since 1970.
     pub compared_ms: u64,
-    /// By slot. The drive holds what that drive has committed before the position, or a coordinator has a hint for it.
+    /// By slot. The drive holds what that drive has committed before the position.
     pub positions: BTreeMap<u8, LogPosition>,
 }
 

@@ -15,9 +15,13 @@ use crate::set::clocks::earliest_clock;
 use crate::write::traces::finish_removal;
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Head, Key, KeyState, Kind, Request, Shows, Space};
+use openlake_drive::{Answer, Ballot, DirtyKeys, Head, Key, KeyState, Kind, Request, ScanRow, Shows, Space};
+use std::rc::Rc;
 
-/// One walk over the drive's own keys.
+/// One in so many passes walks over all keys: daily.
+const FULL_EVERY: u64 = 24;
+
+/// One pass over the drive's own tombstones.
 pub(super) async fn collect(healer: &Healer) -> Result<(), HealError> {
     let set = healer.context.set_operation()?;
     // If a node doesn't answer, nothing can be collected anyway.
@@ -27,62 +31,72 @@ pub(super) async fn collect(healer: &Healer) -> Result<(), HealError> {
     let collector = Collector {
         context: &healer.context,
         now_ms,
+        dirty: healer.context.drive.dirty_tombstones(),
     };
     if !collector.raise_min_ballots().await? {
         return Ok(());
     }
-    let mut last = None;
-    loop {
-        let space = match healer.context.drive.handle(Request::NextSpace { after: last }).await {
-            Answer::Space(Some(space)) => space,
-            Answer::Space(None) => return Ok(()),
-            other => return Err(other.into()),
-        };
-        let (mut from, mut pending) = (Some(Bytes::new()), None);
-        while let Some(start) = from {
-            let to = healer
-                .context
-                .pace
-                .step(collector.collect_range(space, &start, &mut pending))
-                .await?;
-            healer.heal_waiting().await;
-            from = to.map(|name| after(&name));
-        }
-        last = Some(space);
-    }
+    collector.collect_dirty(healer).await.inspect_err(|_| collector.dirty.note_all())
 }
 
 struct Collector<'drive> {
     context: &'drive DriveContext,
     /// The time by which tombstones are old.
     now_ms: u64,
+    dirty: Rc<DirtyKeys>,
 }
 
 impl Collector<'_> {
-    /// Collects from a name on. Returns the last name looked at; `None`: the end of the space. `pending`: what the space has to keep, once
-    /// that was needed.
-    async fn collect_range(
+    async fn collect_dirty(&self, healer: &Healer) -> Result<(), HealError> {
+        let (context, dirty) = (self.context, self.dirty.take(FULL_EVERY));
+        let mut last = None;
+        while let Some(space) = context.space_after(last).await? {
+            last = Some(space);
+            let names = dirty.names_in(space);
+            let (mut from, mut pending) = (Some(Bytes::new()), None);
+            while let Some(start) = from {
+                let is_here = |name: &&Bytes| !context.has_left(&Key::new(space.0, space.1, Bytes::clone(name)));
+                let page = match names.map(|names| names.range(start.clone()..).find(is_here)) {
+                    None => context.pace.step(context.page(space, &start)).await,
+                    Some(Some(name)) => context.pace.step(context.rows(space, name, 1)).await,
+                    Some(None) => break,
+                };
+                let (rows, to) = page?;
+                if !context.pace.step(self.collect_rows(space, rows, &mut pending)).await? {
+                    self.dirty.note(space, None);
+                    break;
+                }
+                healer.heal_waiting().await;
+                from = to.map(|name| after(&name));
+            }
+        }
+        Ok(())
+    }
+
+    /// `pending`: what the space has to keep, once that was needed. False: it could not be read.
+    async fn collect_rows(
         &self,
         (bucket, space): (u64, Space),
-        from: &Bytes,
+        rows: Vec<ScanRow>,
         pending: &mut Option<Shows>,
-    ) -> Result<Option<Bytes>, HealError> {
-        let (rows, to) = self.context.page((bucket, space), from).await?;
+    ) -> Result<bool, HealError> {
         for row in rows {
-            if let Some(ballot) = self.collectable(&row.state)
-                && let Some(tombstone) = row.state.records.first()
-            {
+            let Some(tombstone) = row.state.records.iter().find(|head| is_garbage(head)) else {
+                continue;
+            };
+            if let Some(ballot) = self.collectable(&row.state) {
                 if pending.is_none() {
                     *pending = Box::pin(self.pending_in(bucket, space)).await.ok();
                 }
-                let Some(pending) = pending else { return Ok(None) };
-                if !pending.admits_head(tombstone) {
-                    let name = row.name;
-                    self.collect_key(Key { bucket, space, name }, ballot, tombstone).await?;
+                let Some(pending) = pending else { return Ok(false) };
+                let key = Key::new(bucket, space, row.name.clone());
+                if !pending.admits_head(tombstone) && self.collect_key(key, ballot, tombstone).await? {
+                    continue;
                 }
             }
+            self.dirty.note((bucket, space), Some(&row.name));
         }
-        Ok(to)
+        Ok(true)
     }
 
     /// Selects the tombstones that have yet to reach a remote. The bucket's record is read by quorum, as this node may have missed a link.
@@ -131,10 +145,11 @@ impl Collector<'_> {
         let age_ms = self.now_ms.saturating_sub(only.ballot.time_ms());
         let old = u128::from(age_ms) > self.context.options.grace.as_millis();
         let resolved = state.committed == Some(only.ballot) && state.backfilling.is_none();
-        (only.kind == Kind::Tombstone && !is_delete_marker(only) && old && resolved).then_some(only.ballot)
+        (is_garbage(only) && old && resolved).then_some(only.ballot)
     }
 
-    async fn collect_key(&self, key: Key, ballot: Ballot, tombstone: &Head) -> Result<(), HealError> {
+    /// Returns whether all drives have dropped the tombstone.
+    async fn collect_key(&self, key: Key, ballot: Ballot, tombstone: &Head) -> Result<bool, HealError> {
         let operation = self.context.operation(key.clone())?;
         let reads = operation.slots().map(|slot| {
             let want = openlake_drive::Want::Heads;
@@ -148,10 +163,10 @@ impl Collector<'_> {
         }
         // Nothing is collected while a drive is unavailable.
         if same < operation.quorum.slots() {
-            return Ok(());
+            return Ok(false);
         }
         if key.space == Space::Object && finish_removal(&operation, tombstone).await.is_err() {
-            return Ok(());
+            return Ok(false);
         }
         let drops = operation
             .slots()
@@ -161,9 +176,12 @@ impl Collector<'_> {
             .into_iter()
             .filter(|result| matches!(result, Ok(Answer::Ack)))
             .count();
-        if dropped == operation.quorum.slots() {
-            self.context.report(|status| status.collected += 1);
-        }
-        Ok(())
+        let is_collected = dropped == operation.quorum.slots();
+        self.context.report(|status| status.collected += u64::from(is_collected));
+        Ok(is_collected)
     }
+}
+
+fn is_garbage(head: &Head) -> bool {
+    head.kind == Kind::Tombstone && !is_delete_marker(head)
 }

@@ -7,7 +7,7 @@ use crate::write::duplicates::Duplicates;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use openlake_drive::{Ballot, Key};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
 /// Keys of hints and damaged blocks per step, and consecutive steps: enough for all hints that one node holds for another.
@@ -20,6 +20,8 @@ pub(crate) struct Healer {
     pub duplicates: Duplicates,
     /// Keys whose records are marked as lost. Hints and comparisons find them, also after a restart.
     pub marked: RefCell<BTreeSet<Key>>,
+    /// Keys that were taken from the queue of missed ones, and are neither healed nor put back yet.
+    in_hand: Cell<usize>,
 }
 
 impl Healer {
@@ -28,7 +30,20 @@ impl Healer {
             context,
             duplicates: Duplicates::default(),
             marked: RefCell::default(),
+            in_hand: Cell::new(0),
         }
+    }
+
+    pub fn queue_missed(&self, keys: Vec<Key>) {
+        if !keys.is_empty() {
+            self.context.drive.put_back(keys, &[]);
+            self.context.report_progress(self.in_hand.get());
+        }
+    }
+
+    /// Whether the drive lacks something that only its memory knows of.
+    pub fn has_missed(&self) -> bool {
+        self.in_hand.get() > 0 || self.context.drive.has_lost() || self.context.drive.heal_progress().missed > 0
     }
 
     /// Heals keys that were missed or are damaged. Those that could not be healed stay for the next time.
@@ -36,6 +51,8 @@ impl Healer {
         for _ in 0..STEPS_IN_A_ROW {
             let mut damaged = self.context.drive.take_damaged(KEYS_A_STEP);
             let missed = self.context.drive.take_missed(KEYS_A_STEP);
+            let taken = missed.len();
+            self.in_hand.update(|keys| keys + taken);
             // A key that is both waits for the next step: two healings of one key would disturb each other's staged bytes.
             let (twice, missed): (Vec<Key>, Vec<Key>) = missed.into_iter().partition(|key| damaged.contains(key));
             let is_last = damaged.len() < KEYS_A_STEP && missed.len() < KEYS_A_STEP;
@@ -69,6 +86,7 @@ impl Healer {
                 still.push(key);
             }
             self.context.drive.put_back(still_missed, &still_damaged);
+            self.in_hand.update(|keys| keys - taken);
             if is_last || is_stuck {
                 self.context.report_progress(0);
                 return;

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 /// As long as drives retain an overwritten single-part object.
 pub(crate) const PARTS_GRACE: Duration = Duration::from_secs(60);
+/// The default of [`HealOptions::busy_share`].
+pub(crate) const BUSY_SHARE: u32 = 30;
 
 /// How often healing looks for work, and how much of a drive's time it may take.
 #[derive(Clone, Debug)]
@@ -12,7 +14,7 @@ pub struct HealOptions {
     pub pause: Duration,
     /// Time between two comparisons of a drive with the others. A restart does not change their schedule.
     pub compare_every: Duration,
-    /// A drive that was cut off from its set for longer catches up at once. After a shorter outage it relies on hints.
+    /// A drive that was cut off from its set for longer catches up at once. After a shorter outage it counts as redundant.
     pub compare_after_outage: Duration,
     /// Time between two reads of everything that a drive holds, to find damaged blocks.
     pub scrub_every: Duration,
@@ -36,7 +38,7 @@ impl Default for HealOptions {
             collect_every: Duration::from_secs(3600),
             grace: Duration::from_secs(3600),
             parts_grace: PARTS_GRACE,
-            busy_share: 30,
+            busy_share: BUSY_SHARE,
         }
     }
 }

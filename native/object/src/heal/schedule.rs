@@ -2,7 +2,7 @@
 
 use crate::heal::adoption::{adopt, check_registration, register};
 use crate::heal::backfill::backfill;
-use crate::heal::catch_up::{CatchUp, read_ends};
+use crate::heal::catch_up::CatchUp;
 use crate::heal::collect::collect;
 use crate::heal::compare::compare;
 use crate::heal::context::DriveContext;
@@ -13,9 +13,10 @@ use crate::heal::slot_ownership::{announce_filled, wait_for_admission};
 use crate::heal::walk::KeyStates;
 use openlake_drive::DriveState;
 use openlake_io::Instant;
+use std::rc::Rc;
 
 pub(crate) struct Schedule {
-    healer: Healer,
+    healer: Rc<Healer>,
     /// The slot's registration was read.
     checked: bool,
     /// The registration names this drive.
@@ -25,7 +26,7 @@ pub(crate) struct Schedule {
     /// For a mutation: what was read from the others before the adoption.
     early: Vec<KeyStates>,
     /// `None` until it is read from the drive.
-    catch_up: Option<CatchUp>,
+    catch_up: Option<Rc<CatchUp>>,
     /// The drive may lack versions for which there is no hint.
     is_behind: bool,
     compare_at: Instant,
@@ -50,7 +51,7 @@ impl Schedule {
             retry_at: now,
             scrub: Scrub::new(now),
             collect_at: now.after(context.options.collect_every),
-            healer: Healer::new(context),
+            healer: Rc::new(Healer::new(context)),
         }
     }
 
@@ -118,13 +119,13 @@ impl Schedule {
         let catch_up = match &mut self.catch_up {
             Some(catch_up) => catch_up,
             empty => {
-                let catch_up = CatchUp::load(context).await?;
-                self.compare_at = catch_up.compare_at(context);
+                let catch_up = CatchUp::start(healer).await?;
+                self.compare_at = catch_up.compare_at();
                 empty.insert(catch_up)
             }
         };
         if let Some(min_ballot) = context.drive.heal_progress().backfilling {
-            catch_up.forget(context).await;
+            catch_up.note_gap();
             backfill(healer, min_ballot, &mut self.early).await?;
             self.filled_announced = false;
             return Ok(());
@@ -150,7 +151,7 @@ impl Schedule {
     /// Finds what hints did not: by catching up, and by a comparison if that is impossible or one is due.
     async fn synchronize(&mut self) -> Result<(), HealError> {
         let (healer, context) = (&self.healer, &self.healer.context);
-        let Some(catch_up) = &mut self.catch_up else { return Ok(()) };
+        let Some(catch_up) = &self.catch_up else { return Ok(()) };
         let (lost, had_outage) = (context.drive.take_lost(), context.drive.take_outage());
         if lost || had_outage {
             self.is_behind = true;
@@ -158,29 +159,28 @@ impl Schedule {
             context.report(|status| status.compared = false);
         }
         if lost {
-            // The hints that were dropped may be older than the sync point.
-            catch_up.forget(context).await;
+            // The keys that were dropped may have come from the logs.
+            catch_up.note_gap();
         }
         let now = context.coordinator.runtime.now();
         if now < self.retry_at {
             return Ok(());
         }
-        if self.is_behind && catch_up.run(healer).await? {
+        if self.is_behind && catch_up.run().await? {
+            healer.heal_waiting().await;
             healer.review_unrecoverable(true).await?;
         } else if self.is_behind || now >= self.compare_at {
-            let (ends, _) = read_ends(context).await?;
-            let compared = compare(healer).await;
+            let compared = catch_up.close_gaps(compare(healer)).await;
             if compared.is_err() {
                 self.retry_at = context.coordinator.after(context.options.pause * 10);
                 return compared;
             }
-            catch_up.note_compared(context, ends);
             self.compare_at = context.coordinator.after(context.options.compare_every);
         }
         self.is_behind = false;
         // The drive may have missed more meanwhile.
         context.report_progress(0);
         context.report(|status| status.compared |= !context.drive.has_lost());
-        catch_up.advance(healer).await
+        Ok(())
     }
 }

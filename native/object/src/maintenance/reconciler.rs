@@ -18,6 +18,7 @@ use crate::set::operation::Operation;
 use crate::set::redirect::following;
 use futures_util::future::{self, LocalBoxFuture};
 use openlake_drive::Key;
+use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,6 +81,7 @@ impl Reconciler {
             coordinator: &self.healing.coordinator,
             replaced: &self.replaced_uploads,
             is_ours: &|_| true,
+            passes: &HashMap::new(),
             least_age,
             may_go: &|_, _, replaced_for| replaced_for >= least_age,
         };

@@ -5,9 +5,10 @@ use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::{deleted, settings};
 use crate::cluster::handoff_record::refreshed_routing;
 use crate::heal::healing::{Healing, leads};
-use crate::heal::options::PARTS_GRACE;
+use crate::heal::options::{BUSY_SHARE, PARTS_GRACE};
 use crate::maintenance::replaced_parts::may_go;
-use crate::multipart::sweep::{ReplacedUploads, Sweep};
+use crate::multipart::sweep::{Pass, ReplacedUploads, Sweep};
+use crate::pacing::pace::Pace;
 use openlake_drive::Drive;
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -15,6 +16,8 @@ use std::time::Duration;
 
 /// Time between two sweeps.
 const SWEEP_EVERY: Duration = Duration::from_secs(600);
+/// One in so many sweeps looks at all uploads: daily.
+const FULL_EVERY: u64 = 144;
 /// Between two looks whether one is due.
 const PAUSE: Duration = Duration::from_secs(10);
 
@@ -35,12 +38,14 @@ async fn sweep_all(healing: &Healing, buckets: &Rc<Buckets>, replaced: &Replaced
     if led.is_empty() {
         return;
     }
+    let passes = led.iter().map(|(set, drive)| (*set, begin_pass(healing, drive))).collect();
     let routing = refreshed_routing(coordinator).await;
     let sweep = Sweep {
         coordinator,
         replaced,
         routing: &routing,
         is_ours: &|set| led.contains_key(&set),
+        passes: &passes,
         least_age: SWEEP_AGE,
         may_go: &|set, upload, replaced_for| {
             let drive = led.get(&set);
@@ -48,6 +53,7 @@ async fn sweep_all(healing: &Healing, buckets: &Rc<Buckets>, replaced: &Replaced
         },
     };
     let Ok(records) = list_live(buckets, &BucketQuery::ALL).await else {
+        passes.values().for_each(|pass| pass.next.note_all());
         return;
     };
     for (_, record) in records {
@@ -60,6 +66,15 @@ async fn sweep_all(healing: &Healing, buckets: &Rc<Buckets>, replaced: &Replaced
         if is_swept && bucket.age > DELETED_FOR {
             let _ = deleted::forget(coordinator, bucket.id).await;
         }
+    }
+}
+
+fn begin_pass(healing: &Healing, drive: &Drive) -> Pass {
+    let next = drive.dirty_uploads();
+    Pass {
+        objects: next.take(FULL_EVERY),
+        next,
+        pace: Pace::new(&healing.coordinator, drive, if drive.lacks_space() { 100 } else { BUSY_SHARE }),
     }
 }
 

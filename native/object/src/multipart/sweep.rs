@@ -9,11 +9,12 @@
 //! A sweep reads and changes only the set that it walks, and skips families whose home is elsewhere.
 
 use crate::error::StoreError;
-use crate::list::set_cursor::SetCursor;
+use crate::list::set_cursor::{SetCursor, after};
 use crate::metadata::link_mark::is_fetched;
 use crate::multipart::part::{upload_name, upload_of};
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
+use crate::pacing::pace::Pace;
 use crate::read::locate::{Need, locate};
 use crate::set::bucket_view::Versioning;
 use crate::set::coordinator::Coordinator;
@@ -21,7 +22,7 @@ use crate::set::operation::Operation;
 use crate::set::routing::Routing;
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Ballot, Head, Key, Space, WriteId, behind_prefix};
+use openlake_drive::{Ballot, DirtyKeys, DirtySet, Head, Key, Space, WriteId, behind_prefix};
 use openlake_io::Instant;
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -36,6 +37,13 @@ const COMPLETING_AGES: u64 = 24;
 /// Completed uploads whose object was replaced, and since when that is known.
 pub(crate) type ReplacedUploads = RefCell<HashMap<[u8; 16], Instant>>;
 
+/// Limits the sweep of a set to the objects whose uploads have changed, or were unfinished in the last pass.
+pub(crate) struct Pass {
+    pub objects: DirtySet,
+    pub next: Rc<DirtyKeys>,
+    pub pace: Pace,
+}
+
 /// What to sweep.
 pub(crate) struct Sweep<'sweep> {
     pub coordinator: &'sweep Rc<Coordinator>,
@@ -44,6 +52,8 @@ pub(crate) struct Sweep<'sweep> {
     pub routing: &'sweep Routing,
     /// Whether this core sweeps a set.
     pub is_ours: &'sweep dyn Fn(u32) -> bool,
+    /// By set. One without a pass is swept entirely, at full speed.
+    pub passes: &'sweep HashMap<u32, Pass>,
     /// Age at which a record counts as left behind.
     pub least_age: Duration,
     /// Whether the parts of an object can go earlier: set, upload, for how long it has been replaced.
@@ -66,16 +76,25 @@ impl Sweep<'_> {
                 sweep: self,
                 coordinator: self.coordinator,
                 set: set.id,
+                pass: self.passes.get(&set.id),
                 bucket,
                 is_deleted,
                 least_ms: self.least_age.as_millis() as u64,
             };
-            // If one upload or set cannot be swept, continue with the others.
-            for swept in [
-                sweeper.records(operation(Space::Upload)?, &mut removed).await,
-                sweeper.orphans(operation(Space::Part)?, &mut removed).await,
-            ] {
-                result = result.and(swept);
+            // A family may have become dirty before this set became its home.
+            if !layout.placements.moves.is_empty() {
+                sweeper.look_again(None);
+            }
+            let dirty = sweeper
+                .pass
+                .filter(|_| !is_deleted)
+                .and_then(|pass| pass.objects.names_in((bucket, Space::Upload)));
+            for object in dirty.map_or(vec![None], |names| names.iter().map(|name| Some(&name[..])).collect()) {
+                let prefix = object.map_or_else(Bytes::new, after);
+                // If one upload or set cannot be swept, continue with the others.
+                let records = sweeper.records(operation(Space::Upload)?, &prefix, &mut removed).await;
+                let swept = records.and(sweeper.orphans(operation(Space::Part)?, &prefix, &mut removed).await);
+                result = result.and(swept.inspect_err(|_| sweeper.look_again(object)));
             }
         }
         result.map(|()| removed)
@@ -86,12 +105,28 @@ struct Sweeper<'sweep> {
     sweep: &'sweep Sweep<'sweep>,
     coordinator: &'sweep Rc<Coordinator>,
     set: u32,
+    pass: Option<&'sweep Pass>,
     bucket: u64,
     is_deleted: bool,
     least_ms: u64,
 }
 
 impl Sweeper<'_> {
+    /// Has the next pass look at an object, or at all of the bucket.
+    fn look_again(&self, object: Option<&[u8]>) {
+        if let Some(pass) = self.pass {
+            pass.next.note((self.bucket, Space::Upload), object);
+        }
+    }
+
+    async fn paced<T>(&self, work: impl Future<Output = T>) -> T {
+        let work = Box::pin(work);
+        match self.pass {
+            Some(pass) => pass.pace.step(work).await,
+            None => work.await,
+        }
+    }
+
     fn age_ms(&self, head: &Head) -> u64 {
         self.coordinator.wall_ms().saturating_sub(head.origin.time_ms())
     }
@@ -108,23 +143,23 @@ impl Sweeper<'_> {
         }
     }
 
-    fn cursor(&self, set: &Rc<Operation>) -> SetCursor {
-        let cursor = SetCursor::new(set.clone(), Bytes::new(), Bytes::new());
+    fn cursor(&self, set: &Rc<Operation>, prefix: &Bytes) -> SetCursor {
+        let cursor = SetCursor::new(set.clone(), prefix.clone(), Bytes::new());
         match is_on(Mutation::SweepUnfiltered) {
             true => cursor,
             false => cursor.of_home(self.sweep.routing),
         }
     }
 
-    /// Looks at all records. Returns the first error, after all were looked at.
-    async fn records(&self, set: Rc<Operation>, removed: &mut usize) -> Result<(), StoreError> {
-        let mut cursor = self.cursor(&set);
+    /// Looks at all records with a prefix. Returns the first error, after all were looked at.
+    async fn records(&self, set: Rc<Operation>, prefix: &Bytes, removed: &mut usize) -> Result<(), StoreError> {
+        let mut cursor = self.cursor(&set, prefix);
         let mut result = Ok(());
-        while let Some((name, head)) = next_resolved(&mut cursor, &mut result).await? {
+        while let Some((name, head)) = self.paced(next_resolved(&mut cursor, &mut result)).await? {
             let Some((object, upload)) = upload_of(&name, Space::Upload) else {
                 continue;
             };
-            match self.record(&self.upload(&set, &object, upload), &head).await {
+            match self.paced(self.record(&self.upload(&set, &object, upload), &head)).await {
                 Ok(true) => *removed += 1,
                 Ok(false) | Err(StoreError::Moved) => {}
                 Err(error) => result = result.and(Err(error)),
@@ -136,6 +171,15 @@ impl Sweeper<'_> {
     async fn record(&self, id: &UploadId<'_>, head: &Head) -> Result<bool, StoreError> {
         let record = Upload::of_head(head)?;
         let is_old = self.age_ms(head) >= self.least_ms;
+        // Other states end with time alone, of which no drive takes note.
+        let is_stable = match record.state {
+            UploadState::Open => !is_fetched(head),
+            UploadState::Done { .. } => true,
+            _ => false,
+        };
+        if !is_stable {
+            self.look_again(Some(id.object));
+        }
         let is_orphan = match record.state {
             UploadState::Done { write_id, origin, .. } if !self.is_deleted => self.is_left_behind(id, write_id, origin, is_old).await?,
             // Its Abort reached too few drives.
@@ -187,6 +231,7 @@ impl Sweeper<'_> {
             self.sweep.replaced.borrow_mut().remove(&id.upload);
             return Ok(true);
         }
+        self.look_again(Some(id.object));
         if (self.sweep.may_go)(self.set, id.upload, replaced_for) {
             id.remove_parts(|_, _| true).await?;
         }
@@ -194,19 +239,20 @@ impl Sweeper<'_> {
     }
 
     /// Removes parts without a record. One of each upload is looked at, then all its parts go.
-    async fn orphans(&self, set: Rc<Operation>, removed: &mut usize) -> Result<(), StoreError> {
-        let mut cursor = self.cursor(&set);
+    async fn orphans(&self, set: Rc<Operation>, prefix: &Bytes, removed: &mut usize) -> Result<(), StoreError> {
+        let mut cursor = self.cursor(&set, prefix);
         let mut result = Ok(());
-        while let Some((name, head)) = next_resolved(&mut cursor, &mut result).await? {
+        while let Some((name, head)) = self.paced(next_resolved(&mut cursor, &mut result)).await? {
             let Some((object, upload)) = upload_of(&name, Space::Part) else {
                 continue;
             };
             cursor.skip_to(behind_prefix(&upload_name(&object, upload)).as_ref());
-            if self.age_ms(&head) < self.least_ms {
-                continue;
-            }
             let id = self.upload(&set, &object, upload);
-            let outcome = match Upload::read(&id.record()?).await {
+            let outcome = match self.paced(Upload::read(&id.record()?)).await {
+                Err(StoreError::NoSuchUpload) if self.age_ms(&head) < self.least_ms => {
+                    self.look_again(Some(&object));
+                    Ok(())
+                }
                 Err(StoreError::NoSuchUpload) => {
                     *removed += 1;
                     id.remove_parts(|_, _| true).await
