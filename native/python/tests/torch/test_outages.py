@@ -1,5 +1,6 @@
 """Saves while a node is paused, or while one of two erasure sets is unavailable."""
 
+import json
 import uuid
 
 import botocore.session
@@ -82,6 +83,44 @@ def test_a_commit_that_a_paused_node_repeats_does_not_undo_the_next_save(proxy, 
         forward(proxy.upstream, exchange)
     dcp.load(found := {"a": torch.tensor(9), "b": torch.tensor(9)}, storage_reader=StorageReader(prefix))
     assert found == load_file(prefix) == tensors
+
+
+def save_both(prefix, number, client=None, file=""):
+    dcp.save(tensors := {"a": torch.tensor(number)}, storage_writer=StorageWriter(prefix, client=client))
+    save_file(tensors, prefix + file, client=client)
+
+
+def load_both(prefix):
+    dcp.load(found := {"a": torch.tensor(0)}, storage_reader=StorageReader(prefix))
+    return found["a"].item(), load_file(prefix)["a"].item()
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+@pytest.mark.parametrize(("file", "other_file"), [("", "model.safetensors"), ("model.safetensors", "")])
+def test_a_delete_that_a_paused_node_repeats_spares_the_next_save(proxy, proxied, prefix, file, other_file):
+    save_both(prefix, 1, file=file)
+    delete_checkpoint(prefix, client=proxied)
+    assert not StorageReader(prefix).exists()
+    save_both(prefix, 2, proxied, other_file)
+    save_both(prefix, 3, file=file)
+    saved = list(proxied.list(prefix))
+    for exchange in [each for each in proxy.exchanges if each.method == "DELETE"]:
+        forward(proxy.upstream, exchange)
+    assert list(proxied.list(prefix)) == saved
+    assert load_both(prefix) == (3, 3)
+
+
+def test_a_commit_needs_no_multipart_upload_and_a_deletion_no_read(s3, bucket, origin, prefix):
+    def deny(**fields):
+        statement = {"Effect": "Deny", "Principal": "*", "Resource": f"arn:aws:s3:::{bucket}/*", **fields}
+        s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+
+    deny(Action="s3:PutObject", Condition={"Bool": {"s3:ObjectCreationOperation": "false"}})
+    save_both(prefix, 1)
+    assert load_both(prefix) == (1, 1)
+    deny(Action="s3:GetObject")
+    delete_checkpoint(prefix)
+    assert not list(origin.list(prefix + ".metadata"))
 
 
 @pytest.fixture(scope="module")

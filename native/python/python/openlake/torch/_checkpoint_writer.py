@@ -18,7 +18,6 @@ from torch.futures import Future
 
 from .. import Client, OpenLakeError
 from .._errors import failed
-from .._put_mode import putting
 from ._checkpoint_format import (
     DATA_NAME,
     METADATA_NAME,
@@ -31,6 +30,7 @@ from ._checkpoint_format import (
     leftovers_of,
     prefix_of,
 )
+from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, refuses_writes, write_under_any_name
 from ._process import client_or_default, error_code, progress_bar, warn_if_cache
 from ._tensors import batches, check_memory, is_plain
@@ -168,8 +168,8 @@ class StorageWriter(storage.StorageWriter):
             # They are not listed again, or the list would grow with each save that may not delete.
             remaining = []
             _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
-        with putting("once"):
-            written = client.put_from(prefix + METADATA_NAME, encode_metadata(metadata, names, {*unused, *remaining}))
+        encoded = encode_metadata(metadata, names, {*unused, *remaining})
+        written = commit_once(lambda: client.put_from(prefix + METADATA_NAME, encoded))
         try:
             if left := len(remaining) + len(delete_available(client, prefix, unused)):
                 _log.warning(
@@ -246,6 +246,6 @@ def delete_checkpoint(url: str, *, client: Client | None = None) -> list[str]:
     deleted = [prefix + METADATA_NAME] if METADATA_NAME in names else []
     # First, so that no reader finds a checkpoint that lacks data.
     if deleted:
-        client.delete(deleted[0])
+        delete_once(client, deleted[0])
     data = {name for name in names if DATA_NAME.fullmatch(name) or _OTHER_DATA_NAME.fullmatch(name)}
     return deleted + _delete_data(client, prefix, data, metadata)

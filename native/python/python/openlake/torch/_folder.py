@@ -10,6 +10,7 @@ from .. import Client
 from .._errors import denied, failed
 from .._model_files import BOUND_INDEX, CONFIG_NAME, bound_index, files_in_index, parse_config
 from .._weight_names import SHARD, whole_name
+from ._late_requests import delete_once
 from ._process import error_code, warn
 from ._shards import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, if_visible
 
@@ -48,7 +49,7 @@ class Folder:
         others = sorted(self.names.difference(saved))
         for name in [name for name in self.weights() if name not in saved]:
             try:
-                self.client.delete(self.prefix + name)
+                delete_once(self.client, self.prefix + name)
             except OSError as error:
                 problem = f"the model is saved, but the older {self.prefix}{name} cannot be deleted"
                 # Every reader ignores a shard that the index does not name.

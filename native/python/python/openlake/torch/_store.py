@@ -6,6 +6,7 @@ Files that must keep their names are invalidated first.
 """
 
 import contextlib
+import functools
 import hashlib
 import posixpath
 from collections.abc import Collection, Mapping
@@ -14,11 +15,11 @@ from .. import Client, ObjectInfo, _native
 from .._invalidation import exists, invalidate, invalidate_after, invalidate_unseen, is_invalidated
 from .._local_files import stat_with_checksum
 from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, files_in_index, parse_config
-from .._put_mode import putting
 from .._requests import find_link, is_replicated
 from .._threads import in_parallel
 from .._weight_names import INDEX, SHARD, listing_stems, rivals, superseded, whole_name
 from ._folder import Folder, inspect_folder
+from ._late_requests import commit_once, delete_once
 from ._process import Progress, warn
 from ._shards import INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME, if_visible
 from ._transfer import write_object
@@ -67,8 +68,8 @@ def _in_order(files: Mapping[str, Parts]) -> list[str]:
 
 
 def _write(client: Client, prefix: str, name: str, parts: Parts, advance: Progress | None) -> ObjectInfo:
-    with putting("once" if INDEX.fullmatch(name) else "replace"):
-        return write_object(client, prefix + name, parts, advance)
+    write = functools.partial(write_object, client, prefix + name, parts, advance)
+    return commit_once(write) if INDEX.fullmatch(name) else write()
 
 
 def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progress | None) -> list[ObjectInfo]:
@@ -87,7 +88,7 @@ def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progre
         with contextlib.suppress(OSError):
             # The write that failed may have taken effect.
             for name in shards[: len(written) + 1] + ([INDEX_NAME] if needs_placeholder else []):
-                client.delete(prefix + name)
+                delete_once(client, prefix + name)
         raise
     return written
 
@@ -182,7 +183,7 @@ def _remove_superseded(client: Client, prefix: str, saved: Collection[str], befo
     # Readers prefer a single file to an index, and ignore shards that no index names.
     for name in sorted(set(before).difference(saved), key=lambda name: bool(SHARD.fullmatch(name))):
         try:
-            client.delete(prefix + name)
+            delete_once(client, prefix + name)
         except OSError as error:
             if not SHARD.fullmatch(name):
                 raise
