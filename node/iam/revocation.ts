@@ -25,8 +25,11 @@ export async function changeOrRevoke({ name }: Operation, form: Form, { revocati
     // An intent cannot carry an expiration.
     const isRevocation = isDeletion || (status === 'Inactive' && !form.has('Expiration'));
     const isOutage = error instanceof EngineError && error.code === 'ServiceUnavailable';
+    if (!isRevocation || !isOutage) throw error;
     // The dry run checks that the key belongs to the user for whom the caller is authorized.
-    const outcome = isRevocation && isOutage ? outcomeOf(dryRun) : undefined;
+    const outcome = outcomeOf(dryRun);
+    // The retry of an interrupted deletion gets NoSuchEntity, but only once the key is refused.
+    if (outcome === undefined && (await revocations.enforceDeletion(accessKey))) return dryRun();
     if (outcome === undefined || !(await revocations.revoke(accessKey, { isDeletion }))) throw error;
     return outcome;
   }

@@ -8,7 +8,8 @@
 import { randomInt } from 'node:crypto';
 import { pause } from '../engine/clock.ts';
 import { EngineError, unless } from '../engine/errors.ts';
-import type { Identities } from './identities.ts';
+import { type Identities, ownerOfKey } from './identities.ts';
+import { isKey, KEY } from './signers.ts';
 import { DEFAULT_LIMIT_BYTES } from './store/capacity.ts';
 import { Committer } from './store/committer.ts';
 import { HiddenSettings, type StorePrimitives } from './store/hidden-settings.ts';
@@ -39,6 +40,8 @@ export class IdentityStore {
   /** For how many intervals each pending task has been unchanged, by its key and progress. */
   #idle = new Map<string, number>();
   #intervals = 0;
+  /** Tasks that this node took over and could not complete, by `keyOfTask`. */
+  #stalled = new Set<string>();
 
   constructor(primitives: StorePrimitives, options: Options = {}) {
     const { limitBytes = DEFAULT_LIMIT_BYTES, backOff = () => pause(randomInt(MAX_BACKOFF_MS)) } = options;
@@ -63,6 +66,16 @@ export class IdentityStore {
   /** The identities as this node last read them. */
   get cached(): Identities {
     return this.#replica.cached.identities;
+  }
+
+  /** The access keys that are gone from the cached identities, but whose records may still be in force. */
+  unfinishedDeletions(which: 'all' | 'stalled'): readonly string[] {
+    const { tasks, identities } = this.#replica.cached;
+    return tasks
+      .filter((task) => which === 'all' || this.#stalled.has(keyOfTask(task)))
+      .flatMap(({ records }) => (typeof records === 'string' ? [] : records.filter(isKey)))
+      .map((name) => name.slice(KEY.length))
+      .filter((key) => ownerOfKey(identities, key) === undefined);
   }
 
   /**
@@ -106,14 +119,25 @@ export class IdentityStore {
   async maintain(onError: (error: unknown) => void): Promise<void> {
     const pending = await this.#replica.peek();
     this.#runner.prune(pending);
+    this.#stalled = new Set(pending.tasks.map(keyOfTask).filter((key) => this.#stalled.has(key)));
     const abandoned = this.#abandoned(pending.tasks);
     if (abandoned.size > 0 || pending.isLegacy || this.#intervals % REFRESH_INTERVALS === 0) {
       const state = await this.#replica.read();
-      for (const task of state.tasks) if (abandoned.has(keyOfTask(task))) this.#runner.complete(task, state).catch(onError);
+      for (const task of state.tasks) if (abandoned.has(keyOfTask(task))) this.#takeOver(task, state).catch(onError);
     }
     this.#intervals += 1;
     if (this.#runner.hasProgress(pending.tasks) || (pending.isLegacy && (await this.#settings.mayUsePages())))
       await this.#committer.commit();
+  }
+
+  async #takeOver(task: Task, state: State): Promise<void> {
+    try {
+      await this.#runner.complete(task, state);
+      this.#stalled.delete(keyOfTask(task));
+    } catch (error) {
+      this.#stalled.add(keyOfTask(task));
+      throw error;
+    }
   }
 
   #abandoned(tasks: readonly Task[]): ReadonlySet<string> {

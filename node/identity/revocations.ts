@@ -14,12 +14,14 @@ const LISTING_INTERVALS = 30;
 
 const PREFIX = HIDDEN + KEY;
 
+type Store = Pick<IdentityStore, 'change' | 'unfinishedDeletions'>;
+
 export class Revocations {
   readonly #primitives: RevocationPrimitives;
-  readonly #store: Pick<IdentityStore, 'change'>;
+  readonly #store: Store;
   #intervals = 0;
 
-  constructor(primitives: RevocationPrimitives, store: Pick<IdentityStore, 'change'>) {
+  constructor(primitives: RevocationPrimitives, store: Store) {
     this.#primitives = primitives;
     this.#store = store;
   }
@@ -27,6 +29,11 @@ export class Revocations {
   /** True: no reachable node serves the key any more. False: nothing was stored. */
   revoke(accessKey: string, options: { readonly isDeletion: boolean }): Promise<boolean> {
     return this.#primitives.revokeSigner(PREFIX + accessKey, options);
+  }
+
+  /** Like `revoke`, for a key whose deletion was committed just before the outage. False for any other key. */
+  async enforceDeletion(accessKey: string): Promise<boolean> {
+    return this.#store.unfinishedDeletions('all').includes(accessKey) && (await this.revoke(accessKey, { isDeletion: true }));
   }
 
   /** The identities as they will be once the revocations that this node knows of are complete. */
@@ -48,7 +55,12 @@ export class Revocations {
   async maintain(): Promise<void> {
     this.#intervals += 1;
     const pending = await this.#primitives.listRevocations({ isForced: this.#intervals % LISTING_INTERVALS === 0 });
-    const results = await Promise.allSettled(pending.map((intent) => this.#complete(intent)));
+    // No call lists these keys any more, so nobody else would revoke them.
+    const deleted = this.#store.unfinishedDeletions('stalled').filter((key) => !pending.some((intent) => keyOf(intent) === key));
+    const results = await Promise.allSettled([
+      ...deleted.map((key) => this.revoke(key, { isDeletion: true })),
+      ...pending.map((intent) => this.#complete(intent)),
+    ]);
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 

@@ -1,6 +1,7 @@
 /** IAM while its store accepts no change: which calls become intents, and how these are completed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import type { RawRevocation } from '../../../node/engine/addon.ts';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
@@ -12,11 +13,11 @@ import { memoryIam, type Result } from './iam-fixture.ts';
 
 /** Alice has a key, and the store has just become read-only. */
 async function outage() {
-  const cluster = { isDown: false, takesIntents: true, intents: [] as RawRevocation[] };
+  const cluster = { isDown: false, commits: false, takesIntents: true, intents: [] as RawRevocation[] };
   const wrap = (memory: Primitives): Primitives => ({
     ...memory,
     async writeBucketSettings(...write) {
-      if (cluster.isDown) throw new EngineError('ServiceUnavailable', 'not stored');
+      if (cluster.isDown && (!cluster.commits || write[1] === 'signer')) throw new EngineError('ServiceUnavailable', 'not stored');
       await memory.writeBucketSettings(...write);
     },
     async revokeSigner(bucket, { isDeletion }) {
@@ -79,4 +80,37 @@ test('an activation completes the intents first, and a node that listed them ear
   cluster.intents = listed;
   await revocations.maintain();
   assert.equal(await isActive(), true);
+});
+
+/** The deletion of the key is committed, but has left neither a record nor an intent, as if its node had crashed. */
+async function interruptedDeletion() {
+  const state = await outage();
+  Object.assign(state.cluster, { commits: true, takesIntents: false });
+  assert.match(await state.iam.refusal('DeleteAccessKey', state.key), /^503.*is stored/);
+  Object.assign(state.cluster, { commits: false, takesIntents: true });
+  return state;
+}
+
+test('the retry of an interrupted deletion revokes that key, and no other', async () => {
+  const { cluster, iam, key } = await interruptedDeletion();
+  assert.match(await iam.refusal('DeleteAccessKey', { ...key, AccessKeyId: 'A'.repeat(20) }), /^503/);
+  assert.match(await iam.refusal('DeleteAccessKey', key), /^404 NoSuchEntity/);
+  assert.deepEqual(
+    cluster.intents.map(({ bucket }) => bucket.endsWith(key.AccessKeyId)),
+    [true],
+  );
+});
+
+test('an interrupted deletion that nobody retries gets one intent, once its takeover has failed', async () => {
+  const { cluster, iam, revocations } = await interruptedDeletion();
+  await revocations.maintain();
+  assert.equal(cluster.intents.length, 0);
+  for (let round = 0; round < 6; round += 1) {
+    await Promise.allSettled([iam.identities.maintain(() => undefined), revocations.maintain()]);
+    await setImmediate();
+  }
+  assert.equal(cluster.intents.length, 1);
+  cluster.isDown = false;
+  await revocations.maintain();
+  assert.equal(cluster.intents.length, 0);
 });
