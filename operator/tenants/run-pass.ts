@@ -81,7 +81,10 @@ async function work<Spec extends TenantSpec, Status extends TenantStatus>(
 ): Promise<Outcome<Status> | 'gone'> {
   const { namespace, spec } = tenant;
   if (lookup.kind === 'unusable' && lookup.forRevocations !== undefined)
-    await of.kind.revokeKeys?.(tenant, lookup.forRevocations, { isDeleted });
+    return {
+      ...unchanged(status, lookup.finding),
+      events: (await of.kind.revokeKeys?.(tenant, lookup.forRevocations, { isDeleted })) ?? [],
+    };
   if (lookup.kind === 'unusable' && !(isDeleted && lookup.isGone)) return unchanged(status, lookup.finding);
   if (!isDeleted && lookup.kind === 'found') {
     // Before anything is made that would have to be removed.

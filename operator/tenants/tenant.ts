@@ -45,7 +45,11 @@ export type TenantKind<Spec, Status> = {
   /** Revokes the namespace's access once the cluster no longer allows it. */
   readonly close?: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<void>;
   /** Revokes the access keys that are due, while the cluster accepts no other change. */
-  readonly revokeKeys?: (tenant: Tenant<Spec, Status>, storage: StorageClient, state: { readonly isDeleted: boolean }) => Promise<void>;
+  readonly revokeKeys?: (
+    tenant: Tenant<Spec, Status>,
+    storage: StorageClient,
+    state: { readonly isDeleted: boolean },
+  ) => Promise<readonly TenantEvent[]>;
   /** Removes what the resource created. Returns what it waits for, if anything. */
   readonly remove: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<Removal>;
   /** Records that the cluster was deleted, with everything that the resource created in it. */

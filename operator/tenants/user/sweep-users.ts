@@ -39,9 +39,10 @@ export async function sweepUsers(cluster: OpenLakeCluster, context: SweepContext
   const { storage, failed } = context;
   const due = await findDue(cluster, context);
   const batch = due.slice(0, USERS_PER_SWEEP);
-  const withKeys = batch.filter(({ user, isOrphan }) => isOrphan && user.hasActiveKeys);
+  // Not only of the batch: while a set is down no lockout succeeds, so the batch hardly advances.
+  const withKeys = due.filter(needsDeactivation);
   // First, as it also works when the cluster has no room for another policy.
-  const keyErrors = await tryEach(withKeys, failed, ({ user }) => deactivateKeys(storage, user.name));
+  const keyErrors = await tryEach(withKeys.slice(0, USERS_PER_SWEEP), failed, ({ user }) => deactivateKeys(storage, user.name));
   let hasProgressed = false;
   const lockOutErrors = await tryEach(batch, failed, async ({ user, isOrphan }) => {
     await lockOut(storage, user.name);
@@ -51,9 +52,13 @@ export async function sweepUsers(cluster: OpenLakeCluster, context: SweepContext
     if (isOrphan) context.onOrphan(user);
   });
   const errors = [...keyErrors.values(), ...lockOutErrors.values()];
-  const hasMore = hasProgressed && due.length > batch.length;
+  const hasMore = (hasProgressed && due.length > batch.length) || (keyErrors.size === 0 && withKeys.length > USERS_PER_SWEEP);
   if (errors.length > 0 && !hasMore) throw errors[0];
   return hasMore;
+}
+
+function needsDeactivation({ user, isOrphan }: Due): boolean {
+  return isOrphan && user.hasActiveKeys;
 }
 
 /** Those whose lockout has failed come last, in the order of their failures. */
@@ -66,7 +71,8 @@ async function findDue(cluster: OpenLakeCluster, context: SweepContext): Promise
   for (const name of failed) if (!names.has(name)) failed.delete(name);
   const due: Due[] = [];
   for (const [namespace, members] of Map.groupBy(usable, (user) => user.namespace)) {
-    if (due.length > USERS_PER_SWEEP + failed.size) break;
+    if (due.filter(needsDeactivation).length > USERS_PER_SWEEP + failed.size) break;
+    if (due.length > USERS_PER_SWEEP + failed.size && !members.some((user) => user.hasActiveKeys)) continue;
     const orphans = await findOrphans(cluster, { namespace, members }, context);
     const isOpen = await isAllowed(cluster, namespace, context.client);
     for (const user of members) if (orphans.has(user) || !(isOpen || user.isLockedOut)) due.push({ user, isOrphan: orphans.has(user) });

@@ -49,8 +49,9 @@ export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus>
     revokeKeys: async (user, storage, { isDeleted }) => {
       const [userName, { oldKey }] = [userNameOf(user), user.status];
       const ended = oldKey !== undefined && Date.parse(oldKey.until) <= context.nowMs() ? oldKey.accessKeyId : undefined;
-      if ((isDeleted || ended !== undefined) && (await findUser(storage, userName))?.namespace === user.namespace)
-        await deleteKeys(storage, userName, (key) => isDeleted || key === ended);
+      if ((!isDeleted && ended === undefined) || (await findUser(storage, userName))?.namespace !== user.namespace) return [];
+      const revoked = await deleteKeys(storage, userName, (key) => isDeleted || key === ended);
+      return revoked.map((key) => ({ type: 'Normal', reason: 'KeysEnded', message: `revoked the access key ${key}` }));
     },
     remove: async (user, { storage }) => {
       const userName = userNameOf(user);
@@ -268,9 +269,10 @@ async function createKeys(storage: StorageClient, UserName: string): Promise<Key
   return { accessKeyId, secretKey };
 }
 
-async function deleteKeys(storage: StorageClient, UserName: string, isDue: (key: string) => boolean): Promise<void> {
-  for (const AccessKeyId of await listAll(storage, 'ListAccessKeys', 'AccessKeyId', { UserName }))
-    if (isDue(AccessKeyId)) await unlessMissing(storage.iam('DeleteAccessKey', { UserName, AccessKeyId }));
+async function deleteKeys(storage: StorageClient, UserName: string, isDue: (key: string) => boolean): Promise<readonly string[]> {
+  const due = (await listAll(storage, 'ListAccessKeys', 'AccessKeyId', { UserName })).filter(isDue);
+  for (const AccessKeyId of due) await unlessMissing(storage.iam('DeleteAccessKey', { UserName, AccessKeyId }));
+  return due;
 }
 
 /** Access keys are deleted first, which revokes all access. */

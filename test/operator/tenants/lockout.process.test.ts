@@ -58,6 +58,7 @@ for (const reason of ['SetsUnavailable', 'SetsUnknown'] as const) {
       await eventually(async () => (await mayList(client, 'data').catch(String)).toString().startsWith('InvalidAccessKeyId'));
     assert.equal(await mayList(tenants.clientOf(rotated), 'data'), true);
     assert.notEqual(store.get(deleted), undefined);
+    await eventually(() => tenants.events.filter((event) => event.startsWith('KeysEnded')).length === 2);
   });
 }
 

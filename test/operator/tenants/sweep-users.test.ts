@@ -42,7 +42,12 @@ test('one user without a resource among 20,000 is found with a request for each 
 });
 
 const listNothing: KubeClient['request'] = async () => ({ items: [] });
-const member = (UserName: string) => ({ UserName, Namespace: 'team', IsLockedOut: 'false', HasActiveKeys: 'true' });
+const member = (UserName: string, active: ReadonlySet<string>) => ({
+  UserName,
+  Namespace: UserName.split('.')[0],
+  IsLockedOut: 'false',
+  HasActiveKeys: String(active.has(UserName)),
+});
 
 for (const [action, failing] of [
   ['PutUserPolicy', 1],
@@ -51,10 +56,12 @@ for (const [action, failing] of [
 ] as const) {
   test(`${failing} users for whom ${action} keeps failing do not block the lockout of others`, async () => {
     const names = Array.from({ length: failing + 3 }, (_, index) => `team.job-${index}`);
-    const lockedOut = new Set<string>();
+    const [lockedOut, active] = [new Set<string>(), new Set(names)];
     const iam: StorageClient['iam'] = async (asked, { UserName = '' } = {}) => {
-      if (asked === listNamespaceUsers.name) return buildXml('Users', { member: names.filter((name) => !lockedOut.has(name)).map(member) });
+      if (asked === listNamespaceUsers.name)
+        return buildXml('Users', { member: names.filter((name) => !lockedOut.has(name)).map((name) => member(name, active)) });
       if (asked === action && names.indexOf(UserName) < failing) throw new AwsError({ status: 503, code: '', message: 'unavailable' });
+      if (asked === 'ListAccessKeys') active.delete(UserName);
       return '';
     };
     const cluster = { metadata: { namespace: 'team', name: 'lake' }, spec: {} } as OpenLakeCluster;
@@ -70,3 +77,26 @@ for (const [action, failing] of [
     await assert.rejects(sweepUsers(cluster, context), /unavailable/);
   });
 }
+
+test('while no lockout succeeds, the keys of all orphans are deactivated before the first backoff', async () => {
+  const names = ['a', 'b', 'c'].flatMap((team) => Array.from({ length: 250 }, (_, index) => `${team}.job-${index}`));
+  const active = new Set(names);
+  const iam: StorageClient['iam'] = async (asked, { UserName = '' } = {}) => {
+    if (asked === listNamespaceUsers.name) return buildXml('Users', { member: names.map((name) => member(name, active)) });
+    if (asked === 'PutUserPolicy') throw new AwsError({ status: 503, code: '', message: 'unavailable' });
+    if (asked === 'UpdateAccessKey') active.delete(UserName);
+    return asked === 'ListAccessKeys' ? buildXml('Keys', { member: [{ AccessKeyId: 'key' }] }) : '';
+  };
+  const cluster = { metadata: { namespace: 'home', name: 'lake' }, spec: {} } as OpenLakeCluster;
+  const context: SweepContext = {
+    client: { request: listNothing } as KubeClient,
+    storage: { iam } as StorageClient,
+    cachedUsers: () => [],
+    failed: new Set(),
+    onOrphan: () => assert.fail('no user is locked out'),
+  };
+  await assert.rejects(async () => {
+    for (let hasMore = true; hasMore; ) hasMore = await sweepUsers(cluster, context);
+  }, /unavailable/);
+  assert.equal(active.size, 0);
+});
