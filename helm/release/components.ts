@@ -6,16 +6,20 @@ import { RUST_TARGET } from './binaries.ts';
 import { type ImageName, readImage } from './images.ts';
 import { outputOf, type Workspace } from './workspace.ts';
 
+/** A distribution's advisories name its release and the source package, such as glibc for libc6. */
+export type Origin = { readonly distribution: string; readonly release: string; readonly source: string; readonly sourceVersion: string };
+
 export type Component = {
   readonly name: string;
   readonly version: string;
   /** The package URL, by which scanners look up vulnerabilities. */
   readonly purl: string;
+  /** What they use instead for software that comes from no package manager. */
+  readonly cpe?: string;
   /** An SPDX expression. Debian packages have only texts. */
   readonly license: string | undefined;
   readonly texts: readonly string[];
-  /** Where the source of exactly this Debian package is kept. */
-  readonly sourceUrl?: string;
+  readonly origin?: Origin;
 };
 
 /** Also of the code that a package has vendored, such as the C sources of mimalloc. */
@@ -133,21 +137,26 @@ function headAndTexts(record: string): { readonly head: string; readonly texts: 
   return { head, texts: lines.length === 0 ? [] : [lines.join('\n')] };
 }
 
+function debianPackage(record: string): Component {
+  const { head, texts } = headAndTexts(record);
+  const fields = head.replaceAll(/[()]/g, '').split(' ');
+  const [distribution = '', release = '', name = '', version = '', architecture, source = name, sourceVersion = version] = fields;
+  const upstream = encodeURIComponent(`${source}@${sourceVersion}`);
+  const qualifiers = `arch=${architecture}&distro=${distribution}-${release}&upstream=${upstream}`;
+  const purl = `pkg:deb/${distribution}/${encodeURIComponent(name)}@${encodeURIComponent(version)}?${qualifiers}`;
+  return { name, version, purl, license: undefined, texts, origin: { distribution, release, source, sourceVersion } };
+}
+
 /** Node.js, the Debian packages, and those of `dependencies` that an image has. */
 export function imageContents(workspace: Workspace, image: ImageName, dependencies: readonly Component[]): readonly Component[] {
   const script = [NODE, "printf '\\0'", NPM_PACKAGES, DEBIAN_PACKAGES].join('\n');
   const [node = '', lock = '', ...records] = readImage(workspace, image, script).split('\0');
   const installed = new Set(lockEntries(lock).map(({ name, version }) => `${name} ${version}`));
-  const packages = records.map(headAndTexts).map(({ head, texts }) => {
-    const [distribution, release, name = '', version = '', architecture, source = name, sourceVersion = version] = head.split(' ');
-    const sourceUrl = `https://snapshot.debian.org/package/${source}/${encodeURIComponent(sourceVersion.replaceAll(/[()]/g, ''))}/`;
-    const purl = `pkg:deb/${distribution}/${name}@${encodeURIComponent(version)}?arch=${architecture}&distro=${distribution}-${release}`;
-    return { name, version, purl, license: undefined, texts, ...(distribution === 'debian' && { sourceUrl }) };
-  });
   const { head: nodeVersion, texts } = headAndTexts(node);
+  const cpe = `cpe:2.3:a:nodejs:node.js:${nodeVersion}:*:*:*:*:*:*:*`;
   return [
-    { name: 'node', version: nodeVersion, purl: `pkg:generic/node@${nodeVersion}`, license: 'MIT', texts },
+    { name: 'node', version: nodeVersion, purl: `pkg:generic/node@${nodeVersion}`, cpe, license: 'MIT', texts },
     ...dependencies.filter(({ name, version }) => installed.has(`${name} ${version}`)),
-    ...packages,
+    ...records.map(debianPackage),
   ];
 }
