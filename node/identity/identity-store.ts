@@ -30,6 +30,9 @@ const MAX_BACKOFF_MS = 40;
 /** The id of the entity that a call is about. Undefined: it is not found, perhaps because of an unfinished deletion or rename. */
 type About = (identities: Identities) => string | undefined;
 
+/** An access key that is deleted or inactive in the identities, but whose record may still be in force. */
+type UnfinishedRevocation = { readonly accessKey: string; readonly isDeletion: boolean };
+
 type Options = { readonly limitBytes?: number; readonly backOff?: () => Promise<void> };
 
 export class IdentityStore {
@@ -59,7 +62,7 @@ export class IdentityStore {
   async read(about?: About): Promise<Identities> {
     const state = await this.#replica.read();
     const own = about === undefined || state.tasks.length === 0 ? [] : tasksAbout([about(state.identities)], state).filter(namesItsRecords);
-    if (own.length > 0) await unless('any', this.#complete(own, state));
+    if (own.length > 0) await this.#tryToComplete(own, state);
     return state.identities;
   }
 
@@ -68,14 +71,22 @@ export class IdentityStore {
     return this.#replica.cached.identities;
   }
 
-  /** The access keys that are gone from the cached identities, but whose records may still be in force. */
-  unfinishedDeletions(which: 'all' | 'stalled'): readonly string[] {
-    const { tasks, identities } = this.#replica.cached;
-    return tasks
-      .filter((task) => which === 'all' || this.#stalled.has(keyOfTask(task)))
-      .flatMap(({ records }) => (typeof records === 'string' ? [] : records.filter(isKey)))
-      .map((name) => name.slice(KEY.length))
-      .filter((key) => ownerOfKey(identities, key) === undefined);
+  /** According to the cached identities. */
+  isBeingDeleted(key: string): boolean {
+    const state = this.#replica.cached;
+    return state.tasks.some((task) => revocationsOf(task, state).some(({ accessKey, isDeletion }) => isDeletion && accessKey === key));
+  }
+
+  /** The revocations that this node cannot complete. It tries and reads once more, because a stale answer would undo an activation. */
+  async stalledRevocations(exceptKeys: ReadonlySet<string>): Promise<readonly UnfinishedRevocation[]> {
+    const stalledOf = (task: Task, state: State): readonly UnfinishedRevocation[] =>
+      this.#stalled.has(keyOfTask(task)) ? revocationsOf(task, state).filter(({ accessKey }) => !exceptKeys.has(accessKey)) : [];
+    const { cached } = this.#replica;
+    const tasks = cached.tasks.filter((task) => stalledOf(task, cached).length > 0);
+    if (tasks.length === 0) return [];
+    await this.#tryToComplete(tasks, cached);
+    const latest = await this.#replica.read();
+    return tasks.flatMap((task) => stalledOf(task, latest));
   }
 
   /**
@@ -130,6 +141,10 @@ export class IdentityStore {
       await this.#committer.commit();
   }
 
+  async #tryToComplete(tasks: readonly Task[], state: State): Promise<void> {
+    await Promise.all(tasks.map((task) => unless('any', this.#takeOver(task, state))));
+  }
+
   async #takeOver(task: Task, state: State): Promise<void> {
     try {
       await this.#runner.complete(task, state);
@@ -156,6 +171,14 @@ export class IdentityStore {
 /** A legacy document shows progress only by a shorter list. */
 function progressOf(task: Task): string {
   return `${keyOfTask(task)} ${task.heartbeat} ${task.records.length}`;
+}
+
+function revocationsOf({ records }: Task, { identities }: State): readonly UnfinishedRevocation[] {
+  return (typeof records === 'string' ? [] : records.filter(isKey)).flatMap((name) => {
+    const accessKey = name.slice(KEY.length);
+    const key = ownerOfKey(identities, accessKey)?.keys.find(({ id }) => id === accessKey);
+    return key?.isActive === true ? [] : [{ accessKey, isDeletion: key === undefined }];
+  });
 }
 
 function namesItsRecords({ records }: Task): boolean {

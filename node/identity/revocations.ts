@@ -3,6 +3,7 @@
  * refuses the key. Any node makes the ordinary change once it can, and only then removes the intent.
  */
 import type { RawRevocation } from '../engine/addon.ts';
+import { unless } from '../engine/errors.ts';
 import type { RevocationPrimitives } from '../engine/revocations.ts';
 import { type Identities, ownerOfKey, withEntity } from './identities.ts';
 import type { IdentityStore } from './identity-store.ts';
@@ -14,7 +15,7 @@ const LISTING_INTERVALS = 30;
 
 const PREFIX = HIDDEN + KEY;
 
-type Store = Pick<IdentityStore, 'change' | 'unfinishedDeletions'>;
+type Store = Pick<IdentityStore, 'change' | 'isBeingDeleted' | 'stalledRevocations'>;
 
 export class Revocations {
   readonly #primitives: RevocationPrimitives;
@@ -33,12 +34,13 @@ export class Revocations {
 
   /** Like `revoke`, for a key whose deletion was committed just before the outage. False for any other key. */
   async enforceDeletion(accessKey: string): Promise<boolean> {
-    return this.#store.unfinishedDeletions('all').includes(accessKey) && (await this.revoke(accessKey, { isDeletion: true }));
+    return this.#store.isBeingDeleted(accessKey) && (await this.revoke(accessKey, { isDeletion: true }));
   }
 
   /** The identities as they will be once the revocations that this node knows of are complete. */
   async appliedTo(identities: Identities): Promise<Identities> {
     const pending = await this.#primitives.listRevocations({ isForced: false });
+    await unless('any', this.#enforceStalled(pending));
     return pending.reduce((known, intent) => withRevocation(known, intent), identities);
   }
 
@@ -55,13 +57,13 @@ export class Revocations {
   async maintain(): Promise<void> {
     this.#intervals += 1;
     const pending = await this.#primitives.listRevocations({ isForced: this.#intervals % LISTING_INTERVALS === 0 });
-    // No call lists these keys any more, so nobody else would revoke them.
-    const deleted = this.#store.unfinishedDeletions('stalled').filter((key) => !pending.some((intent) => keyOf(intent) === key));
-    const results = await Promise.allSettled([
-      ...deleted.map((key) => this.revoke(key, { isDeletion: true })),
-      ...pending.map((intent) => this.#complete(intent)),
-    ]);
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    await finishAll([this.#enforceStalled(pending), ...pending.map((intent) => this.#complete(intent))]);
+  }
+
+  /** These keys already appear revoked, so no client would revoke them again. */
+  async #enforceStalled(pending: readonly RawRevocation[]): Promise<void> {
+    const stalled = await this.#store.stalledRevocations(new Set(pending.map(keyOf)));
+    await finishAll(stalled.map(({ accessKey, isDeletion }) => this.revoke(accessKey, { isDeletion })));
   }
 
   async #complete(intent: RawRevocation): Promise<void> {
@@ -71,6 +73,11 @@ export class Revocations {
     );
     await this.#primitives.completeRevocation(intent.token);
   }
+}
+
+/** Throws the first failure, but only when all have ended. */
+async function finishAll(work: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(work)) if (result.status === 'rejected') throw result.reason;
 }
 
 function keyOf({ bucket }: RawRevocation): string {

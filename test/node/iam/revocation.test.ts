@@ -82,17 +82,18 @@ test('an activation completes the intents first, and a node that listed them ear
   assert.equal(await isActive(), true);
 });
 
-/** The deletion of the key is committed, but has left neither a record nor an intent, as if its node had crashed. */
-async function interruptedDeletion() {
+/** The revocation of the key is committed, but has left neither a record nor an intent, as if its node had crashed. */
+async function interrupted(kind: 'deletion' | 'deactivation') {
   const state = await outage();
   Object.assign(state.cluster, { commits: true, takesIntents: false });
-  assert.match(await state.iam.refusal('DeleteAccessKey', state.key), /^503.*is stored/);
+  const [action, more] = kind === 'deletion' ? ['DeleteAccessKey', {}] : ['UpdateAccessKey', { Status: 'Inactive' }];
+  assert.match(await state.iam.refusal(action, { ...state.key, ...more }), /^503.*is stored/);
   Object.assign(state.cluster, { commits: false, takesIntents: true });
   return state;
 }
 
 test('the retry of an interrupted deletion revokes that key, and no other', async () => {
-  const { cluster, iam, key } = await interruptedDeletion();
+  const { cluster, iam, key } = await interrupted('deletion');
   assert.match(await iam.refusal('DeleteAccessKey', { ...key, AccessKeyId: 'A'.repeat(20) }), /^503/);
   assert.match(await iam.refusal('DeleteAccessKey', key), /^404 NoSuchEntity/);
   assert.deepEqual(
@@ -101,16 +102,35 @@ test('the retry of an interrupted deletion revokes that key, and no other', asyn
   );
 });
 
-test('an interrupted deletion that nobody retries gets one intent, once its takeover has failed', async () => {
-  const { cluster, iam, revocations } = await interruptedDeletion();
-  await revocations.maintain();
-  assert.equal(cluster.intents.length, 0);
-  for (let round = 0; round < 6; round += 1) {
-    await Promise.allSettled([iam.identities.maintain(() => undefined), revocations.maintain()]);
-    await setImmediate();
-  }
-  assert.equal(cluster.intents.length, 1);
+for (const kind of ['deletion', 'deactivation'] as const) {
+  test(`an interrupted ${kind} that nobody retries gets one intent, once its takeover has failed`, async () => {
+    const { cluster, iam, revocations } = await interrupted(kind);
+    await revocations.maintain();
+    assert.equal(cluster.intents.length, 0);
+    for (let round = 0; round < 6; round += 1) {
+      await Promise.allSettled([iam.identities.maintain(() => undefined), revocations.maintain()]);
+      await setImmediate();
+    }
+    assert.equal(cluster.intents.length, 1);
+    cluster.isDown = false;
+    await revocations.maintain();
+    assert.equal(cluster.intents.length, 0);
+  });
+
+  test(`an interrupted ${kind} is enforced before ListAccessKeys shows it`, async () => {
+    const { cluster, iam } = await interrupted(kind);
+    await iam.call('ListAccessKeys', { UserName: 'alice' });
+    assert.deepEqual(
+      cluster.intents.map(({ isDeletion }) => isDeletion),
+      [kind === 'deletion'],
+    );
+  });
+}
+
+test('a takeover that failed during an outage leaves no intent after it, which could undo an activation', async () => {
+  const { cluster, iam, revocations } = await interrupted('deactivation');
+  await iam.call('GetUser', { UserName: 'alice' });
   cluster.isDown = false;
   await revocations.maintain();
-  assert.equal(cluster.intents.length, 0);
+  assert.deepEqual(cluster.intents, []);
 });
