@@ -1,7 +1,9 @@
 """Saves while a node is paused, or while one of two erasure sets is unavailable."""
 
 import json
+import tempfile
 import uuid
+from pathlib import Path
 
 import botocore.session
 import pytest
@@ -11,7 +13,17 @@ from local_cluster import RESOURCE, LocalCluster, options_of
 from proxy import forward
 
 from openlake import Client, OpenLakeError
-from openlake.torch import StorageReader, StorageWriter, _checkpoint_writer, delete_checkpoint, delete_incomplete, load_file, save_file
+from openlake._copy import copy
+from openlake.torch import (
+    StorageReader,
+    StorageWriter,
+    _checkpoint_writer,
+    _store,
+    delete_checkpoint,
+    delete_incomplete,
+    load_file,
+    save_file,
+)
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
 
@@ -211,3 +223,40 @@ def test_only_the_metadata_depends_on_one_set(two_sets, monkeypatch, caplog):
     assert delete_incomplete(stuck, client=client) and delete_checkpoint(old, client=client) and delete_checkpoint(older, client=client)
     assert [stored(each) for each in (url, stuck, old, older)] == [(OBJECTS + 2, 0), (OBJECTS + 2, 0), (0, 0), (0, 0)]
     assert_loads(client, url, 5)
+
+
+def model(number):
+    return {name: torch.tensor(number) for name in "abc"}
+
+
+def make_unavailable(proxy, is_in_set):
+    proxy.before = lambda each: each.method not in ("GET", "HEAD") and is_in_set(each.path.partition("?")[0]) and refuse(each)
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_shards_avoid_an_unavailable_set(proxy, proxied, origin, prefix):
+    save_file(model(1), prefix, max_shard_bytes=1)
+    stuck, first = next(iter(origin.list(prefix))).url.removeprefix(prefix), {}
+    make_unavailable(proxy, lambda path: stuck in path or "00002-of" in path and first.setdefault("path", path) == path)
+    with pytest.warns(RuntimeWarning, match=f"{stuck} cannot be deleted"):
+        save_file(model(2), prefix, max_shard_bytes=1, client=proxied)
+    assert load_file(prefix) == model(2)
+    assert len(list(origin.list(prefix))) == 5
+
+
+def copy_files(client, prefix, files, advance):
+    with tempfile.TemporaryDirectory() as folder:
+        for name, [data] in files.items():
+            Path(folder, name).write_bytes(data)
+        copy(client, folder, prefix, False)
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+@pytest.mark.parametrize("store", [_store.store_model, _store.store_files, copy_files])
+def test_a_save_changes_nothing_if_a_fixed_name_is_unavailable(proxy, proxied, origin, prefix, store):
+    names = ("model.safetensors", "config.json")
+    before = {origin.put_from(prefix + name, b"1").etag for name in names}
+    make_unavailable(proxy, lambda path: path.endswith("config.json"))
+    with pytest.raises(OpenLakeError, match="config.json is in an unavailable erasure set"):
+        store(proxied, prefix, {name: [b"2"] for name in names}, None)
+    assert {info.etag for info in origin.list(prefix)} == before

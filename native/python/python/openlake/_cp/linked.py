@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from .._invalidation import invalidate
 from .._requests import is_replicated
 from .._weight_names import SHARD
+from .._write_quorum import require_writable
 from .source import File, for_each, is_url
 from .target import OlderWeights, Target
 from .transfer import require_source
@@ -38,6 +39,9 @@ def prepare_bucket(
     changing = {target.place(str(file.name)): file for file in files if compared.get(file.source, True) is not True}
     replaced = [url for url, file in changing.items() if compared[file.source] is False]
     if changing and len(changing) + len(older.names) > 1:
+        if planned is None and (replaced or older.names):
+            # Otherwise an outage would leave files of two models that load together.
+            require_writable(client, [*changing, *map(target.place, older.names)])
         if _may_overwrite_sources(target, changing):
             problem = "until a link has uploaded the files, its remote can have old and new ones that load together"
             is_mixed = replaced and is_replicated(client._engine(), replaced[0])

@@ -18,6 +18,7 @@ from torch.futures import Future
 
 from .. import Client, OpenLakeError
 from .._errors import failed
+from .._write_quorum import refuses_writes
 from ._checkpoint_format import (
     DATA_NAME,
     METADATA_NAME,
@@ -31,7 +32,7 @@ from ._checkpoint_format import (
     prefix_of,
 )
 from ._late_requests import commit_once, delete_once
-from ._outages import delete_available, refuses_writes, write_under_any_name
+from ._outages import delete_available, write_under_any_name
 from ._process import client_or_default, error_code, progress_bar, warn_if_cache
 from ._tensors import batches, check_memory, is_plain
 from ._torch_format import envelope
@@ -125,8 +126,8 @@ class StorageWriter(storage.StorageWriter):
                 for number, items in enumerate(batches(plan.items, _planned_bytes, _OBJECT_BYTES)):
                     serialized = [_serialize(item.index.fqn, planner.resolve_data(item)) for item in items]
                     content, offset = [part for parts in serialized for part in parts], 0
-                    name = write_under_any_name(client, prefix, functools.partial(_new_name, number), content, advance, leftovers)
-                    written.append(Leftover(name))
+                    stored = write_under_any_name(client, prefix, functools.partial(_new_name, number), content, advance, leftovers)
+                    written.append(Leftover(name := stored.url.removeprefix(prefix)))
                     for item, parts in zip(items, serialized, strict=True):
                         location = Location(name, offset, sum(map(size_of, parts)))
                         match parts:

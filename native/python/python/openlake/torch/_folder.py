@@ -1,5 +1,6 @@
 """What a save does about other weights in its folder, so that transformers and vLLM load what it has saved."""
 
+import contextlib
 import functools
 import itertools
 import re
@@ -9,8 +10,10 @@ from dataclasses import dataclass
 from .. import Client
 from .._errors import denied, failed
 from .._model_files import BOUND_INDEX, CONFIG_NAME, bound_index, files_in_index, parse_config
-from .._weight_names import SHARD, whole_name
+from .._weight_names import SHARD, has_save_id, whole_name
+from ._checkpoint_format import Leftover
 from ._late_requests import delete_once
+from ._outages import delete_available
 from ._process import error_code, warn
 from ._shards import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, if_visible
 
@@ -47,13 +50,17 @@ class Folder:
     def remove_superseded(self, saved: Collection[str]) -> None:
         """Deletes the other form of the model, as `save_pretrained` deletes old shards. Other formats are not ours to delete."""
         others = sorted(self.names.difference(saved))
-        for name in [name for name in self.weights() if name not in saved]:
+        older = [name for name in self.weights() if name not in saved]
+        for number, name in enumerate(older, 1):
             try:
                 delete_once(self.client, self.prefix + name)
             except OSError as error:
                 problem = f"the model is saved, but the older {self.prefix}{name} cannot be deleted"
                 # Every reader ignores a shard that the index does not name.
                 if INDEX_NAME in saved and name != SINGLE_NAME:
+                    # Otherwise each save during an outage would leave another model.
+                    with contextlib.suppress(OSError):
+                        delete_available(self.client, self.prefix, [Leftover(each) for each in older[number:] if has_save_id(each)])
                     warn(f"{problem}: {error}")
                     return
                 kind = denied if isinstance(error, PermissionError) else failed

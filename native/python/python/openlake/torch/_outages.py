@@ -1,17 +1,16 @@
-"""Writes and deletes the data objects of checkpoints while an erasure set is unavailable. An object's name decides on its set."""
+"""Writes and deletes the data of checkpoints and models while an erasure set is unavailable. An object's name decides on its set."""
 
-import contextlib
 import time
 from collections.abc import Callable, Collection, Sequence
-from xml.etree import ElementTree
 
 import torch
 
-from .. import Client, OpenLakeError
+from .. import Client, ObjectInfo, OpenLakeError
 from .._engine import Engine
 from .._put_mode import putting
 from .._requests import send
 from .._threads import in_parallel
+from .._write_quorum import MAX_UNANSWERED, accepts_writes, is_set_down, refuses_writes
 from ._checkpoint_format import Leftover
 from ._process import Progress, error_code
 from ._transfer import write_object
@@ -19,42 +18,17 @@ from ._transfer import write_object
 # With half of the sets unavailable, one object in 16 million finds no name.
 _MAX_NAMES = 24
 _MAX_SEARCH_SECONDS = 60
-_MAX_UNANSWERED = 3
 _MAX_UPLOADS = 4
 _THREADS = 16
-
-
-def _is_set_down(error: OSError) -> bool:
-    return isinstance(error, OpenLakeError) and error.unavailable_set is not None
-
-
-def _accepts_writes(engine: Engine, url: str) -> bool | None:
-    """None if the response does not tell. An empty upload is the one write that changes no object, and needs only a save's permissions."""
-    if engine.native.stats()["server"] == "s3":
-        return None
-    try:
-        created = send(engine, "POST", url, {"uploads": ""}, max_attempts=1)
-    except OSError as error:
-        return False if _is_set_down(error) else None
-    with contextlib.suppress(OSError, ElementTree.ParseError):
-        if upload_id := ElementTree.fromstring(created.body).findtext("{*}UploadId"):
-            send(engine, "DELETE", url, {"uploadId": upload_id})
-    return True
-
-
-def refuses_writes(client: Client, url: str) -> bool:
-    """Whether the erasure set of an object is known to lack its write quorum. A test may go to a node that is down."""
-    answers = (_accepts_writes(client._engine(), url) for _ in range(_MAX_UNANSWERED))
-    return next((answer for answer in answers if answer is not None), None) is False
 
 
 def _choose_name(engine: Engine, prefix: str, new_name: Callable[[], str]) -> tuple[str, bool]:
     """Also returns whether its set accepts writes. An upload would tell too, but might leave data there."""
     deadline, unanswered = time.monotonic() + _MAX_SEARCH_SECONDS, 0
     for _ in range(_MAX_NAMES):
-        if unanswered == _MAX_UNANSWERED or time.monotonic() > deadline:
+        if unanswered == MAX_UNANSWERED or time.monotonic() > deadline:
             break
-        if accepts := _accepts_writes(engine, prefix + (name := new_name())):
+        if accepts := accepts_writes(engine, prefix + (name := new_name())):
             return name, True
         unanswered += accepts is None
     return new_name(), False
@@ -67,8 +41,8 @@ def write_under_any_name(
     parts: Sequence[bytes | torch.Tensor],
     progress: Progress | None,
     leftovers: list[Leftover],
-) -> str:
-    """Returns the name. Adds each upload that has failed to `leftovers`, because it may have taken effect, or may do so later.
+) -> ObjectInfo:
+    """Adds each upload that has failed to `leftovers`, because it may have taken effect, or may do so later.
 
     Until one has, names are not tested, and an upload does not wait for its set.
     """
@@ -78,12 +52,11 @@ def write_under_any_name(
         uploads += 1
         try:
             with putting("replace" if leftovers else "movable"):
-                write_object(client, prefix + name, parts, progress)
-            return name
+                return write_object(client, prefix + name, parts, progress)
         except OSError as error:
             leftovers.append(Leftover(name, True, getattr(error, "open_upload", None) or ""))
             # A request that times out names no set.
-            if not (may_move and uploads < _MAX_UPLOADS and (_is_set_down(error) or refuses_writes(client, prefix + name))):
+            if not (may_move and uploads < _MAX_UPLOADS and (is_set_down(error) or refuses_writes(client, prefix + name))):
                 raise
 
 
@@ -103,7 +76,7 @@ def delete_available(client: Client, prefix: str, objects: Collection[Leftover],
             except OSError as error:
                 if error_code(error) in ("NoSuchKey", "NoSuchUpload"):
                     return False
-                if attempts is None or _is_set_down(error) or not isinstance(error, OpenLakeError):
+                if attempts is None or is_set_down(error) or not isinstance(error, OpenLakeError):
                     raise
         return False
 
@@ -123,7 +96,7 @@ def delete_available(client: Client, prefix: str, objects: Collection[Leftover],
             if each.has_failed or not if_present or exists(url):
                 request("DELETE", url)
         except OSError as error:
-            if not _is_set_down(error):
+            if not is_set_down(error):
                 raise
             return True
         return False

@@ -17,13 +17,26 @@ from .._local_files import stat_with_checksum
 from .._model_files import BOUND_INDEX, CONFIG_NAME, WEIGHTS_FIELD, bound_index, files_in_index, parse_config
 from .._requests import find_link, is_replicated
 from .._threads import in_parallel
-from .._weight_names import INDEX, SHARD, listing_stems, rivals, superseded, whole_name
+from .._weight_names import INDEX, SHARD, has_save_id, listing_stems, rivals, superseded, whole_name
+from .._write_quorum import require_writable
+from ._checkpoint_format import Leftover
 from ._folder import Folder, inspect_folder
 from ._late_requests import commit_once, delete_once
+from ._outages import delete_available, write_under_any_name
 from ._process import Progress, warn
 from ._shards import INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME, if_visible
 from ._transfer import write_object
-from ._weight_files import Parts, content, encode_index, encode_json, index_of_file, new_save_id, shard_name
+from ._weight_files import (
+    Parts,
+    content,
+    encode_index,
+    encode_json,
+    index_of_file,
+    new_save_id,
+    possible_names,
+    rename_in_index,
+    shard_name,
+)
 
 _PLACEHOLDER = encode_index({"unfinished": UNFINISHED_NAME}, 0, "unfinished")
 
@@ -72,8 +85,8 @@ def _write(client: Client, prefix: str, name: str, parts: Parts, advance: Progre
     return commit_once(write) if INDEX.fullmatch(name) else write()
 
 
-def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progress | None) -> list[ObjectInfo]:
-    """Shards have new names, so a failure leaves the previous model as it was."""
+def _write_weights(folder: Folder, weights: Mapping[str, Parts], fixed: Collection[str], advance: Progress | None) -> list[ObjectInfo]:
+    """Shards have new names, so a failure leaves the previous model as it was. `fixed` has the other URLs that the save changes."""
     client, prefix = folder.client, folder.prefix
     shards = [name for name in weights if SHARD.fullmatch(name) and name not in folder.names]
     # Without an index, vLLM loads every file in the folder.
@@ -81,15 +94,25 @@ def _write_weights(folder: Folder, weights: Mapping[str, Parts], advance: Progre
     if needs_placeholder:
         _write(client, prefix, INDEX_NAME, [_PLACEHOLDER], None)
     written: list[ObjectInfo] = []
+    leftovers: list[Leftover] = []
     try:
         for name, parts in weights.items():
-            written.append(_write(client, prefix, name, parts, advance))
+            if has_save_id(name):
+                written.append(write_under_any_name(client, prefix, possible_names(name).__next__, parts, advance, leftovers))
+            else:
+                written.append(_write(client, prefix, name, parts, advance))
+        if leftovers:
+            require_writable(client, fixed)
     except Exception:
         with contextlib.suppress(OSError):
-            # The write that failed may have taken effect.
-            for name in shards[: len(written) + 1] + ([INDEX_NAME] if needs_placeholder else []):
-                delete_once(client, prefix + name)
+            stored = [Leftover(info.url.removeprefix(prefix)) for name, info in zip(weights, written, strict=False) if name in shards]
+            # An upload that has failed may yet take effect, so the placeholder stays as long as one does.
+            if not delete_available(client, prefix, stored + leftovers) and needs_placeholder:
+                delete_once(client, prefix + INDEX_NAME)
         raise
+    # Readers ignore those that stay, and the next save deletes them.
+    with contextlib.suppress(OSError):
+        delete_available(client, prefix, leftovers)
     return written
 
 
@@ -137,13 +160,24 @@ def store_model(client: Client, prefix: str, files: Mapping[str, Parts], advance
     fixed = [*changed, *added, *(name for name in (*weights, *others) if name in (SINGLE_NAME, CONFIG_NAME)), INDEX_NAME]
     # Without a listing, the folder only looks new.
     link = find_link(client._engine(), prefix) if others and not previous and folder.is_listed else None
+    touched = [prefix + name for name in (*files, *previous) if not SHARD.fullmatch(name)]
+    if index is None:
+        # Without an index, vLLM would load the shards that cannot be deleted.
+        touched += [prefix + name for name in folder.shards()]
+    # Unless one write replaces the model, a failure would leave neither.
+    if previous and (changed or added or (index is not None) != (INDEX_NAME in previous)):
+        require_writable(client, touched)
     # Before the shards, behind whose upload these would have to wait.
     if is_linked and (changed or added):
         entries = [name for name in previous if not SHARD.fullmatch(name)] or previous[:1]
         warning = _invalidate(client, prefix, entries, fixed, older)
     elif changed or added:
         invalidate_unseen(client, link, {prefix + name for name in (*fixed, bound) if name})
-    written = _write_weights(folder, weights, advance)
+    written = _write_weights(folder, weights, touched, advance)
+    moved = {name: info.url.removeprefix(prefix) for name, info in zip(weights, written, strict=True) if info.url != prefix + name}
+    if moved:
+        weights = {moved.get(name, name): parts for name, parts in weights.items()}
+        index = index and rename_in_index(index, moved)
     if link is not None:
         is_linked = link.uploads
     elif not previous and written and (can_bind or index is None):
@@ -199,6 +233,8 @@ def store_files(client: Client, prefix: str, files: Mapping[str, Parts], advance
     changed, added = _compare(client, prefix, files)
     # A link may ignore the delete of a file that readers open first.
     older = sorted({name for name in before if name not in files and not SHARD.fullmatch(name)})
+    if (changed or older) and len(touched := [prefix + name for name in (*files, *older)]) > 1:
+        require_writable(client, touched)
     warning = _invalidate(client, prefix, changed, [name for name in added if not SHARD.fullmatch(name)], older, added)
     for name in _in_order(files):
         written = _write(client, prefix, name, files[name], advance)

@@ -3,7 +3,7 @@
 import json
 import posixpath
 import uuid
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 import torch
 
@@ -22,6 +22,13 @@ def new_save_id() -> str:
 
 def shard_name(save_id: str, number: int, count: int) -> str:
     return f"model-{save_id}-{number:05}-of-{count:05}.safetensors"
+
+
+def possible_names(name: str) -> Iterator[str]:
+    """The name of a shard, and then the same with ever new IDs."""
+    while True:
+        yield name
+        name = SHARD.sub(rf"\g<stem>-{new_save_id()}\g<numbers>\g<format>", name)
 
 
 def total_bytes(files: Mapping[str, Parts]) -> int:
@@ -48,6 +55,12 @@ def index_of_file(name: str, parts: Parts, save_id: str) -> bytes:
     return encode_index(dict.fromkeys(tensors, name), sum(map(size_of, parts[1:])), save_id)
 
 
+def rename_in_index(index: bytes, renamed: Mapping[str, str]) -> bytes:
+    document = json.loads(index)
+    document["weight_map"] = {name: renamed.get(file, file) for name, file in document["weight_map"].items()}
+    return encode_json(document)
+
+
 def with_save_id(files: Mapping[str, Parts], save_id: str) -> dict[str, Parts]:
     """Renames the shards in a folder that a framework has saved. Those that no index lists are found by name, and keep it."""
     result = dict(files)
@@ -58,8 +71,7 @@ def with_save_id(files: Mapping[str, Parts], save_id: str) -> dict[str, Parts]:
         for old, new in renamed.items():
             result[posixpath.join(folder, new)] = result.pop(posixpath.join(folder, old))
         if renamed:
-            document = json.loads(text)
-            document["weight_map"] = {name: renamed.get(file, file) for name, file in document["weight_map"].items()}
+            document = json.loads(rename_in_index(text, renamed))
             document["metadata"] = {**(document.get("metadata") or {}), SAVE_ID_KEY: save_id}
             result[index] = [encode_json(document)]
     return result
