@@ -78,8 +78,6 @@ const RESOURCES = [
 
 for (const { name, connections, headers, admitted, beyond } of RESOURCES) {
   for (const who of ['an access key', 'the sessions of a role'] as const) {
-    // Connections are counted for each session.
-    if (name === 'connections' && who !== 'an access key') continue;
     test(`${who} cannot take all ${name}`, UNLESS_HUNG, async (context) => {
       await using stack = new AsyncDisposableStack();
       const { begin, other, signers } = await startNode(stack, connections);

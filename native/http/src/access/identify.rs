@@ -33,6 +33,33 @@ pub(crate) async fn identify<O: Objects>(state: &ServerState<O>, settings: &Sett
     }
 }
 
+/// Tells apart the access keys and roles that requests name, without I/O. A false claim gains nothing, as its request fails.
+pub(crate) fn claimed_signer_hash<O>(state: &ServerState<O>, settings: &Settings, head: &Head<'_>) -> u64 {
+    let hash_of = |access_key: &str, token: Option<&str>| {
+        let read = |token| {
+            settings
+                .tokens
+                .read(token, access_key, &settings.keys, state.runtime.wall_ms() / 1000)
+                .ok()
+        };
+        // Each process of a job may have a session of its own.
+        let session = token.or(head.header(TOKEN)).and_then(read);
+        let name = session
+            .as_ref()
+            .map_or(access_key, |session| session.record.trim_start_matches("key."));
+        name.bytes()
+            .fold(0, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+    };
+    let in_url = || {
+        let query = Query::parse(head.target.split_once('?')?.1).ok()?;
+        Some(hash_of(access_key_in_query(&query)?, query.get_any_case(TOKEN)))
+    };
+    access_key_in_header(head)
+        .map(|key| hash_of(key, None))
+        .or_else(in_url)
+        .unwrap_or_default()
+}
+
 /// Records the use of a key or a role. A user's temporary credentials do not count as a use of their access key.
 pub(crate) fn note_use<O>(state: &ServerState<O>, settings: &Settings, head: &Head<'_>, caller: &Caller, at_seconds: u64) {
     let Caller::Signer(signer) = caller else { return };

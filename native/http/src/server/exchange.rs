@@ -1,6 +1,6 @@
 //! One request of a connection: it is answered and counted.
 
-use crate::auth::credential::access_key_in_header;
+use crate::access::identify::claimed_signer_hash;
 use crate::auth::credential::is_query;
 use crate::direct::request::is_for_shard;
 use crate::errors::{Failure, code, no_effect};
@@ -84,7 +84,7 @@ pub(super) async fn serve_request<O: Objects>(
     if is_for_shard(&head) {
         return Next::Shard;
     }
-    let excess = state.is_excess_for(timer, claimed_key_hash(&head), excess);
+    let excess = state.is_excess_for(timer, claimed_signer_hash(state, &settings, &head), excess);
     let id = state.new_request_id();
     let id = id.as_str();
     let mut log = RequestLog::begin(state, &settings, &head, id, input);
@@ -196,20 +196,6 @@ async fn answer<'r, O: Objects>(
         return (RequestKind::Refused, refusal);
     }
     operate(state, settings, head, id, input, batch).await
-}
-
-/// Tells apart the access keys that requests name, in a header or a presigned URL. A false claim gains nothing, as its request fails.
-fn claimed_key_hash(head: &Head<'_>) -> u64 {
-    let in_url = || {
-        let (_, query) = head.target.split_once('?')?;
-        let (_, rest) = query
-            .split_once("X-Amz-Credential=")
-            .or_else(|| query.split_once("AWSAccessKeyId="))?;
-        rest.split(['%', '/', '&']).next()
-    };
-    let key = access_key_in_header(head).or_else(in_url).unwrap_or_default();
-    key.bytes()
-        .fold(0, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
 }
 
 /// The answer if the port does not serve this connection now.

@@ -23,7 +23,7 @@ pub(crate) struct Timer {
     idle_since: Cell<Option<Instant>>,
     /// The connection's place among those that may be open.
     place: RefCell<Option<Place>>,
-    /// The access key of its last request, as a number.
+    /// The access key or role of its last request, as a number.
     pub owner: Cell<u64>,
     /// Timeout for each piece of a body, received or sent (`limits.body_timeout_ms`).
     pub body_timeout: Cell<Duration>,
