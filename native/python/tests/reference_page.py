@@ -3,6 +3,7 @@
 import ast
 import functools
 import re
+from collections import Counter
 from pathlib import Path
 
 ROOT = Path(__file__).parents[3]
@@ -144,9 +145,16 @@ def signature(name, node):
     return "\n".join(map(str.rstrip, lines)).removesuffix(",").replace("builtins.", "") + ")" + result.replace("builtins.", "")
 
 
+@functools.cache
+def common_arguments():
+    """The most frequent description of each argument, if it occurs three times or more."""
+    items = Counter(item for module in MODULES for _, node in entries(module) for item in named_items(documentation(node)[1]))
+    return dict(item for item, count in reversed(items.most_common()) if count >= 3)
+
+
 def entry(name, node):
     prose, sections = documentation(node)
-    items = [f"- `{label}`: {text}" for label, text in named_items(sections)]
+    items = [f"- `{label}`: {text}" for label, text in named_items(sections) if common_arguments().get(label) != text]
     items += [f"- {title}: {' '.join(sections[title])}" for title in ("Returns", "Yields") if title in sections]
     items += ["- Raises `{}`: {}".format(*item.partition(": ")[::2]) for item in sections.get("Raises", [])]
     code = f"```python\n{signature(name, node)}\n```" if parameters(node) or not isinstance(node, ast.ClassDef) else ""
@@ -154,7 +162,8 @@ def entry(name, node):
 
 
 def page():
-    parts = [INTRODUCTION.rstrip()]
+    common = "\n".join(f"- `{label}`: {text}" for label, text in sorted(common_arguments().items()))
+    parts = [INTRODUCTION.rstrip(), "## Common arguments", "These apply unless an entry describes the argument.", common]
     for module, guide in MODULES.items():
         title = (ROOT / f"docs/operating/{guide}.md").read_text().partition("\n")[0].removeprefix("# ")
         parts += [f"## {module}", f"Guide: [{title}](../operating/{guide}.md).", *(entry(*each) for each in entries(module))]
