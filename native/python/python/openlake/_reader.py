@@ -15,7 +15,7 @@ from ._threads import Workers, result_of
 
 READ_AHEAD_BYTES = 64 << 20
 # A shorter request would cost about as much.
-_LEAST_BYTES = 256 << 10
+_MIN_BYTES = 256 << 10
 _CHUNKS = 4
 
 
@@ -114,7 +114,7 @@ class ObjectReader(io.RawIOBase):
     def _request(self, needed_end: int) -> None:
         chunks, ahead = self._chunks, max(self._position - self._run_start, 0)
         most = max(self._read_ahead_bytes // _CHUNKS, 1)
-        length = min(max(ahead, needed_end - self._position, _LEAST_BYTES), most)
+        length = min(max(ahead, needed_end - self._position, _MIN_BYTES), most)
         wanted_end, start = min(needed_end + ahead, self.info.size), chunks[-1].end if chunks else self._position
         while start < wanted_end and len(chunks) < _CHUNKS:
             self._workers = self._workers or Workers(2)

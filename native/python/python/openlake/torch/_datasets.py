@@ -34,7 +34,7 @@ _MAX_BATCH_SAMPLES = 1000
 # Of an object that was named instead of listed. It counts as the largest of the recent samples, and as at least 1 MiB.
 _UNKNOWN_SIZE = (1 << 64) - 1
 _RECENT_SAMPLES = 256
-_LEAST_ASSUMED_BYTES = 1 << 20
+_MIN_ASSUMED_BYTES = 1 << 20
 
 
 class Sample(NamedTuple):
@@ -365,7 +365,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
             samples = pending.popleft().result()
             recent.extend(len(sample.data) for sample in samples)
             # A few samples say little about the rest, so no more are requested than have been seen.
-            assumed_bytes = max(*recent, _LEAST_ASSUMED_BYTES, batch_bytes * (_BATCHES_IN_FLIGHT + 1) // len(recent))
+            assumed_bytes = max(*recent, _MIN_ASSUMED_BYTES, batch_bytes * (_BATCHES_IN_FLIGHT + 1) // len(recent))
             for sample in objects.transformed(samples):
                 position["samples"] += 1
                 yield sample

@@ -28,7 +28,7 @@ _COMPARED_ELEMENTS = 1 << 16
 # The read-ahead of `iter_tensors` is divided into this many reads.
 _GROUPS = 4
 _READ_AHEAD_BYTES = 512 << 20
-_LEAST_ROUND_BYTES = 1 << 20
+_MIN_ROUND_BYTES = 1 << 20
 
 _Names = Iterable[str] | Callable[[str], bool] | None
 _Slices = Mapping[str, Selection] | Callable[[str, tuple[int, ...]], Selection] | None
@@ -219,7 +219,7 @@ def _exchanged(
         shared = shared_elements(ranks, [each[1:] for each in selected])
         yield "", torch.empty(0, device=CPU)
         # The exchange gets half of the limit, for five rounds: one, the collective's copies of it, and the shares ahead.
-        round_bytes = min(ROUND_BYTES, max(limit // 10, _LEAST_ROUND_BYTES))
+        round_bytes = min(ROUND_BYTES, max(limit // 10, _MIN_ROUND_BYTES))
         segments = stack.enter_context(contextlib.closing(exchange(client, ranks, shared, url, device, round_bytes)))
         unshared = [each for each in selected if each.stored not in shared]
         own = stack.enter_context(contextlib.closing(_stream(client, unshared, device, url, limit // 2, False)))

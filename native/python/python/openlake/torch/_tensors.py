@@ -15,7 +15,7 @@ from .._buffers import check_tensor
 T = TypeVar("T")
 
 CPU = torch.device("cpu")
-_LEAST_MAPPED_BYTES = 1 << 20
+_MIN_MAPPED_BYTES = 1 << 20
 _INTEGERS = {1: torch.uint8, 2: torch.int16, 4: torch.int32, 8: torch.int64}
 
 
@@ -27,7 +27,7 @@ def allocate(shape: Sequence[int], dtype: torch.dtype, device: torch.device = CP
 def allocate_unpooled(shape: Sequence[int], dtype: torch.dtype, device: torch.device) -> torch.Tensor:
     """Its host memory returns to the system when it is dropped. malloc keeps freed tensors, which doubles the memory of a stream."""
     size = math.prod(shape) * dtype.itemsize
-    if device.type != "cpu" or size < _LEAST_MAPPED_BYTES:
+    if device.type != "cpu" or size < _MIN_MAPPED_BYTES:
         return allocate(shape, dtype, device)
     return torch.frombuffer(mmap.mmap(-1, size, mmap.MAP_PRIVATE), dtype=torch.uint8).view(dtype).view(tuple(shape)).detach()
 
