@@ -1,7 +1,7 @@
 //! One request of a connection: it is answered and counted.
 
 use crate::access::identify::claimed_signer_hash;
-use crate::auth::credential::is_query;
+use crate::auth::credential::{is_query, time_of};
 use crate::direct::request::is_for_shard;
 use crate::errors::{Failure, code, no_effect};
 use crate::message::head::{Head, decode_latin1};
@@ -219,7 +219,22 @@ pub(super) fn refusal<O: Objects>(
     if !state.open.get() {
         return refuse(code::ServiceUnavailable, "The server is starting and is not ready yet");
     }
+    if is_abandoned_write(head, input, state.runtime.wall_ms() / 1000) {
+        return refuse(
+            code::ServiceUnavailable,
+            "The request is delayed, and its client has closed the connection",
+        );
+    }
     None
+}
+
+/// A node that was paused finds writes in its sockets that clients have since retried elsewhere. They would undo later writes.
+fn is_abandoned_write(head: &Head<'_>, input: &Input, now_seconds: u64) -> bool {
+    /// The client of a more recent request may have closed only its sending side.
+    const DELAY_SECONDS: u64 = 3;
+    matches!(head.method, "PUT" | "POST" | "DELETE")
+        && time_of(head).is_ok_and(|(_, signed_seconds)| signed_seconds + DELAY_SECONDS <= now_seconds)
+        && input.is_closed()
 }
 
 /// The header lines that every reply of this connection has.
