@@ -1,0 +1,36 @@
+/** A node that resumes after a pause does not carry out the writes that their clients have given up. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { waitUntil } from '../../support/wait.ts';
+import { fourNodes } from '../four-nodes.ts';
+import { rawClient, sign } from '../signed-request.ts';
+
+test('a write is dropped only if it is delayed and its client has closed the connection', async () => {
+  await using cluster = await fourNodes({}, { nodes: 1, drivesPerNode: 4 });
+  const [node = assert.fail()] = cluster.nodes;
+  const [env, { host, hostname, port }] = [cluster.envOf(cluster.root), new URL(`http://${node.config.listen.s3}`)];
+  using client = rawClient(env);
+  await client.send('PUT', '/paused');
+  for (const [method, skewSeconds, closes, status, content] of [
+    ['PUT', -10, true, 503, 'newer'],
+    ['DELETE', -10, true, 503, 'newer'],
+    ['PUT', -10, false, 200, ''],
+    ['PUT', 600, true, 200, ''],
+  ] as const) {
+    assert.equal((await client.send('PUT', '/paused/key', { body: 'newer' })).status, 200);
+    node.signal('SIGSTOP');
+    await waitUntil('the pause', () => /^State:\s+T/m.test(readFileSync(`/proc/${node.pid}/status`, 'utf8')));
+    const { headers } = sign(method, '/paused/key', { parts: { skewSeconds }, env, host });
+    const lines = Object.entries({ ...headers, 'content-length': 0, connection: 'close' }).map(([name, value]) => `${name}: ${value}\r\n`);
+    const socket = connect(Number(port), hostname);
+    socket.write(`${method} /paused/key HTTP/1.1\r\n${lines.join('')}\r\n`);
+    if (closes) await once(socket.end(), 'finish');
+    node.signal('SIGCONT');
+    assert.match(await text(socket), new RegExp(`^HTTP/1.1 ${status} `));
+    assert.equal((await client.send('GET', '/paused/key')).body.toString(), content);
+  }
+});
