@@ -63,7 +63,7 @@ export class Side {
 
   async round(row: Workload, seconds: number, folder: string): Promise<Figures> {
     const env = row.asUser ? await (this.#userEnv ??= createUser(this.store, DEFAULT_BUCKET)) : this.store.env;
-    const store = { ...this.store, env };
+    const store: RunningStore = { ...this.store, env };
     await store.emptyTrash?.();
     const workload = { ...row, words: this.#withRetries(row.words) };
     if (this.#links && row.linked) return await this.#links.round(store, row, row.linked, seconds);
