@@ -4,7 +4,7 @@ import contextlib
 import os
 import posixpath
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from ._client import Client
@@ -58,6 +58,16 @@ def _concerns_one_file(error: Exception) -> bool:
     return getattr(error, "code", None) in _CODES_OF_ONE_FILE or str(error).endswith("HTTP status 413 (HttpError)")
 
 
+@contextlib.contextmanager
+def _deferring_errors_of_one_file() -> Iterator[None]:
+    """The copy of the file meets such an error again, and reports it."""
+    try:
+        yield
+    except (OSError, ValueError) as error:
+        if not _concerns_one_file(error):
+            raise
+
+
 def _compare_object(client: Client, url: str, compare: Callable[[], bool]) -> bool | None:
     """None if there is no object at `url`. An object that cannot be compared counts as different."""
     try:
@@ -102,15 +112,13 @@ class _Copy:
         self._advance: Progress = int
         # By source: the result of `_compare` for each model file. It omits a target that is also a source, which must stay readable.
         self._compared: dict[str, bool | None] = {}
+        # The sources that `_other_changes` has found at the target, so that none is read twice.
+        self._unchanged = set[str]()
 
         def compare(file: File) -> None:
-            try:
+            with _deferring_errors_of_one_file():
                 if self._place(file) not in sources:
                     self._compared[file.source] = self._compare(file)
-            except (OSError, ValueError) as error:
-                # The copy of this file meets such an error again, and reports it.
-                if not _concerns_one_file(error):
-                    raise
 
         for_each(compare, list(filter(is_model_file, self._files)))
         self._older = OlderWeights(target, selection.weights, sources, {str(file.name) for file in self._files}, is_wanted)
@@ -135,6 +143,16 @@ class _Copy:
             return False
         is_between_prefixes = self._target.is_bucket and is_url(file.source)
         return not is_between_prefixes or transfer.has_same_headers(self._client, file.source, self._place(file))
+
+    def _other_changes(self) -> list[str]:
+        def compare(file: File) -> None:
+            with _deferring_errors_of_one_file():
+                if self._is_there(file):
+                    self._unchanged.add(file.source)
+
+        others = [file for file in self._files if self._compared.get(file.source, True)]
+        for_each(compare, others)
+        return [self._place(file) for file in others if file.source not in self._unchanged]
 
     def _fetch(self, files: list[File]) -> None:
         """Reads in batches the small objects that no local file can equal."""
@@ -164,7 +182,7 @@ class _Copy:
             if file.name in self._unread:
                 raise self._unread[file.name]
             is_closed = self._gates.begin_copy(file)
-            is_there = self._is_there(file)
+            is_there = file.source in self._unchanged or self._is_there(file)
             if self._target.is_bucket or is_closed or not is_there:
                 require_complete(file, self._missing, self._gates.names)
             if self._is_dry_run:
@@ -185,7 +203,7 @@ class _Copy:
     def _prepare(self) -> str | None:
         """Returns a warning for afterwards."""
         if self._target.is_bucket:
-            return prepare_bucket(self._target, self._files, self._compared, self._older)
+            return prepare_bucket(self._target, self._files, self._compared, self._older, self._other_changes)
         folders = set(map(posixpath.dirname, self._gates.names))
         changing = [file for file in self._files if folder_of(file) in folders and not self._compared.get(file.source, True)]
         for_each(lambda file: transfer.require_source(self._client, file, None), changing)
@@ -194,7 +212,7 @@ class _Copy:
     def _announce_invalidations(self) -> None:
         planned = set(map(self._target.place, self._gates.names))
         if self._target.is_bucket:
-            prepare_bucket(self._target, self._files, self._compared, self._older, planned)
+            prepare_bucket(self._target, self._files, self._compared, self._older, self._other_changes, planned)
         for place in sorted(planned):
             print(f"(dryrun) invalidate: {place}")
 

@@ -253,10 +253,20 @@ def copy_files(client, prefix, files, advance):
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
 @pytest.mark.parametrize("store", [_store.store_model, _store.store_files, copy_files])
-def test_a_save_changes_nothing_if_a_fixed_name_is_unavailable(proxy, proxied, origin, prefix, store):
-    names = ("model.safetensors", "config.json")
+@pytest.mark.parametrize("unavailable", ["config.json", "README.md"])
+def test_a_save_changes_nothing_if_a_fixed_name_is_unavailable(proxy, proxied, origin, prefix, store, unavailable):
+    names = ("model.safetensors", "config.json", "README.md")
     before = {origin.put_from(prefix + name, b"1").etag for name in names}
-    make_unavailable(proxy, lambda path: path.endswith("config.json"))
-    with pytest.raises(OpenLakeError, match="config.json is in an unavailable erasure set"):
+    make_unavailable(proxy, lambda path: path.endswith(unavailable))
+    with pytest.raises(OpenLakeError, match=f"{unavailable} is in an unavailable erasure set"):
         store(proxied, prefix, {name: [b"2"] for name in names}, None)
     assert {info.etag for info in origin.list(prefix)} == before
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_a_copy_needs_no_write_quorum_for_an_unchanged_file(proxy, proxied, origin, prefix):
+    files = {"model.safetensors": [b"2"], "config.json": [b"2"], "README.md": [b"1"]}
+    copy_files(origin, prefix, dict.fromkeys(files, [b"1"]), None)
+    make_unavailable(proxy, lambda path: path.endswith("README.md"))
+    copy_files(proxied, prefix, files, None)
+    assert {name: [origin.get(prefix + name)] for name in files} == files
