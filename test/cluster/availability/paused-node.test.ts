@@ -15,22 +15,26 @@ test('a write is dropped only if it is delayed and its client has closed the con
   const [env, { host, hostname, port }] = [cluster.envOf(cluster.root), new URL(`http://${node.config.listen.s3}`)];
   using client = rawClient(env);
   await client.send('PUT', '/paused');
-  for (const [method, skewSeconds, closes, status, content] of [
-    ['PUT', -10, true, 503, 'newer'],
-    ['DELETE', -10, true, 503, 'newer'],
-    ['PUT', -10, false, 200, ''],
-    ['PUT', 600, true, 200, ''],
-  ] as const) {
+  for (const { method = 'PUT', body = '', skewSeconds = -10, closes = true, status } of [
+    { status: '503' },
+    { method: 'DELETE', status: '503' },
+    // The status depends on whether it fits into the receive window.
+    { body: 'x'.repeat(300 << 10), status: '(400|503)' },
+    { closes: false, status: '200' },
+    { skewSeconds: 600, status: '200' },
+  ]) {
     assert.equal((await client.send('PUT', '/paused/key', { body: 'newer' })).status, 200);
     node.signal('SIGSTOP');
     await waitUntil('the pause', () => /^State:\s+T/m.test(readFileSync(`/proc/${node.pid}/status`, 'utf8')));
     const { headers } = sign(method, '/paused/key', { parts: { skewSeconds }, env, host });
-    const lines = Object.entries({ ...headers, 'content-length': 0, connection: 'close' }).map(([name, value]) => `${name}: ${value}\r\n`);
+    const lines = Object.entries({ ...headers, 'content-length': body.length, connection: 'close' }).map(
+      ([name, value]) => `${name}: ${value}\r\n`,
+    );
     const socket = connect(Number(port), hostname);
-    socket.write(`${method} /paused/key HTTP/1.1\r\n${lines.join('')}\r\n`);
+    socket.write(`${method} /paused/key HTTP/1.1\r\n${lines.join('')}\r\n${body}`);
     if (closes) await once(socket.end(), 'finish');
     node.signal('SIGCONT');
     assert.match(await text(socket), new RegExp(`^HTTP/1.1 ${status} `));
-    assert.equal((await client.send('GET', '/paused/key')).body.toString(), content);
+    assert.equal((await client.send('GET', '/paused/key')).body.toString(), status === '200' ? body : 'newer');
   }
 });

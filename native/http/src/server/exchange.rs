@@ -89,6 +89,7 @@ pub(super) async fn serve_request<O: Objects>(
     let id = id.as_str();
     let mut log = RequestLog::begin(state, &settings, &head, id, input);
     input.begin_body(head.framing, head.expects_continue);
+    input.is_delayed_write = is_delayed_write(&head, state.runtime.wall_ms() / 1000);
     let mut batch = None;
     let (kind, outcome) = answer(state, &settings, &head, id, input, excess, &mut batch).await;
     // A transfer over queue pairs is counted where it ends.
@@ -219,7 +220,7 @@ pub(super) fn refusal<O: Objects>(
     if !state.open.get() {
         return refuse(code::ServiceUnavailable, "The server is starting and is not ready yet");
     }
-    if is_abandoned_write(head, input, state.runtime.wall_ms() / 1000) {
+    if input.is_abandoned() {
         return refuse(
             code::ServiceUnavailable,
             "The request is delayed, and its client has closed the connection",
@@ -229,12 +230,11 @@ pub(super) fn refusal<O: Objects>(
 }
 
 /// A node that was paused finds writes in its sockets that clients have since retried elsewhere. They would undo later writes.
-fn is_abandoned_write(head: &Head<'_>, input: &Input, now_seconds: u64) -> bool {
+fn is_delayed_write(head: &Head<'_>, now_seconds: u64) -> bool {
     /// The client of a more recent request may have closed only its sending side.
     const DELAY_SECONDS: u64 = 3;
     matches!(head.method, "PUT" | "POST" | "DELETE")
         && time_of(head).is_ok_and(|(_, signed_seconds)| signed_seconds + DELAY_SECONDS <= now_seconds)
-        && input.is_closed()
 }
 
 /// The header lines that every reply of this connection has.
