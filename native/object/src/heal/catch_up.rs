@@ -40,6 +40,14 @@ struct Cursor {
     due: Instant,
 }
 
+enum Round {
+    Followed,
+    /// Too few logs reached back to the drive's positions.
+    Skipped,
+    /// Drives of an earlier release have none, so a comparison for each such round would never end.
+    WithoutLogs,
+}
+
 impl CatchUp {
     /// Continues at the stored sync point, for as long as the drive is open.
     pub async fn start(healer: &Rc<Healer>) -> Result<Rc<CatchUp>, HealError> {
@@ -115,8 +123,10 @@ impl CatchUp {
             // A node that left took its hints along. One that returned has a new log, which the next step of a rolling restart needs.
             let has_set_changed = cursor.answered != reachable && runtime.now() < opening_until;
             let is_due = has_set_changed || runtime.now() >= cursor.due || drive.has_many_changes_since(cursor.own_end);
-            if is_due && drive.heal_progress().backfilling.is_none() {
-                let _ = self.round(&mut cursor).await;
+            if is_due && drive.heal_progress().backfilling.is_none() && matches!(self.round(&mut cursor).await, Ok(Round::Skipped)) {
+                // Starts a comparison.
+                drive.note_outage();
+                context.report(|status| status.compared = false);
             }
             let point = self.sync_point(&cursor, &stored);
             drop(cursor);
@@ -143,7 +153,7 @@ impl CatchUp {
     }
 
     /// Reads up to M logs to their ends, and queues what the drive lacks.
-    async fn round(&self, cursor: &mut Cursor) -> Result<(), HealError> {
+    async fn round(&self, cursor: &mut Cursor) -> Result<Round, HealError> {
         let context = &self.healer.context;
         let wanted = context.set_operation()?.quorum.read();
         // This drive is the last member of the read quorum.
@@ -177,17 +187,19 @@ impl CatchUp {
         }
         self.healer.queue_missed(difference.into_keys().await);
 
-        if followed.len() >= needed {
+        let round = if followed.len() >= needed {
             cursor.advance(followed, &ends);
+            Round::Followed
         } else if followed.len() + silent >= needed && cursor.waited_rounds < PATIENCE_ROUNDS {
             cursor.waited_rounds += 1;
             return Err(too_few(followed.len(), needed));
         } else {
             self.note_gap();
             cursor.positions = ends.clone();
-        }
+            if ends.len() >= needed { Round::Skipped } else { Round::WithoutLogs }
+        };
         (cursor.ends, cursor.own_end, cursor.waited_rounds) = (ends, own_end, 0);
-        Ok(())
+        Ok(round)
     }
 }
 

@@ -118,12 +118,27 @@ fn a_running_drive_finds_the_writes_whose_hints_were_lost() {
     assert_eq!(scene.lacking(3, missed), 0);
 }
 
+fn reads_log(request: &Request) -> bool {
+    matches!(request, Request::HealScan { bucket, from, .. } if *bucket == openlake_drive::LOCAL_BUCKET && !from.is_empty())
+}
+
+#[test]
+fn a_running_drive_that_cannot_follow_the_logs_compares_all_keys() {
+    let mut scene = Scene::new(FOUR);
+    scene
+        .interceptor
+        .add(Action::Lose, |call| call.from == 3 && reads_log(call.request));
+    let missed = scene.write_past_node_3();
+    scene.cluster.run_for(Duration::from_secs(300));
+    assert_eq!(scene.lacking(3, missed), 0);
+}
+
 #[test]
 fn the_sync_point_never_passes_a_missed_write() {
     let reads_key: fn(&Request) -> bool = |request| matches!(request, Request::Read { .. });
-    let reads_log: fn(&Request) -> bool = |request| matches!(request, Request::HealScan { from, .. } if !from.is_empty());
+    let finds_keys: fn(&Request) -> bool = |request| reads_log(request) || matches!(request, Request::Digest { .. } | Request::Read { .. });
     // The keys are being healed, are back in the queue, or are in a gap.
-    for (action, selects) in [(Action::Hold, reads_key), (Action::Lose, reads_key), (Action::Lose, reads_log)] {
+    for (action, selects) in [(Action::Hold, reads_key), (Action::Lose, reads_key), (Action::Lose, finds_keys)] {
         let mut scene = Scene::new(FOUR);
         let rule = scene.interceptor.add(action, move |call| call.from == 3 && selects(call.request));
         let missed = scene.write_past_node_3();
