@@ -30,7 +30,7 @@ const MAX_BACKOFF_MS = 40;
 /** The id of the entity that a call is about. Undefined: it is not found, perhaps because of an unfinished deletion or rename. */
 type About = (identities: Identities) => string | undefined;
 
-/** An access key that is deleted or inactive in the identities, but whose record may still be in force. */
+/** An access key that is deleted or inactive in the identities, but whose record may still be in effect. */
 type UnfinishedRevocation = { readonly accessKey: string; readonly isDeletion: boolean };
 
 type Options = { readonly limitBytes?: number; readonly backOff?: () => Promise<void> };
