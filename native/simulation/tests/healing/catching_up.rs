@@ -136,7 +136,10 @@ fn a_running_drive_that_cannot_follow_the_logs_compares_all_keys() {
 #[test]
 fn the_sync_point_never_passes_a_missed_write() {
     let reads_key: fn(&Request) -> bool = |request| matches!(request, Request::Read { .. });
-    let finds_keys: fn(&Request) -> bool = |request| reads_log(request) || matches!(request, Request::Digest { .. } | Request::Read { .. });
+    let finds_keys: fn(&Request) -> bool = |request| match request {
+        Request::HealScan { bucket, .. } if *bucket != openlake_drive::LOCAL_BUCKET => true,
+        _ => reads_log(request) || matches!(request, Request::Digest { .. }),
+    };
     // The keys are being healed, are back in the queue, or are in a gap.
     for (action, selects) in [(Action::Hold, reads_key), (Action::Lose, reads_key), (Action::Lose, finds_keys)] {
         let mut scene = Scene::new(FOUR);
