@@ -23,6 +23,7 @@ from ._local_files import has_same_content, stat_with_checksum
 from ._local_io import is_stream, local_path, open_output
 from ._partial_files import remove_leftovers
 from ._progress import progress_bar
+from ._write_quorum import require_writable
 
 __all__ = ["Options", "copy", "is_url"]
 
@@ -42,6 +43,8 @@ _CODES_OF_ONE_FILE = (
 )
 # Errors of a HEAD that do not tell whether the object exists.
 _CODES_OF_UNKNOWN_OBJECT = ("AccessDenied", "InvalidObjectState", "ServiceUnavailable", "SlowDown")
+# So many names almost certainly reach every erasure set.
+_MAX_TESTED_OTHERS = 1000
 
 
 class Options(NamedTuple):
@@ -112,8 +115,8 @@ class _Copy:
         self._advance: Progress = int
         # By source: the result of `_compare` for each model file. It omits a target that is also a source, which must stay readable.
         self._compared: dict[str, bool | None] = {}
-        # The sources that `_other_changes` has found at the target, so that none is read twice.
-        self._unchanged = set[str]()
+        # By source: the results of `_is_there` before the first write, so that no file is compared twice.
+        self._was_there: dict[str, bool | None] = {}
 
         def compare(file: File) -> None:
             with _deferring_errors_of_one_file():
@@ -138,21 +141,32 @@ class _Copy:
             return _compare_object(client, place, lambda: transfer.has_hub_file(client, file, place))
         return _has_copy(client, file.source, place)
 
-    def _is_there(self, file: File) -> bool:
-        if not (self._compared[file.source] if file.source in self._compared else self._compare(file)):
-            return False
+    def _is_there(self, file: File) -> bool | None:
+        """As `_compare`, but the headers count too."""
+        if file.source in self._was_there:
+            return self._was_there[file.source]
+        if not (is_equal := self._compared[file.source] if file.source in self._compared else self._compare(file)):
+            return is_equal
         is_between_prefixes = self._target.is_bucket and is_url(file.source)
         return not is_between_prefixes or transfer.has_same_headers(self._client, file.source, self._place(file))
 
-    def _other_changes(self) -> list[str]:
+    def _require_writable(self) -> None:
+        """An unavailable erasure set ends the copy at any file, and old and new files of any name may then load together."""
+
         def compare(file: File) -> None:
             with _deferring_errors_of_one_file():
-                if self._is_there(file):
-                    self._unchanged.add(file.source)
+                self._was_there[file.source] = self._is_there(file)
 
-        others = [file for file in self._files if self._compared.get(file.source, True)]
-        for_each(compare, others)
-        return [self._place(file) for file in others if file.source not in self._unchanged]
+        older = list(map(self._target.place, self._older.names))
+        # The copy of a large dataset starts without waiting for all comparisons.
+        if not (older or False in self._compared.values() or 1 < len(self._files) <= _MAX_TESTED_OTHERS):
+            return
+        for_each(compare, self._files)
+        changing = [file for file in self._files if not self._was_there.get(file.source, True)]
+        if changing and (older or len(changing) > 1 and False in self._was_there.values()):
+            others = [file for file in changing if not is_model_file(file)]
+            tested = [*filter(is_model_file, changing), *others[:_MAX_TESTED_OTHERS]]
+            require_writable(self._client, [*map(self._place, tested), *older])
 
     def _fetch(self, files: list[File]) -> None:
         """Reads in batches the small objects that no local file can equal."""
@@ -182,7 +196,7 @@ class _Copy:
             if file.name in self._unread:
                 raise self._unread[file.name]
             is_closed = self._gates.begin_copy(file)
-            is_there = file.source in self._unchanged or self._is_there(file)
+            is_there = self._is_there(file)
             if self._target.is_bucket or is_closed or not is_there:
                 require_complete(file, self._missing, self._gates.names)
             if self._is_dry_run:
@@ -203,7 +217,8 @@ class _Copy:
     def _prepare(self) -> str | None:
         """Returns a warning for afterwards."""
         if self._target.is_bucket:
-            return prepare_bucket(self._target, self._files, self._compared, self._older, self._other_changes)
+            self._require_writable()
+            return prepare_bucket(self._target, self._files, self._compared, self._older)
         folders = set(map(posixpath.dirname, self._gates.names))
         changing = [file for file in self._files if folder_of(file) in folders and not self._compared.get(file.source, True)]
         for_each(lambda file: transfer.require_source(self._client, file, None), changing)
@@ -212,7 +227,7 @@ class _Copy:
     def _announce_invalidations(self) -> None:
         planned = set(map(self._target.place, self._gates.names))
         if self._target.is_bucket:
-            prepare_bucket(self._target, self._files, self._compared, self._older, self._other_changes, planned)
+            prepare_bucket(self._target, self._files, self._compared, self._older, planned)
         for place in sorted(planned):
             print(f"(dryrun) invalidate: {place}")
 

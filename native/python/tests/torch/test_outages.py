@@ -270,3 +270,13 @@ def test_a_copy_needs_no_write_quorum_for_an_unchanged_file(proxy, proxied, orig
     make_unavailable(proxy, lambda path: path.endswith("README.md"))
     copy_files(proxied, prefix, files, None)
     assert {name: [origin.get(prefix + name)] for name in files} == files
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+@pytest.mark.parametrize("names", [("consolidated.safetensors", "params.json"), ("model.onnx", "model.onnx_data"), ("a.h5", "config.json")])
+def test_a_copy_keeps_a_model_of_any_format_whole(proxy, proxied, origin, prefix, names):
+    copy_files(origin, prefix, dict.fromkeys(names, [b"1"]), None)
+    make_unavailable(proxy, lambda path: path.endswith(names[1]))
+    with pytest.raises(OpenLakeError, match="is in an unavailable erasure set"):
+        copy_files(proxied, prefix, dict.fromkeys(names, [b"2"]), None)
+    assert [origin.get(prefix + name) for name in names] == [b"1", b"1"]

@@ -2,19 +2,16 @@
 
 import posixpath
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 
 from .._invalidation import invalidate
 from .._requests import is_replicated
 from .._weight_names import SHARD
-from .._write_quorum import require_writable
 from .source import File, for_each, is_url
 from .target import OlderWeights, Target
 from .transfer import require_source
 
 _NUMBERED = re.compile(r"(^|[-_=])\d")
-# So many names almost certainly reach every erasure set.
-_MAX_TESTED_OTHERS = 1000
 
 
 def _may_overwrite_sources(target: Target, changing: dict[str, File]) -> bool:
@@ -31,25 +28,16 @@ def _may_overwrite_sources(target: Target, changing: dict[str, File]) -> bool:
 
 
 def prepare_bucket(
-    target: Target,
-    files: list[File],
-    compared: Mapping[str, bool | None],
-    older: OlderWeights,
-    other_changes: Callable[[], list[str]],
-    planned: set[str] | None = None,
+    target: Target, files: list[File], compared: Mapping[str, bool | None], older: OlderWeights, planned: set[str] | None = None
 ) -> str | None:
     """Invalidates what the copy changes, unless that could destroy what it cannot replace. Returns a warning for afterwards.
 
-    `other_changes` returns the URLs that the copy writes although `compared` shows no difference.
-    With `planned`, it only adds what it would invalidate to that set.
+    With `planned`, it only adds these URLs to that set.
     """
     client = target.client
     changing = {target.place(str(file.name)): file for file in files if compared.get(file.source, True) is not True}
     replaced = [url for url, file in changing.items() if compared[file.source] is False]
     if changing and len(changing) + len(older.names) > 1:
-        if planned is None and (replaced or older.names):
-            # Otherwise an outage would leave files of two models that load together. It ends the copy at any file, even a README.
-            require_writable(client, [*changing, *map(target.place, older.names), *other_changes()[:_MAX_TESTED_OTHERS]])
         if _may_overwrite_sources(target, changing):
             problem = "until a link has uploaded the files, its remote can have old and new ones that load together"
             is_mixed = replaced and is_replicated(client._engine(), replaced[0])
