@@ -1180,12 +1180,6 @@ export type NativeEngine = {
   readLinks(call: number, bucket?: string | undefined | null): void;
   /** Works on an operation for a few seconds. */
   linkStep(call: number, bucket: string, request: RawStepRequest): void;
-  /** Makes every reachable node refuse the signer whose record is `bucket`. The flag is false if nothing was stored. */
-  revokeSigner(call: number, bucket: string, isDeletion: boolean): void;
-  /** The revocations that are not complete. Without `isForced`, the drives are asked only if this node expects one. */
-  listRevocations(call: number, isForced: boolean): void;
-  /** Ends a revocation whose change of the identities is enforced. */
-  completeRevocation(call: number, token: string): void;
   /** All events since the last call. */
   take(): RawBatch;
   /** Signals that the control plane is responsive, and lets the allocator return free memory. */
@@ -1277,6 +1271,12 @@ export type NativeEngine = {
   completeUpload(call: number, bucket: string, key: string, upload: string, parts: readonly RawPart[], condition: RawCondition): void;
   /** Aborts an upload. */
   abortUpload(call: number, bucket: string, key: string, upload: string): void;
+  /** Makes every reachable node refuse the signer whose record is `bucket`. The flag is false if nothing was stored. */
+  revokeSigner(call: number, bucket: string, isDeletion: boolean): void;
+  /** The revocations that are not complete. Without `isForced`, the drives are asked only if this node expects one. */
+  listRevocations(call: number, isForced: boolean): void;
+  /** Ends a revocation whose change of the identities is enforced. */
+  completeRevocation(call: number, token: string): void;
 };
 
 export type NativeModule = {

@@ -28,10 +28,10 @@ function readDeclarations([cargo = '', verb = '', ...options]: readonly string[]
   const messages = output.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as CargoMessage] : []));
   const script = messages.find((message) => message.reason === 'build-script-executed' && message.package_id?.includes('openlake-addon'));
   if (script?.out_dir === undefined) throw new Error(`cargo ${verb} did not cover openlake-addon`);
-  // The library and its unit tests can be compiled concurrently, and then both append to this file.
+  // The library and its unit tests can be compiled concurrently, and then both append to this file, so its order is arbitrary.
   const records = readFileSync(join(script.out_dir, 'openlake-addon'), 'utf8').split(/(?=\{"kind":)/);
   const declarations = [...new Set(records.map((record) => record.trim()))].map((record) => JSON.parse(record) as Declaration);
-  return declarations.toSorted((left, right) => (left.name < right.name ? -1 : 1));
+  return declarations.toSorted((left, right) => (`${left.name} ${left.def}` < `${right.name} ${right.def}` ? -1 : 1));
 }
 
 /** Both sides copy what they receive, so everything is read-only. An absent field and `undefined` are the same to napi. */
