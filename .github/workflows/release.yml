@@ -8,7 +8,7 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
         with:
@@ -18,6 +18,10 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
       - name: Fetch the results of the release gate, if any were pushed
         run: git fetch origin 'refs/notes/*:refs/notes/*' || true
+      - name: Install what the arm64 files need
+        run: |
+          rustup target add aarch64-unknown-linux-gnu
+          sudo apt-get update && sudo apt-get install --yes qemu-user-static
       # The build runs the scripts of dependencies, so it gets no token.
       - run: npm run release -- --out "$RUNNER_TEMP/release"
       - name: Publish

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { RUST_TARGET } from './binaries.ts';
-import { type ImageName, readImage } from './images.ts';
+import { type Architecture, rustTarget } from './architectures.ts';
+import { type Image, readImage } from './images.ts';
 import { outputOf, type Workspace } from './workspace.ts';
 
 /** A distribution's advisories name its release and the source package, such as glibc for libc6. */
@@ -41,22 +41,12 @@ type Crate = {
 };
 
 /** The crates that are linked into the data plane (`addon`) or the wheel (`python`), and Rust's standard library. */
-export function crates(workspace: Workspace, library: 'addon' | 'python'): readonly Component[] {
+export function crates(workspace: Workspace, library: 'addon' | 'python', architecture: Architecture): readonly Component[] {
+  const target = rustTarget(architecture);
   const common = ['--locked', '--manifest-path', `native/${library}/Cargo.toml`, '--all-features'];
-  const metadata = outputOf(workspace, 'cargo', 'metadata', ...common, '--format-version', '1', '--filter-platform', RUST_TARGET);
+  const metadata = outputOf(workspace, 'cargo', 'metadata', ...common, '--format-version', '1', '--filter-platform', target);
   // The graph of `cargo metadata` has the features of the whole workspace, and so too many crates.
-  const tree = outputOf(
-    workspace,
-    'cargo',
-    'tree',
-    ...common,
-    '--target',
-    RUST_TARGET,
-    '--edges',
-    'normal,no-proc-macro',
-    '--prefix',
-    'none',
-  );
+  const tree = outputOf(workspace, 'cargo', 'tree', ...common, '--target', target, '--edges', 'normal,no-proc-macro', '--prefix', 'none');
   const linked = new Set(tree.split('\n').map((line) => line.split(' ', 2).join(' ')));
   const [, rust = ''] = outputOf(workspace, 'rustc', '--version').split(' ');
   const rustLicense = join(outputOf(workspace, 'rustc', '--print', 'sysroot').trim(), 'share/doc/rust/licenses/Apache-2.0.txt');
@@ -148,7 +138,7 @@ function debianPackage(record: string): Component {
 }
 
 /** Node.js, the Debian packages, and those of `dependencies` that an image has. */
-export function imageContents(workspace: Workspace, image: ImageName, dependencies: readonly Component[]): readonly Component[] {
+export function imageContents(workspace: Workspace, image: Image, dependencies: readonly Component[]): readonly Component[] {
   const script = [NODE, "printf '\\0'", NPM_PACKAGES, DEBIAN_PACKAGES].join('\n');
   const [node = '', lock = '', ...records] = readImage(workspace, image, script).split('\0');
   const installed = new Set(lockEntries(lock).map(({ name, version }) => `${name} ${version}`));

@@ -4,13 +4,14 @@ import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { lockTarget } from '../../native/build-lock.mjs';
+import { type Architecture, NAMES } from './architectures.ts';
 import { buildDataPlane, buildWheel, withBuildTools } from './binaries.ts';
 import { type Component, consolePackages, crates, imageContents, runtimePackages } from './components.ts';
 import { claimFolder, replaceRelease, sha256Of, writeChecksums } from './folder.ts';
 import { describeGate } from './gate.ts';
-import { buildImage } from './images.ts';
+import { buildImage, type ImageName, writeImageArchive } from './images.ts';
 import { writeKubernetesFiles } from './kubernetes-files.ts';
-import { compileJavaScript, packNpmPackage } from './npm-package.ts';
+import { addDataPlane, compileJavaScript, packNpmPackage } from './npm-package.ts';
 import { checkMachine, readOptions, USAGE } from './options.ts';
 import { type Artifact, renderLicenses, renderSbom } from './sbom.ts';
 import { prepareWorkspace, ReleaseError, type Workspace } from './workspace.ts';
@@ -23,42 +24,53 @@ const LICENSES = 'LICENSE-THIRD-PARTY.txt';
 const say = (text: string): void => console.error(`release: ${text}`);
 
 /** The steps that take seconds come first, so that they fail early. */
-function build(workspace: Workspace, buildArguments: readonly string[]): void {
+function build(workspace: Workspace, architectures: readonly Architecture[], buildArguments: readonly string[]): void {
   const { source, files } = workspace;
   say('charts and manifests');
   writeKubernetesFiles(workspace);
 
   say('control plane and console');
   compileJavaScript(workspace);
-  const inPackage = [...crates(workspace, 'addon'), ...consolePackages(workspace)];
-  const inWheel = crates(workspace, 'python');
+  const linkedInto = (library: 'addon' | 'python'): readonly Component[] =>
+    architectures.flatMap((architecture) => crates(workspace, library, architecture));
+  const inPackage = [...linkedInto('addon'), ...consolePackages(workspace)];
   const dependencies = runtimePackages(workspace);
   writeFileSync(join(source, LICENSES), renderLicenses([...inPackage, ...dependencies]));
-  writeFileSync(join(source, 'native/python', LICENSES), renderLicenses(inWheel));
+  writeFileSync(join(source, 'native/python', LICENSES), renderLicenses(linkedInto('python')));
   for (const folder of [files, join(source, 'native/python')]) copyFileSync(join(source, 'LICENSE'), join(folder, 'LICENSE'));
   copyFileSync(join(source, 'SOURCES.md'), join(files, 'SOURCES.md'));
 
-  say('operator image');
-  buildImage(workspace, 'operator', buildArguments);
-  say('data plane');
-  const dataPlane = buildDataPlane(workspace);
-  say('node image');
-  buildImage(workspace, 'node', [...buildArguments, `DATA_PLANE=${dataPlane}`]);
-  say('npm package');
-  packNpmPackage(workspace, dataPlane);
-  say('Python wheel');
-  buildWheel(workspace);
+  for (const architecture of architectures) {
+    say(`operator image for ${architecture}`);
+    buildImage(workspace, { name: 'operator', architecture }, buildArguments);
+  }
+  for (const architecture of architectures) {
+    say(`data plane for ${architecture}`);
+    const dataPlane = buildDataPlane(workspace, architecture);
+    addDataPlane(workspace, architecture, dataPlane);
+    say(`node image for ${architecture}`);
+    buildImage(workspace, { name: 'node', architecture }, [...buildArguments, `DATA_PLANE=${dataPlane}`]);
+    say(`Python wheel for ${architecture}`);
+    buildWheel(workspace, architecture);
+  }
+  say('image archives and npm package');
+  for (const name of ['operator', 'node'] as const) writeImageArchive(workspace, name, architectures);
+  packNpmPackage(workspace);
 
   say('SBOM, licenses and checksums');
   const artifact = (name: RegExp, type: Artifact['type'], components: readonly Component[]): Artifact => {
     const file = readdirSync(files).find((other) => name.test(other)) ?? '';
     return { file, type, sha256: sha256Of(join(files, file)), components };
   };
+  const inImages = (name: ImageName): readonly Component[] =>
+    architectures.flatMap((architecture) => imageContents(workspace, { name, architecture }, dependencies));
   const artifacts = [
-    artifact(/^openlake-node-.*\.tar$/, 'container', [...inPackage, ...imageContents(workspace, 'node', dependencies)]),
-    artifact(/^openlake-operator-.*\.tar$/, 'container', imageContents(workspace, 'operator', dependencies)),
+    artifact(/^openlake-node-.*\.tar$/, 'container', [...inPackage, ...inImages('node')]),
+    artifact(/^openlake-operator-.*\.tar$/, 'container', inImages('operator')),
     artifact(/^openlake-\d.*\.tgz$/, 'application', inPackage),
-    artifact(/\.whl$/, 'library', inWheel),
+    ...architectures.map((architecture) =>
+      artifact(new RegExp(`${NAMES[architecture].machine}\\.whl$`), 'library', crates(workspace, 'python', architecture)),
+    ),
   ];
   writeFileSync(join(files, 'sbom.cdx.json'), renderSbom(workspace, artifacts, new Date()));
   writeFileSync(join(files, LICENSES), renderLicenses(artifacts.flatMap(({ components }) => components)));
@@ -72,13 +84,13 @@ function runPushScript(folder: string, ...words: readonly string[]): boolean {
 
 async function release(): Promise<void> {
   const { env } = process;
-  const { help, push, ...options } = readOptions(process.argv.slice(2));
+  const { help, push, architectures, ...options } = readOptions(process.argv.slice(2));
   if (help) return console.log(USAGE);
   if (push !== undefined && !runPushScript(import.meta.dirname, '--check', push)) throw new ReleaseError('cannot use --push');
   // npm runs scripts in the checkout, wherever it was called.
   const out = options.out === undefined ? join(checkout, '.release') : resolve(env['INIT_CWD'] ?? '', options.out);
   claimFolder(out);
-  checkMachine(checkout, env);
+  checkMachine(checkout, architectures, env);
   const cache = resolve(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'openlake', 'release');
   if ((await lockTarget(cache, 0)) === 'busy') throw new ReleaseError(`another release is being built in ${cache}`);
 
@@ -87,7 +99,7 @@ async function release(): Promise<void> {
   // Also before the build, which takes long.
   say(describeGate(checkout, prepared.revision));
   const workspace = withBuildTools(prepared);
-  build(workspace, options['build-arg']);
+  build(workspace, architectures, options['build-arg']);
   replaceRelease(out, workspace.files);
   say(`OpenLake ${workspace.version} is in ${out}`);
   say(describeGate(checkout, workspace.revision));

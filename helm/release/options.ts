@@ -1,32 +1,38 @@
 /** The command line of `npm run release`, and the checks that precede the first build. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { ARCHITECTURES, type Architecture, isNative, NAMES, rustTarget } from './architectures.ts';
 import { ReleaseError } from './workspace.ts';
 
 const BASES = ['BUILD_BASE', 'NODE_BASE', 'RUNTIME_BASE'] as const;
 
-export const USAGE: string = `Usage: npm run release -- [--out DIR] [--push REGISTRY] [--build-arg NAME=IMAGE]...
+export const USAGE: string = `Usage: npm run release -- [--out DIR] [--arch NAME] [--push REGISTRY] [--build-arg NAME=IMAGE]...
 
-Builds the images, charts, install.yaml, npm package, Python wheel, SBOM, licenses and checksums of this checkout.
+Builds the images, charts, install.yaml, npm package, Python wheels, SBOM, licenses and checksums of this checkout.
 
   --out DIR               the release folder; it must be empty or hold an earlier release (default: .release in the checkout)
+  --arch NAME             builds for one architecture, ${ARCHITECTURES.join(' or ')} (default: both)
   --push REGISTRY         then publishes images and charts, as push.sh in the folder does; for example registry.example.com/openlake
   --build-arg NAME=IMAGE  selects a base image: ${BASES.join(', ')} (see Dockerfile.node)
 
 Needs Linux, Git, Rust with a C compiler, Python 3 with venv, buildah and Helm; for --push also skopeo.
+Another architecture than this machine's needs its Rust target and qemu-user-static.
 Tools and compiler output are cached in ~/.cache/openlake/release (XDG_CACHE_HOME).`;
 
-export type Options = { readonly help: boolean; readonly out?: string; readonly push?: string; readonly 'build-arg': readonly string[] };
+type Common = { readonly help: boolean; readonly out?: string; readonly push?: string; readonly 'build-arg': readonly string[] };
 
-function parse(args: readonly string[]): Options {
+export type Options = Common & { readonly architectures: readonly Architecture[] };
+
+function parse(args: readonly string[]): Common & { readonly arch: readonly string[] } {
   try {
     return parseArgs({
       args: [...args],
       options: {
         help: { type: 'boolean', short: 'h', default: false },
         out: { type: 'string' },
+        arch: { type: 'string', multiple: true, default: [...ARCHITECTURES] },
         push: { type: 'string' },
         'build-arg': { type: 'string', multiple: true, default: [] },
       },
@@ -37,16 +43,24 @@ function parse(args: readonly string[]): Options {
 }
 
 export function readOptions(args: readonly string[]): Options {
-  const options = parse(args);
+  const { arch, ...options } = parse(args);
   if (options.out === '') throw new ReleaseError('--out is empty: expected a directory');
   const wrong = options['build-arg'].find((argument) => !new RegExp(`^(${BASES.join('|')})=\\S+$`).test(argument));
   if (wrong !== undefined)
     throw new ReleaseError(`--build-arg is '${wrong}': expected NAME=IMAGE, where NAME is one of ${BASES.join(', ')}`);
-  return options;
+  const unknown = arch.find((name) => !ARCHITECTURES.some((known) => known === name));
+  if (unknown !== undefined) throw new ReleaseError(`--arch is '${unknown}': expected ${ARCHITECTURES.join(' or ')}`);
+  return { ...options, architectures: ARCHITECTURES.filter((name) => arch.includes(name)) };
+}
+
+/** In a container, the host's emulators work but are not listed. The first image then shows whether there is one. */
+function lacksEmulator(architecture: Architecture): boolean {
+  const formats = '/proc/sys/fs/binfmt_misc';
+  return existsSync(join(formats, 'status')) && !readdirSync(formats).some((name) => name.includes(NAMES[architecture].machine));
 }
 
 /** Throws with everything that this machine lacks. */
-export function checkMachine(checkout: string, env: NodeJS.ProcessEnv): void {
+export function checkMachine(checkout: string, architectures: readonly Architecture[], env: NodeJS.ProcessEnv): void {
   if (process.platform !== 'linux') throw new ReleaseError(`this is ${process.platform}: a release is built on Linux`);
   const ask = (program: string, ...args: readonly string[]): string | undefined => {
     const done = spawnSync(program, args, { cwd: checkout, env, encoding: 'utf8' });
@@ -63,5 +77,11 @@ export function checkMachine(checkout: string, env: NodeJS.ProcessEnv): void {
     'Helm (https://helm.sh/docs/intro/install/)': ask('helm', 'version'),
   };
   const missing = Object.entries(needs).flatMap(([need, answer]) => (answer === undefined ? [`\n  - ${need}`] : []));
+  for (const foreign of architectures.filter((name) => !isNative(name))) {
+    const [target, purpose] = [rustTarget(foreign), `\n  - for ${foreign}, which --arch can leave out:`];
+    const library = ask('rustc', '--print', 'target-libdir', '--target', target)?.trim() ?? '';
+    if (!existsSync(library)) missing.push(`${purpose} Rust's target (rustup target add ${target})`);
+    if (lacksEmulator(foreign)) missing.push(`${purpose} an emulator (package qemu-user-static)`);
+  }
   if (missing.length > 0) throw new ReleaseError(`this machine lacks:${missing.join('')}`);
 }

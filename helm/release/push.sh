@@ -82,7 +82,7 @@ done
 hint="check the address and that you are signed in; a registry without TLS needs http://"
 for image in node operator; do
   echo "Pushing $registry/$image:$version"
-  skopeo copy --quiet $skopeo_option "oci-archive:openlake-$image-$version.oci.tar" "docker://$registry/$image:$version" ||
+  skopeo copy --quiet --all $skopeo_option "oci-archive:openlake-$image-$version.oci.tar" "docker://$registry/$image:$version" ||
     fail "cannot push to $registry/$image: $hint"
 done
 for file in $charts; do

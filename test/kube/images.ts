@@ -2,12 +2,13 @@
  * Builds the release for the tests, and runs programs from its images as a container runtime does: with chroot, a read-only filesystem, the
  * image's user and environment, and the mounts of the pod. Builds need the package registries, so the test runner calls this first:
  *
- *     node test/kube/images.ts           npm run release, on the base images of the tests
+ *     node test/kube/images.ts           npm run release, on the base images of the tests; under test/provision/with-arm64.sh
  *     node test/kube/images.ts source    Dockerfile.node alone, which then compiles the data plane itself
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { Architecture } from '../../helm/release/architectures.ts';
 import { type ImageName, imageTag } from '../../helm/release/images.ts';
 import { run } from '../../operator/local/prepare.mjs';
 import { root, sourceFiles } from '../architecture/sources.ts';
@@ -76,8 +77,8 @@ function buildFromSource(options: readonly string[]): void {
 }
 
 /** Mounts the root filesystem of an image of the release, or of the node image from source. */
-export function mountImage(name: ImageName | 'source'): BuiltImage {
-  const tag = name === 'source' ? SOURCE_IMAGE : imageTag(name, version);
+export function mountImage(name: ImageName | 'source', architecture: Architecture = 'amd64'): BuiltImage {
+  const tag = name === 'source' ? SOURCE_IMAGE : imageTag({ name, architecture }, version);
   const { Docker } = JSON.parse(buildah('inspect', '--type', 'image', tag)) as { readonly Docker: { readonly config: ImageConfig } };
   const container = buildah('from', '--pull-never', tag);
   return { folder: buildah('mount', container), config: Docker.config, [Symbol.dispose]: () => void buildah('rm', container) };

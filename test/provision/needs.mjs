@@ -81,6 +81,22 @@ export const NEEDS = {
     packages: { rdma: 'iproute2', '/usr/include/infiniband/verbs.h': 'libibverbs-dev' },
     commands: [script('virtual-machine.mjs kernel-rdma')],
   },
+  'arm machine': {
+    whyNot: () => whyNoCommand('apt-get'),
+    after: ['python'],
+    packages: {
+      'qemu-system-aarch64': 'qemu-system-arm',
+      'aarch64-linux-gnu-gcc': 'gcc-aarch64-linux-gnu',
+      busybox: 'busybox-static',
+      debugfs: 'e2fsprogs',
+      xz: 'xz-utils',
+      make: 'make',
+      flex: 'flex',
+      bison: 'bison',
+      bc: 'bc',
+    },
+    commands: ['virtual-machine.mjs kernel-arm64', 'arm-machine.mjs'].map(script),
+  },
   kubeconform: { ...withGo('go-tools.mjs kubeconform'), whyNot: () => whyNoTools(['kubeconform']) },
   // The tests ask Go for the folders of the modules that contain these definitions.
   'kubernetes add-ons': {
@@ -98,10 +114,14 @@ export const NEEDS = {
   },
   // The whole release, whose charts need Helm.
   images: {
-    ...withCargo('node test/kube/images.ts'),
-    whyNot: () => whyNoRoot() ?? whyNoRust(),
+    compiler: 'cargo',
+    commands: [
+      'rustup target add aarch64-unknown-linux-gnu',
+      'unshare --mount sh test/provision/with-arm64.sh node_modules/.bin/node test/kube/images.ts',
+    ],
+    whyNot: () => whyNoRoot() ?? whyNoRust() ?? whyNoCommand('rustup'),
     after: ['kubernetes', 'release tools'],
-    packages: { buildah: 'buildah', debootstrap: 'debootstrap' },
+    packages: { buildah: 'buildah', debootstrap: 'debootstrap', 'qemu-aarch64-static': 'qemu-user-static' },
   },
   'source image': { ...withCargo('node test/kube/images.ts source'), after: ['images'] },
   kubelet: {

@@ -22,7 +22,7 @@ export const pauseImage = join(folder, 'pause');
 const PACKAGES = ['runc', 'containernetworking-plugins', 'busybox-static'];
 
 /** Makes a folder whole or not at all. */
-function makeOnce(target, why, make) {
+export function makeOnce(target, why, make) {
   if (existsSync(target)) return;
   console.log(`provision: ${why}`);
   mkdirSync(folder, { recursive: true });

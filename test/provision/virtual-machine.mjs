@@ -3,10 +3,13 @@
  * host's /boot.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cache } from './cache.mjs';
+import { aptFor, text } from './debian-release.mjs';
+
+const VIRTIO_NET = ['drivers/virtio', 'drivers/net/virtio_net.ko', 'drivers/net/net_failover.ko', 'net/core/failover.ko'];
 
 /** By folder of the cache. Modules are files and folders below lib/modules/VERSION/kernel. */
 const KERNELS = {
@@ -19,7 +22,14 @@ const KERNELS = {
     why: 'the kernel of Debian 11: a storage node runs on it',
     release: 'bullseye',
     metapackage: 'linux-image-cloud-amd64',
-    modules: ['drivers/virtio', 'drivers/net/virtio_net.ko', 'drivers/net/net_failover.ko', 'net/core/failover.ko'],
+    modules: VIRTIO_NET,
+  },
+  'kernel-arm64': {
+    why: 'the arm64 kernel of Debian 12, which has 4 KiB pages',
+    release: 'bookworm',
+    architecture: 'arm64',
+    metapackage: 'linux-image-cloud-arm64',
+    modules: VIRTIO_NET,
   },
   'kernel-rdma': {
     why: 'a newer Debian kernel, with software RDMA (Soft-RoCE)',
@@ -35,42 +45,13 @@ const KERNELS = {
 /** Without arguments those that every run needs. */
 const wanted = process.argv.slice(2);
 
-function text(command, ...words) {
-  const ended = spawnSync(command, words, { encoding: 'utf8', env: { ...process.env, LC_ALL: 'C' } });
-  if (ended.status !== 0) throw new Error(`${command} ${words.join(' ')}: ${ended.stderr}`);
-  return ended.stdout;
-}
-
-/** Options of apt for another release of Debian, with lists of its own in `scratch`: from the mirror in use, or where old releases go. */
-function aptFor(release, scratch) {
-  const [mirror] = text('apt-get', 'indextargets', '--format', '$(REPO_URI)', 'Created-By: Packages', 'Label: Debian').split('\n');
-  const settings = { 'Dir::Etc::SourceList': join(scratch, 'sources.list'), 'Dir::State::Lists': join(scratch, 'lists') };
-  const none = ['Dir::Etc::SourceParts=-', 'Dir::Cache::pkgcache=', 'Dir::Cache::srcpkgcache=', 'APT::Sandbox::User=root'];
-  const options = [...Object.entries(settings).map((setting) => setting.join('=')), ...none].flatMap((option) => ['-o', option]);
-  mkdirSync(join(settings['Dir::State::Lists'], 'partial'), { recursive: true });
-  let refusal;
-  for (const place of new Set([mirror || 'http://deb.debian.org/debian', 'http://archive.debian.org/debian'])) {
-    writeFileSync(
-      settings['Dir::Etc::SourceList'],
-      `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${place} ${release} main\n`,
-    );
-    try {
-      text('apt-get', ...options, 'update', '-qq');
-      return options;
-    } catch (error) {
-      refusal = error;
-    }
-  }
-  throw refusal;
-}
-
 /** Downloads and unpacks a kernel once: `folder` then holds `vmlinuz` and `modules/lib/modules/VERSION`. */
-function fetchKernel(folder, { why, release, metapackage, modules }) {
+function fetchKernel(folder, { why, release, architecture, metapackage, modules }) {
   if (existsSync(join(folder, 'vmlinuz'))) return;
   console.log(`provision: ${why}`);
   const scratch = mkdtempSync(join(tmpdir(), 'openlake-kernel-'));
   try {
-    const options = release === undefined ? [] : aptFor(release, scratch);
+    const options = release === undefined ? [] : aptFor({ release, architecture }, scratch);
     const name = /Depends: (linux-image-[\w.+-]+)/.exec(text('apt-cache', ...options, 'depends', metapackage))?.[1];
     if (name === undefined) throw new Error(`no kernel package found: expected ${metapackage} to depend on one`);
     // The unsigned package holds the same kernel and leaves out the signing tools.

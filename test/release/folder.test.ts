@@ -4,6 +4,7 @@ import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
+import { ARCHITECTURES } from '../../helm/release/architectures.ts';
 import { version } from '../architecture/version-files.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { releaseFolder } from '../kube/images.ts';
@@ -69,6 +70,7 @@ print(JsonStrictValidator(SchemaVersion.V1_6).validate_str(open("sbom.cdx.json")
     'client-node libc6 node',
     'rustls mimalloc react',
     'rustls pyo3',
+    'rustls pyo3',
   ]);
 });
 
@@ -84,7 +86,7 @@ test('the folder, the npm package and the wheel have the license texts of what t
   }
   for (const source of ['glibc', 'iproute2']) assert.match(licenses, new RegExp(`^https://snapshot.debian.org/package/${source}/\\d`, 'm'));
   assert.match(await shell(`tar -xOzf openlake-${version}.tgz package/LICENSE-THIRD-PARTY.txt`), /Daan Leijen/);
-  await shell(`'${validatorPython}' -m zipfile --extract ./*.whl ../wheel`);
+  await shell(`'${validatorPython}' -m zipfile --extract ./*aarch64.whl ../wheel`);
   assert.match(await shell('cat ../wheel/*.dist-info/licenses/*'), /Apache License[^]*^pyo3 /m);
 });
 
@@ -122,8 +124,11 @@ test('push.sh publishes charts that name the pushed images, also for a folder th
       assert.deepEqual(await imagesOf(command), [`${name}/node`], command);
     }
     for (const image of ['node', 'operator']) {
-      const labels = await shell(`skopeo inspect --tls-verify=false --format '{{.Labels}}' docker://${name}/${image}:${version}`);
-      assert.ok(labels.includes(`org.opencontainers.image.version:${version}`), labels);
+      for (const architecture of ARCHITECTURES) {
+        const inspect = `skopeo --override-arch ${architecture} inspect --tls-verify=false --format '{{.Architecture}} {{.Labels}}'`;
+        const found = await shell(`${inspect} docker://${name}/${image}:${version}`);
+        assert.ok(found.startsWith(`${architecture} `) && found.includes(`org.opencontainers.image.version:${version}`), found);
+      }
     }
   }
   assert.match(read('trial.yaml'), /# edited/);

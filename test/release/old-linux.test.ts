@@ -9,6 +9,7 @@ import { runProgram } from '../cluster/cluster.ts';
 import { releaseFolder } from '../kube/images.ts';
 import { npmCache } from '../provision/npm-cache.mjs';
 import { oldLinux } from '../provision/release-tools.mjs';
+import { QUICK_START } from './quick-start.ts';
 
 /** The root is in memory, so that removing the folder cannot reach what is mounted below it. The environment knows its own path. */
 const ENTER = `
@@ -26,25 +27,13 @@ exec chroot . /usr/bin/env -i HOME=/home PATH="/home/venv/bin:$conda/bin:/bin" A
   npm_config_cache=/npm npm_config_offline=true npm_config_audit=false "$@"
 `;
 
-const CLIENT = `
-import os, botocore.session, openlake
-botocore.session.get_session().create_client("s3").create_bucket(Bucket="first")
-client, body = openlake.Client(), os.urandom(9 << 20)
-client.put_from("s3://first/object", body)
-print("same" if client.get("s3://first/object") == body else "different", "on", os.confstr("CS_GNU_LIBC_VERSION"))`;
-
 const SESSION = `
 cd /home
 command -v cc gcc cargo rustc && exit 1
 npm install --prefix . /release/openlake-${version}.tgz
 python -m venv --system-site-packages --without-pip venv
-python -m pip install --no-index /release/openlake_client-${version}-*.whl
-npx --no-install openlake up --detach
-trap 'npx --no-install openlake down' EXIT
-. .openlake/env
-npx --no-install openlake local stop-node p0-2 --signal KILL
-python -c '${CLIENT}'
-`;
+python -m pip install --no-index /release/openlake_client-${version}-*$(uname -m).whl
+${QUICK_START}`;
 
 test('openlake up serves the client of the wheel, on glibc 2.28', async () => {
   using root = mkdtempDisposableSync(join(tmpdir(), 'openlake-old-root-'));
@@ -52,5 +41,5 @@ test('openlake up serves the client of the wheel, on glibc 2.28', async () => {
   const enter = ['--mount', 'sh', '-ec', ENTER, 'sh', root.path, disk.path, oldLinux, releaseFolder, npmCache];
   const { code, stdout, stderr } = await runProgram('unshare', { args: [...enter, 'bash', '-euxc', SESSION] });
   assert.equal(code, 0, `${stdout}\n${stderr}`);
-  assert.match(stdout, /^same on glibc 2\.28$/m);
+  assert.match(stdout, /^same on x86_64 with glibc 2\.28$/m);
 });

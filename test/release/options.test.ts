@@ -31,6 +31,7 @@ test('a bad option is named', async () => {
   assert.match(await refusal(['--psuh', 'x']), /Unknown option '--psuh'.*\nUsage: npm run release -- /);
   assert.match(await refusal(['--out', '']), /--out is empty/);
   assert.match(await refusal(['--build-arg', 'VERSION=1']), /--build-arg is 'VERSION=1': expected NAME=IMAGE/);
+  assert.match(await refusal(['--arch', 'riscv64']), /--arch is 'riscv64': expected amd64 or arm64/);
   for (const registry of ['', 'team/openlake', 'example.com/openlake:1.0', 'example.com/a b', 'example.com/a,b', 'example.com\nother']) {
     assert.match(await refusal(['--push', registry]), /the registry is '[^']*': expected HOST\[:PORT\]\[\/PATH\]/, registry);
   }
@@ -38,6 +39,11 @@ test('a bad option is named', async () => {
 
 test('all missing tools are named at once', async () => {
   assert.match(await refusal([], { PATH: base }), /lacks:\n {2}- Git.*\n {2}- Rust.*\n.*gcc.*\n.*venv.*\n {2}- buildah.*\n {2}- Helm/);
+});
+
+test('only another architecture needs its Rust target', async () => {
+  assert.match(await refusal([], { PATH: base }), /which --arch can leave out: Rust's target \(rustup target add \w+-unknown-linux-gnu\)/);
+  assert.doesNotMatch(await refusal(['--arch', process.arch === 'x64' ? 'amd64' : 'arm64'], { PATH: base }), /rustup target/);
 });
 
 test('--out must not be a file, or a directory of other files', async () => {
