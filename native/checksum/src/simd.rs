@@ -27,6 +27,12 @@ mod scalar;
 mod sha256;
 #[allow(unsafe_code)]
 pub(crate) mod sha256_alone;
+#[cfg(target_arch = "x86_64")]
+#[allow(unsafe_code)]
+mod sha256_halves;
+#[cfg(target_arch = "x86_64")]
+#[allow(unsafe_code)]
+mod sha256_schedule;
 mod sha256_words;
 #[allow(unsafe_code)]
 pub(crate) mod side_by_side;

@@ -2,6 +2,8 @@
 //! docs/internals/decisions/0012-large-bodies.md.
 
 use super::md5::{self, Lane};
+#[cfg(target_arch = "x86_64")]
+use super::sha256_halves;
 use super::side_by_side::{self, Registers};
 use super::words::Blocks;
 use super::{sha256, sha256_alone};
@@ -216,6 +218,11 @@ pub(crate) fn sha256_needs_lanes() -> bool {
 pub(crate) fn compress(lanes: &mut [Lane<'_>]) {
     let mut kernels = Kernels::detect();
     let mut sha256s = lanes.iter().take_while(|lane| lane.sha256.is_some()).count();
+    #[cfg(target_arch = "x86_64")]
+    if lanes.len() == sha256s && sha256s == 1 && suits_halves(lanes) {
+        // SAFETY: the instructions were seen.
+        return unsafe { sha256_halves::compress::<1, true>(lanes) };
+    }
     if kernels.fused.is_empty() || sha256s > kernels.most_fused {
         kernels.fused = &[];
         compress_sha256s(&mut lanes[..sha256s]);
@@ -252,10 +259,23 @@ pub(crate) fn compress_md5(state: &mut [u32; 4], blocks: Blocks<'_>) {
     *state = lanes[0].md5;
 }
 
+/// Messages of a block or two would leave most lanes of its schedule idle.
+#[cfg(target_arch = "x86_64")]
+fn suits_halves(lanes: &[Lane<'_>]) -> bool {
+    lanes.len() <= 2 && lanes[0].blocks.len() > 2 && !sha256::is_supported() && sha256_halves::is_supported()
+}
+
 /// SHA-256 in vector lanes, unless the messages are few.
 fn compress_sha256s(lanes: &mut [Lane<'_>]) {
     let registers = Registers::detect();
     for lanes in lanes.chunks_mut(registers.messages()) {
+        #[cfg(target_arch = "x86_64")]
+        if suits_halves(lanes) {
+            let kernel = [sha256_halves::compress::<1, false>, sha256_halves::compress::<2, false>][lanes.len() - 1];
+            // SAFETY: the instructions were seen.
+            unsafe { kernel(lanes) };
+            continue;
+        }
         if lanes.len() <= registers.few_sha256s() || !side_by_side::compress(lanes) {
             for lane in lanes {
                 if let Some(state) = &mut lane.sha256 {

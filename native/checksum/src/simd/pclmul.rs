@@ -12,7 +12,7 @@ use crate::polynomial::{FoldPair, Polynomial};
 /// A cache line. Shorter input is computed by tables.
 const LINE_BYTES: usize = 64;
 /// Bytes from a drive are in no cache, and the CPU's own prefetcher stops at the end of each page. So lines are prefetched this far ahead.
-const PREFETCH_LINES: usize = 32;
+const PREFETCH_LINES: usize = 96;
 /// Up to this many lines are faster one after the other than in pairs.
 const FEW_LINES: usize = 8;
 

@@ -41,8 +41,9 @@ fn compress_plainly(state: &mut [u32; 8], blocks: Blocks<'_>) {
 mod x86 {
     use super::{Blocks, compress_plainly};
     use crate::cpu::{Instructions, allows};
-    use crate::simd::sha256_words::{ROOTS, extend, round};
-    use crate::simd::words::{Word, Words, block_of};
+    use crate::simd::sha256_schedule::schedule;
+    use crate::simd::sha256_words::round;
+    use crate::simd::words::Words;
     use crate::simd::words_x86::Eight;
 
     const LANES: usize = Eight::LANES;
@@ -61,7 +62,10 @@ mod x86 {
             if blocks.len() <= FEW_BLOCKS {
                 return compress_plainly(state, blocks);
             }
-            add_roots(blocks, &mut sums);
+            // Unused lanes compute the last block again.
+            let batch = std::array::from_fn(|lane| &blocks[lane.min(blocks.len() - 1)]);
+            // SAFETY: this function has the instructions.
+            unsafe { schedule::<Eight>(batch, &mut sums) };
             for lane in 0..blocks.len() {
                 let before = *state;
                 // In groups of eight rounds: the code of all rounds would not fit into the instruction cache.
@@ -74,32 +78,6 @@ mod x86 {
                     *word = word.wrapping_add(before);
                 }
             }
-        }
-    }
-
-    /// What each round adds, for up to eight blocks: a word and a constant.
-    #[target_feature(enable = "avx2")]
-    fn add_roots(blocks: Blocks<'_>, sums: &mut [[u32; LANES]; 64]) {
-        // Unused lanes compute the first block again.
-        let mut rows = [&blocks[..1]; LANES];
-        for (row, block) in rows.iter_mut().zip(blocks.chunks(1)) {
-            *row = block;
-        }
-        // SAFETY: this function has the instructions.
-        let mut words = unsafe { block_of::<Eight>(&rows, 0) };
-        for word in &mut words {
-            *word = word.swap_bytes();
-        }
-        macro_rules! sums {
-            ($from:expr, $($word:literal)*) => {$(
-                if $from > 0 {
-                    extend(&mut words, $word);
-                }
-                words[$word].add(words[$word].all(ROOTS[$from + $word])).store(&mut sums[$from + $word]);
-            )*};
-        }
-        for from in [0, 16, 32, 48] {
-            sums!(from, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15);
         }
     }
 }

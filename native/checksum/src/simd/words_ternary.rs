@@ -1,7 +1,7 @@
 //! `Words` with the rotation and the ternary logic of AVX-512, for CPUs that lower their clock for registers of 512 bits.
 //!
 //! The compiler would also copy memory with those registers in a function that may use AVX-512. So kernels are compiled for AVX2, and
-//! these two instructions are assembly statements.
+//! these instructions are assembly statements.
 
 use super::words::{Blocks, Word, Words};
 use super::words_x86::{Eight, Four};
@@ -9,12 +9,12 @@ use std::arch::asm;
 
 /// The messages of `W`, by avx2, avx512f and avx512vl.
 #[derive(Clone, Copy)]
-pub(crate) struct Ternary<W>(W);
+pub(crate) struct Ternary<W>(pub(super) W);
 
 /// The truth tables of the three operands of `vpternlogd`. A function of them is that function's table.
-const A: u8 = 0xf0;
-const B: u8 = 0xcc;
-const C: u8 = 0xaa;
+pub(super) const A: u8 = 0xf0;
+pub(super) const B: u8 = 0xcc;
+pub(super) const C: u8 = 0xaa;
 
 macro_rules! delegate {
     ($($method:ident)*) => {$(
@@ -60,7 +60,7 @@ macro_rules! ternary {
         impl Ternary<$words> {
             #[inline]
             #[target_feature(enable = "avx2")]
-            fn logic<const TABLE: u8>(self, Self($words(b)): Self, Self($words(c)): Self) -> Self {
+            pub(super) fn logic<const TABLE: u8>(self, Self($words(b)): Self, Self($words(c)): Self) -> Self {
                 let Self($words(mut a)) = self;
                 // SAFETY: a value proves the instruction, which uses only these registers.
                 unsafe {
@@ -114,3 +114,18 @@ macro_rules! ternary {
 
 ternary!(Four, xmm_reg);
 ternary!(Eight, ymm_reg);
+
+impl Ternary<Four> {
+    /// Rotates each lane by its own number of bits.
+    #[inline]
+    #[target_feature(enable = "avx2")]
+    pub(super) fn rotate_lanes_right(self, Self(Four(bits)): Self) -> Self {
+        let rotated;
+        // SAFETY: a value proves the instruction, which uses only these registers.
+        unsafe {
+            asm!("vprorvd {}, {}, {}", lateout(xmm_reg) rotated, in(xmm_reg) self.0.0, in(xmm_reg) bits,
+                options(pure, nomem, nostack, preserves_flags));
+        }
+        Self(Four(rotated))
+    }
+}
