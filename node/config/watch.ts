@@ -24,25 +24,24 @@ export type WatchOptions = {
 
 /** Calls back whenever `file`, what it includes or a file that it names has new content. */
 export function watchConfigFile(file: string, options: WatchOptions): Disposable {
-  let known = JSON.stringify(options.known);
+  let known = options.known;
   let inVain = 0;
   const look = (): void => {
     let files: NodeFiles | undefined;
     try {
-      files = readNodeFiles(file);
+      files = readNodeFiles(file, known);
     } catch (error) {
       inVain += 1;
       if (inVain !== LOOKS_IN_VAIN) return;
-      known = '';
+      known = undefined;
       options.onUnreadable?.(messageOf(error));
       return;
     }
     inVain = 0;
     // The file was replaced while it was read; the next poll follows within a second.
     if (files === undefined) return;
-    const next = JSON.stringify(files);
-    if (next === known) return;
-    known = next;
+    if (files === known) return;
+    known = files;
     options.onChange(files);
   };
   const timer = setInterval(look, PERIOD_MS);

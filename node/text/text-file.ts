@@ -9,7 +9,8 @@ import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 
 /** Far more than any file that a person or the operator writes. */
 export const MAX_TEXT_BYTES: number = 64 * 1024 * 1024;
-const PIECE_BYTES = 64 * 1024;
+/** Reused, because a node reads its files every second, and large buffers cause full garbage collections. */
+const piece = Buffer.allocUnsafe(64 * 1024);
 
 export type TextLimits = {
   readonly maximumBytes: number;
@@ -85,12 +86,11 @@ function readBytes(file: string | number, { maximumBytes, onlyFiles = false }: T
     if (onlyFiles && !fstatSync(descriptor).isFile()) throw new Error(`${file} is a folder, a pipe or a device, not a file`);
     const pieces: Uint8Array[] = [];
     for (let total = 0; ; ) {
-      const piece = Buffer.allocUnsafe(PIECE_BYTES);
       const count = readSync(descriptor, piece);
       if (count === 0) return Buffer.concat(pieces);
       total += count;
       if (total > maximumBytes) throw new Error(`the file is longer than ${maximumBytes} bytes`);
-      pieces.push(piece.subarray(0, count));
+      pieces.push(Buffer.from(piece.subarray(0, count)));
     }
   } finally {
     if (typeof file === 'string') closeSync(descriptor);

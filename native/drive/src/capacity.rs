@@ -13,7 +13,7 @@ use crate::index::OpenIndex;
 use crate::log::writer::LogWriter;
 use crate::space::{Claim, Supply};
 use crate::volume::{DeviceParts, Volume};
-use openlake_io::Runtime;
+use openlake_io::{Notify, Runtime};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -44,6 +44,8 @@ pub(crate) struct Capacity {
     gains_until: [Cell<u64>; 2],
     /// Requests that wait for space.
     waiting: Cell<u32>,
+    /// Notified whenever a request has looked for space in vain.
+    pub awaited: Notify,
     /// Always clean, never pause: for tests.
     is_eager: Cell<bool>,
 }
@@ -63,6 +65,7 @@ impl Capacity {
             moving_bytes: Cell::new(0),
             gains_until: Default::default(),
             waiting: Cell::new(0),
+            awaited: Notify::default(),
             is_eager: Cell::new(is_eager),
         }
     }

@@ -112,7 +112,7 @@ impl Cleaner {
                     let finished = self.evacuate(&victim, &mut pace).await;
                     pace.stop();
                     if !finished {
-                        self.pause(LOOK_AGAIN).await;
+                        self.pause().await;
                     }
                 }
                 None => {
@@ -120,7 +120,7 @@ impl Cleaner {
                     if !gains {
                         #[cfg(test)]
                         self.found_no_work.set(true);
-                        self.pause(LOOK_AGAIN).await;
+                        self.pause().await;
                         #[cfg(test)]
                         self.found_no_work.set(false);
                     }
@@ -128,14 +128,12 @@ impl Cleaner {
             }
         }
     }
-    /// Waits a while, or until the drive closes.
-    pub async fn pause(&self, duration: Duration) {
-        let until = self.runtime.now().0 + duration.as_nanos() as u64;
-        while self.runtime.now().0 < until && self.health.is_at_work() {
-            self.runtime.sleep(duration.min(SHORT_PAUSE)).await;
-            if self.capacity.is_awaited() {
-                break;
-            }
+    /// Waits for the next round, which begins early if a request waits for space.
+    async fn pause(&self) {
+        if self.capacity.is_awaited() {
+            self.runtime.sleep(SHORT_PAUSE).await;
+        } else {
+            self.capacity.awaited.wait_timeout(&self.runtime, LOOK_AGAIN).await;
         }
     }
     /// Whether no segment is being cleaned, and the next round would find none to clean or retire.

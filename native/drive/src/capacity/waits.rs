@@ -116,6 +116,7 @@ impl Capacity {
             if u128::from(waited) > TIMEOUT.as_nanos() {
                 return Err(Answer::Full);
             }
+            self.awaited.notify();
             self.runtime.sleep(LOOK_AGAIN).await;
         }
     }

@@ -113,3 +113,18 @@ fn lone_records_are_packed_once_though_their_rows_are_not_in_memory() {
         assert!(moved < 10_000 * 1_000, "{moved} bytes were moved: {}", describe(&drive));
     });
 }
+
+#[test]
+fn an_idle_drive_rarely_wakes_its_core() {
+    let world = SimWorld::new(1, SimOptions::default());
+    let runtime = world.start_node(1, IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1)));
+    runtime.create_directory(Path::new("/data")).expect("a directory");
+    let opening = runtime.clone();
+    let open = async move { Drive::open_tuned(&opening, options(Path::new("/data")), TINY).await };
+    let _drive = world.run(&runtime, open, Duration::from_secs(100)).expect("the drive opens");
+    world.run_for(Duration::from_secs(10));
+    let before = world.events();
+    world.run_for(Duration::from_secs(10));
+    let per_second = (world.events() - before) / 10;
+    assert!((1..50).contains(&per_second), "{per_second} events per second");
+}
