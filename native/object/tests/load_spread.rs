@@ -6,6 +6,7 @@ use crate::support::upload::{KEY, part, start};
 use crate::support::world::World;
 use bytes::Bytes;
 use openlake_object::{BucketView, Condition, Listing, PutTarget, Store};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 async fn put(store: &Store, bucket: BucketView, key: String, bytes: &[u8]) {
@@ -17,34 +18,55 @@ async fn put(store: &Store, bucket: BucketView, key: String, bytes: &[u8]) {
     store.put(target, &mut TestBody::new(bytes, 256 << 10, [1; 16])).await.expect("put");
 }
 
-/// The calls of the busiest node for many requests, as a multiple of the mean.
-async fn peak_of(world: &World, request: impl AsyncFn()) -> f64 {
-    world.calls_by_slot.take();
-    for _ in 0..3200 {
-        request().await;
-    }
-    let calls = world.calls_by_slot.take();
-    (calls.values().max().expect("calls") * 16) as f64 / calls.values().sum::<u64>() as f64
+/// Groups of 16 nodes have one set of 12 + 4 each, with one object that all coordinators request. No node gets more than 1.25 times the
+/// mean number of calls.
+fn assert_even_load(groups: u32, coordinators: u32) {
+    const REQUESTS_PER_SET: u32 = 3072;
+    run(async move |runtime| {
+        let (world, bytes) = (World::in_groups(&runtime, 1, groups, 12, 4, groups), pattern(3, 4096));
+        let stores: Vec<Store> = (0..coordinators).map(|node| world.store(node)).collect();
+        let bucket = stores[0].catalog.create_bucket("bucket").await.expect("create");
+        for number in 0..10 * groups {
+            put(&stores[0], bucket, number.to_string(), &bytes).await;
+        }
+        runtime.sleep(Duration::from_secs(1)).await;
+        let mut key_by_set = BTreeMap::new();
+        for key in (0..10 * groups).map(|number| Bytes::from(number.to_string())) {
+            world.calls_by_slot.take();
+            stores[0].head(bucket, &key, None).await.expect("head");
+            key_by_set.insert(world.calls_by_slot.take().into_keys().next().expect("a call").set, key);
+        }
+        assert_eq!(key_by_set.len(), groups as usize);
+        for method in ["HEAD", "LIST", "GET"] {
+            for store in stores.iter().cycle().take(REQUESTS_PER_SET as usize) {
+                // A listing asks all sets.
+                for key in key_by_set.values().take(if method == "LIST" { 1 } else { usize::MAX }) {
+                    match method {
+                        "HEAD" => drop(store.head(bucket, key, None).await.expect("head")),
+                        "LIST" => drop(store.list(bucket, Listing::new(b"0", b"", b"", 1000)).await.expect("list")),
+                        _ => {
+                            let (_, _, _, body) = store.get(bucket, key, None, None).await.expect("get");
+                            assert!(collect(body).await.expect("body") == bytes);
+                        }
+                    }
+                }
+            }
+            let calls = world.calls_by_slot.take();
+            let peak = *calls.values().max().expect("calls") as f64 * f64::from(16 * groups) / calls.values().sum::<u64>() as f64;
+            println!("{method} on {} nodes: {peak:.3}", 16 * groups);
+            assert!(peak <= 1.25, "{method}: {peak}");
+        }
+    });
 }
 
 #[test]
 fn sixteen_nodes_share_the_requests_for_one_object_through_one_coordinator() {
-    run(async move |runtime| {
-        let (world, bytes) = (World::new(&runtime, 1, 1, 12, 4), pattern(3, 4096));
-        let (store, key) = (world.store(0), Bytes::from_static(b"hot"));
-        let bucket = store.catalog.create_bucket("bucket").await.expect("create");
-        put(&store, bucket, "hot".to_owned(), &bytes).await;
-        runtime.sleep(Duration::from_secs(1)).await;
-        let head = async || drop(store.head(bucket, &key, None).await.expect("head"));
-        let list = async || drop(store.list(bucket, Listing::new(b"", b"", b"", 1000)).await.expect("list"));
-        let get = async || {
-            let (_, _, _, body) = store.get(bucket, &key, None, None).await.expect("get");
-            assert!(collect(body).await.expect("body") == bytes);
-        };
-        let peaks = [peak_of(&world, head).await, peak_of(&world, list).await, peak_of(&world, get).await];
-        println!("HEAD, LIST, GET: {peaks:?}");
-        assert!(peaks.iter().all(|peak| *peak <= 1.25), "{peaks:?}");
-    });
+    assert_even_load(1, 1);
+}
+
+#[test]
+fn the_largest_cluster_shares_the_requests_of_ranks_that_read_in_the_same_order() {
+    assert_even_load(16, 256);
 }
 
 #[test]

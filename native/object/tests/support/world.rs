@@ -34,7 +34,7 @@ struct Node {
     listeners: RefCell<Vec<TouchedListener>>,
 }
 
-/// The cluster: one slot of each set on each node.
+/// The cluster: one slot of each set on each node of the set's group.
 pub struct World {
     pub runtime: Runtime,
     layout: Arc<ClusterLayout>,
@@ -48,7 +48,7 @@ pub struct World {
     behind: RefCell<HashMap<u32, Duration>>,
     randomness: Cell<u64>,
     pub calls: Cell<u64>,
-    pub calls_by_slot: RefCell<HashMap<u8, u64>>,
+    pub calls_by_slot: RefCell<HashMap<SlotId, u64>>,
     /// After this many calls, these slots are down.
     outage: RefCell<(u64, Vec<u8>)>,
     boots: Cell<u32>,
@@ -66,7 +66,12 @@ pub struct World {
 
 impl World {
     pub fn new(runtime: &Runtime, seed: u64, sets: u32, data: u8, parity: u8) -> Rc<World> {
+        World::in_groups(runtime, seed, sets, data, parity, 1)
+    }
+    /// The sets take turns among groups of nodes.
+    pub fn in_groups(runtime: &Runtime, seed: u64, sets: u32, data: u8, parity: u8, groups: u32) -> Rc<World> {
         let slots = data + parity;
+        let node_ids = 0..groups * u32::from(slots);
         let set = |id: u32| SetLayout {
             id,
             data,
@@ -75,13 +80,13 @@ impl World {
             weight: 100,
             slots: (0..slots)
                 .map(|slot| SlotPlace {
-                    node: u32::from(slot),
-                    drive: id,
+                    node: id % groups * u32::from(slots) + u32::from(slot),
+                    drive: id / groups,
                 })
                 .collect(),
         };
         let address = "127.0.0.1:1".parse().expect("address");
-        let nodes = (0..u32::from(slots)).map(|id| NodeAddress { id, address }).collect();
+        let nodes = node_ids.clone().map(|id| NodeAddress { id, address }).collect();
         let layout = ClusterLayout {
             epoch: 1,
             hash: [0; 16],
@@ -106,7 +111,7 @@ impl World {
             runtime: runtime.clone(),
             layout: Arc::new(layout),
             drives: ids.map(|id| (id, RefCell::default())).collect(),
-            nodes: (0..slots).map(|_| node()).collect(),
+            nodes: node_ids.map(|_| node()).collect(),
             faults: Cell::default(),
             down: RefCell::default(),
             deaf: RefCell::default(),
@@ -151,13 +156,16 @@ impl World {
     fn slots_of(&self, node: u32) -> Vec<LocalSlot> {
         let mut slots: Vec<LocalSlot> = Vec::new();
         for set in &self.layout.sets {
+            let Some(index) = set.slots.iter().position(|place| place.node == node) else {
+                continue;
+            };
             let slot = SlotId {
                 set: set.id,
-                slot: node as u8,
+                slot: index as u8,
             };
             slots.push(LocalSlot {
                 slot,
-                drive: [node as u8 + 1; 16],
+                drive: [slot.slot + 1; 16],
                 generation: 1,
             });
         }

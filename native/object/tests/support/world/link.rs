@@ -31,7 +31,7 @@ impl Slots for NodeSlots {
     ) -> LocalBoxFuture<'static, Result<Answer, CallError>> {
         let world = self.world.clone();
         world.calls.set(world.calls.get() + 1);
-        *world.calls_by_slot.borrow_mut().entry(slot.slot).or_default() += 1;
+        *world.calls_by_slot.borrow_mut().entry(slot).or_default() += 1;
         let (after, slots) = world.outage.borrow().clone();
         if world.calls.get() > after {
             slots.iter().for_each(|slot| world.set_down(*slot, true));
