@@ -39,10 +39,10 @@ impl SuppliedBlocks {
     /// Digests the bytes of `shard` from `offset` on.
     pub fn new(shard: ExpectedShard, offset: u64, bytes: &Bytes) -> SuppliedBlocks {
         let (mut fingerprint, mut checksums) = (Fingerprint::at(shard.seed, offset), Vec::new());
-        // All digests of one block follow each other, while it is in the CPU cache.
+        // All digests of one block follow each other, while it is in the CPU cache. The slowest is first, and hides the wait for memory.
         let digest = |block: &[u8]| {
+            fingerprint.update(block);
             let block = Block::new(bytes.slice_ref(block));
-            fingerprint.update(&block.bytes);
             if shard.is_data {
                 let mut crc32 = Crc32::new();
                 crc32.update(&block.bytes);

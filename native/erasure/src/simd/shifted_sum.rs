@@ -14,6 +14,10 @@ const LANE_BYTES: usize = 32;
 const STEP_BYTES: usize = 8 * LANE_BYTES;
 /// A load waits for a recent store whose address differs by a multiple of this (4K aliasing).
 const ALIAS_BYTES: usize = 4096;
+/// While a chunk is added, the bytes this far ahead are prefetched: a part with each step, so that memory and arithmetic overlap.
+const PREFETCH_DISTANCE_BYTES: usize = 2 * CHUNK_BYTES;
+/// Two prefetches for each step of three sums cover a chunk.
+const PREFETCH_STRIDE_BYTES: usize = 46;
 const CHUNK_LANES: usize = CHUNK_BYTES / LANE_BYTES;
 
 pub(crate) type Chunk = [u8; CHUNK_BYTES];
@@ -58,12 +62,13 @@ fn add<const SUMS: usize>(sums: &mut [ShiftedSum; SUMS], chunk: &Chunk, shifts: 
     let mut edges = [0; 3 * LANE_BYTES];
     edges[..LANE_BYTES].copy_from_slice(&chunk[CHUNK_BYTES - LANE_BYTES..]);
     edges[2 * LANE_BYTES..].copy_from_slice(&chunk[..LANE_BYTES]);
+    let mut ahead = chunk.as_ptr().wrapping_add(PREFETCH_DISTANCE_BYTES);
     for (sum, shift) in sums.iter_mut().zip(shifts) {
         let lanes = sum.0[shift / LANE_BYTES..][..=CHUNK_LANES].as_flattened_mut();
         let in_first = LANE_BYTES - shift % LANE_BYTES;
         let (first, rest) = lanes.split_at_mut(LANE_BYTES);
         let (middle, last) = rest.split_at_mut(CHUNK_BYTES - LANE_BYTES);
-        add_steps(middle, &chunk[in_first..][..CHUNK_BYTES - LANE_BYTES]);
+        add_steps(middle, &chunk[in_first..][..CHUNK_BYTES - LANE_BYTES], &mut ahead);
         add_lanes(first, &edges[LANE_BYTES + in_first..]);
         add_lanes(last, &edges[in_first..]);
     }
@@ -71,20 +76,34 @@ fn add<const SUMS: usize>(sums: &mut [ShiftedSum; SUMS], chunk: &Chunk, shifts: 
 
 /// Goes in the direction in which loads do not follow the stores that they alias.
 #[inline(always)]
-fn add_steps(sum: &mut [u8], bytes: &[u8]) {
+fn add_steps(sum: &mut [u8], bytes: &[u8], ahead: &mut *const u8) {
     let is_sum_ahead = sum.as_ptr().addr().wrapping_sub(bytes.as_ptr().addr()) % ALIAS_BYTES < ALIAS_BYTES / 2;
     let ((steps, rest), (others, other_rest)) = (sum.as_chunks_mut::<STEP_BYTES>(), bytes.as_chunks());
     let pairs = steps.iter_mut().zip(others);
     if is_sum_ahead {
         for (step, other) in pairs.rev() {
+            prefetch(ahead);
             add_array(step, *other);
         }
     } else {
         for (step, other) in pairs {
+            prefetch(ahead);
             add_array(step, *other);
         }
     }
     add_lanes(rest, other_rest);
+}
+
+#[inline(always)]
+fn prefetch(ahead: &mut *const u8) {
+    for _ in 0..2 {
+        #[cfg(target_arch = "x86_64")]
+        // SAFETY: every x86-64 CPU has the instruction, which accepts any address.
+        unsafe {
+            std::arch::x86_64::_mm_prefetch::<{ std::arch::x86_64::_MM_HINT_T1 }>(ahead.cast());
+        }
+        *ahead = ahead.wrapping_add(PREFETCH_STRIDE_BYTES);
+    }
 }
 
 #[inline(always)]
