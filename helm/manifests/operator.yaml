@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
   annotations:
     helm.sh/resource-policy: keep
 value: 900000000
@@ -25,9 +25,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 spec:
   maxUnavailable: 1
   selector:
@@ -45,9 +45,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 
 ---
 # Source: openlake-operator/templates/crds.yaml
@@ -58,9 +58,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -608,9 +608,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -2930,9 +2930,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -3152,9 +3152,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 rules:
   - apiGroups:
     - ""
@@ -3201,9 +3201,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -3223,9 +3223,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 rules:
   - apiGroups:
     - openlake.dev
@@ -3337,9 +3337,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -3359,9 +3359,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3380,9 +3380,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3401,9 +3401,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.3.0
+    helm.sh/chart: openlake-operator-0.4.0
 spec:
   replicas: 2
   selector:
@@ -3428,7 +3428,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: your-registry.invalid/openlake/operator:0.3.0
+          image: your-registry.invalid/openlake/operator:0.4.0
           imagePullPolicy: IfNotPresent
           args:
             - --namespace=openlake

@@ -94,7 +94,7 @@ def _steps(
 
 def _unsupported(engine: Engine, url: str, operation: str, flags: Sequence[str]) -> OpenLakeError:
     request = f"{operation} with {' and '.join(flags)}" if flags else operation
-    needed = "of a release after 0.3.0" if flags or operation == "verify" else "with linked buckets"
+    needed = "of release 0.4.0 or newer" if flags or operation == "verify" else "with linked buckets"
     problem = f"{engine.settings.endpoint_url} does not support {request}, which needs an OpenLake cluster {needed}"
     return failed(f"{url}: {problem}", "NotImplemented")
 
