@@ -30,4 +30,6 @@ jobs:
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
           sh "$RUNNER_TEMP/release/push.sh" "ghcr.io/$GITHUB_REPOSITORY"
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.' "$RUNNER_TEMP"/release/*
+          # A release on GitHub has no folders.
+          tar --directory "$RUNNER_TEMP/release" --create --file "$RUNNER_TEMP/release/arm64.tar" --remove-files arm64
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md. Unpack arm64.tar beside the other files.' "$RUNNER_TEMP"/release/*

@@ -43,9 +43,9 @@ export function buildDataPlane(workspace: Workspace, architecture: Architecture)
 }
 
 /** maturin rejects a wheel that needs a newer glibc than its name says. */
-export function buildWheel(workspace: Workspace, architecture: Architecture): void {
+export function buildWheel(workspace: Workspace, architecture: Architecture, out: string): void {
   const portable = ['--zig', '--target', rustTarget(architecture), '--compatibility', `manylinux_${GLIBC.replace('.', '_')}`];
   // In a target directory of its own: maturin names another C compiler, so the two builds would invalidate each other.
   const options = [...portable, ...cargoOptions(join(workspace.cache, 'wheel'))];
-  run(workspace, 'maturin', 'build', '--manifest-path', 'native/python/Cargo.toml', ...options, '--out', workspace.files);
+  run(workspace, 'maturin', 'build', '--manifest-path', 'native/python/Cargo.toml', ...options, '--out', out);
 }

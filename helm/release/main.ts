@@ -1,13 +1,13 @@
 /** `npm run release`: builds the files of a release into one folder, and publishes its images and charts. */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { lockTarget } from '../../native/build-lock.mjs';
 import { type Architecture, NAMES } from './architectures.ts';
 import { buildDataPlane, buildWheel, withBuildTools } from './binaries.ts';
 import { type Component, consolePackages, crates, imageContents, runtimePackages } from './components.ts';
-import { claimFolder, replaceRelease, sha256Of, writeChecksums } from './folder.ts';
+import { claimFolder, filesIn, replaceRelease, sha256Of, writeChecksums } from './folder.ts';
 import { describeGate } from './gate.ts';
 import { buildImage, type ImageName, writeImageArchive } from './images.ts';
 import { writeKubernetesFiles } from './kubernetes-files.ts';
@@ -51,7 +51,8 @@ function build(workspace: Workspace, architectures: readonly Architecture[], bui
     say(`node image for ${architecture}`);
     buildImage(workspace, { name: 'node', architecture }, [...buildArguments, `DATA_PLANE=${dataPlane}`]);
     say(`Python wheel for ${architecture}`);
-    buildWheel(workspace, architecture);
+    // `pip install ./openlake_client-*.whl` fails if it matches the wheel of another architecture too.
+    buildWheel(workspace, architecture, architecture === 'amd64' || architectures.length === 1 ? files : join(files, architecture));
   }
   say('image archives and npm package');
   for (const name of ['operator', 'node'] as const) writeImageArchive(workspace, name, architectures);
@@ -59,7 +60,7 @@ function build(workspace: Workspace, architectures: readonly Architecture[], bui
 
   say('SBOM, licenses and checksums');
   const artifact = (name: RegExp, type: Artifact['type'], components: readonly Component[]): Artifact => {
-    const file = readdirSync(files).find((other) => name.test(other)) ?? '';
+    const file = filesIn(files).find((other) => name.test(other)) ?? '';
     return { file, type, sha256: sha256Of(join(files, file)), components };
   };
   const inImages = (name: ImageName): readonly Component[] =>

@@ -14,8 +14,8 @@ import { QUICK_START } from './quick-start.ts';
 /** On the host, because npm and pip take minutes under emulation. */
 function install(home: string): void {
   run('npm', 'install', '--offline', '--no-audit', '--cache', npmCache, '--prefix', home, join(releaseFolder, `openlake-${version}.tgz`));
-  const wheel = ['--no-index', '--no-deps', '--platform', 'manylinux_2_28_aarch64', '--find-links', releaseFolder, 'openlake-client'];
-  run(join(pythonFolder, 'bin/pip'), 'install', '--no-compile', '--target', join(home, 'python'), ...wheel);
+  const wheel = ['--no-index', '--no-deps', '--platform', 'manylinux_2_28_aarch64', '--find-links', join(releaseFolder, 'arm64')];
+  run(join(pythonFolder, 'bin/pip'), 'install', '--no-compile', '--target', join(home, 'python'), ...wheel, 'openlake-client');
 }
 
 for (const pageKiB of PAGE_SIZES_KIB) {

@@ -1,10 +1,11 @@
 /** The release folder describes itself truthfully, and push.sh publishes it to a real registry. */
 import assert from 'node:assert/strict';
-import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { ARCHITECTURES } from '../../helm/release/architectures.ts';
+import { filesIn } from '../../helm/release/folder.ts';
 import { version } from '../architecture/version-files.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { releaseFolder } from '../kube/images.ts';
@@ -40,7 +41,7 @@ type Sbom = {
 const described = (name: string): string => name.replace(version, 'VERSION').replace(/-cp\d+-abi3-manylinux_2_28_\w+/, '-*');
 
 test('every file has a checksum, and a row in the README', async () => {
-  const names = readdirSync(folder).filter((name) => name !== 'SHA256SUMS');
+  const names = filesIn(folder).filter((name) => name !== 'SHA256SUMS');
   assert.deepEqual(
     (await shell('sha256sum --check SHA256SUMS')).trim().split('\n').toSorted(),
     names.map((name) => `${name}: OK`).toSorted(),
@@ -86,7 +87,7 @@ test('the folder, the npm package and the wheel have the license texts of what t
   }
   for (const source of ['glibc', 'iproute2']) assert.match(licenses, new RegExp(`^https://snapshot.debian.org/package/${source}/\\d`, 'm'));
   assert.match(await shell(`tar -xOzf openlake-${version}.tgz package/LICENSE-THIRD-PARTY.txt`), /Daan Leijen/);
-  await shell(`'${validatorPython}' -m zipfile --extract ./*aarch64.whl ../wheel`);
+  await shell(`'${validatorPython}' -m zipfile --extract arm64/*.whl ../wheel`);
   assert.match(await shell('cat ../wheel/*.dist-info/licenses/*'), /Apache License[^]*^pyo3 /m);
 });
 

@@ -32,7 +32,7 @@ cd /home
 command -v cc gcc cargo rustc && exit 1
 npm install --prefix . /release/openlake-${version}.tgz
 python -m venv --system-site-packages --without-pip venv
-python -m pip install --no-index /release/openlake_client-${version}-*$(uname -m).whl
+python -m pip install --no-index /release/openlake_client-${version}-*.whl
 ${QUICK_START}`;
 
 test('openlake up serves the client of the wheel, on glibc 2.28', async () => {
