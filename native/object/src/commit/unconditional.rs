@@ -8,12 +8,12 @@
 //!    +--> propose again    +--> re-propose what is there    +--> it succeeded already    +--> outcome unknown
 //! ```
 
-use crate::commit::abandon::{abandon, abandon_unfinished};
+use crate::commit::abandon::{abandon, abandon_unfinished, known_effect};
 use crate::commit::promises::{Promises, is_conclusive, needed_of, promises, writer_of};
 use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;
-use crate::protocol::decide::{Attempt, Decision, decide};
+use crate::protocol::decide::{Attempt, Decision, Effect, decide};
 use crate::protocol::evaluate::{Finding, Found};
 use crate::protocol::outcome::Proposed;
 use crate::protocol::proposal::Proposal;
@@ -190,6 +190,15 @@ async fn after_prepare(
                 }
             }
             (Decision::Propose, found) => Next::Propose(reusing().proposed_at(ballot, base), Goal::Propose, found.cloned()),
+            // A versioned write has not succeeded without its version. Only the unknown attempts of other coordinators keep this one from
+            // being proposed, so it fails, and its caller finds out whether there were any.
+            (Decision::Overwritten | Decision::ReproposeOther, _)
+                if writer.shared.is_some()
+                    && operation.terms.versioning() == Versioning::Enabled
+                    && known_effect(operation, proposer, draft, Some(&finding)) != Effect::Possible =>
+            {
+                return Err(Box::pin(abandon(operation, proposer, draft, Some(&finding), StoreError::ConditionalConflict)).await);
+            }
             (Decision::Overwritten, _) => Next::Done(overwritten(operation, &attempts, first).await?),
             (Decision::ReproposeOther, Some(found)) => match reproposal_of(operation, found, ballot).await {
                 Ok(proposal) => Next::Propose(proposal, Goal::ReproposeOther, None),

@@ -38,7 +38,7 @@ pub const MIN_PART_BYTES: u64 = 5 << 20;
 /// meanwhile may be collected.
 const REPEATABLE_MS: u64 = 45 * 60 * 1000;
 
-/// How often a Complete begins again because others changed the upload's record meanwhile.
+/// How often a Complete begins again because others changed the upload's record or the object meanwhile.
 const RACES: u32 = 16;
 
 impl UploadId<'_> {
@@ -65,7 +65,7 @@ impl UploadId<'_> {
                 Err(error) => return Err(error),
             }
         }
-        Err(record.unavailable("complete: concurrent requests changed the upload during every attempt"))
+        Err(record.unavailable("complete: concurrent requests changed the upload or its object during every attempt"))
     }
 
     /// The object of an upload that was evicted from a cache bucket replaces the key's value, and counts as evicted at once.
@@ -79,7 +79,7 @@ impl UploadId<'_> {
     }
 
     /// `None`: another request changed the upload's record first, so what was read of the upload does not count. If that was another
-    /// Complete, the next try joins it.
+    /// Complete, the next try joins it. Also if other writes of the object have preempted this one.
     async fn try_to_complete(
         &self,
         record: &Rc<Operation>,
@@ -172,8 +172,13 @@ impl UploadId<'_> {
             // No other coordinator writes this object for the upload: the client may try again or abort.
             Err(error) if alone && is_without_effect(&error) => {
                 upload.metadata = asked;
-                let is_open = upload.change(record, UploadState::Open).await.is_ok();
-                return Err(if is_open { error } else { error.after_a_write() });
+                let is_preempted = matches!((&error, condition), (StoreError::ConditionalConflict, Condition::None));
+                return match upload.change(record, UploadState::Open).await {
+                    Ok(_) | Err(StoreError::PreconditionFailed) if is_preempted => Ok(None),
+                    Err(_) if is_preempted => Err(record.unknown("complete: preempted, and the upload could not be reopened")),
+                    Ok(_) => Err(error),
+                    Err(_) => Err(error.after_a_write()),
+                };
             }
             Err(error) => return Err(error),
         };
