@@ -45,6 +45,12 @@ static KERNELS: &[Entry] = &[
     },
     #[cfg(target_arch = "x86_64")]
     Entry {
+        name: "avx+pclmulqdq",
+        is_supported: || is_x86_feature_detected!("pclmulqdq") && is_x86_feature_detected!("avx") && allows(Instructions::Avx2),
+        update: pclmul::update_with_avx,
+    },
+    #[cfg(target_arch = "x86_64")]
+    Entry {
         name: "avx2+vpclmulqdq",
         is_supported: || {
             let has_avx2 = is_x86_feature_detected!("pclmulqdq") && is_x86_feature_detected!("avx2");

@@ -20,42 +20,43 @@ type Line = [u8; LINE_BYTES];
 /// The blocks of one line.
 type Lanes = [__m128i; 4];
 
-/// The remainder after `bytes`, if it was `state` before.
-#[target_feature(enable = "sse2,pclmulqdq")]
-pub(super) fn update(polynomial: &Polynomial, state: u64, bytes: &[u8]) -> u64 {
-    let (lines, tail) = bytes.as_chunks::<LINE_BYTES>();
-    let Some((first, mut lines)) = lines.split_first() else {
-        return scalar::update(polynomial, state, bytes);
-    };
-    let mut lanes = load_lanes(first);
-    lanes[0] = _mm_xor_si128(lanes[0], _mm_cvtsi64_si128(state.cast_signed()));
-    if lines.len() >= FEW_LINES {
-        (lanes, lines) = fold_pairs(polynomial, lanes, lines);
-    }
-    let by_line = multipliers(&polynomial.fold_64);
-    for line in lines {
-        lanes = fold_lanes(lanes, by_line, load_lanes(line));
-    }
-    finish(polynomial, lanes, tail)
-}
-
-/// Folds `even` and the `lines` after it, of which there must be one, two at a time. Also returns the line that may be left over.
-#[target_feature(enable = "sse2,pclmulqdq")]
-fn fold_pairs<'a>(polynomial: &Polynomial, mut even: Lanes, lines: &'a [Line]) -> (Lanes, &'a [Line]) {
-    let by_pair = multipliers(&polynomial.fold_128);
-    let mut odd = load_lanes(&lines[0]);
-    let (pairs, rest) = lines[1..].as_chunks::<2>();
-    prefetch(&lines[..lines.len().min(PREFETCH_LINES)]);
-    for (index, [first, second]) in pairs.iter().enumerate() {
-        if let Some(later) = pairs.get(index + PREFETCH_LINES / 2) {
-            prefetch(later);
+/// Compiles the same kernel for each set of instructions.
+macro_rules! compiled_for {
+    ($($name:ident $features:literal),*) => {$(
+        /// The remainder after `bytes`, if it was `state` before.
+        #[target_feature(enable = $features)]
+        pub(super) fn $name(polynomial: &Polynomial, state: u64, bytes: &[u8]) -> u64 {
+            let (lines, tail) = bytes.as_chunks::<LINE_BYTES>();
+            let Some((first, mut lines)) = lines.split_first() else {
+                return scalar::update(polynomial, state, bytes);
+            };
+            let mut lanes = load_lanes(first);
+            lanes[0] = _mm_xor_si128(lanes[0], _mm_cvtsi64_si128(state.cast_signed()));
+            let by_line = multipliers(&polynomial.fold_64);
+            if lines.len() >= FEW_LINES {
+                let (by_pair, mut odd) = (multipliers(&polynomial.fold_128), load_lanes(&lines[0]));
+                let (pairs, rest) = lines[1..].as_chunks::<2>();
+                prefetch(&lines[..lines.len().min(PREFETCH_LINES)]);
+                for (index, [first, second]) in pairs.iter().enumerate() {
+                    if let Some(later) = pairs.get(index + PREFETCH_LINES / 2) {
+                        prefetch(later);
+                    }
+                    lanes = fold_lanes(lanes, by_pair, load_lanes(first));
+                    odd = fold_lanes(odd, by_pair, load_lanes(second));
+                }
+                (lanes, lines) = (fold_lanes(lanes, by_line, odd), rest);
+            }
+            for line in lines {
+                lanes = fold_lanes(lanes, by_line, load_lanes(line));
+            }
+            finish(polynomial, lanes, tail)
         }
-        even = fold_lanes(even, by_pair, load_lanes(first));
-        odd = fold_lanes(odd, by_pair, load_lanes(second));
-    }
-    (fold_lanes(even, multipliers(&polynomial.fold_64), odd), rest)
+    )*};
 }
+// AVX needs no moves and no separate loads, which shows when two threads share a core.
+compiled_for!(update "sse2,pclmulqdq", update_with_avx "avx,pclmulqdq");
 
+#[inline]
 #[target_feature(enable = "sse2")]
 fn prefetch(lines: &[Line]) {
     for line in lines {
@@ -81,6 +82,7 @@ pub(super) fn finish(polynomial: &Polynomial, lanes: Lanes, rest: &[u8]) -> u64 
     scalar::update(polynomial, remainder, tail)
 }
 
+#[inline]
 #[target_feature(enable = "sse2,pclmulqdq")]
 fn fold_lanes(mut lanes: Lanes, multipliers: __m128i, next: Lanes) -> Lanes {
     for (lane, block) in lanes.iter_mut().zip(next) {
@@ -101,6 +103,7 @@ fn multipliers(pair: &FoldPair) -> __m128i {
     _mm_set_epi64x(pair[1].cast_signed(), pair[0].cast_signed())
 }
 
+#[inline]
 #[target_feature(enable = "sse2")]
 fn load_lanes(line: &Line) -> Lanes {
     let mut lanes = [_mm_setzero_si128(); 4];

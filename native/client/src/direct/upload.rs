@@ -15,8 +15,8 @@ use openlake_io::blocking;
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::Ordering;
 
-/// What one request brings to a holder: with four data shards, its whole share of a part.
-const REQUEST_BYTES: u64 = 3 << 20;
+/// What one request brings to a holder: one drive write. A few longer ones would exhaust the arena of its core.
+const REQUEST_BYTES: u64 = 2 << 20;
 /// Until a shard map has told.
 const USUAL_SHARDS: usize = 16;
 

@@ -7,7 +7,7 @@ use std::cell::{Cell, RefCell};
 /// What each thread keeps by default: a few hundred small buffers, or a few dozen stripes.
 const KEPT_BYTES: usize = 16 << 20;
 
-/// Larger buffers are not kept. They are rare, and one would replace many. This fits the 3 MiB of a direct transfer, with the alignment.
+/// Larger buffers are not kept. They are rare, and one would replace many. This fits the 3 MiB of a direct read, with the alignment.
 const LARGEST_BYTES: usize = (3 << 20) + 2 * STEP_BYTES;
 
 /// Lengths come in steps of this many bytes.
