@@ -204,7 +204,9 @@ function systemTests(): readonly Defined[] {
     usesAllCores: true,
   };
   // Some files install the operator themselves. The others share one cluster.
-  const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node|spare-node|added-pool)\.).*\.test\.ts$/);
+  const [shared = '', ...moreShared] = sourceFiles(
+    /^test\/nodes\/(?!(start-page|single-node|spare-node|added-pool|previous-release)\.).*\.test\.ts$/,
+  );
   const images = /^test\/kube\/(images|operator-image)\./;
   const certManager = /^test\/kube\/tls\/(peer-tls|s3-tls-default)\./;
   const kube = /^test\/kube\/(?!(images|operator-image|tls\/peer-tls|tls\/s3-tls-default|chart\/chart-install)\.)/;
@@ -252,6 +254,7 @@ function systemTests(): readonly Defined[] {
     ),
     ...allClients(),
     ...files(nodes, /^test\/nodes\/(start-page|single-node|spare-node|added-pool)\./, onRealNodes),
+    ...files({ ...nodes, needs: [...(nodes.needs ?? []), 'previous release'] }, /^test\/nodes\/previous-release\./, onRealNodes),
     ...commands(nodes, { 'test/nodes on one cluster': onRealNodes(shared, ...moreShared) }),
   ];
 }

@@ -27,6 +27,8 @@ export type Client = AsyncDisposable & {
 };
 
 export type Lake = RealNodes & {
+  /** What a client exports to use the Service as the root user. */
+  readonly env: Readonly<Record<string, string>>;
   readonly kubectl: (...words: readonly string[]) => Promise<string>;
   readonly get: () => Promise<OpenLakeCluster>;
   /** Changes `spec` of the resource. A null removes a field. */
@@ -60,6 +62,11 @@ async function make(count: number): Promise<Lake> {
   const ready = page.findIndex((line) => line.includes('wait --for=condition=Ready'));
   const made = await nodes.shell(page.slice(0, ready + 1));
   assert.equal(made.code, 0, `${made.stdout}\n${made.stderr}`);
+  return await lakeOn(nodes);
+}
+
+/** The cluster `trial`, which must be Ready. */
+export async function lakeOn(nodes: RealNodes): Promise<Lake> {
   const { plane } = nodes;
   const namespace = '/api/v1/namespaces/openlake';
   const { data = {} } = await plane.admin.must<V1Secret>('GET', `${namespace}/secrets/trial-root`);
@@ -77,6 +84,7 @@ async function make(count: number): Promise<Lake> {
   let clients = 0;
   return {
     ...nodes,
+    env,
     kubectl,
     get,
     change: async (change) => {

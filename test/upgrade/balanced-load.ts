@@ -8,6 +8,8 @@ const BUCKET = '/under-load';
 const SIZES_BYTES = [4096, 600_000];
 
 export type NodeLoad = {
+  /** The number of writes so far. Throws the first failure. */
+  readonly writes: () => number;
   /** Resolves after the request in flight, with the number of writes. Throws the first failure. */
   readonly end: () => Promise<number>;
 };
@@ -24,7 +26,7 @@ export async function createLoadBucket(env: Readonly<Record<string, string>>): P
   assert.equal((await client.send('PUT', BUCKET)).status, 200);
 }
 
-/** Overwrites and reads keys of its own through one node. */
+/** Overwrites and reads keys of its own through one endpoint. */
 export function loadNode(env: Readonly<Record<string, string>>, name: string, { written, more }: Work): NodeLoad {
   const state = { isEnding: false, writes: 0 };
   const work = async (): Promise<void> => {
@@ -46,13 +48,20 @@ export function loadNode(env: Readonly<Record<string, string>>, name: string, { 
       await more?.(client, name);
     } while (!state.isEnding);
   };
-  const over = work();
-  over.catch(() => undefined);
+  let failure: Error | undefined;
+  const over = work().catch((cause: unknown) => {
+    failure = new Error(`a request of ${name} failed at ${new Date().toISOString()}, after ${state.writes} writes`, { cause });
+  });
+  const writes = (): number => {
+    if (failure !== undefined) throw failure;
+    return state.writes;
+  };
   return {
+    writes,
     end: async () => {
       state.isEnding = true;
       await over;
-      return state.writes;
+      return writes();
     },
   };
 }

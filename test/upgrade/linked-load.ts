@@ -4,10 +4,10 @@ import { randomBytes } from 'node:crypto';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { LINK_MODES } from '../../node/text/link-options.ts';
 import { openlake } from '../cluster/cluster.ts';
-import { fourNodes } from '../cluster/four-nodes.ts';
 import { type RawClient, rawClient } from '../cluster/signed-request.ts';
 import { Bucket, randomObjects } from '../linked/bucket.ts';
 import type { Environment } from '../linked/remotes.ts';
+import { startOrigin } from '../operator/tenants/origin.ts';
 import { waitUntil } from '../support/wait.ts';
 
 const UPLOADING = ['backup', 'writeback'];
@@ -21,10 +21,13 @@ export type LinkedLoad = AsyncDisposable & {
   readonly verify: (env: Environment) => Promise<void>;
 };
 
-export async function startLinkedLoad(): Promise<LinkedLoad> {
+/** The remote listens on `address`, by default on loopback. */
+export async function startLinkedLoad(address?: string): Promise<LinkedLoad> {
   const stack = new AsyncDisposableStack();
-  const origin = stack.use(await fourNodes({}, { nodes: 1, drivesPerNode: 4 }));
-  const originClient = stack.use(rawClient(origin.envOf(origin.root)));
+  const { endpoint, keys } = stack.use(await startOrigin(address));
+  const originClient = stack.use(
+    rawClient({ AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID: keys.access_key, AWS_SECRET_ACCESS_KEY: keys.secret_key }),
+  );
   const remote = (bucket: string): Bucket => new Bucket([originClient], bucket);
   const imported = randomObjects('imported/', 8, 100_000);
   const written = new Map<string, Buffer>();
@@ -85,8 +88,7 @@ export async function startLinkedLoad(): Promise<LinkedLoad> {
     await new Bucket([client], 'readonly').assertHolds(imported);
   };
 
-  const { access_key, secret_key } = origin.root;
-  const remotes = [{ name: 'origin', endpoint: `http://${origin.config.listen.s3}`, access_key, secret_key }];
+  const remotes = [{ name: 'origin', endpoint, ...keys }];
   return { remotes, link, step, verify, [Symbol.asyncDispose]: () => stack.disposeAsync() };
 }
 
