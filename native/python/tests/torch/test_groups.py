@@ -4,6 +4,7 @@ import itertools
 import math
 import os
 import re
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -161,6 +162,25 @@ def test_a_failure_or_a_difference_raises_on_all_ranks_and_leaves_the_group_usab
     for rank, outcomes in enumerate(on_ranks(3, job)):
         for pattern, outcome in zip([*same, *(own if rank == 1 else others), "^None$", "PreconditionFailed"], outcomes, strict=True):
             assert re.search(pattern, outcome), (rank, outcome)
+
+
+def test_a_load_with_no_dist_waits_for_no_other_rank(prefix):
+    dcp.save(saved := {"a": torch.ones(4)}, storage_writer=StorageWriter(prefix))
+
+    def job(rank):
+        # The timeout only ends a run that hangs.
+        reader = StorageReader(prefix, group=dist.new_group(timeout=timedelta(seconds=60)))
+        if rank == 0:
+            with pytest.raises(dcp.CheckpointException, match="Missing key"):
+                dcp.load({"b": torch.zeros(4)}, storage_reader=reader, no_dist=True)
+        else:
+            dcp.load(found := {"a": torch.zeros(4)}, storage_reader=reader, no_dist=True)
+            assert_equal(found, saved)
+        # Both must use the group again, although only rank 0 sees the plans.
+        dcp.load(found := {"a": torch.zeros(4)}, storage_reader=reader)
+        assert_equal(found, saved)
+
+    on_ranks(2, job)
 
 
 def test_iterators_that_the_ranks_advance_in_different_orders_do_not_mix_their_models(prefix):

@@ -71,8 +71,9 @@ class StorageReader(storage.StorageReader):
         progress: Whether rank 0 shows a progress bar if standard error is a terminal.
     """
 
-    # A pickle of release 0.3.0 has none.
+    # A pickle of release 0.3.0 has neither.
     _group: "dist.ProcessGroup | None" = None
+    _has_planned_alone = False
 
     def __init__(
         self, url: str | None = None, *, group: "dist.ProcessGroup | None" = None, client: Client | None = None, progress: bool = True
@@ -121,6 +122,7 @@ class StorageReader(storage.StorageReader):
 
     def set_up_storage_reader(self, metadata: Metadata, is_coordinator: bool, *args: Any, **kwargs: Any) -> None:
         self._entries = metadata.storage_data
+        self._has_planned_alone = False
 
     def prepare_local_plan(self, plan: LoadPlan) -> LoadPlan:
         return dataclasses.replace(plan, storage_data=self._digest)
@@ -128,10 +130,12 @@ class StorageReader(storage.StorageReader):
     def prepare_global_plan(self, plans: list[LoadPlan]) -> list[LoadPlan]:
         if len({plan.storage_data for plan in plans} - {None}) > 1:
             raise RuntimeError(f"the ranks read different checkpoints: {self.checkpoint_id} was overwritten, or their URLs differ")
+        self._has_planned_alone = len(plans) == 1
         return plans
 
     def read_data(self, plan: LoadPlan, planner: LoadPlanner) -> Future[None]:
-        with joined(self._group) as ranks:
+        # With `no_dist`, a rank whose planning has failed tells no other, and would never join them here.
+        with joined(None if self._has_planned_alone else self._group) as ranks:
             self._read_items(plan, planner, ranks)
         future: Future[None] = Future()
         future.set_result(None)
