@@ -3,6 +3,7 @@
 import json
 import tempfile
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import botocore.session
@@ -24,6 +25,7 @@ from openlake.torch import (
     load_file,
     save_file,
 )
+from openlake.torch._late_requests import commit_once
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is")
 
@@ -120,6 +122,15 @@ def test_a_delete_that_a_paused_node_repeats_spares_the_next_save(proxy, proxied
         forward(proxy.upstream, exchange)
     assert list(proxied.list(prefix)) == saved
     assert load_both(prefix) == (3, 3)
+
+
+def test_concurrent_commits_each_leave_a_version(s3, bucket, bucket_url, origin):
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    url = bucket_url + "/.metadata"
+    with ThreadPoolExecutor(8) as pool:
+        written = list(pool.map(lambda number: commit_once(lambda: origin.put_from(url, bytes([number]))), range(32)))
+    etags = [each["ETag"] for each in s3.list_object_versions(Bucket=bucket)["Versions"]]
+    assert len(etags) == len(set(etags)) == len(written)
 
 
 def test_a_commit_needs_no_multipart_upload_and_a_deletion_no_read(s3, bucket, origin, prefix):
