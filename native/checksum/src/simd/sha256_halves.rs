@@ -144,7 +144,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_kernel_agrees_with_rust_crypto(starts: [([u32; 4], [u32; 8]); 2], bytes in proptest::collection::vec(any::<u8>(), 0..3000)) {
+        fn kernels_agree_with_rust_crypto(starts: [([u32; 4], [u32; 8]); 2], bytes in proptest::collection::vec(any::<u8>(), 0..3000)) {
             let [first, second] = from_fn(|lane| Lane {
                 md5: starts[lane].0,
                 sha256: Some(starts[lane].1),
