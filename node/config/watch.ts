@@ -38,9 +38,8 @@ export function watchConfigFile(file: string, options: WatchOptions): Disposable
       return;
     }
     inVain = 0;
-    // The file was replaced while it was read; the next poll follows within a second.
-    if (files === undefined) return;
-    if (files === known) return;
+    // Undefined if the file was replaced while it was read; the next poll follows within a second.
+    if (files === undefined || files === known) return;
     known = files;
     options.onChange(files);
   };

@@ -31,6 +31,14 @@ test('a file that includes another is read with it, and both are watched', async
   watching[Symbol.dispose]();
 });
 
+test('unchanged files are not parsed again', () => {
+  writeFileSync(file, own);
+  writeFileSync(shared, renderSharedPart(config));
+  const known = readNodeFiles(file) ?? assert.fail();
+  assert.equal(readNodeFiles(file, known), known);
+  assert.deepEqual(readNodeFiles(file, { ...known, named: { [shared]: { text: 'an earlier certificate' } } }), known);
+});
+
 test('both files may be saved by any editor', () => {
   const forms: readonly ((text: string) => string | Buffer)[] = [
     (text) => text.replaceAll('\n', '\r\n'),
