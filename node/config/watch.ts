@@ -7,10 +7,13 @@
  */
 import { type FSWatcher, watch } from 'node:fs';
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../text/message-of.ts';
 import { type NodeFiles, readNodeFiles } from './node-files.ts';
 
 const PERIOD_MS = 1000;
+/** New content counts once it has stayed this long. A file that is rewritten in place is empty at first, which is a valid include. */
+const SETTLE_MS = 50;
 /** A file that is deleted and then recreated is missing briefly, which is not an error. */
 const LOOKS_IN_VAIN = 3;
 
@@ -26,7 +29,8 @@ export type WatchOptions = {
 export function watchConfigFile(file: string, options: WatchOptions): Disposable {
   let known = options.known;
   let inVain = 0;
-  const look = (): void => {
+  let settling: NodeJS.Timeout | undefined;
+  const look = (seenBefore?: NodeFiles): void => {
     let files: NodeFiles | undefined;
     try {
       files = readNodeFiles(file, known);
@@ -40,6 +44,13 @@ export function watchConfigFile(file: string, options: WatchOptions): Disposable
     inVain = 0;
     // Undefined if the file was replaced while it was read; the next poll follows within a second.
     if (files === undefined || files === known) return;
+    if (!isDeepStrictEqual(files, seenBefore)) {
+      settling ??= setTimeout(() => {
+        settling = undefined;
+        look(files);
+      }, SETTLE_MS);
+      return;
+    }
     known = files;
     options.onChange(files);
   };
@@ -58,6 +69,7 @@ export function watchConfigFile(file: string, options: WatchOptions): Disposable
   return {
     [Symbol.dispose]: () => {
       clearInterval(timer);
+      clearTimeout(settling);
       watcher?.close();
     },
   };

@@ -31,6 +31,20 @@ test('a file that includes another is read with it, and both are watched', async
   watching[Symbol.dispose]();
 });
 
+test('an include that is rewritten in place is not applied while it is empty', (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] });
+  writeFileSync(file, own);
+  writeFileSync(shared, renderSharedPart(config));
+  const applied: unknown[] = [];
+  using _ = watchConfigFile(file, { known: readNodeFiles(file), onChange: ({ text }) => applied.push(parseNodeConfig(text)) });
+  writeFileSync(shared, '');
+  context.mock.timers.tick(1000);
+  const next = { ...config, log: { level: 'debug' as const } };
+  writeFileSync(shared, renderSharedPart(next));
+  for (let poll = 0; poll < 3; poll += 1) context.mock.timers.tick(1000);
+  assert.deepEqual(applied, [{ kind: 'ok', config: next }]);
+});
+
 test('unchanged files are not parsed again', () => {
   writeFileSync(file, own);
   writeFileSync(shared, renderSharedPart(config));
