@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { openlake } from '../cluster/cluster.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder } from '../node/engine/node-process.ts';
-import { releaseFolder } from '../provision/previous-release.mjs';
+import { ofRelease } from './rolling-upgrade.ts';
 
 test('a node of 8ff2a777 prevents a benchmark', async () => {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(temporaryFolder()).path;
-  const older = { main: join(releaseFolder('8ff2a777'), 'node/main.ts') };
+  const older = ofRelease('8ff2a777');
   const configs = await clusterConfigs(folder, { nodes: 2, drivesPerNode: 2 });
   const nodes = configs.map((config, index) => stack.use(new NodeProcess(folder, config, index === 1 ? older : {})));
   await Promise.all(nodes.map((node) => node.ready()));

@@ -10,14 +10,16 @@ import { pythonFolder } from '../provision/python-clients.mjs';
 import { createLoadBucket, loadNode, type NodeLoad } from './balanced-load.ts';
 import type { LinkedLoad } from './linked-load.ts';
 
-const OWN_DATA_PLANE = ['env', '-u', 'OPENLAKE_DATA_PLANE'];
+/** Options for a node of a release. It must not load the data plane that the environment names for current nodes. */
+export function ofRelease(commit: string): { readonly main: string; readonly under: string[] } {
+  return { main: join(releaseFolder(commit), 'node/main.ts'), under: ['env', '-u', 'OPENLAKE_DATA_PLANE'] };
+}
 
 /** Returns how many writes and reads went through upgraded nodes. */
 export async function upgradeFrom(commit: string, links?: LinkedLoad): Promise<number> {
-  const main = join(releaseFolder(commit), 'node/main.ts');
   await using cluster = await fourNodes(
     { encryption: { keys: [makeMasterKey('first')] }, ...(links && { remotes: links.remotes }) },
-    { main, under: OWN_DATA_PLANE },
+    ofRelease(commit),
   );
   await using upgraded = new AsyncDisposableStack();
   const endpoints = cluster.configs.map(({ listen }) => `http://${listen.s3}`);
