@@ -56,13 +56,10 @@ export class Run {
     this.#hasBucket = true;
   }
 
-  /** A new process returns the memory of the last workload, and has no connections of it. */
-  async restartGenerators(senders: Senders): Promise<void> {
-    await this.#on(senders, (member) => member.call('generator', { run: this.#settings.id }));
-  }
-
   async step({ senders, objects, threads, onProgress, ...shared }: SharedStep): Promise<NodeResult[]> {
     const { id: run, clock } = this.#settings;
+    // The plan budgets the memory of one step. Only a new process has neither memory nor connections of the previous one.
+    await this.#on(senders, (member) => member.call('generator', { run }));
     const number = (this.#steps += 1);
     const profiles = this.#members.map(({ profile }) => profile);
     const digests = profiles.flatMap(({ certificateDigest }) => certificateDigest ?? []);

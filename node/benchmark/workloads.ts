@@ -52,7 +52,6 @@ async function writeObjects({ run, options, plan, progress }: Setting, data: 'sm
     } as const
   )[data];
   const isAsked = (data === 'small' ? options.objects : options.sizeBytes) !== undefined;
-  await run.restartGenerators(step.senders);
   const nodes = await run.step({
     ...step,
     data,
@@ -119,10 +118,7 @@ export async function measureWorkloads(setting: Setting): Promise<{ measurements
     }
   };
   const addEach = async (workload: Workload, transports: readonly Transport[], objects: Load['objects']): Promise<void> => {
-    for (const transport of transports) {
-      await run.restartGenerators('all');
-      await add({ workload, transport, streams: plan.streams, objects });
-    }
+    for (const transport of transports) await add({ workload, transport, streams: plan.streams, objects });
   };
   const small = plan.workloads.some((workload) => STEPS[workload].data === 'small') ? await writeObjects(setting, 'small') : undefined;
   if (small !== undefined) {

@@ -88,6 +88,16 @@ describe('a local cluster', () => {
     assert.deepEqual([await buckets(), generators()], [['mine'], '']);
   });
 
+  test('a step of the sweep does not inherit the memory of the step before', async () => {
+    const { child, log } = await start('http, 1 in flight', ...LITTLE, '--workloads', 'small', '--duration', '2s');
+    const first = generators().trim().split(' ');
+    await eventually(() => log().includes('http, 4 in flight'));
+    const second = generators().trim().split(' ');
+    process.kill(-(child.pid ?? Number.NaN), 'SIGINT');
+    await once(child, 'close');
+    assert.equal(new Set(second).difference(new Set(first)).size, pids.length);
+  });
+
   test('refuses to fill the drives', async () => {
     const { code, stderr } = await openlake([...words('full'), '--size', '1PiB']);
     assert.equal(code, 1);
