@@ -11,7 +11,7 @@ import { replay, type Simulator, search } from './seeds.ts';
 
 // CI discards its clone, and the next commit draws other seeds. The copy in the cache keeps that machine's runs failing until the fix.
 const seedFiles = [import.meta.dirname, cache].map((folder) => join(folder, 'failed-seeds.txt'));
-/** Several times the longest search. The runner's own timeout kills this process too, which could then keep no seed. */
+/** The longest search takes 500 s on a slow CPU. The runner's own timeout kills this process too, which could then keep no seed. */
 const CPU_LIMIT_SECONDS = 900;
 const simulator: Simulator = {
   program: rustProgram('openlake-simulation'),
