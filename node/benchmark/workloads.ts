@@ -100,7 +100,7 @@ function unavailability({ transport, nodes }: Measurement): string | undefined {
 }
 
 export async function measureWorkloads(setting: Setting): Promise<{ measurements: Measurement[]; skipped: Skipped[] }> {
-  const { run, plan, progress } = setting;
+  const { plan, progress } = setting;
   const wants = (workload: Workload): boolean => plan.workloads.includes(workload);
   const measurements: Measurement[] = [];
   const skipped = [...plan.skipped];
