@@ -94,7 +94,7 @@ const table = {
   CertificateExpired: { place: 'CertificatesValid', impact: 'open connections continue; new ones from S3 clients or restarted nodes fail' },
   TlsDisabled: { place: 'PeersEncrypted', impact: 'an attacker between nodes can read and modify traffic, but cannot join' },
   LinksEncrypted: { place: 'PeersEncrypted', impact: 'none' },
-  LinksNotEncrypted: { place: 'PeersEncrypted', impact: 'traffic on some links can be read on the network' },
+  LinksNotEncrypted: { place: 'PeersEncrypted', impact: 'some traffic between nodes can be read on the network' },
   ConfigInForce: { place: 'ConfigApplied', impact: 'none' },
   ConfigPending: { place: 'ConfigApplied', impact: 'some nodes still use the previous configuration' },
   ConfigRefused: { place: 'ConfigApplied', impact: 'the node keeps its previous configuration' },

@@ -13,7 +13,7 @@ const LABELS: Readonly<Record<string, string>> = {
   Read: 'Python client, read',
   Write: 'Python client, write',
   'GET 16 MiB': 'Other clients, GET',
-  'PUT 16 MiB, signed': 'Other clients, PUT',
+  'PUT 16 MiB, unsigned': 'Other clients, PUT',
   'GET 16 MiB, TLS': 'Other clients, GET with TLS',
   'PUT 16 MiB, unsigned, TLS': 'Other clients, PUT with TLS',
 };
