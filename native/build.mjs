@@ -71,8 +71,9 @@ async function buildDataPlane({ output, quick }) {
   if (shared) await waitForTarget(target);
   const noteSources = shared ? trustContent(target) : () => undefined;
   const begun = performance.now();
-  // An incremental release build is faster than a quick build from scratch.
-  const profile = quick && !existsSync(join(target, 'release')) ? 'quick' : 'release';
+  // An incremental release build is faster than a quick build from scratch. pip creates the folder too, but not the library.
+  const hasReleaseBuild = ['so', 'dylib'].some((suffix) => existsSync(join(target, 'release', `libopenlake_addon.${suffix}`)));
+  const profile = quick && !hasReleaseBuild ? 'quick' : 'release';
   const library = await compile({ env, target, profile });
   noteSources();
   if (existsSync(output) && readFileSync(output).equals(readFileSync(library))) return say('the data plane is up to date.');

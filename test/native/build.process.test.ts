@@ -36,13 +36,16 @@ echo '${artifact}'
 }
 
 test('the first start compiles quickly, and an existing release build is kept', (context) => {
-  const { folder, env } = withCargo(context, 'printf %s "$2" > "$library"');
+  const { folder, env } = withCargo(context, 'printf %s "$2" > "$library"; cp "$library" "$CARGO_TARGET_DIR/$2"');
   const output = join(folder, 'openlake.node');
   const build = (...words: readonly string[]): string => {
     execFileSync(process.execPath, [script, '--output', output, ...words], { env, stdio: 'ignore' });
     return readFileSync(output, 'utf8');
   };
   assert.equal(build('--quick'), 'quick');
+  // What `pip install ./native/python` leaves behind.
+  mkdirSync(join(folder, 'target', 'release'));
+  writeFileSync(join(folder, 'target', 'release', 'libopenlake_python.so'), '');
   assert.equal(build('--quick'), 'quick');
   assert.equal(build(), 'release');
   assert.equal(build('--quick'), 'release');
