@@ -33,6 +33,7 @@ mod health;
 mod holds;
 mod import;
 mod job;
+mod late_upload;
 mod leader;
 mod lease;
 pub(crate) mod link_status;

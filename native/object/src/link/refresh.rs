@@ -3,12 +3,11 @@
 use crate::link::context::Link;
 use crate::link::failure::{Cause, Failure};
 use crate::link::health::Health;
+use crate::link::late_upload::{is_duplicate_upload, is_late_upload};
 use crate::link::look::{has_bytes_of, has_headers_of, is_cut_upload, look};
 use crate::link::records::{has_pair, with_headers};
 use crate::link::stamp::Stamp;
 use crate::link::tally::BULK_OBJECTS;
-use crate::link::wire::hash;
-use crate::metadata::info::last_modified_ms;
 use crate::metadata::link_mark::{Residency, UPLOADED, is_of_unknown_source, seen_at, seen_ms};
 use crate::metadata::with_pairs;
 use bytes::Bytes;
@@ -92,7 +91,8 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
     if found.as_ref().is_some_and(|head| link.is_pending(head)) {
         return Ok(Refreshed::Followed);
     }
-    let theirs = look(link, &*link.remote().await?, name).await?;
+    let remote = link.remote().await?;
+    let theirs = look(link, &*remote, name).await?;
     let Some(head) = found.as_ref().filter(|head| head.kind == Kind::Data) else {
         let Some(theirs) = theirs else { return Ok(Refreshed::Absent) };
         link.put_stub_of(key, found.as_ref(), &theirs, Residency::Stub).await?;
@@ -100,7 +100,7 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
     };
     let has_data = link.mark_of(head).is_some_and(|mark| mark.residency == Residency::Clean);
     if let Some(theirs) = &theirs {
-        if has_bytes_of(head, theirs) {
+        if has_bytes_of(head, theirs) || is_duplicate_upload(link, &*remote, key, head, theirs).await? {
             let listed_ms = if let Occasion::Import { listed_ms } = occasion {
                 listed_ms
             } else {
@@ -161,18 +161,4 @@ pub(super) async fn follow_attributes(link: &Link, key: &Bytes, head: &Head, the
         Residency::Clean => link.rewrite(key, head, clean).await,
         Residency::Stub | Residency::Listed => link.put_stub(key, head, &change(&head.metadata), &theirs.etag).await,
     }
-}
-
-/// Whether an earlier upload of the key has taken effect later than any should. Without a request in doubt, an older version at the
-/// remote is one that someone has restored, and so is one that the remote stored before ours.
-async fn is_late_upload(link: &Link, key: &[u8], head: &Head, theirs: &RemoteObject) -> Result<bool, Failure> {
-    let is_older = Stamp::of(theirs).is_some_and(|stamp| stamp.link == link.view.id && stamp.time_ms < last_modified_ms(head));
-    if !is_older || !link.view.mode.uploads() || theirs.last_modified_ms < seen_ms(head) / 1000 * 1000 {
-        return Ok(false);
-    }
-    Ok(Health::read(link)
-        .await?
-        .doubted
-        .iter()
-        .any(|doubted| doubted.key_hash == hash(0, key)))
 }

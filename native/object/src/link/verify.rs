@@ -7,6 +7,7 @@ use crate::link::failure::{Cause, Failure};
 use crate::link::faults::{Skipped, Work};
 use crate::link::findings::hold_text;
 use crate::link::health::Health;
+use crate::link::late_upload::is_duplicate_upload;
 use crate::link::look::{has_bytes_of, has_headers_of, is_cut_upload, is_listed_in_link, is_untouched, look};
 use crate::link::pairs::{Pair, pairs};
 use crate::link::read_back::{STEP_BYTES, compare_bytes, prove_readable};
@@ -206,7 +207,7 @@ impl<'link> Verifier<'link> {
         if is_cut_upload(link, head, &theirs) {
             return Ok(damage());
         }
-        if !has_bytes_of(head, &theirs) {
+        if !has_bytes_of(head, &theirs) && !is_duplicate_upload(link, self.remote, key, head, &theirs).await? {
             let reason = format!("the remote has {} bytes with the ETag {}", theirs.size, theirs.etag);
             return Ok(found(DifferenceKind::Different, &reason));
         }

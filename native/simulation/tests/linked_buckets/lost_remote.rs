@@ -233,6 +233,30 @@ fn a_request_that_lands_after_its_doubt_loses_no_write() {
 }
 
 #[test]
+fn an_upload_that_lands_twice_with_two_etags_is_no_difference_but_a_rewrite_is() {
+    for mode in [Mode::WriteBack, Mode::Backup] {
+        let mut scene = Scene::linked(mode, &[]);
+        let mut late = Some(Fate::LandsLate(seconds(60)));
+        scene.remote.set_rule(move |request| match request.operation {
+            Operation::Put => late.take().unwrap_or(Fate::Encrypted),
+            _ => Fate::Answered,
+        });
+        scene.put("key", 1, 100);
+        scene.flush_and_compare();
+        let etag = |scene: &Scene| scene.remote.objects()["b/key"].etag.clone();
+        let first = etag(&scene);
+        scene.await_that("the late request", |scene| etag(scene) != first);
+        if mode == Mode::WriteBack {
+            scene.operate(LinkOperation::Sync);
+        }
+        assert_eq!(scene.verify(false, false), []);
+        assert!(scene.has_local("key", 1));
+        scene.remote.rewrite("b/key", 2, 100);
+        assert_eq!(scene.verify(false, false), [("key".to_owned(), Different, false)]);
+    }
+}
+
+#[test]
 fn a_verification_skips_no_local_key_where_the_remote_has_another_order() {
     let mut scene = Scene::linked(Mode::Backup, &[]);
     scene.fill(1000..2010, 10);
