@@ -13,6 +13,7 @@ pub(crate) mod part;
 pub(crate) mod part_checksum;
 pub(crate) mod part_ranges;
 pub(crate) mod part_reader;
+pub(crate) mod past_attempts;
 pub(crate) mod put_part;
 pub(crate) mod record;
 pub(crate) mod replaced;

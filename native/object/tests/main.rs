@@ -36,4 +36,5 @@ mod support;
 mod upload_races;
 mod usage;
 mod version_histories;
+mod versioned_uploads;
 mod versions;

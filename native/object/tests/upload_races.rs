@@ -1,13 +1,13 @@
 //! Concurrent Complete, Abort and reads of one upload: one of the first two wins, and all responses agree.
 
-use crate::support::body::{TestBody, collect};
+use crate::support::body::collect;
 use crate::support::upload::{KEY, metadata, part, start};
 use crate::support::world::{Faults, World};
 use crate::support::{run, run_seeded};
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Kind, Space};
-use openlake_object::{BucketView, CompletePart, Condition, Listing, PartRange, PutTarget, Store, StoreError, VersionMarker, Versioning};
+use openlake_object::{BucketView, CompletePart, Condition, Listing, PartRange, PutTarget, Store, StoreError};
 use std::time::Duration;
 
 #[test]
@@ -191,37 +191,4 @@ fn keys_that_cannot_be_resolved_do_not_stop_the_sweep() {
         let left = |space| world.drive(0, |drive| drive.live_names(space).len());
         assert_eq!((left(Space::Upload), left(Space::Part)), (1, 0));
     });
-}
-
-#[test]
-fn a_complete_that_other_writes_overtake_gets_a_version_of_its_own() {
-    const ROUND_TRIP_MS: u64 = 20;
-    for round_trips in 0..12 {
-        run(async move |runtime| {
-            let world = World::new(&runtime, 13, 1, 2, 2);
-            let (store, _, upload) = start(&world).await;
-            store
-                .catalog
-                .set_versioning("bucket", Versioning::Enabled)
-                .await
-                .expect("versioning");
-            let (bucket, other) = (store.bucket("bucket").await.expect("bucket"), world.store(2));
-            let parts = [part(&store, bucket, upload, 1, b"part").await.expect("part")];
-            world.delay_answers(0, Duration::from_millis(ROUND_TRIP_MS));
-            let overtake = async {
-                runtime.sleep(Duration::from_millis(round_trips * ROUND_TRIP_MS + 1)).await;
-                for _ in 0..2 {
-                    let (key, condition) = (KEY.clone(), Condition::None);
-                    let mut body = TestBody::new(b"other", 100, [1; 16]);
-                    other.put(PutTarget { bucket, key, condition }, &mut body).await.expect("put");
-                }
-            };
-            let (completed, ()) = join(store.complete_upload(bucket, &KEY, upload, &parts, Condition::None), overtake).await;
-            assert!(completed.is_ok(), "after {round_trips} round trips: {completed:?}");
-            let versions = other
-                .list_versions(bucket, (&Bytes::new(), b""), &VersionMarker::default(), 10)
-                .await;
-            assert_eq!(versions.expect("list").rows.len(), 3, "after {round_trips} round trips");
-        });
-    }
 }

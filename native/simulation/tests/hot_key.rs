@@ -2,9 +2,10 @@
 //! succeeding, within a data centre or far apart. And nodes whose clocks are far wrong, and come back.
 
 use bytes::Bytes;
+use futures_util::future::join_all;
 use openlake_drive::mutation::switch_on;
 use openlake_io::SimOptions;
-use openlake_object::{BucketView, Condition, ObjectInfo, PutTarget, Store, StoreError};
+use openlake_object::{BucketView, CompletePart, Condition, Metadata, ObjectInfo, PutTarget, Store, StoreError, VersionMarker, Versioning};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
 use openlake_simulation::shape::Shape;
@@ -174,6 +175,42 @@ fn of_thirty_two_writers_far_apart_one_succeeds_after_the_other() {
         let done: u64 = replies.done.values().sum();
         assert!(done >= 80, "{done} writes in {LOAD:?}: they only disturb one another");
         assert!(replies.done.len() >= 28, "only {} writers ever succeed", replies.done.len());
+    }
+}
+
+async fn upload(store: &Store) -> Result<ObjectInfo, StoreError> {
+    let (bucket, key) = (store.bucket("b").await?, key());
+    let upload = store.create_upload(bucket, &key, Metadata::default()).await?;
+    let etag = store
+        .put_part(bucket, &key, upload, 1, &mut ValueBody::new(1, 100, 1 << 16))
+        .await?
+        .etag;
+    store
+        .complete_upload(bucket, &key, upload, &[CompletePart { number: 1, etag }], Condition::None)
+        .await
+}
+
+#[test]
+fn concurrent_multipart_uploads_of_one_key_each_leave_a_version() {
+    for way in [0, 1, 2, 4, 8, 16].map(|factor| NEAR * factor) {
+        let (mut cluster, _) = cluster(CORES, way);
+        let serving = cluster.serving(0).expect("node 0 serves");
+        let versions = cluster.run_on(&serving.runtime.clone(), LIMIT, async move {
+            serving.store.catalog.set_versioning("b", Versioning::Enabled).await?;
+            let uploads = serving.stores.iter().map(async |store| {
+                for _ in 0..4 {
+                    assert_eq!(upload(store).await.err(), None, "{way:?} apart");
+                }
+            });
+            join_all(uploads).await;
+            let (bucket, start) = (serving.store.bucket("b").await?, VersionMarker::default());
+            serving
+                .store
+                .list_versions(bucket, (&key(), b""), &start, 100)
+                .await
+                .map(|page| page.rows.len())
+        });
+        assert_eq!(versions, Some(Ok(4 * CORES)), "{way:?} apart");
     }
 }
 

@@ -22,6 +22,10 @@ pub enum Bug {
     NoteLost,
     /// A delete does not verify that the next older version still exists.
     NoTouch,
+    /// A version is deleted without marking its upload as done.
+    UploadUnmarked,
+    /// A completion reads its upload's record before it looks for its version.
+    RecordReadFirst,
 }
 
 /// A request. At the start there are version 0 and, on top of it, version 1.
@@ -29,12 +33,15 @@ pub enum Bug {
 pub enum Request {
     /// Writes the version that has the number of this request, counted from 2.
     Write,
+    /// Writes the version [`UPLOADED`]. All of these repeat one CompleteMultipartUpload, and none gets to mark the upload as done.
+    Complete,
     Remove(u8),
     List,
 }
 
 const REQUESTS: usize = 5;
-const VERSIONS: usize = REQUESTS + 2;
+const VERSIONS: usize = REQUESTS + 3;
+pub const UPLOADED: u8 = VERSIONS as u8 - 1;
 /// The record under the object's key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Newest {
@@ -64,6 +71,8 @@ struct Process {
     kept_ballot: u8,
     found: Newest,
     next_older: Option<u8>,
+    /// How many of its two lookups a completion has made since its prepare.
+    lookups: u8,
     saw: Versions,
 }
 
@@ -75,6 +84,7 @@ struct State {
     /// When each version was first written; 0: it was not.
     order: [u8; VERSIONS],
     last_ballot: u8,
+    is_upload_done: bool,
     processes: [Process; REQUESTS],
 }
 
@@ -90,6 +100,7 @@ impl State {
             kept: Default::default(),
             order: [0; VERSIONS],
             last_ballot: 2,
+            is_upload_done: false,
             processes: Default::default(),
         };
         // The current version was noncurrent before, and that record still exists.
@@ -175,6 +186,7 @@ fn step(mut state: State, requests: &[Request], (number, tries): (usize, u8), bu
     }
     match requests[number] {
         Request::Write => write(&mut state, &mut process, number as u8 + 2, bug),
+        Request::Complete => complete(&mut state, &mut process, bug),
         Request::Remove(version) => remove(&mut state, &mut process, version, bug),
         Request::List => {
             process.saw = state.versions();
@@ -186,8 +198,20 @@ fn step(mut state: State, requests: &[Request], (number, tries): (usize, u8), bu
 }
 
 fn again(process: &mut Process) {
-    process.step = 0;
+    (process.step, process.lookups) = (0, 0);
     process.tries += 1;
+}
+
+fn complete(state: &mut State, process: &mut Process, bug: Bug) {
+    if process.step == 0 || process.lookups == 2 {
+        return write(state, process, UPLOADED, bug);
+    }
+    process.is_over = if (process.lookups == 0) == (bug == Bug::RecordReadFirst) {
+        state.is_upload_done
+    } else {
+        process.found.version == Some(UPLOADED) || state.kept[usize::from(UPLOADED)].is_there
+    };
+    process.lookups += 1;
 }
 
 fn write(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
@@ -246,6 +270,8 @@ fn write(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
 
 fn remove(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
     let is_newest = |state: &State| state.newest.version == Some(version);
+    // As late as the rule allows: with the step that deletes the version.
+    state.is_upload_done |= version == UPLOADED && matches!(process.step, 2 | 7) && bug != Bug::UploadUnmarked;
     match process.step {
         // What another removal left has to go first, as this one's note takes the place of that one's.
         0 if is_newest(state) && state.newest.removed.is_some() && bug != Bug::NoteLost => {
@@ -342,6 +368,8 @@ fn search(state: &State, requests: &[Request], done: u8, stack: &[u8]) -> bool {
         }
         let next: Vec<u8> = match requests[number] {
             Request::Write => [stack, &[number as u8 + 2]].concat(),
+            Request::Complete if (0..requests.len()).any(|other| !is_open(other) && requests[other] == Request::Complete) => stack.to_vec(),
+            Request::Complete => [stack, &[UPLOADED]].concat(),
             Request::Remove(version) => stack.iter().copied().filter(|other| *other != version).collect(),
             Request::List if shows(&process.saw) => stack.to_vec(),
             Request::List => return false,

@@ -1,8 +1,10 @@
 //! Concurrent writes, deletes and listings of versions are linearizable despite crashes, and every versioning rule is needed.
 
-use openlake_model::object_versioning::{Bug, Request, explore};
+use openlake_model::object_versioning::{Bug, Request, UPLOADED, explore};
 
 const WRITE: Request = Request::Write;
+const COMPLETE: Request = Request::Complete;
+const COMPLETED: Request = Request::Remove(UPLOADED);
 const LIST: Request = Request::List;
 const NEWEST: Request = Request::Remove(1);
 const OLDER: Request = Request::Remove(0);
@@ -17,6 +19,9 @@ fn every_moment_has_an_explanation() {
         (vec![WRITE, NEWEST, OLDER], 1),
         (vec![NEWEST, NEWEST, WRITE], 1),
         (vec![WRITE, NEWEST, LIST, WRITE], 0),
+        (vec![COMPLETE, COMPLETE, WRITE], 1),
+        (vec![COMPLETE, COMPLETE, COMPLETED], 2),
+        (vec![COMPLETE, COMPLETE, WRITE, COMPLETED], 0),
     ] {
         let (states, wrong) = explore(&requests, tries, Bug::None);
         println!("{requests:?}: {states} states");
@@ -32,6 +37,8 @@ fn each_rule_about_versions_is_needed() {
         (Bug::PreservedUnchecked, vec![WRITE, NEWEST, WRITE]),
         (Bug::NoNote, vec![WRITE, NEWEST, LIST, WRITE]),
         (Bug::NoteLost, vec![NEWEST, LIST, OLDER, WRITE]),
+        (Bug::UploadUnmarked, vec![COMPLETE, COMPLETED, COMPLETE]),
+        (Bug::RecordReadFirst, vec![COMPLETE, COMPLETED, WRITE, COMPLETE]),
     ] {
         let (states, wrong) = explore(&requests, 1, bug);
         println!("{bug:?}: {states} states");

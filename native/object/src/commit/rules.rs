@@ -15,6 +15,17 @@ pub(crate) type Permit = Box<dyn Fn(Option<Head>) -> LocalBoxFuture<'static, Res
 /// Keeps the version, found on these slots, that the write replaces. `false`: the key holds another one by now.
 pub(crate) type Preserve = fn(Rc<Operation>, Head, SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>>;
 
+/// What became of the attempts of all coordinators below a promised ballot.
+pub(crate) enum PastAttempts {
+    /// One became the version that was first proposed at this ballot.
+    Committed(Ballot),
+    NeverCommitted,
+    Unknown,
+}
+
+/// Asked after a prepare that has found another write's version, and does not show what became of this write.
+pub(crate) type LookUpAttempts = Box<dyn Fn() -> LocalBoxFuture<'static, PastAttempts>>;
+
 /// The ballot that a new version must exceed, and what is known of other coordinators that propose it under the same write id.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Bounds {
@@ -26,6 +37,7 @@ pub(crate) struct WriteRules {
     pub condition: Condition,
     pub permit: Option<Permit>,
     pub preserve: Option<Preserve>,
+    pub look_up_attempts: Option<LookUpAttempts>,
     /// The write is a consequence of what the key holds, so it never counts as overwritten by a concurrent one.
     pub depends_on_found: bool,
 }
@@ -36,6 +48,7 @@ impl WriteRules {
             condition: condition.clone(),
             permit: None,
             preserve: None,
+            look_up_attempts: None,
             depends_on_found: false,
         }
     }

@@ -8,12 +8,12 @@
 //!    +--> propose again    +--> re-propose what is there    +--> it succeeded already    +--> outcome unknown
 //! ```
 
-use crate::commit::abandon::{abandon, abandon_unfinished, known_effect};
+use crate::commit::abandon::{abandon, abandon_unfinished};
 use crate::commit::promises::{Promises, is_conclusive, needed_of, promises, writer_of};
-use crate::commit::rules::{Bounds, WriteRules};
+use crate::commit::rules::{Bounds, PastAttempts, WriteRules};
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;
-use crate::protocol::decide::{Attempt, Decision, Effect, decide};
+use crate::protocol::decide::{Attempt, Decision, decide};
 use crate::protocol::evaluate::{Finding, Found};
 use crate::protocol::outcome::Proposed;
 use crate::protocol::proposal::Proposal;
@@ -171,7 +171,18 @@ async fn after_prepare(
         }
         let found = finding.found();
         let base = Some(found.map_or(Ballot::ZERO, |found| found.head.ballot));
-        return Ok(match (decide(&writer, &finding, needed_of(&finding)), found) {
+        let mut decision = decide(&writer, &finding, needed_of(&finding));
+        if let Some(look_up) = &rules.look_up_attempts
+            && decision != Decision::Propose
+            && found.is_some_and(|found| found.head.write_id != writer.write_id)
+        {
+            match look_up().await {
+                PastAttempts::Committed(origin) => return Ok(Next::Done(origin)),
+                PastAttempts::NeverCommitted => decision = Decision::Propose,
+                PastAttempts::Unknown => {}
+            }
+        }
+        return Ok(match (decision, found) {
             (Decision::Done, Some(found)) => Next::Done(first_proposed(&found.head.metadata, found.head.origin)),
             (Decision::ReproposeOwn, Some(found)) => {
                 let same = reusing().with_metadata(found.head.metadata.clone());
@@ -190,15 +201,6 @@ async fn after_prepare(
                 }
             }
             (Decision::Propose, found) => Next::Propose(reusing().proposed_at(ballot, base), Goal::Propose, found.cloned()),
-            // A versioned write has not succeeded without its version. Only the unknown attempts of other coordinators keep this one from
-            // being proposed, so it fails, and its caller finds out whether there were any.
-            (Decision::Overwritten | Decision::ReproposeOther, _)
-                if writer.shared.is_some()
-                    && operation.terms.versioning() == Versioning::Enabled
-                    && known_effect(operation, proposer, draft, Some(&finding)) != Effect::Possible =>
-            {
-                return Err(Box::pin(abandon(operation, proposer, draft, Some(&finding), StoreError::ConditionalConflict)).await);
-            }
             (Decision::Overwritten, _) => Next::Done(overwritten(operation, &attempts, first).await?),
             (Decision::ReproposeOther, Some(found)) => match reproposal_of(operation, found, ballot).await {
                 Ok(proposal) => Next::Propose(proposal, Goal::ReproposeOther, None),

@@ -13,6 +13,7 @@ use crate::metadata::link_mark::{EXPIRED, LinkMark, UPLOADED, is_of_unknown_sour
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::{VersionId, is_delete_marker};
 use crate::metadata::{value_of, with_pairs};
+use crate::multipart::past_attempts::mark_upload_done;
 use crate::multipart::record::Upload;
 use crate::multipart::upload::UploadId;
 use crate::set::bucket_view::{BucketView, Versioning};
@@ -149,7 +150,9 @@ impl RuledBucket {
             bucket.must_be_as_read()?;
             bucket.must_not_be_locked(head)
         });
-        remove(object, id, &may_go, self.view.link).await.map(|removed| removed.is_some())
+        remove(object, id, &may_go, mark_upload_done, self.view.link)
+            .await
+            .map(|removed| removed.is_some())
     }
 
     /// Aborts an upload whose record has not been rewritten.

@@ -16,6 +16,7 @@ use crate::multipart::finished::{ExpectedChecksum, finished_metadata, must_have}
 use crate::multipart::manifest::{Manifest, ManifestPart, PAGED_SINCE};
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{CompletePart, PartInfo};
+use crate::multipart::past_attempts::REPEATABLE_MS;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::protocol::shared_write::SharedWrite;
@@ -34,11 +35,8 @@ use std::rc::Rc;
 
 /// Smallest size of all parts but the last.
 pub const MIN_PART_BYTES: u64 = 5 << 20;
-/// An older Complete is only looked for, never proposed again. After an hour, a tombstone that would show that the object was deleted
-/// meanwhile may be collected.
-const REPEATABLE_MS: u64 = 45 * 60 * 1000;
 
-/// How often a Complete begins again because others changed the upload's record or the object meanwhile.
+/// How often a Complete begins again because others changed the upload's record meanwhile.
 const RACES: u32 = 16;
 
 impl UploadId<'_> {
@@ -65,7 +63,7 @@ impl UploadId<'_> {
                 Err(error) => return Err(error),
             }
         }
-        Err(record.unavailable("complete: concurrent requests changed the upload or its object during every attempt"))
+        Err(record.unavailable("complete: concurrent requests changed the upload during every attempt"))
     }
 
     /// The object of an upload that was evicted from a cache bucket replaces the key's value, and counts as evicted at once.
@@ -79,7 +77,7 @@ impl UploadId<'_> {
     }
 
     /// `None`: another request changed the upload's record first, so what was read of the upload does not count. If that was another
-    /// Complete, the next try joins it. Also if other writes of the object have preempted this one.
+    /// Complete, the next try joins it.
     async fn try_to_complete(
         &self,
         record: &Rc<Operation>,
@@ -117,7 +115,7 @@ impl UploadId<'_> {
         let (manifest, write_id, since, alone) = match upload.state {
             // Another Complete of the same parts was interrupted, or is still running. Continue with its manifest and write id, so that it
             // takes effect only once. The record is written again, so that the other one can't reopen the upload.
-            UploadState::Completing { write_id, since } => match upload.chosen(record).await {
+            UploadState::Completing { write_id, since, .. } => match upload.chosen(record).await {
                 Err(StoreError::ConditionalConflict) => return Ok(None),
                 Err(error) => return Err(error),
                 Ok(manifest) if !manifest.is_of(named) => return Err(StoreError::ConditionalConflict),
@@ -151,7 +149,13 @@ impl UploadId<'_> {
             metadata.pairs.push((PARTS_OF.to_owned(), hex(&self.upload)));
         }
         must_have(&metadata, expected)?;
-        let completing = UploadState::Completing { write_id, since };
+        let was_unversioned = matches!(upload.state, UploadState::Completing { is_versioned: false, .. });
+        let is_versioned = self.versioning == Versioning::Enabled && !was_unversioned;
+        let completing = UploadState::Completing {
+            write_id,
+            since,
+            is_versioned,
+        };
         upload = match upload.choose(record, completing, &manifest).await {
             Err(StoreError::PreconditionFailed) => return Ok(None),
             chosen => chosen?,
@@ -172,13 +176,8 @@ impl UploadId<'_> {
             // No other coordinator writes this object for the upload: the client may try again or abort.
             Err(error) if alone && is_without_effect(&error) => {
                 upload.metadata = asked;
-                let is_preempted = matches!((&error, condition), (StoreError::ConditionalConflict, Condition::None));
-                return match upload.change(record, UploadState::Open).await {
-                    Ok(_) | Err(StoreError::PreconditionFailed) if is_preempted => Ok(None),
-                    Err(_) if is_preempted => Err(record.unknown("complete: preempted, and the upload could not be reopened")),
-                    Ok(_) => Err(error),
-                    Err(_) => Err(error.after_a_write()),
-                };
+                let is_open = upload.change(record, UploadState::Open).await.is_ok();
+                return Err(if is_open { error } else { error.after_a_write() });
             }
             Err(error) => return Err(error),
         };
@@ -244,13 +243,14 @@ impl UploadId<'_> {
         shared: SharedWrite,
     ) -> Result<Ballot, StoreError> {
         let object = self.operation(Space::Object, self.object.clone())?;
-        let rules = versioned_write(&object, self.versioning, condition).with_permit(self.permit(write_id)?);
+        let mut rules = versioned_write(&object, self.versioning, condition).with_permit(self.permit(write_id)?);
+        rules.look_up_attempts = (self.versioning == Versioning::Enabled).then(|| self.look_up_attempts(&object, shared.since));
         let age_ms = self.coordinator.wall_ms().saturating_sub(shared.since.time_ms());
         if !shared.alone && age_ms > REPEATABLE_MS {
             let newest = locate(&object, Need::Head).await?.map(|located| located.head);
             let found = match newest.filter(|head| head.write_id == write_id) {
                 Some(newest) => Some(newest),
-                None => self.noncurrent_version(None).await?,
+                None => self.noncurrent_version_since(shared.since).await?,
             };
             if let Some(found) = found {
                 return Ok(first_proposed(&found.metadata, found.origin));
@@ -272,7 +272,7 @@ impl UploadId<'_> {
             }
             // Another write may have kept it, and taken its place.
             Err(error @ StoreError::Unknown(_)) if self.versioning != Versioning::Off => {
-                let noncurrent = self.noncurrent_version(None).await.unwrap_or_default();
+                let noncurrent = self.noncurrent_version_since(shared.since).await.unwrap_or_default();
                 noncurrent
                     .map(|noncurrent| first_proposed(&noncurrent.metadata, noncurrent.origin))
                     .ok_or(error)

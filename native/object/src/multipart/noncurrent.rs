@@ -8,7 +8,7 @@ use crate::multipart::manifest::read_manifest;
 use crate::multipart::upload::UploadId;
 use crate::read::locate::{Need, locate};
 use crate::read::version::ReadError;
-use crate::set::noncurrent_key::{noncurrent_key, noncurrent_prefix};
+use crate::set::noncurrent_key::{noncurrent_key, noncurrent_prefix, noncurrent_version_of};
 use crate::set::operation::Operation;
 use openlake_checksum::hex;
 use openlake_drive::{Ballot, Head, Key, Space};
@@ -22,19 +22,25 @@ const ROWS: usize = 100;
 impl UploadId<'_> {
     /// The noncurrent version that has this upload's parts. `origin`: when the object was first proposed, if that is known.
     pub(crate) async fn noncurrent_version(&self, origin: Option<Ballot>) -> Result<Option<Head>, StoreError> {
+        let Some(origin) = origin else {
+            return self.noncurrent_version_since(Ballot::ZERO).await;
+        };
         let object = self.operation(Space::Object, self.object.clone())?;
-        if let Some(origin) = origin {
-            for version in [VersionId::Named(origin), VersionId::Null] {
-                let noncurrent = object.sibling(noncurrent_key(&object.key, version))?;
-                if let Some(located) = locate(&noncurrent, Need::Head).await?
-                    && self.has_parts(&noncurrent, &located.head).await?
-                {
-                    return Ok(Some(located.head));
-                }
+        for version in [VersionId::Named(origin), VersionId::Null] {
+            let noncurrent = object.sibling(noncurrent_key(&object.key, version))?;
+            if let Some(located) = locate(&noncurrent, Need::Head).await?
+                && self.has_parts(&noncurrent, &located.head).await?
+            {
+                return Ok(Some(located.head));
             }
-            return Ok(None);
         }
+        Ok(None)
+    }
+
+    /// The same for an object that was first proposed above `since`.
+    pub(super) async fn noncurrent_version_since(&self, since: Ballot) -> Result<Option<Head>, StoreError> {
         let prefix = noncurrent_prefix(self.object);
+        let object = self.operation(Space::Object, self.object.clone())?;
         let noncurrent = object.sibling(Key::new(self.bucket, Space::Version, prefix.clone()))?;
         let mut cursor = SetCursor::new(noncurrent.clone(), prefix.clone(), prefix);
         loop {
@@ -44,6 +50,9 @@ impl UploadId<'_> {
             };
             // The names of other objects may begin like those of this one's versions.
             let is_of_object = name.len() == self.object.len() + Space::Version.suffix_bytes();
+            if is_of_object && matches!(noncurrent_version_of(&name), Some((_, VersionId::Named(order))) if order < since) {
+                return Ok(None);
+            }
             let key = Key {
                 name,
                 ..noncurrent.key.clone()

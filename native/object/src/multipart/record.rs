@@ -6,6 +6,7 @@
 //! - `state`: `open`, `completing`, `aborting`, `aborted`, `done` or `shared`
 //! - `write-id`: from `completing` on
 //! - `since` (a ballot): while `completing` or `aborting`
+//! - `versioned`: while `completing`, if versioning was enabled for every Complete. Older releases drop it when they join one
 //! - `size`, `etag`, `parts`, `origin`: when `done` or `shared`
 //!
 //! While `completing` its payload is the chosen manifest; otherwise it has none. Every version has a new random ETag, so that Complete and
@@ -41,6 +42,8 @@ pub(crate) enum UploadState {
         write_id: WriteId,
         /// Promised for the object's key before anything was proposed under the write id.
         since: Ballot,
+        /// Every attempt proposes a version with an id, which later writes preserve.
+        is_versioned: bool,
     },
     /// An Abort came while the object was being written, and finds out whether it exists. No Complete writes it any more.
     Aborting {
@@ -210,13 +213,17 @@ fn encode_state(state: &UploadState) -> Vec<(&'static str, String)> {
     match state {
         UploadState::Open => vec![("state", "open".to_owned())],
         UploadState::Aborted => vec![("state", "aborted".to_owned())],
-        UploadState::Completing { write_id, since } | UploadState::Aborting { write_id, since } => {
+        UploadState::Completing { write_id, since, .. } | UploadState::Aborting { write_id, since } => {
             let is_aborting = matches!(state, UploadState::Aborting { .. });
-            vec![
+            let mut pairs = vec![
                 ("state", if is_aborting { "aborting" } else { "completing" }.to_owned()),
                 ("write-id", hex(&write_id.0)),
                 ("since", hex(&since.to_bytes())),
-            ]
+            ];
+            if matches!(state, UploadState::Completing { is_versioned: true, .. }) {
+                pairs.push(("versioned", "true".to_owned()));
+            }
+            pairs
         }
         UploadState::Done {
             write_id,
@@ -245,6 +252,7 @@ fn decode_state(all: &Metadata) -> Option<UploadState> {
         "completing" => UploadState::Completing {
             write_id: WriteId(bytes("write-id")?),
             since: Ballot::from_bytes(bytes("since")?),
+            is_versioned: value("versioned").is_some(),
         },
         "aborting" => UploadState::Aborting {
             write_id: WriteId(bytes("write-id")?),
@@ -279,6 +287,7 @@ mod tests {
             UploadState::Completing {
                 write_id: WriteId([1; 16]),
                 since: origin,
+                is_versioned: true,
             },
             UploadState::Aborting {
                 write_id: WriteId([4; 16]),

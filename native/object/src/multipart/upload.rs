@@ -231,7 +231,7 @@ impl UploadId<'_> {
     /// any more.
     pub(crate) async fn withdraw(&self, record: &Rc<Operation>, upload: Upload, write_id: WriteId) -> Result<Upload, StoreError> {
         let upload = match upload.state {
-            UploadState::Completing { write_id, since } => {
+            UploadState::Completing { write_id, since, .. } => {
                 let aborting = UploadState::Aborting { write_id, since };
                 upload.change(record, aborting).await.map_err(raced)?
             }

@@ -6,6 +6,7 @@ use crate::error::{Pending, StoreError};
 use crate::list::page::Listing;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::VersionId;
+use crate::multipart::past_attempts::mark_upload_done;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::{across_layouts, following};
 use crate::store::{PutTarget, Store};
@@ -41,8 +42,17 @@ impl Store {
                     false => Ok(()),
                 },
             );
-            following(async || removal::remove(&self.operation(bucket, key, Intent::Write).await?, version, &may_go, bucket.link).await)
+            following(async || {
+                removal::remove(
+                    &self.operation(bucket, key, Intent::Write).await?,
+                    version,
+                    &may_go,
+                    mark_upload_done,
+                    bucket.link,
+                )
                 .await
+            })
+            .await
         })
     }
     /// A page of all versions and delete markers. `after`: where the page before ended; its `version` continues among those of one key.

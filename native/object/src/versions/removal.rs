@@ -41,6 +41,11 @@ const RESTORED_SINCE: u8 = 3;
 /// Decides from its record whether a version may be removed.
 pub(crate) type MayGo = Rc<dyn Fn(&Head) -> Result<(), StoreError>>;
 
+/// What must succeed before a version is removed. It gets the object's operation and the version's record.
+pub(crate) trait BeforeRemoval: AsyncFn(&Rc<Operation>, &Head) -> Result<(), StoreError> + Copy {}
+
+impl<F: AsyncFn(&Rc<Operation>, &Head) -> Result<(), StoreError> + Copy> BeforeRemoval for F {}
+
 /// A version that was removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Removed {
@@ -52,6 +57,7 @@ pub(crate) async fn remove(
     object: &Rc<Operation>,
     version: VersionId,
     may_go: &MayGo,
+    before: impl BeforeRemoval,
     link: Option<LinkView>,
 ) -> Result<Option<Removed>, StoreError> {
     let mut unknown = false;
@@ -60,7 +66,7 @@ pub(crate) async fn remove(
             object.back_off(round.min(6)).await;
         }
         object.deadline.restart();
-        match remove_once(object, version, may_go, link).await {
+        match remove_once(object, version, may_go, before, link).await {
             // The next attempt shows whether it took effect.
             Err(StoreError::Unknown(_)) => unknown = true,
             Err(StoreError::ConditionalConflict) => {}
@@ -77,6 +83,7 @@ async fn remove_once(
     object: &Rc<Operation>,
     version: VersionId,
     may_go: &MayGo,
+    before: impl BeforeRemoval,
     link: Option<LinkView>,
 ) -> Result<Option<Removed>, StoreError> {
     let Some(newest) = locate(object, Need::Head).await? else {
@@ -86,16 +93,22 @@ async fn remove_once(
         return Ok(None);
     };
     if place.id == version {
-        remove_newest(object, (&newest.head, place), may_go, link).await
+        Box::pin(before(object, &newest.head)).await?;
+        remove_newest(object, &newest.head, place, may_go, link).await
     } else if place.keeps(version) {
-        remove_noncurrent(object, version, may_go).await
+        remove_noncurrent(object, version, may_go, before).await
     } else {
         // If its removal was cut short, it ends here.
         finish_removal(object, &newest.head).await.map(|()| None)
     }
 }
 
-async fn remove_noncurrent(object: &Rc<Operation>, version: VersionId, may_go: &MayGo) -> Result<Option<Removed>, StoreError> {
+async fn remove_noncurrent(
+    object: &Rc<Operation>,
+    version: VersionId,
+    may_go: &MayGo,
+    before: impl BeforeRemoval,
+) -> Result<Option<Removed>, StoreError> {
     let noncurrent = object.sibling(noncurrent_key(&object.key, version))?;
     let Some(found) = locate(&noncurrent, Need::Head).await? else {
         return Ok(None);
@@ -105,6 +118,7 @@ async fn remove_noncurrent(object: &Rc<Operation>, version: VersionId, may_go: &
     }
     let was_marker = found.head.kind == Kind::Tombstone;
     may_go(&found.head)?;
+    Box::pin(before(object, &found.head)).await?;
     let may_go = may_go.clone();
     let rules = only_while_preserved(&Condition::None, object, version, move |found| may_go(found));
     let nothing = Proposal::tombstone(&noncurrent, noncurrent.coordinator.new_write_id(), true);
@@ -114,7 +128,8 @@ async fn remove_noncurrent(object: &Rc<Operation>, version: VersionId, may_go: &
 
 async fn remove_newest(
     object: &Rc<Operation>,
-    (newest, place): (&Head, VersionPlace),
+    newest: &Head,
+    place: VersionPlace,
     may_go: &MayGo,
     link: Option<LinkView>,
 ) -> Result<Option<Removed>, StoreError> {
