@@ -16,7 +16,7 @@ use crate::multipart::finished::{ExpectedChecksum, finished_metadata, must_have}
 use crate::multipart::manifest::{Manifest, ManifestPart, PAGED_SINCE};
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{CompletePart, PartInfo};
-use crate::multipart::past_attempts::REPEATABLE_MS;
+use crate::multipart::past_attempts::{MARKED_SINCE, REPEATABLE_MS};
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::protocol::shared_write::SharedWrite;
@@ -150,7 +150,7 @@ impl UploadId<'_> {
         }
         must_have(&metadata, expected)?;
         let was_unversioned = matches!(upload.state, UploadState::Completing { is_versioned: false, .. });
-        let is_versioned = self.versioning == Versioning::Enabled && !was_unversioned;
+        let is_versioned = self.versioning == Versioning::Enabled && !was_unversioned && self.coordinator.cluster_version() >= MARKED_SINCE;
         let completing = UploadState::Completing {
             write_id,
             since,

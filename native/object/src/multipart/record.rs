@@ -6,7 +6,7 @@
 //! - `state`: `open`, `completing`, `aborting`, `aborted`, `done` or `shared`
 //! - `write-id`: from `completing` on
 //! - `since` (a ballot): while `completing` or `aborting`
-//! - `versioned`: while `completing`, if versioning was enabled for every Complete. Older releases drop it when they join one
+//! - `versioned`: while `completing`, if versioning was enabled for every Complete; from cluster version 5 on
 //! - `size`, `etag`, `parts`, `origin`: when `done` or `shared`
 //!
 //! While `completing` its payload is the chosen manifest; otherwise it has none. Every version has a new random ETag, so that Complete and
