@@ -14,6 +14,8 @@ import { run } from './torture.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 const BOOTS = 3;
+/** Below the runner's limit for a job, which would end the test without the machine's log. */
+const BOOT_TIMEOUT_MS = 900_000;
 const DISK_BYTES = 4 * 2 ** 30;
 /** The guest's address in the network that QEMU makes up. */
 export const ADDRESS = '10.0.2.15';
@@ -103,16 +105,40 @@ function insideMachine(config: NodeConfig): NodeConfig {
 /** A running machine. Disposing it cuts its power. */
 export type NodeMachine = AsyncDisposable & { readonly said: () => string; readonly ended: Promise<void> };
 
-/** A machine whose node serves. Emulated, V8 itself may crash before the node logs anything; then another one is booted. */
+/** Shell lines that start a second node in the background. Its log lines begin with `second: `, and its process ID is in /second.pid. */
+export const startSecondNode = (configFile: string): string => `
+{
+  /bin/node /openlake/node/main.ts --config ${configFile} &
+  echo $! > /second.pid
+  wait $!
+  echo "the node ended with $?"
+} 2>&1 | while read -r line; do echo "second: $line"; done &
+`;
+
+/** Emulated, V8 itself may crash before a node logs anything. */
+function hasCrashedAtOnce(log: string): boolean {
+  const prefix = /^(second: |)the node ended with 1[23]\d/m.exec(log)?.[1];
+  return prefix !== undefined && !new RegExp(`^${prefix}\\d{4}-\\d\\d-\\d\\dT`, 'm').test(log);
+}
+
+async function becomesReady(machine: NodeMachine): Promise<boolean> {
+  const deadlineMs = performance.now() + BOOT_TIMEOUT_MS;
+  while (!/^(?!second: ).*ready s3=/m.test(machine.said())) {
+    const isOver = await Promise.race([machine.ended.then(() => true), sleep(100, false)]);
+    // The first node of a new cluster would wait for the second one indefinitely.
+    if (isOver || /the node ended with \d+\s/.test(machine.said()) || performance.now() > deadlineMs) return false;
+  }
+  return true;
+}
+
+/** A machine whose node serves. It is booted again after a crash of V8 at startup. */
 export async function bootServingNode(folder: string, config: NodeConfig, equipment: Equipment): Promise<NodeMachine> {
   for (let boot = 1; ; boot++) {
     const machine = bootNode(folder, config, equipment);
-    // An emulated machine on a busy host takes its time; the runner's limit ends one that hangs.
-    let isOver = false;
-    while (!isOver && !/ready s3=/.test(machine.said())) isOver = await Promise.race([machine.ended.then(() => true), sleep(100, false)]);
-    if (!isOver) return machine;
-    const crashedAtOnce = /the node ended with 1[23]\d/.test(machine.said()) && !/^\d{4}-\d\d-\d\dT/m.test(machine.said());
-    if (!crashedAtOnce || boot === BOOTS) throw new Error(`the machine ended early, boot ${boot}: ${machine.said()}`);
+    if (await becomesReady(machine)) return machine;
+    await machine[Symbol.asyncDispose]();
+    const log = machine.said();
+    if (!hasCrashedAtOnce(log) || boot === BOOTS) throw new Error(`the node did not become ready, boot ${boot}: ${log}`);
   }
 }
 

@@ -16,7 +16,7 @@ test('blocks go from node to node over RoCE, and over the link when there is no 
   context.after(scratch.remove);
   const nodes = await twoNodes(scratch.folder, ['10.0.0.1', '10.0.0.2'], { readsFromSecond: true });
   const first = nodes.config;
-  const start = `${nodes.start}\n(read line < /dev/ttyS1; kill -9 $second; echo killed > /dev/ttyS1) &`;
+  const start = `${nodes.start}\n(read line < /dev/ttyS1; read pid < /second.pid; kill -9 $pid && echo killed > /dev/ttyS1) &`;
   await using machine = await bootRdmaMachine(scratch.folder, [], { ...nodes, start });
   const client = clientOf(first);
   const Body = Uint8Array.from({ length: BYTES }, (_, index) => patternByte(index));

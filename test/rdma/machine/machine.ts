@@ -114,6 +114,8 @@ export async function bootRdmaMachine(folder: string, programs: readonly Program
     // The machine loses its power in the end.
     socket.on('error', () => undefined);
   });
+  // Otherwise it would keep the test's process alive after a failed boot.
+  listener.unref();
   const place = path.join(folder, 'line');
   await new Promise<void>((resolve) => listener.listen(place, resolve));
   const equipment: Equipment = {

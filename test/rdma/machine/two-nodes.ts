@@ -7,6 +7,7 @@ import { erasureSetOf } from '../../../node/config/layout-record.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { layoutHash } from '../../../node/layout/hash.ts';
+import { startSecondNode } from '../../drive/node-machine.ts';
 import { clusterConfigs } from '../../node/engine/node-process.ts';
 import type { Setup } from './machine.ts';
 
@@ -16,7 +17,7 @@ function withDataOnSecond(config: NodeConfig): NodeConfig {
   return { ...config, sets, layout: { ...config.layout, hash: layoutHash({ epoch: config.layout.epoch, sets: sets.map(erasureSetOf) }) } };
 }
 
-/** `config` is the first node's. `start` starts the second one, and leaves its process ID in `$second`. */
+/** `config` is the first node's. `start` starts the second one. */
 export async function twoNodes(
   folder: string,
   addresses: readonly [string, string],
@@ -36,10 +37,6 @@ export async function twoNodes(
   const drives = second.drives.map((drive, index) => ({ ...drive, path: `/second/${index}`, capacity_bytes: 512 * 2 ** 20 }));
   const file = path.join(folder, 'second.toml');
   writeFileSync(file, renderNodeConfig({ ...second, listen, drives }), { mode: 0o600 });
-  const start = `
-/bin/busybox mkdir -p /second/0 /second/1
-/bin/node /openlake/node/main.ts --config ${file} > /second/log 2>&1 &
-second=$!
-`;
+  const start = `/bin/busybox mkdir -p /second/0 /second/1\n${startSecondNode(file)}`;
   return { config: first, files: [file], start };
 }
