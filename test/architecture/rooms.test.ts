@@ -61,6 +61,17 @@ for (const crate of crates) {
   });
 }
 
+const LINK = 'native/object/src/link';
+
+test(`${LINK}: a folder takes only from those below it`, () => {
+  const table = importTable(LINK);
+  const folderOf = (file: string) => (file.startsWith(`${LINK}/`) ? file.split('/')[4] : undefined);
+  const within = referencesOf('object').filter(({ from, to }) => folderOf(from) !== undefined && folderOf(to) !== undefined);
+  const across = within.filter(({ from, to }) => folderOf(from) !== folderOf(to));
+  assert.ok(across.length > 0);
+  assert.deepEqual(across.filter(({ from, to }) => table.get(folderOf(from) ?? '')?.has(folderOf(to) ?? '') !== true).map(show), []);
+});
+
 for (const manifest of sourceFiles(/^native\/\w+\/Cargo\.toml$/)) {
   const crate = manifest.split('/')[1] ?? '';
   test(`native/${crate}: no files form a cycle`, () => {

@@ -23,6 +23,7 @@ pub mod sha1;
 pub mod sha256;
 mod sha512;
 mod simd;
+mod stable_hash;
 mod xxhash;
 
 pub use algorithm::{Algorithm, Hasher};
@@ -36,3 +37,4 @@ pub use lanes::offload::DigestWorker;
 pub use lanes::stream::LaneDigests;
 pub use lanes::{DigestLanes, LaneDigest, OffloadGuard};
 pub use simd::dispatch::Kernel;
+pub use stable_hash::stable_hash;

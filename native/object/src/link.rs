@@ -7,7 +7,6 @@ pub(crate) mod record {
     pub mod health;
     pub mod link_status;
     pub mod settings;
-    pub mod stamp;
     pub mod state;
     pub mod step;
     pub mod stored;
@@ -25,23 +24,27 @@ pub(crate) mod coordination {
     pub mod node;
     pub mod records;
     pub mod strikes;
-    pub mod window;
 }
 
 /// Compares a record with the remote, and decides what follows.
 mod decision {
     pub mod compare;
-    pub mod examine;
     pub mod facts;
     pub mod table;
 }
 
-/// Clients' reads and warm-ups, and the checks of their bytes.
-mod fetch {
+/// Asks the remote about an object, and checks its bytes.
+mod inspection {
     pub mod checksum;
+    pub mod examine;
+    pub mod part_sizes;
+    pub mod read_back;
+}
+
+/// Clients' reads and warm-ups.
+mod fetch {
     pub mod download;
     pub mod fetched_parts;
-    pub mod part_sizes;
     pub mod range_checksum;
     pub mod read;
     pub mod warm;
@@ -58,7 +61,6 @@ mod import {
 /// Compares both sides, and repairs the remote.
 mod verification {
     pub mod audit;
-    pub mod read_back;
     pub mod verify;
 }
 

@@ -41,6 +41,11 @@ impl RemoteError {
             text: text.into(),
         }
     }
+    /// For a listing, whose refusal concerns no single key.
+    pub fn of_remote(self) -> RemoteError {
+        let fault = if self.fault == Fault::Rejected { Fault::Denied } else { self.fault };
+        RemoteError { fault, ..self }
+    }
 }
 
 impl fmt::Display for RemoteError {

@@ -3,6 +3,7 @@
 
 use crate::bucket::{RemoteBucket, RemoteObject};
 use crate::error::{Fault, RemoteError};
+use crate::etag::split_etag;
 
 const ATTEMPTS: u32 = 3;
 const PAGE: usize = 1000;
@@ -24,7 +25,8 @@ pub async fn observe(remote: &dyn RemoteBucket, key: &str) -> Observation {
     for _ in 0..ATTEMPTS {
         let described = remote.head(key).await;
         let limit = match &described {
-            Ok(object) if has_form_of_s3(&object.etag) => 0,
+            // A web server gives its maintenance page, of any type, an ETag of another form.
+            Ok(object) if split_etag(&object.etag).is_some() => 0,
             // Clients ask for the names of large folders all the time, and the 404 has said most of it.
             Err(error) if matches!(error.fault, Fault::NotFound | Fault::Changed) => 1,
             Err(error) if error.fault != Fault::Rejected => 0,
@@ -35,7 +37,7 @@ pub async fn observe(remote: &dyn RemoteBucket, key: &str) -> Observation {
         }
         let listed = match remote.list(key, "", limit).await {
             Ok(page) => page.objects.into_iter().find(|listed| listed.key == key),
-            Err(error) => return Observation::Unknown(of_remote(error)),
+            Err(error) => return Observation::Unknown(error.of_remote()),
         };
         match (described, listed.map(|listed| listed.object)) {
             (Err(_), None) => return Observation::Absent,
@@ -59,7 +61,7 @@ pub async fn is_in_listing(remote: &dyn RemoteBucket, key: &str) -> Result<bool,
             Some(token) => remote.continue_list("", token, PAGE).await,
             None => remote.list("", &after, PAGE).await,
         };
-        let page = page.map_err(of_remote)?;
+        let page = page.map_err(RemoteError::of_remote)?;
         let keys = page.objects.iter().map(|listed| &*listed.key);
         // In an order of the remote's own, the key can be on any page.
         if !std::iter::once(&*after).chain(keys.clone()).is_sorted() || keys.clone().any(|listed| listed == key) {
@@ -71,20 +73,4 @@ pub async fn is_in_listing(remote: &dyn RemoteBucket, key: &str) -> Result<bool,
         (after, token, searched) = (last.to_owned(), page.token.clone(), searched + page.objects.len());
     }
     Ok(*after < *key)
-}
-
-/// A web server gives its maintenance page, of any type, an ETag of another form.
-fn has_form_of_s3(etag: &str) -> bool {
-    let (digest, parts) = etag.split_once('-').unwrap_or((etag, "0"));
-    digest.len() == 32 && digest.bytes().all(|byte| byte.is_ascii_hexdigit()) && parts.parse::<u16>().is_ok()
-}
-
-/// The refusal of a listing concerns no single key.
-fn of_remote(error: RemoteError) -> RemoteError {
-    let fault = if error.fault == Fault::Rejected {
-        Fault::Denied
-    } else {
-        error.fault
-    };
-    RemoteError { fault, ..error }
 }

@@ -172,7 +172,7 @@ impl State {
             has_data: true,
             uploads: true,
             guards_fetched: false,
-            is_remote_empty: self.is_empty() && matches!(purpose, Purpose::Import | Purpose::Evict) && bug != Bug::FollowsEmptyRemote,
+            guards_all: self.is_empty() && matches!(purpose, Purpose::Import | Purpose::Evict) && bug != Bug::FollowsEmptyRemote,
         };
         case.action(purpose, compare(&ours, theirs.as_ref()))
     }

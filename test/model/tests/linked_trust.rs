@@ -1,5 +1,7 @@
 //! A wrong remote costs a linked bucket no objects in bulk and no last readable copy, and every rule for that is needed.
 
+use openlake_model::link_decision::compare::Comparison;
+use openlake_model::link_decision::table::{Case, Origin, Purpose};
 use openlake_model::linked_trust::{Bug, explore};
 
 #[test]
@@ -23,5 +25,24 @@ fn each_rule_for_a_wrong_remote_is_needed() {
         (Bug::RepairsOverNewer, "a repair replaced a newer object"),
     ] {
         assert_eq!(explore(2, bug), Err(violation), "{bug:?}");
+    }
+}
+
+#[test]
+fn the_manual_shows_the_table_that_decides() {
+    use Comparison::{Damaged, Expired, HeadersChanged, HeadersLost, LateUpload, Missing, Newer, Older, Same, Touched};
+    use Purpose::{Evict, ExpireLocally, ExpireRemotely, FirstUpload, ForcedRepair, Import, Repair, Verify};
+    let page = include_str!("../../../docs/internals/linked-buckets.md");
+    let purposes = [Import, Verify, Repair, ForcedRepair, Evict, ExpireLocally, ExpireRemotely, FirstUpload];
+    let heading = purposes.map(|purpose| format!("`{purpose:?}`")).join(" | ");
+    assert!(page.contains(&format!("| Comparison | {heading} |\n")));
+    for comparison in [Same, Touched, HeadersChanged, HeadersLost, Damaged, LateUpload, Older, Newer, Missing, Expired] {
+        let case = |origin| Case { origin, has_data: true, uploads: true, guards_fetched: false, guards_all: false };
+        let cell = |purpose| match [Origin::Uploaded, Origin::Fetched].map(|origin| case(origin).action(purpose, comparison)) {
+            [guarded, other] if guarded == other => format!("{guarded:?}"),
+            [guarded, other] => format!("{guarded:?} / {other:?}"),
+        };
+        let row = format!("| `{comparison:?}` | {} |\n", purposes.map(cell).join(" | "));
+        assert!(page.contains(&row), "the page lacks {row}");
     }
 }

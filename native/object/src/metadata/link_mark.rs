@@ -11,9 +11,9 @@
 //!
 //! The tombstone of an expiration has `openlake-remote-expired`: `TIME ETAG`, the remote's version that the rule was applied to.
 
-use crate::metadata::{unhex, value_of, with_pairs, without_pairs};
+use crate::metadata::{value_of, with_pairs, without_pairs};
 use bytes::Bytes;
-use openlake_checksum::{hex, md5};
+use openlake_checksum::hex;
 use openlake_drive::{FETCHED, Head, LINK_MARK, is_stub_mark, split_link_mark};
 
 const SEEN_MS: &str = "openlake-remote-seen-ms";
@@ -77,15 +77,6 @@ pub(crate) fn is_stub(head: &Head) -> bool {
 /// Whether a record is an object or an upload whose parts were cut by a fetch. Clients see neither the parts nor the upload.
 pub(crate) fn is_fetched(head: &Head) -> bool {
     value_of(&head.metadata, FETCHED).is_some()
-}
-
-/// The digest and part count that stand for an ETag. One that has another form than S3's is hashed, and gets a count so that clients do not
-/// take it for an MD5.
-pub(crate) fn parse_etag(text: &str) -> ([u8; 16], u16) {
-    let (digest, parts) = text.split_once('-').unwrap_or((text, "0"));
-    unhex(digest)
-        .zip(parts.parse().ok())
-        .unwrap_or_else(|| (md5::digest(text.as_bytes()), 1))
 }
 
 /// The metadata with the pair that makes a multipart upload end in an object with the ETag of `stub`.

@@ -10,7 +10,6 @@ use crate::commit::rules::{Bounds, Permit};
 use crate::error::StoreError;
 use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
-use crate::metadata::link_mark::parse_etag;
 use crate::metadata::version_id::first_proposed;
 use crate::multipart::finished::{ExpectedChecksum, finished_metadata, must_have};
 use crate::multipart::manifest::{Manifest, ManifestPart, PAGED_SINCE};
@@ -31,6 +30,7 @@ use futures_util::FutureExt;
 use openlake_checksum::{hex, md5};
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, FETCHED, Head, Space, WriteId};
+use openlake_remote::parse_etag;
 use std::collections::HashSet;
 use std::rc::Rc;
 

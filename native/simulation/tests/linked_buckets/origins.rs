@@ -260,6 +260,36 @@ fn an_upload_does_not_end_the_hold_of_an_emptied_remote() {
 }
 
 #[test]
+fn an_upload_does_not_hide_that_the_remote_was_empty() {
+    let mut scene = warmed(settings(BUCKET, Mode::WriteBack));
+    scene.remote.edit(|objects| objects.clear());
+    scene.fill(0..1, 100);
+    assert!(scene.attempt(LinkOperation::Sync).is_err() && scene.has_local(&file(0), 100));
+}
+
+#[test]
+fn an_automatic_import_follows_a_newer_object_and_holds_a_single_rollback() {
+    let mut scene = Scene::unlinked();
+    scene.link(LinkSettings {
+        sync_interval_seconds: 20,
+        ..settings(BUCKET, Mode::WriteBack)
+    });
+    scene.fill(0..8, 100);
+    let earlier = scene.remote.objects();
+    scene.cluster.run_for(seconds(2));
+    scene.put("key-0", 10, 100);
+    scene.operate(LinkOperation::Flush);
+    scene.remote.write("b/key-1", 11, 100);
+    scene.cluster.run_for(seconds(45));
+    assert_eq!((scene.get("key-1"), scene.status().state), (Ok(Some(11)), LinkState::Synced));
+    scene.remote.edit(|objects| objects.extend(earlier.into_iter().take(1)));
+    scene.await_status("the hold", |status| status.state == LinkState::Diverged);
+    assert!(scene.has_local("key-0", 10));
+    assert_eq!(scene.verify(true, false), [("key-0".to_owned(), Different, true)]);
+    scene.flush_and_compare();
+}
+
+#[test]
 fn a_read_of_an_evicted_upload_returns_no_older_version() {
     let mut scene = Scene::linked(Mode::WriteBack, &[]);
     scene.fill(0..4, 100);

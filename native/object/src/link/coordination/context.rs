@@ -3,15 +3,14 @@
 use crate::body::memory::BodyBudget;
 use crate::bucket::settings;
 use crate::error::StoreError;
-use crate::link::coordination::job::{Job, Outcome, PART_BYTES, Task};
+use crate::link::coordination::job::{Job, Outcome, Task};
 use crate::link::coordination::lease::Lease;
 use crate::link::coordination::node::{Count, Counters, Counts, LinkCounters, NodeLinks, Reads};
 use crate::link::coordination::strikes::Strikes;
-use crate::link::coordination::window::Window;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::settings::{Binding, LinkSettings, setting_name};
 use crate::link::record::state::State;
-use crate::link::record::wire::{decode, encode, hash};
+use crate::link::record::wire::{decode, encode};
 use crate::set::bucket_view::{BucketView, LinkView};
 use crate::set::coordinator::Coordinator;
 use crate::store::Store;
@@ -19,10 +18,13 @@ use bytes::Bytes;
 use foldhash::HashMap;
 use futures_util::future::join_all;
 use futures_util::lock::Mutex;
+use openlake_checksum::stable_hash;
 use openlake_drive::Ballot;
 use openlake_io::Instant;
 use openlake_peer::{CallError, NodeAnswer, NodeRequest, SlotId};
-use openlake_remote::{Call, Fault, Observation, RemoteBucket, RemoteObject, Remotes, is_in_listing, observe};
+use openlake_remote::{
+    Call, Fault, Observation, PART_BYTES, RemoteBucket, RemoteError, RemoteObject, Remotes, Window, is_in_listing, observe,
+};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -138,7 +140,7 @@ impl Context {
             counters: self.counters(view.id),
             is_imported: Cell::new(false),
             backlog: Cell::new((0, Instant(0))),
-            window: Window::new(),
+            window: Window::default(),
             room: Evictions::default(),
         });
         self.links.borrow_mut().insert(bucket.id, link.clone());
@@ -146,13 +148,9 @@ impl Context {
     }
     /// The same for a request's view.
     pub async fn link_of(self: &Rc<Self>, bucket: BucketView) -> Result<Rc<Link>, StoreError> {
-        if let Some(link) = self
-            .links
-            .borrow()
-            .get(&bucket.id)
-            .filter(|link| link.bucket.revision == bucket.revision)
-        {
-            return Ok(link.clone());
+        let known = self.links.borrow().get(&bucket.id).cloned();
+        if let Some(link) = known.filter(|link| link.bucket.revision == bucket.revision) {
+            return Ok(link);
         }
         let name = self.store.buckets.table.name_of(bucket.id).ok_or(StoreError::NoSuchBucket)?;
         match Box::pin(self.link(&name)).await {
@@ -172,11 +170,7 @@ impl Context {
     }
     pub fn note_read(&self, bucket: BucketView, key: &[u8], count: Count) {
         let Some(link) = bucket.link else { return };
-        let mut counters = self.counters.borrow_mut();
-        counters
-            .entry(link.id)
-            .or_insert_with(|| self.node.new_counters(link.id))
-            .add(count, 1);
+        self.counters(link.id).add(count, 1);
         self.node.note_read(bucket.id, key, self.store.coordinator.runtime.wall_ms());
     }
     /// This node, and those to which it has a connection.
@@ -186,14 +180,9 @@ impl Context {
         if known.1.is_empty() || coordinator.runtime.now() >= known.0 {
             let (layout, mut nodes) = (coordinator.slots.layout(), BTreeSet::from([coordinator.node]));
             for set in &layout.sets {
-                let slots = (0..)
-                    .zip(&set.slots)
-                    .map(|(slot, place)| (SlotId { set: set.id, slot }, place.node));
-                nodes.extend(
-                    slots
-                        .filter(|(slot, _)| coordinator.slots.is_reachable(*slot))
-                        .map(|(_, node)| node),
-                );
+                let is_reachable = |slot| coordinator.slots.is_reachable(SlotId { set: set.id, slot });
+                let slots = (0..).zip(&set.slots).filter(|(slot, _)| is_reachable(*slot));
+                nodes.extend(slots.map(|(_, place)| place.node));
             }
             *known = (coordinator.after(NODES_KNOWN_FOR), nodes.into_iter().collect());
         }
@@ -201,7 +190,11 @@ impl Context {
     }
     /// The node for a piece of work, by rendezvous hashing: all nodes that reach the same others choose alike.
     pub fn node_for(&self, work: u64) -> u32 {
-        let best = self.reachable().iter().copied().max_by_key(|node| hash(work, &node.to_le_bytes()));
+        let best = self
+            .reachable()
+            .iter()
+            .copied()
+            .max_by_key(|node| stable_hash(work, &node.to_le_bytes()));
         best.unwrap_or(self.store.coordinator.node)
     }
     /// Waits before another attempt, longer each time and with jitter.
@@ -230,7 +223,7 @@ impl Context {
     pub fn submit(&self, job: Job) -> impl Future<Output = Outcome> + use<> {
         let affinity = match job.task {
             Task::Flush { .. } => 0,
-            _ => hash(job.task.number().into(), &job.key),
+            _ => stable_hash(job.task.number().into(), &job.key),
         };
         let outcome = self.node.submit(affinity, job);
         let failure = || Failure::new(Cause::Lost, "a core of the node has stopped");
@@ -264,7 +257,7 @@ impl Link {
     }
     pub async fn is_remote_empty(&self) -> Result<bool, Failure> {
         let page = self.any_remote().await?.list("", "", 1).await;
-        Ok(page.map_err(|error| Failure::from(error).of_remote())?.objects.is_empty())
+        Ok(page.map_err(RemoteError::of_remote)?.objects.is_empty())
     }
     /// `None`: the remote has no such key. `Rejected`: it refuses to tell.
     pub async fn observe(&self, remote: &dyn RemoteBucket, key: &[u8]) -> Result<Option<RemoteObject>, Failure> {
@@ -274,13 +267,15 @@ impl Link {
             Observation::Absent => Ok(None),
             Observation::Refused(error) | Observation::Unknown(error) => Err(error),
         };
-        self.context.retrying(async || self.counted(Box::pin(observed())).await).await
+        self.ask(observed).await
     }
     pub async fn is_in_listing(&self, remote: &dyn RemoteBucket, key: &[u8]) -> Result<bool, Failure> {
         let name = self.settings.remote_key(key)?;
-        self.context
-            .retrying(async || self.counted(Box::pin(is_in_listing(remote, name))).await)
-            .await
+        self.ask(async || is_in_listing(remote, name).await).await
+    }
+    /// A read that is counted, and repeated while that may help.
+    pub async fn ask<T>(&self, request: impl AsyncFn() -> Result<T, RemoteError>) -> Result<T, Failure> {
+        self.context.retrying(async || self.counted(Box::pin(request())).await).await
     }
     /// Whether the remote answers at all.
     pub async fn probe(&self) -> Result<(), Failure> {
@@ -332,7 +327,7 @@ impl Link {
     /// Runs a read from the remote on the node that joins all requests for it, or here if that one does not answer.
     pub async fn run_joined(&self, key: &Bytes, task: Task) -> Result<Outcome, Failure> {
         let (node, own) = (
-            self.context.node_for(hash(self.bucket.id ^ u64::from(task.number()), key)),
+            self.context.node_for(stable_hash(self.bucket.id ^ u64::from(task.number()), key)),
             self.coordinator().node,
         );
         match self.run_on(node, key, task.clone()).await {

@@ -5,9 +5,9 @@ use crate::link::coordination::context::Link;
 use crate::link::record::difference::{Difference, DifferenceKind};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::{Health, KeyFault};
-use crate::link::record::wire::hash;
 use crate::metadata::link_mark::is_stub;
 use bytes::Bytes;
+use openlake_checksum::stable_hash;
 use openlake_drive::Head;
 use std::cell::RefCell;
 use std::time::Duration;
@@ -129,7 +129,7 @@ impl Skipped<'_> {
         }
     }
     fn id_of(&self, key: &[u8]) -> u64 {
-        hash(hash(self.link.view.id, &[self.work as u8]), key)
+        stable_hash(stable_hash(self.link.view.id, &[self.work as u8]), key)
     }
     fn has_lasted(&self, key: &[u8]) -> bool {
         let now = self.link.coordinator().runtime.now();
@@ -160,13 +160,8 @@ pub(crate) fn name_last(faults: &[KeyFault], refusal: &mut String) {
 }
 
 impl From<KeyFault> for Difference {
-    fn from(fault: KeyFault) -> Difference {
-        Difference {
-            key: fault.key,
-            kind: DifferenceKind::Unreadable,
-            reason: fault.text,
-            is_repaired: false,
-            is_damage: false,
-        }
+    fn from(KeyFault { key, text, .. }: KeyFault) -> Difference {
+        let unreadable = Difference::new(DifferenceKind::Unreadable, &text);
+        Difference { key, ..unreadable }
     }
 }

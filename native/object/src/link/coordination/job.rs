@@ -19,12 +19,10 @@
 //! Nodes of 0.3.0 give no outcome for tasks 8 to 12, so the node that asked does 8 to 11 itself, and sends 2 for 12.
 //! Nodes of 0.4.0 give none for 13 either.
 
-use crate::body::byte_span::ByteSpan;
 use crate::link::record::failure::Failure;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
 use openlake_peer::{wire_enum, wire_struct};
-use openlake_remote::MAX_PARTS;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Job {
@@ -178,54 +176,3 @@ wire_enum!(Outcome {
     1 => Done {}, 2 => Failed { failure }, 3 => Deleted { tombstone }, 4 => Sent { etag }, 5 => Fetched { write_id, metadata },
     6 => Flushing { round, is_done }, 7 => Report { counters, fill, reads }, 8 => Checksum { crc }, 9 => SentPart { etag, md5 },
 });
-
-/// Larger objects travel in parts.
-pub(crate) const PART_BYTES: u64 = 16 << 20;
-
-/// How an object is cut, in both directions: into equal parts, as some providers demand.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Parts {
-    size: u64,
-    part_bytes: u64,
-}
-
-impl Parts {
-    /// `None`: it travels whole.
-    pub fn of(size: u64) -> Option<Parts> {
-        Parts::at_most(size, MAX_PARTS)
-    }
-    pub fn at_most(size: u64, count: u16) -> Option<Parts> {
-        let part_bytes = size.div_ceil(count.into()).next_multiple_of(PART_BYTES);
-        (size > PART_BYTES).then_some(Parts { size, part_bytes })
-    }
-    pub fn count(self) -> u16 {
-        self.size.div_ceil(self.part_bytes) as u16
-    }
-    /// The number of the part that has this byte.
-    pub fn number_at(self, offset: u64) -> u16 {
-        (offset / self.part_bytes + 1) as u16
-    }
-    /// The range of a part.
-    pub fn span(self, number: u16) -> ByteSpan {
-        let first = (u64::from(number.max(1) - 1) * self.part_bytes).min(self.size);
-        let length = self.part_bytes.min(self.size - first);
-        ByteSpan { first, length }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use proptest::prelude::*;
-
-    proptest! {
-        #[test]
-        fn parts_cover_an_object_within_the_limits_of_providers(size in (24..46u32).prop_flat_map(|bits| (1u64 << bits) + 1..2 << bits)) {
-            let parts = Parts::of(size).expect("it is large");
-            let ByteSpan { first, length } = parts.span(parts.count());
-            prop_assert!(parts.count() <= 10_000 && length > 0 && first + length == size);
-            prop_assert_eq!(first, u64::from(parts.count() - 1) * parts.span(1).length);
-            prop_assert_eq!((parts.number_at(first - 1), parts.number_at(size - 1)), (parts.count() - 1, parts.count()));
-        }
-    }
-}

@@ -4,8 +4,8 @@ use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::link::record::health::Health;
 use crate::link::record::state::{Doubt, State};
-use crate::link::record::wire::hash;
 use crate::set::coordinator::Coordinator;
+use openlake_checksum::stable_hash;
 use openlake_drive::Ballot;
 use openlake_io::{Instant, Notify};
 use openlake_peer::MAX_SKEW_MS;
@@ -178,12 +178,12 @@ impl Lease {
     pub async fn log<'key>(&self, versions: impl Iterator<Item = (&'key [u8], Ballot)>) {
         self.sending
             .borrow_mut()
-            .extend(versions.map(|(key, origin)| (hash(0, key), origin)));
+            .extend(versions.map(|(key, origin)| (stable_hash(0, key), origin)));
         self.save().await;
     }
     /// No request for the key is running any more.
     pub fn unlog(&self, key: &[u8]) {
-        self.sending.borrow_mut().remove(&hash(0, key));
+        self.sending.borrow_mut().remove(&stable_hash(0, key));
     }
     /// The deadline of a request that is sent now.
     pub fn not_after_ms(&self) -> u64 {
@@ -201,14 +201,14 @@ impl Lease {
         if may_be_running {
             end = end.max(self.end_of_doubt(self.last_deadline.get()));
         }
-        self.doubted.borrow_mut().insert(hash(0, key));
+        self.doubted.borrow_mut().insert(stable_hash(0, key));
         let mut doubts = self.doubts.borrow_mut();
-        let known = doubts.entry((hash(0, key), origin)).or_insert(end);
+        let known = doubts.entry((stable_hash(0, key), origin)).or_insert(end);
         *known = end.max(*known);
     }
     /// The versions of a key that may still take effect.
     pub fn in_doubt(&self, key: &[u8]) -> Vec<Ballot> {
-        let (key_hash, now, doubts) = (hash(0, key), self.coordinator.runtime.now(), self.doubts.borrow());
+        let (key_hash, now, doubts) = (stable_hash(0, key), self.coordinator.runtime.now(), self.doubts.borrow());
         let of_key = doubts
             .range((key_hash, Ballot::ZERO)..)
             .take_while(|((known, _), _)| *known == key_hash);

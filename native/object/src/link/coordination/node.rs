@@ -2,8 +2,8 @@
 
 use crate::link::coordination::job::{Job, Outcome};
 use crate::link::record::link_status::LinkStatus;
-use crate::link::record::wire::hash;
 use futures_channel::{mpsc, oneshot};
+use openlake_checksum::stable_hash;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -131,7 +131,7 @@ impl NodeLinks {
     }
     pub(crate) fn note_read(&self, bucket: u64, key: &[u8], now_ms: u64) {
         let reads = self.reads.get_or_init(|| (0..READ_PLACES).map(|_| AtomicU64::new(0)).collect());
-        let key_hash = hash(bucket, key);
+        let key_hash = stable_hash(bucket, key);
         reads[key_hash as usize % READ_PLACES].store(key_hash & !TIME_MASK | now_ms & TIME_MASK, Relaxed);
     }
     /// All places, or none.
@@ -155,7 +155,7 @@ impl Reads {
     }
     /// 0 if it is not known.
     pub fn last_ms(&self, bucket: u64, key: &[u8]) -> u64 {
-        let key_hash = hash(bucket, key);
+        let key_hash = stable_hash(bucket, key);
         let read_ms = self.0.get(&(key_hash as usize % READ_PLACES, key_hash & !TIME_MASK));
         read_ms.copied().unwrap_or_default()
     }

@@ -8,13 +8,10 @@ use crate::commit::rules::{Bounds, WriteRules};
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::record::stamp::{STAMP, Stamp, USER_PREFIX, travels};
 use crate::list::page::{HeadPage, Listing, Walk, walk_past_unknown};
 use crate::metadata::encryption::ENVELOPE;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{
-    DAMAGED, LACKS_HEADERS, LinkMark, PART_DIGESTS, Residency, UPLOADED, fetched_after, is_stub, parse_etag, seen_at,
-};
+use crate::metadata::link_mark::{DAMAGED, LACKS_HEADERS, LinkMark, PART_DIGESTS, Residency, UPLOADED, fetched_after, is_stub, seen_at};
 use crate::metadata::version_id::as_same_version;
 use crate::metadata::{METADATA_BYTES, Metadata, STORED_MS, pairs_of, value_of, with_pairs, without_pairs};
 use crate::protocol::proposal::Proposal;
@@ -27,11 +24,9 @@ use crate::write::put::{propose_tombstone, put_payload_under};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use openlake_drive::{FETCHED, Head, Kind, Shows, WriteId};
-use openlake_remote::RemoteObject;
+use openlake_remote::{RemoteObject, Stamp, parse_etag, travels};
 use std::rc::Rc;
 
-/// The limit of S3. An object whose own metadata leaves no room has no stamp, which only costs shortcuts.
-const USER_METADATA_BYTES: usize = 2048;
 /// The keys of one request, locally and at the remote.
 pub(crate) const PAGE: usize = 1000;
 
@@ -45,6 +40,10 @@ pub(crate) struct LocalPage {
 
 pub(crate) fn has_pair(head: &Head, name: &str) -> bool {
     value_of(&head.metadata, name).is_some()
+}
+
+pub(crate) fn headers_of(head: &Head) -> Vec<(&str, &str)> {
+    pairs_of(&head.metadata).filter(|(name, _)| travels(name)).collect()
 }
 
 /// Whether two records have the same bytes, as far as a client can tell.
@@ -120,12 +119,8 @@ impl Link {
     }
     /// Identifies an object across changes of its tags, its eviction and its fetch.
     pub fn stamp(&self, head: &Head) -> Stamp {
-        Stamp::new(
-            self.view.id,
-            last_modified_ms(head),
-            (head.size, &head.etag),
-            pairs_of(&head.metadata),
-        )
+        let (time_ms, headers) = (last_modified_ms(head), pairs_of(&head.metadata));
+        Stamp::new(self.view.id, time_ms, (head.size, &head.etag), headers)
     }
     /// In the mark of an object that is pending because the remote has lost it.
     pub fn repair_id(&self) -> u64 {
@@ -135,14 +130,7 @@ impl Link {
         one.kind == other.kind && (one.origin == other.origin || one.kind == Kind::Data && self.stamp(one) == self.stamp(other))
     }
     pub fn headers_to_send(&self, head: &Head) -> Vec<(String, String)> {
-        let own = pairs_of(&head.metadata).filter(|(name, _)| travels(name));
-        let mut headers: Vec<_> = own.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        headers.push((STAMP.to_owned(), self.stamp(head).text()));
-        let user = headers.iter().filter(|(name, _)| name.starts_with(USER_PREFIX));
-        if user.map(|(name, value)| name.len() + value.len()).sum::<usize>() > USER_METADATA_BYTES {
-            headers.pop();
-        }
-        headers
+        self.stamp(head).with_headers(&headers_of(head))
     }
 
     /// Notes that the remote has just stored this version under `etag`, unless the key has another one by now. `digests`: of its parts.
@@ -221,18 +209,12 @@ impl Link {
         let (etag, etag_parts) = parse_etag(&object.etag);
         // In whole seconds, as the response to a HEAD has it.
         let stored_ms = (object.last_modified_ms / 1000 * 1000).to_string();
-        let stored = seen_at(
-            &with_pairs(&Bytes::new(), [(STORED_MS, stored_ms.as_str())]),
-            object.last_modified_ms,
-        );
+        let stored = with_pairs(&Bytes::new(), [(STORED_MS, stored_ms.as_str())]);
+        let stored = fetched_after(&seen_at(&stored, object.last_modified_ms), self.binding.moved_ms);
         let label = Label {
             etag,
             etag_parts,
-            metadata: self.marked(
-                &with_headers(&fetched_after(&stored, self.binding.moved_ms), object),
-                residency,
-                &object.etag,
-            ),
+            metadata: self.marked(&with_headers(&stored, object), residency, &object.etag),
             size: Some(object.size),
             // A client waits for it, also on full drives.
             is_copy: residency != Residency::Listed,
@@ -240,11 +222,15 @@ impl Link {
         };
         self.put_record(key, expected, label).await
     }
-    /// Replaces an object or a stub by a stub with the same attributes, and this metadata.
-    pub async fn put_stub(&self, key: &Bytes, head: &Head, metadata: &Bytes, etag: &str) -> Result<(), Failure> {
-        self.put_stub_as(Residency::Stub, key, head, metadata, etag).await
+    /// Replaces an object or a stub by a new stub of the same remote object.
+    pub async fn put_stub_again(&self, key: &Bytes, head: &Head) -> Result<(), Failure> {
+        let mark = self.mark_of(head).ok_or_else(Failure::superseded)?;
+        // An empty stub that has its headers is clean, and counts against a quota of objects.
+        let residency = if head.size == 0 { Residency::Listed } else { Residency::Stub };
+        self.put_stub(residency, key, head, &head.metadata, mark.etag).await
     }
-    pub async fn put_stub_as(&self, residency: Residency, key: &Bytes, head: &Head, metadata: &Bytes, etag: &str) -> Result<(), Failure> {
+    /// The same with this metadata.
+    pub async fn put_stub(&self, residency: Residency, key: &Bytes, head: &Head, metadata: &Bytes, etag: &str) -> Result<(), Failure> {
         let metadata = without_pairs(metadata, &[ENVELOPE, FETCHED, DAMAGED, "openlake-lost"]);
         let label = Label {
             etag: head.etag,
@@ -265,28 +251,15 @@ impl Link {
             // There is nothing to fetch.
             label.metadata = self.marked(&label.metadata, Residency::Clean, mark.etag);
         }
-        let nothing = Bytes::new();
-        following(async || {
+        let put = async || {
             let (operation, write_id) = (self.operation(key).await?, self.coordinator().new_write_id());
-            put_payload_under(
-                &operation,
-                write_id,
-                &nothing,
-                &label,
-                &in_place_of(expected, write_id),
-                Bounds::default(),
-            )
-            .await
-        })
-        .await
-        .map(drop)
-        // Two imports of one key can preempt each other. Callers read the record again in any case.
-        .map_err(|error| {
-            if matches!(error, StoreError::Unknown(_)) {
-                Failure::superseded()
-            } else {
-                error.into()
-            }
-        })
+            let rules = in_place_of(expected, write_id);
+            put_payload_under(&operation, write_id, &Bytes::new(), &label, &rules, Bounds::default()).await
+        };
+        match following(put).await {
+            // Two imports of one key can preempt each other. Callers read the record again in any case.
+            Err(StoreError::Unknown(_)) => Err(Failure::superseded()),
+            put => Ok(put.map(drop)?),
+        }
     }
 }

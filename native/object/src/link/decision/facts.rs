@@ -1,24 +1,17 @@
 //! Describes records and the remote's objects for the pure decisions.
 
 use crate::link::coordination::context::Link;
-use crate::link::coordination::records::has_pair;
-use crate::link::decision::compare::{Comparison, Headers, Ours, Theirs, compare};
+use crate::link::coordination::records::{has_pair, headers_of};
+use crate::link::decision::compare::{Comparison, Ours, Theirs, compare};
 use crate::link::decision::table::{Case, Origin};
-use crate::link::record::stamp::{Stamp, travels};
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{
-    DAMAGED, LinkMark, UPLOADED, is_of_unknown_source, is_stub, lacks_headers, parse_etag, seen_ms, source_of,
-};
-use crate::metadata::{pairs_of, value_of};
+use crate::metadata::link_mark::{DAMAGED, LinkMark, UPLOADED, is_of_unknown_source, is_stub, lacks_headers, seen_ms, source_of};
+use crate::metadata::value_of;
 use openlake_drive::{Head, Kind, LINK_MARK};
-use openlake_remote::RemoteObject;
-
-pub(crate) fn headers_of(head: &Head) -> Headers<'_> {
-    pairs_of(&head.metadata).filter(|(name, _)| travels(name)).collect()
-}
+use openlake_remote::{RemoteObject, Stamp, parse_etag, travels};
 
 impl Link {
-    pub fn case(&self, head: &Head, is_remote_empty: bool) -> Case {
+    pub fn case(&self, head: &Head, guards_all: bool) -> Case {
         let origin = match is_stub(head) {
             _ if has_pair(head, UPLOADED) || !self.view.mode.imports() => Origin::Uploaded,
             false if source_of(head) != self.binding.moved_ms => Origin::FormerEndpoint,
@@ -30,15 +23,13 @@ impl Link {
             has_data: !is_stub(head),
             uploads: self.view.mode.uploads(),
             guards_fetched: self.settings.guards_fetched == Some(true),
-            is_remote_empty,
+            guards_all,
         }
     }
 
     pub fn ours<'head>(&self, key: &[u8], head: &'head Head) -> Ours<'head> {
-        let (mark, is_object) = (
-            value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse),
-            head.kind == Kind::Data,
-        );
+        let mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
+        let (is_object, age_ms) = (head.kind == Kind::Data, self.coordinator().wall_ms().saturating_sub(seen_ms(head)));
         let given = mark.filter(|mark| !mark.etag.is_empty()).map(|mark| parse_etag(mark.etag));
         Ours {
             size: head.size,
@@ -50,9 +41,7 @@ impl Link {
             is_pending: self.is_pending(head),
             is_damaged: has_pair(head, DAMAGED),
             was_in_doubt: false,
-            is_due_to_expire: self
-                .settings
-                .is_due_to_expire(key, self.coordinator().wall_ms().saturating_sub(seen_ms(head))),
+            is_due_to_expire: self.settings.is_due_to_expire(key, age_ms),
         }
     }
 
@@ -74,6 +63,11 @@ impl Link {
 
     pub fn compare(&self, ours: &Ours<'_>, object: Option<&RemoteObject>) -> Comparison {
         compare(ours, object.map(|object| self.theirs(ours, object)).as_ref())
+    }
+
+    /// Whether the remote's object looks like an upload of this very version. A rewrite can too, so only a request in doubt relies on it.
+    pub fn is_upload_of(&self, head: &Head, object: &RemoteObject) -> bool {
+        head.size == object.size && Stamp::of(object) == Some(self.stamp(head))
     }
 
     /// Whether a listing shows that nothing has happened to the remote's object. A copy onto itself changes only its time.

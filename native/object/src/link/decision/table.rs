@@ -20,7 +20,8 @@ pub struct Case {
     pub has_data: bool,
     pub uploads: bool,
     pub guards_fetched: bool,
-    pub is_remote_empty: bool,
+    /// The remote is empty, or the link is wary of it.
+    pub guards_all: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,14 +62,14 @@ impl Case {
         match self.origin {
             Origin::Uploaded | Origin::FormerEndpoint => true,
             Origin::Unknown if self.uploads => true,
-            Origin::Unknown | Origin::Fetched => self.has_data && (self.guards_fetched || self.is_remote_empty),
+            Origin::Unknown | Origin::Fetched => self.has_data && (self.guards_fetched || self.guards_all),
         }
     }
 
     pub fn action(self, purpose: Purpose, comparison: Comparison) -> Action {
         use Comparison::{Damaged, Expired, HeadersChanged, HeadersLost, LateUpload, Missing, Newer, Older, Same, Touched};
         use Purpose::{Evict, ExpireLocally, ExpireRemotely, FirstUpload, ForcedRepair, Import, Repair, Verify};
-        let comparison = if comparison == Expired && self.is_remote_empty {
+        let comparison = if comparison == Expired && self.guards_all {
             Missing
         } else {
             comparison

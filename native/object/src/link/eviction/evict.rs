@@ -3,18 +3,17 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work};
-use crate::link::coordination::job::PART_BYTES;
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::{PAGE, has_pair};
-use crate::link::decision::examine::examine;
 use crate::link::decision::table::{Action, Case, Purpose};
+use crate::link::inspection::examine::examine;
+use crate::link::inspection::read_back::{
+    STEP_BYTES, is_proven_by_checksum, known_damage, parts_to_prove, prove_parts, prove_readable, stated_checksum,
+};
 use crate::link::record::difference::Difference;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
 use crate::link::record::step::Progress;
-use crate::link::verification::read_back::{
-    STEP_BYTES, is_proven_by_checksum, known_damage, parts_to_prove, prove_parts, prove_readable, stated_checksum,
-};
 use crate::list::page::{Listing, Walk, walk};
 use crate::list::set_cursor::after;
 use crate::metadata::link_mark::{DAMAGED, Residency, is_fetched};
@@ -23,6 +22,7 @@ use crate::multipart::part::upload_of;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Ballot, Head, Shows, Space};
+use openlake_remote::PART_BYTES;
 use std::ops::RangeInclusive;
 
 const KEYS_AT_ONCE: usize = 32;
@@ -57,10 +57,10 @@ impl Victim {
     }
 
     /// Returns whether it gave way.
-    async fn evict(&self, link: &Link, is_remote_empty: bool) -> Result<bool, Failure> {
+    async fn evict(&self, link: &Link, guards_all: bool) -> Result<bool, Failure> {
         let evicted = match &self.head {
             None => link.upload_of(&self.key, self.origin).await?.abort().await.map_err(Failure::from),
-            Some(head) => self.evict_object(link, head, link.case(head, is_remote_empty)).await,
+            Some(head) => self.evict_object(link, head, link.case(head, guards_all)).await,
         };
         match evicted {
             Err(failure) if failure.cause == Cause::Superseded => Ok(false),
@@ -93,10 +93,7 @@ impl Victim {
             }
             proven => proven?,
         }
-        let mark = link.mark_of(head).ok_or_else(Failure::superseded)?;
-        // An empty stub that has its headers is clean, and counts against a quota of objects.
-        let residency = if head.size == 0 { Residency::Listed } else { Residency::Stub };
-        link.put_stub_as(residency, &self.key, head, &head.metadata, mark.etag).await
+        link.put_stub_again(&self.key, head).await
     }
 }
 
@@ -113,15 +110,10 @@ pub(crate) async fn evict_all(link: &Link, victims: &[Victim], skipped: &Skipped
     // Nothing gives way unless the link's own store answers.
     let has_objects = victims.iter().any(|victim| victim.head.is_some());
     let is_empty = async || link.remote().await.and(link.is_remote_empty().await);
-    let is_remote_empty = has_objects && (link.context.retrying(is_empty).await? || Health::read(link).await?.is_wary);
+    let guards_all = has_objects && (link.context.retrying(is_empty).await? || Health::read(link).await?.is_wary);
     let evict = async |victim: &Victim| {
-        skipped
-            .sift(
-                &victim.key,
-                victim.head.as_deref(),
-                Box::pin(victim.evict(link, is_remote_empty)).await,
-            )
-            .await
+        let evicted = Box::pin(victim.evict(link, guards_all)).await;
+        skipped.sift(&victim.key, victim.head.as_deref(), evicted).await
     };
     let outcomes: Vec<Option<bool>> = stream::iter(victims).map(evict).buffered(KEYS_AT_ONCE).try_collect().await?;
     let mut evicted = Evicted::default();
@@ -167,17 +159,12 @@ pub(crate) async fn partial_fetches(link: &Link, prefix: &str) -> Result<Vec<Vic
 /// Evicts a page of the keys with a prefix. Returns the objects that it had to keep, and whether that was the last page.
 pub(crate) async fn evict_page(link: &Link, prefix: &str, progress: &mut Progress) -> Result<(Vec<Difference>, bool), Failure> {
     let (page, skipped) = (link.page(prefix, &progress.after).await?, Skipped::new(link, Work::Evict));
-    let mut victims: Vec<_> = page
-        .rows
-        .into_iter()
-        .filter_map(|(key, head)| Victim::of(link, key, head).filter(|victim| victim.bytes > 0))
-        .collect();
+    let victims = page.rows.into_iter().filter_map(|(key, head)| Victim::of(link, key, head));
+    let mut victims: Vec<_> = victims.filter(|victim| victim.bytes > 0).collect();
     if let Some(first) = victims.first_mut() {
-        first.proven_parts = if first.origin.clock == progress.version {
-            progress.count as u16
-        } else {
-            0
-        };
+        if first.origin.clock == progress.version {
+            first.proven_parts = progress.count as u16;
+        }
         if prove_further(link, first, progress).await {
             return Ok((Vec::new(), false));
         }

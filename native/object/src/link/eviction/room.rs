@@ -83,28 +83,19 @@ pub(crate) async fn admits_miss(link: &Link, size: u64, bytes: u64) -> bool {
     if !link.settings.keeps_cached {
         return true;
     }
-    if link
-        .room
-        .usage
-        .get()
-        .2
-        .is_none_or(|until| link.coordinator().runtime.now() >= until)
-    {
-        let usage = sum(link.coordinator(), Some(link.bucket.id)).await.of(link.bucket.id);
-        let until = Some(link.coordinator().after(USAGE_KNOWN_FOR));
-        link.room
-            .usage
-            .set((usage.bytes + usage.loose_parts().1, Amount::of_usage(&usage).objects, until));
+    let (coordinator, known) = (link.coordinator(), &link.room.usage);
+    if known.get().2.is_none_or(|until| coordinator.runtime.now() >= until) {
+        let usage = sum(coordinator, Some(link.bucket.id)).await.of(link.bucket.id);
+        let until = Some(coordinator.after(USAGE_KNOWN_FOR));
+        known.set((usage.bytes + usage.loose_parts().1, Amount::of_usage(&usage).objects, until));
     }
     let (limit, max_objects) = (size_limit(link).await, object_limit(link).await);
-    let (used, objects, until) = link.room.usage.get();
+    let (used, objects, until) = known.get();
     // Other cores admit misses at the same time.
     let fits = used + size <= limit - limit / 50 && objects < max_objects - max_objects / 50 && link.context.node.fill() < KEPT_FILL;
-    link.room.usage.set(if fits {
-        (used + bytes, objects + 1, until)
-    } else {
-        (used, objects, until)
-    });
+    if fits {
+        known.set((used + bytes, objects + 1, until));
+    }
     fits
 }
 
@@ -125,11 +116,8 @@ pub(crate) async fn keep_below_limit(link: &Link, pressure: u64) -> Result<bool,
         used += partial_fetches(link, "").await?.iter().map(|partial| partial.bytes).sum::<u64>();
     }
     let needed = (used / 1000 * pressure).max(used.saturating_sub(limit));
-    let wanted = needed.max(if used > limit && !link.settings.keeps_cached {
-        used - limit / 10 * 9
-    } else {
-        0
-    });
+    let has_reserve = used > limit && !link.settings.keeps_cached;
+    let wanted = needed.max(if has_reserve { used - limit / 10 * 9 } else { 0 });
     relieve(link, Unit::Bytes, needed, wanted).await
 }
 
@@ -148,13 +136,8 @@ pub(crate) async fn make_room_for(link: &Link, bytes: u64, are_drives_full: bool
     // Concurrent writes mostly fit into the room that was made for the first.
     let (_turn, runtime) = (link.room.turn.lock().await, &link.coordinator().runtime);
     let hopeless = || Failure::new(Cause::Rejected, "nothing can be evicted");
-    if link.view.is_unlinking
-        || link
-            .room
-            .hopeless
-            .get()
-            .is_some_and(|(min_bytes, until)| bytes >= min_bytes && runtime.now() < until)
-    {
+    let is_hopeless = |(min_bytes, until)| bytes >= min_bytes && runtime.now() < until;
+    if link.view.is_unlinking || link.room.hopeless.get().is_some_and(is_hopeless) {
         return Err(hopeless());
     }
     let unconfirmed = || Failure::new(Cause::Throttled, "the remote has not confirmed the objects yet.");
@@ -230,11 +213,7 @@ async fn demand_of_quota(link: &Link, bytes: u64) -> Option<Demand> {
 }
 
 async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
-    let Candidates {
-        victims,
-        evictable,
-        pending,
-    } = candidates(link, demand).await?;
+    let (victims, evictable, pending) = candidates(link, demand).await?;
     if evictable + pending < demand.useful {
         return Ok(Room::None);
     }
@@ -245,35 +224,21 @@ async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
     let evicted = evict_all(link, &victims, &skipped).await?;
     let pause = if skipped.finish().await.is_ok() { KEPT_FOR } else { RETRIED_AFTER };
     let until = link.coordinator().after(pause);
-    link.room
-        .kept
-        .borrow_mut()
-        .extend(evicted.failed.iter().map(|origin| (*origin, until)));
+    let failed = evicted.failed.iter().map(|origin| (*origin, until));
+    link.room.kept.borrow_mut().extend(failed);
     // The next pass takes other objects in place of those that have failed.
     Ok(Room::Made(evicted.bytes))
 }
 
-/// Amounts are in the unit of the demand.
-struct Candidates {
-    /// Coldest first.
-    victims: Vec<Victim>,
-    evictable: u64,
-    /// Of those that can be evicted later.
-    pending: u64,
-}
-
-async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreError> {
+/// The victims, coldest first, and in the unit of the demand how much can be evicted now, and how much later.
+async fn candidates(link: &Link, demand: &Demand) -> Result<(Vec<Victim>, u64, u64), StoreError> {
     let (reads, now) = (link.reports(true).await.reads, link.coordinator().runtime.now());
     link.room.kept.borrow_mut().retain(|_, until| now < *until);
     let (mut coldest, mut chosen, mut evictable, mut pending) = (BTreeMap::new(), 0, 0, 0);
     let mut retried = 0;
     let mut offer = |victim: Victim| {
         if let Some(until) = link.room.kept.borrow().get(&victim.origin) {
-            retried += if until.since(now) <= RETRIED_AFTER {
-                demand.unit.of(victim.bytes)
-            } else {
-                0
-            };
+            retried += u64::from(until.since(now) <= RETRIED_AFTER) * demand.unit.of(victim.bytes);
             return;
         }
         (chosen, evictable) = (chosen + demand.unit.of(victim.bytes), evictable + demand.unit.of(victim.bytes));
@@ -308,11 +273,7 @@ async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreErr
         taken - demand.unit.of(victim.bytes) < demand.needed || *used_ms < recent_ms
     };
     let victims = coldest.into_iter().take_while(is_taken).map(|(_, victim)| victim).collect();
-    Ok(Candidates {
-        victims,
-        evictable,
-        pending,
-    })
+    Ok((victims, evictable, pending))
 }
 
 /// Refuses a warm-up of so many bytes that would evict its own objects.

@@ -1,7 +1,6 @@
 //! Stores the data of a stub. A large object is a hidden multipart upload, whose id is the stub's origin, until it has all parts.
 
 use crate::admission::Intent;
-use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::AskedEncryption;
 use crate::body::stream::{Body, Finish};
 use crate::bucket::quota_ledger::{Admission, Amount};
@@ -10,11 +9,11 @@ use crate::commit::rules::WriteRules;
 use crate::error::{BodyError, StoreError};
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::refuse_if_damaged;
-use crate::link::coordination::job::{Outcome, Parts};
+use crate::link::coordination::job::Outcome;
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::with_headers;
-use crate::link::fetch::checksum::{Check, Checked};
 use crate::link::import::refresh::{Occasion, refresh};
+use crate::link::inspection::checksum::{Check, Checked};
 use crate::link::record::failure::{Cause, Failure};
 use crate::metadata::encryption::{ENCRYPTION, SERVICE_KEY};
 use crate::metadata::link_mark::{Residency, as_fetched, fetched_after, is_stub, lacks_headers, seen_at, seen_ms};
@@ -28,7 +27,7 @@ use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::DataKey;
-use openlake_remote::{Content, Download};
+use openlake_remote::{Content, Download, Parts};
 use std::ops::Range;
 
 /// A response of the remote as the body of a write.
@@ -52,10 +51,8 @@ impl Body for Fetched {
             let next = self.content.next().await;
             next.map_err(|error| {
                 let is_damage = self.content.is_damaged;
-                BodyError::new(
-                    "IncompleteBody",
-                    self.failure.insert(Failure { is_damage, ..error.into() }).text.clone(),
-                )
+                let failure = self.failure.insert(Failure { is_damage, ..error.into() });
+                BodyError::new("IncompleteBody", failure.text.clone())
             })
         })
     }
@@ -110,10 +107,8 @@ impl Link {
         };
         // Otherwise the caller would begin again for ever.
         if is_stub(head) && self.current(key).await?.is_some_and(|current| current.origin == head.origin) {
-            return Err(Failure::new(
-                Cause::Unavailable,
-                "the remote's responses to a HEAD and a GET contradict each other",
-            ));
+            let text = "the remote's responses to a HEAD and a GET contradict each other";
+            return Err(Failure::new(Cause::Unavailable, text));
         }
         Err(Failure::superseded())
     }
@@ -183,16 +178,9 @@ impl Link {
         let id = self.upload_of(key, stub.origin).await?;
         let metadata = self.open_upload(key, stub, &id).await?;
         let stored = async || {
-            let stored = id
-                .parts_in(PartRange {
-                    after: number.saturating_sub(1),
-                    limit: 1,
-                })
-                .await?;
-            let newest = stored
-                .into_iter()
-                .filter(|(part, _)| part.number == number)
-                .max_by_key(|(part, _)| part.origin);
+            let after = number.saturating_sub(1);
+            let stored = id.parts_in(PartRange { after, limit: 1 }).await?.into_iter();
+            let newest = stored.filter(|(part, _)| part.number == number).max_by_key(|(part, _)| part.origin);
             Ok::<_, Failure>(newest.map(|(_, head)| Outcome::Fetched {
                 write_id: head.write_id,
                 metadata: metadata.clone(),
@@ -201,10 +189,11 @@ impl Link {
         if let Some(outcome) = stored().await? {
             return Ok(outcome);
         }
-        let ByteSpan { first, length } = parts.span(number);
+        let range = parts.span(number);
+        let length = range.end - range.start;
         Box::pin(refuse_if_damaged(self, key, stub)).await?;
         let _admission = self.admit_fetch(key, Amount::of_part(length)).await?;
-        let download = self.download(key, stub, Some(first..first + length)).await?;
+        let download = self.download(key, stub, Some(range)).await?;
         let check = Check::of_part(self, key, stub, number);
         let mut body = Fetched::new(download, length, check);
         let put = id.put_part(number, &mut body).await;
@@ -228,8 +217,7 @@ impl Link {
                 return Ok(found.head.metadata);
             }
             // An id is never used again, because its parts may still be being removed. A new record of the stub has another.
-            let mark = self.mark_of(stub).ok_or_else(Failure::superseded)?;
-            self.put_stub(key, stub, &stub.metadata, mark.etag).await?;
+            self.put_stub_again(key, stub).await?;
             break;
         }
         Err(Failure::superseded())

@@ -6,8 +6,8 @@ use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::commit::condition::Condition;
 use crate::link::coordination::context::Link;
-use crate::link::coordination::job::{Parts, Task};
-use crate::link::fetch::checksum::{Check, checked_span, has_checked_parts};
+use crate::link::coordination::job::Task;
+use crate::link::inspection::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::record::failure::Failure;
 use crate::metadata::link_mark::is_stub;
 use crate::multipart::manifest::{Excerpt, ManifestPart};
@@ -19,6 +19,7 @@ use crate::store::object_body::{ObjectBody, Source};
 use crate::store::object_key;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
+use openlake_remote::Parts;
 use std::ops::Range;
 
 /// Opens a range within fetched parts, which are consecutive. `metadata`: that of their upload.
@@ -32,14 +33,14 @@ pub(crate) async fn open_parts(
     let cut = Parts::of(stub.size).ok_or_else(Failure::superseded)?;
     let part = |&(number, write_id): &(u16, WriteId)| ManifestPart {
         number,
-        size: cut.span(number).length,
+        size: cut.span(number).end - cut.span(number).start,
         write_id,
         etag: [0; 16],
         origin: Ballot::ZERO,
     };
     let excerpt = Excerpt {
         upload: stub.origin.to_bytes(),
-        start: cut.span(cut.number_at(range.start)).first,
+        start: cut.span(cut.number_at(range.start)).start,
         parts: stored.iter().map(part).collect(),
     };
     let opening = Opening::of(&link.coordinator().keys, &object_key(link.bucket, key), metadata).await?;
@@ -57,10 +58,8 @@ async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, s
     let Some(mut check) = Check::of_span(link, key, stub, 0).await? else {
         return Ok(());
     };
-    let (metadata, place) = (
-        link.open_upload(key, stub, id).await?,
-        link.coordinator().admit(MIN_READER_BYTES).await?,
-    );
+    let metadata = link.open_upload(key, stub, id).await?;
+    let place = link.coordinator().admit(MIN_READER_BYTES).await?;
     let mut body = open_parts(link, (key, stub), (stored, &metadata), 0..stub.size, place).await?;
     while let Some(bytes) = body.next().await.transpose()? {
         link.coordinator().runtime.bulk_turn().await;
@@ -76,8 +75,7 @@ async fn check_parts(link: &Link, key: &Bytes, stub: &Head, id: &UploadId<'_>, s
 /// After a response has found wrong bytes at an offset: forgets all that was fetched or learned of the stub, and then finds out whether
 /// the damage lasts, so that the status names it.
 pub(crate) async fn distrust(link: &Link, key: &Bytes, stub: &Head, offset: u64) -> Result<(), Failure> {
-    let mark = link.mark_of(stub).ok_or_else(Failure::superseded)?;
-    link.put_stub(key, stub, &stub.metadata, mark.etag).await?;
+    link.put_stub_again(key, stub).await?;
     // There may be none.
     let _ = link.upload_of(key, stub.origin).await?.abort().await;
     let head = link.current(key).await?.filter(is_stub).ok_or_else(Failure::superseded)?;
@@ -99,13 +97,8 @@ pub(crate) async fn complete_fetch(link: &Link, key: &Bytes, origin: Ballot) -> 
     }
     let written: Vec<_> = stored.iter().map(|(part, head)| (part.number, head.write_id)).collect();
     Box::pin(check_parts(link, key, &stub, &id, &written)).await?;
-    let named: Vec<_> = stored
-        .iter()
-        .map(|(part, _)| CompletePart {
-            number: part.number,
-            etag: part.etag,
-        })
-        .collect();
+    let named = stored.iter().map(|(part, _)| (part.number, part.etag));
+    let named: Vec<_> = named.map(|(number, etag)| CompletePart { number, etag }).collect();
     id.complete(&named, &Condition::Version(origin), None, &[]).await?;
     Ok(())
 }

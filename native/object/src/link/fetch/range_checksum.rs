@@ -4,9 +4,8 @@
 
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::refuse_if_damaged;
-use crate::link::coordination::job::PART_BYTES;
 use crate::link::coordination::node::Count;
-use crate::link::fetch::checksum::{Check, checked_span};
+use crate::link::inspection::checksum::{Check, checked_span};
 use crate::link::record::failure::{Cause, Failure};
 use bytes::Bytes;
 use foldhash::HashMap;
@@ -14,6 +13,7 @@ use futures_util::future::{LocalBoxFuture, Shared};
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use openlake_checksum::{combine, crc64};
 use openlake_drive::{Ballot, Head};
+use openlake_remote::PART_BYTES;
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
 use std::rc::Rc;

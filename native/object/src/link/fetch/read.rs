@@ -1,19 +1,18 @@
 //! A client's read of a linked bucket: from the drives, from parts as they are fetched, or straight from the remote.
 
 use crate::admission::Intent;
-use crate::body::byte_span::ByteSpan;
 use crate::body::memory::Hold;
 use crate::error::{Pending, StoreError};
 use crate::link::coordination::context::{Context, Link};
 use crate::link::coordination::faults::{blamed, refuse_if_damaged};
-use crate::link::coordination::job::{Outcome, Parts, Task};
+use crate::link::coordination::job::{Outcome, Task};
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::{has_same_bytes, with_headers};
 use crate::link::eviction::room::admits_miss;
-use crate::link::fetch::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::fetch::fetched_parts::{distrust, open_parts};
+use crate::link::import::refresh::ABSENT_FOR;
+use crate::link::inspection::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::service::worker::ABSENT_FOR;
 use crate::metadata::link_mark::{is_stub, lacks_headers};
 use crate::metadata::version_id::VersionId;
 use crate::read::stripe_reader::MIN_READER_BYTES;
@@ -26,6 +25,7 @@ use bytes::Bytes;
 use futures_channel::oneshot;
 use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::encrypted_length;
+use openlake_remote::Parts;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -173,13 +173,8 @@ impl Reader {
 
     fn note_damage(&mut self) {
         self.is_damaged = true;
-        let (context, bucket, key, stub, offset) = (
-            self.context.clone(),
-            self.bucket,
-            self.key.clone(),
-            self.head.clone(),
-            self.check_end - 1,
-        );
+        let (context, bucket, offset) = (self.context.clone(), self.bucket, self.check_end - 1);
+        let (key, stub) = (self.key.clone(), self.head.clone());
         self.context.store.coordinator.runtime.spawn(async move {
             if let Some(link) = context.link_of(bucket).await.ok().filter(|_| is_stub(&stub)) {
                 // The next response meets the damage again.
@@ -189,11 +184,8 @@ impl Reader {
     }
 
     async fn admit(&self, length: u64) -> Result<Hold, StoreError> {
-        self.context
-            .store
-            .coordinator
-            .admit(if self.memory.is_some() { 0 } else { length.min(MIN_READER_BYTES) })
-            .await
+        let bytes = if self.memory.is_some() { 0 } else { length.min(MIN_READER_BYTES) };
+        self.context.store.coordinator.admit(bytes).await
     }
 
     /// `Superseded`: the key has another record, as it has after the fetch of a small object.
@@ -232,11 +224,7 @@ impl Reader {
         let Outcome::Fetched { write_id, metadata } = outcome.map_err(|_| Failure::superseded())?? else {
             return Err(Failure::superseded());
         };
-        let ByteSpan {
-            first: start,
-            length: size,
-        } = parts.span(number);
-        let end = self.end.min(start + size);
+        let end = self.end.min(parts.span(number).end);
         let place = self.admit(end - first).await?;
         open_parts(link, (&self.key, &self.head), (&[(number, write_id)], &metadata), first..end, place).await
     }

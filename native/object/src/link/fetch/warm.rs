@@ -1,16 +1,16 @@
 //! Fetches all stubs with a prefix. Fetches that a step leaves running go on at their nodes, and the next step joins them.
 
-use crate::body::byte_span::ByteSpan;
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work, name_last};
-use crate::link::coordination::job::{Outcome, Parts, Task};
+use crate::link::coordination::job::{Outcome, Task};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::step::{Progress, STEP};
 use crate::metadata::link_mark::{is_stub, lacks_headers};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::Head;
+use openlake_remote::Parts;
 use std::cell::RefCell;
 use std::pin::pin;
 use std::rc::Rc;
@@ -31,11 +31,8 @@ impl Link {
         self.window.set_most(most);
         // The reason of a held import outranks that of a skipped key.
         let hold = Some(progress.refusal.clone()).filter(|_| progress.tally.losses() > 0);
-        let warmed = self
-            .coordinator()
-            .runtime
-            .timeout(STEP, Box::pin(self.warm_all(prefix, most, progress)))
-            .await;
+        let runtime = &self.coordinator().runtime;
+        let warmed = runtime.timeout(STEP, Box::pin(self.warm_all(prefix, most, progress))).await;
         if let Some(hold) = hold {
             progress.refusal = hold;
         }
@@ -69,13 +66,8 @@ impl Link {
             let count = Parts::of(object.1.size).filter(|_| is_stub(&object.1)).map_or(0, Parts::count);
             let first = if object.1.origin.clock == resumed { parts_done + 1 } else { 1 };
             let object = Rc::new(object);
-            stream::iter(first.min(count)..=count).map(move |number| {
-                Ok::<_, Failure>(Piece {
-                    object: object.clone(),
-                    number,
-                    refusal: None,
-                })
-            })
+            let pieces = (first.min(count)..=count).map(move |number| (object.clone(), number, None));
+            stream::iter(pieces).map(|(object, number, refusal)| Ok::<_, Failure>(Piece { object, number, refusal }))
         });
         let mut fetched = pin!(pieces.try_flatten().map_ok(|piece| self.fetch_piece(piece)).try_buffered(most));
         while let Some(Piece { object, number, refusal }) = fetched.try_next().await? {
@@ -94,8 +86,7 @@ impl Link {
             }
             let parts = Parts::of(head.size).filter(|_| number > 0);
             if let Some(parts) = parts.filter(|parts| number < parts.count()) {
-                let ByteSpan { first, length } = parts.span(number);
-                (progress.version, progress.count, progress.partial_bytes) = (head.origin.clock, number.into(), first + length);
+                (progress.version, progress.count, progress.partial_bytes) = (head.origin.clock, number.into(), parts.span(number).end);
                 continue;
             }
             let completed = match parts {

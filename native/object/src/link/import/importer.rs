@@ -6,11 +6,12 @@ use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work, name_last};
 use crate::link::coordination::findings::hold_text;
 use crate::link::coordination::records::PAGE;
-use crate::link::decision::examine::before_upload;
+use crate::link::decision::compare::Comparison;
 use crate::link::decision::table::Action;
 use crate::link::import::pairs::{Pair, pairs};
 use crate::link::import::position::Position;
 use crate::link::import::refresh::{Loss, Occasion, Refreshed, refresh};
+use crate::link::inspection::examine::before_upload;
 use crate::link::record::difference::DifferenceKind;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::{Health, Verification};
@@ -34,7 +35,7 @@ const MAX_CONFIRMED: u64 = 1000;
 /// The losses that an administrator has agreed to.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Consent {
-    /// A few are followed, unless a verification has reported them.
+    /// A few are followed, unless a verification has reported them, or one is a rollback.
     Unasked,
     Few,
     All,
@@ -169,7 +170,7 @@ impl Importer<'_> {
             0
         };
         let is_bulk = Tally { replaced, ..tally.clone() }.is_bulk();
-        let is_reported = self.consent == Consent::Unasked && health.found.losses() > 0;
+        let is_reported = self.consent == Consent::Unasked && (health.found.losses() > 0 || tally.others > 0);
         let adds_up = tally.missing > 0 && health.recently_dropped(link.coordinator().wall_ms()) + tally.missing >= BULK_OBJECTS;
         // While an import is held, a repair or a restore may be on its way, and leave only a few differences.
         Ok(is_bulk || !health.hold.is_empty() || health.is_wary || is_reported || adds_up)
@@ -195,21 +196,10 @@ impl Importer<'_> {
     async fn accept(&self, losses: &[Loss]) -> Result<(), Failure> {
         let accept = async |loss: &Loss| match loss.accept(self.link).await {
             // It was written, evicted or tagged meanwhile.
-            Err(failure) if failure.cause == Cause::Superseded => {
-                match refresh(
-                    self.link,
-                    &loss.key,
-                    Occasion::Import {
-                        listed_ms: 0,
-                        is_remote_empty: false,
-                    },
-                )
-                .await?
-                {
-                    Refreshed::Loss(loss) => loss.accept(self.link).await,
-                    Refreshed::Absent | Refreshed::Followed => Ok(()),
-                }
-            }
+            Err(failure) if failure.cause == Cause::Superseded => match refresh(self.link, &loss.key, Occasion::Import(0, false)).await? {
+                Refreshed::Loss(loss) => loss.accept(self.link).await,
+                Refreshed::Absent | Refreshed::Followed => Ok(()),
+            },
             accepted => accepted,
         };
         let accepted = stream::iter(losses).map(|loss| Box::pin(accept(loss)));
@@ -223,10 +213,8 @@ impl Importer<'_> {
             let pairs = pairs(link, &*link.remote().await?, self.prefix, after, &skipped).await?;
             let (mut to_compare, guards_all) = (Vec::new(), pairs.guards_all);
             for (key, pair) in &pairs.keys {
-                let ours = pair
-                    .ours
-                    .as_ref()
-                    .filter(|head| !link.is_pending(head) && link.case(head, guards_all).is_guarded());
+                let is_guarded = |head: &&Head| !link.is_pending(head) && link.case(head, guards_all).is_guarded();
+                let ours = pair.ours.as_ref().filter(is_guarded);
                 page.local += u64::from(ours.is_some());
                 page.local_bytes += ours.map_or(0, |head| head.size);
                 page.objects += u64::from(pair.theirs.is_some());
@@ -237,9 +225,8 @@ impl Importer<'_> {
                 }
             }
             let compared = stream::iter(to_compare).map(async |(key, pair)| {
-                skipped
-                    .sift(key, pair.ours.as_ref(), self.compare(key, pair, guards_all).await)
-                    .await
+                let compared = self.compare(key, pair, guards_all).await;
+                skipped.sift(key, pair.ours.as_ref(), compared).await
             });
             let losses: Vec<_> = compared.buffer_unordered(KEYS_AT_ONCE).try_collect().await?;
             page.losses = losses.into_iter().flatten().flatten().map(|loss| *loss).collect();
@@ -263,7 +250,7 @@ impl Importer<'_> {
     }
 
     /// A difference only leads to a look at the key itself. A new key needs none.
-    async fn compare(&self, key: &Bytes, pair: &Pair, is_remote_empty: bool) -> Result<Option<Box<Loss>>, Failure> {
+    async fn compare(&self, key: &Bytes, pair: &Pair, guards_all: bool) -> Result<Option<Box<Loss>>, Failure> {
         let link = self.link;
         match (&pair.ours, &pair.theirs) {
             (Some(head), Some(_)) if link.is_pending(head) && self.is_forced() => return self.take_newer(key, head).await.map(|()| None),
@@ -284,16 +271,7 @@ impl Importer<'_> {
             _ => {}
         }
         let listed_ms = pair.theirs.as_ref().map_or(0, |listed| listed.last_modified_ms);
-        match refresh(
-            link,
-            key,
-            Occasion::Import {
-                listed_ms,
-                is_remote_empty,
-            },
-        )
-        .await?
-        {
+        match refresh(link, key, Occasion::Import(listed_ms, guards_all)).await? {
             Refreshed::Loss(loss) => Ok(Some(loss)),
             Refreshed::Absent | Refreshed::Followed => Ok(None),
         }
@@ -310,6 +288,8 @@ fn count_losses(tally: &mut Tally, page: &Page, after: &str) {
             None => (&mut tally.missing, DifferenceKind::Missing),
         };
         *count += 1;
+        // No other writer causes a rollback in passing.
+        tally.others += u64::from(loss.comparison == Comparison::Older);
         tally.missing_bytes += if loss.theirs.is_none() { loss.head.size } else { 0 };
         tally.add_example(&loss.key, &format!("{kind:?}"));
         tally.second_pass_after.get_or_insert_with(|| after.to_owned());

@@ -3,9 +3,9 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::Skipped;
 use crate::link::import::position::Position;
+use crate::link::inspection::examine::remember_empty_remote;
 use crate::link::record::failure::Failure;
 use crate::link::record::health::Health;
-use crate::metadata::link_mark::is_stub;
 use bytes::Bytes;
 use openlake_drive::Head;
 use openlake_remote::{RemoteBucket, RemoteObject};
@@ -39,10 +39,8 @@ pub(crate) async fn pairs(
     let mut ours = link.page(prefix, &start.after).await?;
     let theirs = start.list(link, remote, prefix).await?;
     let is_remote_empty = theirs.objects.is_empty() && !ours.rows.is_empty() && link.is_remote_empty().await?;
-    let is_copy = |(_, head): &(Bytes, Head)| !link.is_pending(head) && !is_stub(head) && !link.case(head, false).is_guarded();
-    // The link's own next upload would end the emptiness.
-    if is_remote_empty && link.view.mode.uploads() && ours.rows.iter().any(is_copy) {
-        Health::update(link, &|health| health.is_wary = true).await?;
+    if is_remote_empty {
+        remember_empty_remote(link, &ours.rows).await?;
     }
     let guards_all = is_remote_empty || link.view.mode.imports() && Health::read(link).await?.is_wary;
     let their_keys = theirs.objects.iter().map(|listed| &listed.key);

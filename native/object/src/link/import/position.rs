@@ -9,7 +9,7 @@ use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::wire::{decode, encode};
 use openlake_checksum::{hex, vec_from_hex};
 use openlake_peer::wire_struct;
-use openlake_remote::{ListedPage, RemoteBucket};
+use openlake_remote::{ListedPage, RemoteBucket, RemoteError};
 
 const SEPARATOR: char = '\u{1}';
 /// That of a key. The token of a step has two positions, and must fit into a URL.
@@ -93,9 +93,14 @@ impl Position {
         let now_ms = link.coordinator().wall_ms();
         let is_fresh = now_ms < self.listed_ms.saturating_add(TOKEN_LIFETIME_MS);
         if !self.token.is_empty() && (is_fresh || self.is_unsorted) {
-            let list = async || link.counted(remote.continue_list(prefix, &self.token, PAGE)).await;
-            match link.context.retrying(list).await {
-                Err(failure) if self.is_unsorted && (is_fresh || failure.is_transient()) => return Err(failure.of_remote()),
+            let list = async || {
+                remote
+                    .continue_list(prefix, &self.token, PAGE)
+                    .await
+                    .map_err(RemoteError::of_remote)
+            };
+            match link.ask(list).await {
+                Err(failure) if self.is_unsorted && (is_fresh || failure.is_transient()) => return Err(failure),
                 Err(_) => {}
                 listed => return listed,
             }
@@ -106,8 +111,8 @@ impl Position {
         }
         self.listed_ms = now_ms;
         let after = if self.is_unsorted { "" } else { self.page_after() };
-        let list = async || link.counted(remote.list(prefix, after, PAGE)).await;
-        link.context.retrying(list).await.map_err(Failure::of_remote)
+        let list = async || remote.list(prefix, after, PAGE).await.map_err(RemoteError::of_remote);
+        link.ask(list).await
     }
 }
 

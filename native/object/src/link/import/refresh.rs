@@ -3,8 +3,8 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::records::with_headers;
 use crate::link::decision::compare::{Comparison, lacks_any};
-use crate::link::decision::examine::examine;
 use crate::link::decision::table::{Action, Purpose};
+use crate::link::inspection::examine::examine;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
 use crate::link::record::tally::BULK_OBJECTS;
@@ -13,18 +13,18 @@ use crate::metadata::with_pairs;
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
 use openlake_remote::RemoteObject;
+use std::time::Duration;
 
 const RACES: u32 = 4;
+/// How long a 404 of the remote is believed. It counts only while the key has no object here.
+pub(crate) const ABSENT_FOR: Duration = Duration::from_secs(10);
 
 /// Who asks.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Occasion {
     Read,
-    /// With the time that the listing shows for the key, or 0.
-    Import {
-        listed_ms: u64,
-        is_remote_empty: bool,
-    },
+    /// With the time that the listing shows for the key, or 0, and whether all local copies are guarded.
+    Import(u64, bool),
 }
 
 pub(crate) enum Refreshed {
@@ -41,6 +41,7 @@ pub(crate) struct Loss {
     pub head: Head,
     /// `None`: the remote lacks the key.
     pub theirs: Option<RemoteObject>,
+    pub comparison: Comparison,
 }
 
 impl Loss {
@@ -95,11 +96,8 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
         link.put_stub_of(key, found.as_ref(), &theirs, Residency::Stub).await?;
         return Ok(Refreshed::Followed);
     };
-    let (listed_ms, is_remote_empty) = match occasion {
-        Occasion::Import {
-            listed_ms,
-            is_remote_empty,
-        } => (listed_ms, is_remote_empty),
+    let (listed_ms, guards_all) = match occasion {
+        Occasion::Import(listed_ms, guards_all) => (listed_ms, guards_all),
         // A read cannot tell, so it drops no data.
         Occasion::Read => (0, !is_stub(head)),
     };
@@ -108,8 +106,9 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
         key: key.clone(),
         head: head.clone(),
         theirs,
+        comparison,
     };
-    match (link.case(head, is_remote_empty).action(Purpose::Import, comparison), &loss.theirs) {
+    match (link.case(head, guards_all).action(Purpose::Import, comparison), &loss.theirs) {
         (Action::Adopt, Some(theirs)) => adopt(link, key, head, theirs).await?,
         (Action::MarkDamaged, _) => link.set_flag((key, head), DAMAGED, true).await?,
         (Action::Upload, _) => link.upload_again(key, head).await?,
@@ -148,11 +147,10 @@ pub(crate) async fn adopt(link: &Link, key: &Bytes, head: &Head, theirs: &Remote
             metadata
         }
     };
-    match is_stub(head) {
-        true => link.put_stub(key, head, &change(&head.metadata), &theirs.etag).await,
-        false => {
-            link.rewrite(key, head, |metadata| link.marked(&change(metadata), Residency::Clean, &theirs.etag))
-                .await
-        }
+    if is_stub(head) {
+        let metadata = change(&head.metadata);
+        return link.put_stub(Residency::Stub, key, head, &metadata, &theirs.etag).await;
     }
+    let clean = |metadata: &Bytes| link.marked(&change(metadata), Residency::Clean, &theirs.etag);
+    link.rewrite(key, head, clean).await
 }

@@ -38,6 +38,16 @@ pub struct Difference {
 }
 
 impl Difference {
+    /// Without its key.
+    pub(crate) fn new(kind: DifferenceKind, reason: &str) -> Difference {
+        Difference {
+            key: String::new(),
+            kind,
+            reason: reason.to_owned(),
+            is_repaired: false,
+            is_damage: false,
+        }
+    }
     /// For the status. It begins with the kind, unless it is damage.
     pub(crate) fn text(&self) -> String {
         match self.reason.is_empty() {

@@ -3,7 +3,7 @@
 use crate::error::{BodyError, StoreError};
 use crate::read::version::ReadError;
 use openlake_peer::{wire_enum, wire_struct};
-use openlake_remote::{Fault, RemoteError};
+use openlake_remote::{Fault, Overload, RemoteError};
 
 /// A status shows the last of these that occurred in a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,14 +63,15 @@ impl Failure {
         let text = format!("the drives cannot tell which version is current. Overwrite or delete the key if that lasts: {error}");
         Failure::new(Cause::Local, text)
     }
-    /// For a request that is about no single key: its refusal is one of the whole remote.
-    pub fn of_remote(self) -> Failure {
-        let cause = if self.cause == Cause::Rejected { Cause::Denied } else { self.cause };
-        Failure { cause, ..self }
-    }
     /// Whether another attempt may succeed soon.
     pub fn is_transient(&self) -> bool {
         matches!(self.cause, Cause::Local | Cause::Lost | Cause::Throttled | Cause::Unavailable)
+    }
+}
+
+impl Overload for Failure {
+    fn is_overload(&self) -> bool {
+        matches!(self.cause, Cause::Throttled | Cause::Unavailable)
     }
 }
 

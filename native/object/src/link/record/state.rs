@@ -176,8 +176,8 @@ impl State {
 mod tests {
     use super::*;
     use crate::link::record::failure::Cause;
-    use crate::link::record::wire::{decode, hash};
-    use openlake_checksum::hex;
+    use crate::link::record::wire::decode;
+    use openlake_checksum::{hex, stable_hash};
 
     #[test]
     fn the_stored_form_is_pinned() {
@@ -189,7 +189,7 @@ mod tests {
             link: 1,
             leader: 2,
             doubts: vec![Doubt {
-                key_hash: hash(0, b"k"),
+                key_hash: stable_hash(0, b"k"),
                 origin: Ballot::ZERO,
                 until_ms: 3,
             }],

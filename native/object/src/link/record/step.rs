@@ -11,8 +11,9 @@ use std::time::Duration;
 /// How long a step works before it reports.
 pub(crate) const STEP: Duration = Duration::from_secs(2);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LinkOperation {
+    #[default]
     Flush,
     Sync,
     /// Follows the remote, however many objects that costs.
@@ -52,7 +53,7 @@ pub struct Step {
 }
 
 /// What a token says.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Progress {
     pub link: u64,
     pub phase: LinkOperation,
@@ -91,14 +92,7 @@ impl Progress {
         Progress {
             link,
             phase,
-            after: String::new(),
-            version: 0,
-            count: 0,
-            objects: 0,
-            bytes: 0,
-            partial_bytes: 0,
-            refusal: String::new(),
-            tally: Tally::default(),
+            ..Progress::default()
         }
     }
     pub fn parse(token: &str, link: u64) -> Result<Progress, StoreError> {

@@ -20,7 +20,7 @@ pub(crate) struct Tally {
     pub missing: u64,
     pub missing_bytes: u64,
     pub replaced: u64,
-    /// Differences that no import would follow.
+    /// Differences that no import would follow. Within an import: the rollbacks among the replaced ones.
     pub others: u64,
     pub examples: Vec<KeyNote>,
     /// Where the second pass begins; `None`: none is needed.

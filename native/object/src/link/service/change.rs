@@ -82,14 +82,8 @@ impl Context {
         if mode.uploads() && !first.link.is_some_and(|view| view.mode.uploads()) {
             self.require_durable_remote(name, &wanted.target).await?;
         }
-        settings::write(
-            buckets,
-            name,
-            &setting_name(id),
-            Some(wanted.encode(&binding).into()),
-            &Condition::None,
-        )
-        .await?;
+        let text = Some(wanted.encode(&binding).into());
+        settings::write(buckets, name, &setting_name(id), text, &Condition::None).await?;
         let link = LinkView {
             id,
             mode,
@@ -180,26 +174,6 @@ impl Context {
     }
 }
 
-/// Records the remote's endpoint, unless the link's options have changed meanwhile.
-pub(crate) async fn rebind(link: &Link, endpoint: &str, compare_before_ms: u64) -> Result<(), StoreError> {
-    let binding = link
-        .binding
-        .with_endpoint(endpoint, compare_before_ms, link.coordinator().wall_ms());
-    let (text, name) = (link.settings.encode(&binding), setting_name(link.view.id));
-    let unchanged = Condition::Matches {
-        etag: link.setting_etag,
-        parts: 0,
-    };
-    Box::pin(settings::write(
-        &link.store().buckets,
-        &link.name,
-        &name,
-        Some(text.into()),
-        &unchanged,
-    ))
-    .await
-}
-
 /// Cores learn of a new endpoint one after the other. One that still has the old one would accept that instead.
 async fn require_same_remote(link: &Link, endpoint: &str) -> Result<(), StoreError> {
     let state = link.state().await?;
@@ -239,12 +213,7 @@ fn check_target(name: &str, known: &Target, wanted: &Target) -> Result<(), Store
     if *wanted == (Target { mode, ..known.clone() }) {
         return Ok(());
     }
-    let Target {
-        remote,
-        bucket,
-        prefix,
-        mode,
-    } = known;
+    let (Target { remote, bucket, .. }, prefix, mode) = (known, &known.prefix, known.mode);
     Err(StoreError::invalid_state(format!(
         "The bucket {name} is linked to {remote}/{bucket}/{prefix} in the mode {}. Unlink it first: only its options can change, and its \
          mode to WriteBack.",

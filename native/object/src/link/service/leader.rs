@@ -3,7 +3,6 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::{Context, Link, Reports, not_linked};
 use crate::link::coordination::lease::Lease;
-use crate::link::coordination::window::Window;
 use crate::link::eviction::room::{RELIEF_TAKES, keep_below_limit};
 use crate::link::import::importer::{Consent, Imported, Importer, Pass};
 use crate::link::record::failure::{Cause, Failure};
@@ -16,6 +15,7 @@ use futures_util::FutureExt;
 use futures_util::future::select_all;
 use openlake_io::Instant;
 use openlake_peer::MAX_SKEW_MS;
+use openlake_remote::Window;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -130,7 +130,7 @@ impl Leader {
     }
 
     async fn rounds(&self) {
-        let (lease, window, mut stuck) = (&self.lease, Window::new(), BTreeMap::new());
+        let (lease, window, mut stuck) = (&self.lease, Window::default(), BTreeMap::new());
         let (mut outages, mut previous) = (0, (0, 0));
         loop {
             let link = self.link();

@@ -6,7 +6,7 @@ use crate::bucket::revocation::announce;
 use crate::error::{Pending, StoreError};
 use crate::link::coordination::context::{Context, not_linked};
 use crate::link::coordination::node::{LinkCounters, NodeLink, NodeLinks};
-use crate::link::decision::examine::is_backed_up;
+use crate::link::inspection::examine::is_backed_up;
 use crate::link::record::link_status::LinkStatus;
 use crate::link::record::settings::LinkSettings;
 use crate::link::record::step::{LinkOperation, Step};
@@ -100,21 +100,16 @@ impl Links {
 
     /// Links a bucket, or changes the options of its link. It is in effect on every node when this returns.
     pub fn link<'a>(&'a self, bucket: &'a str, settings: LinkSettings) -> Pending<'a, ()> {
-        Box::pin(async move {
-            self.context
-                .link_to(bucket, settings, false)
-                .await
-                .inspect(|()| self.changed.notify())
-        })
+        Box::pin(self.link_to(bucket, settings, false))
     }
     /// The same, but objects from before the link replace newer ones at the remote, and a changed endpoint is accepted.
     pub fn force_link<'a>(&'a self, bucket: &'a str, settings: LinkSettings) -> Pending<'a, ()> {
-        Box::pin(async move {
-            self.context
-                .link_to(bucket, settings, true)
-                .await
-                .inspect(|()| self.changed.notify())
-        })
+        Box::pin(self.link_to(bucket, settings, true))
+    }
+    async fn link_to(&self, bucket: &str, settings: LinkSettings, is_forced: bool) -> Result<(), StoreError> {
+        self.context.link_to(bucket, settings, is_forced).await?;
+        self.changed.notify();
+        Ok(())
     }
 
     /// The link of one bucket, with its counters, or the links of all.
@@ -141,12 +136,8 @@ impl Links {
         let of_bucket = |(name, (link, id)): (&String, &(u64, u64))| {
             let view = store.buckets.table.fresh(name).and_then(|bucket| bucket.link);
             let status = leases.borrow().get(id).zip(view).map(|(lease, view)| {
-                LinkStatus::of(
-                    (name, view),
-                    &lease.state.borrow(),
-                    &lease.health.borrow(),
-                    store.coordinator.wall_ms(),
-                )
+                let now_ms = store.coordinator.wall_ms();
+                LinkStatus::of((name, view), &lease.state.borrow(), &lease.health.borrow(), now_ms)
             });
             NodeLink {
                 bucket: name.clone(),
@@ -175,13 +166,8 @@ impl Links {
                 continue;
             }
             if tick % FILL_TICKS == 0 {
-                context.forget_links(|link| {
-                    store
-                        .buckets
-                        .table
-                        .fresh(&link.name)
-                        .is_some_and(|view| view.for_owner() == link.bucket)
-                });
+                let table = &store.buckets.table;
+                context.forget_links(|link| table.fresh(&link.name).is_some_and(|view| view.for_owner() == link.bucket));
                 if context.node.has_links() {
                     context.node.set_fill(core, store.drives.fullest());
                 }

@@ -84,21 +84,13 @@ fn in_words(operation: LinkOperation, Progress { refusal, tally, .. }: &Progress
 
 async fn next_phase(link: &Link, prefix: &str, ended: Progress, phase: LinkOperation) -> Result<Progress, StoreError> {
     let next = Progress::new(link.view.id, phase);
+    let Progress { objects, bytes, .. } = ended;
     if phase == LinkOperation::Flush {
-        let Progress { objects, bytes, .. } = ended;
         return Ok(Progress { objects, bytes, ..next });
     }
     // The remote may have been repaired since. Objects that do not fit become readable too.
     forget_damage(link, prefix).await?;
-    check_fits(
-        link,
-        prefix,
-        Amount {
-            objects: ended.objects,
-            bytes: ended.bytes,
-        },
-    )
-    .await?;
+    check_fits(link, prefix, Amount { objects, bytes }).await?;
     let Progress { refusal, tally, .. } = ended;
     let tally = if tally.losses() > 0 { tally } else { Tally::default() };
     Ok(Progress { refusal, tally, ..next })
@@ -156,20 +148,9 @@ async fn advance(
 }
 
 async fn import(link: &Link, operation: LinkOperation, prefix: &str, progress: &mut Progress) -> Result<bool, StoreError> {
-    let Progress {
-        after,
-        objects,
-        bytes,
-        tally,
-        refusal,
-        ..
-    } = progress.clone();
-    let import = Import {
-        began_ms: 0,
-        after,
-        objects,
-        bytes,
-    };
+    let (tally, refusal) = (progress.tally.clone(), progress.refusal.clone());
+    let mut import = Import::default();
+    (import.after, import.objects, import.bytes) = (progress.after.clone(), progress.objects, progress.bytes);
     let consent = match operation {
         LinkOperation::ForcedSync => Consent::All,
         LinkOperation::Sync => Consent::Few,

@@ -1,30 +1,28 @@
 //! Carries out the jobs that arrive at a core. Concurrent reads of the same thing from the remote are joined.
 
-use crate::body::byte_span::ByteSpan;
 use crate::bucket::lookup::live_record;
 use crate::link::coordination::context::{Context, Link};
 use crate::link::coordination::faults::blamed;
-use crate::link::coordination::job::{Job, Outcome, Parts, Task};
+use crate::link::coordination::job::{Job, Outcome, Task};
 use crate::link::coordination::node::Queued;
 use crate::link::eviction::room::make_room_for;
 use crate::link::fetch::fetched_parts::complete_fetch;
 use crate::link::fetch::range_checksum::RangeChecksums;
-use crate::link::import::refresh::{Occasion, Refreshed, refresh};
+use crate::link::import::refresh::{ABSENT_FOR, Occasion, Refreshed, refresh};
+use crate::link::inspection::read_back::prove_part;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::step::STEP;
-use crate::link::verification::read_back::prove_part;
 use bytes::Bytes;
 use foldhash::{HashMap, HashSet};
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt;
-use openlake_drive::Ballot;
+use openlake_drive::{Ballot, Kind};
 use openlake_io::Instant;
+use openlake_remote::Parts;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How long a 404 of the remote is believed. It counts only while the key has no object here.
-pub(crate) const ABSENT_FOR: Duration = Duration::from_secs(10);
 const MAX_ABSENT: usize = 16 << 10;
 
 /// Link, key, and for a fetch the stub and the part.
@@ -114,7 +112,7 @@ impl Worker {
                 first,
                 length,
             } => {
-                let (etag, md5) = Box::pin(link.upload_part(key, &listed, (&upload, number), Some(ByteSpan { first, length }))).await?;
+                let (etag, md5) = Box::pin(link.upload_part(key, &listed, (&upload, number), Some(first..first + length))).await?;
                 Ok(Outcome::SentPart { etag, md5 })
             }
             Task::Refresh => blamed(&link, key, Box::pin(self.refresh(&link, key)).await)
@@ -153,12 +151,7 @@ impl Worker {
         let (name, now) = ((link.view.id, key.clone()), link.coordinator().runtime.now());
         let is_absent = self.absent.borrow().get(&name).is_some_and(|until| now < *until);
         // An import may have made a stub since.
-        if is_absent
-            && link
-                .current(key)
-                .await?
-                .is_none_or(|head| head.kind == openlake_drive::Kind::Tombstone)
-        {
+        if is_absent && link.current(key).await?.is_none_or(|head| head.kind == Kind::Tombstone) {
             return Ok(());
         }
         if matches!(refresh(link, key, Occasion::Read).await?, Refreshed::Absent) {

@@ -4,10 +4,10 @@ use crate::link::coordination::context::Link;
 use crate::link::coordination::node::Count;
 use crate::link::decision::compare::{Comparison, Ours};
 use crate::link::record::failure::{Cause, Failure};
-use crate::metadata::link_mark::parse_etag;
 use openlake_checksum::hex;
 use openlake_checksum::md5::Md5;
 use openlake_drive::Head;
+use openlake_remote::parse_etag;
 use std::ops::Range;
 
 /// The bytes of one request, and the remote's answer.

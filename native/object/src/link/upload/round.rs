@@ -3,7 +3,7 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::job::Outcome;
 use crate::link::coordination::lease::Lease;
-use crate::link::coordination::window::Window;
+use crate::link::inspection::examine::check_for_empty_remote;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::state::KeyNote;
 use crate::link::upload::failed::Failed;
@@ -17,6 +17,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, future, stream};
 use openlake_drive::{Head, Kind};
 use openlake_peer::MAX_SKEW_MS;
+use openlake_remote::Window;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
@@ -70,6 +71,10 @@ pub(crate) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
     lease.doubt_ms.set(2 * remote.timeout().as_millis() as u64);
     window.set_most(remote.max_requests());
     abort_uploads(link, lease, &*remote).await;
+    if !plan.objects.is_empty() || !plan.last.is_empty() {
+        // The uploads report a remote that fails.
+        let _ = Box::pin(check_for_empty_remote(link)).await;
+    }
     let sender = Sender {
         link,
         lease,
@@ -200,10 +205,8 @@ impl Round<'_> {
     async fn send_last(&self, last: Versions) {
         let mut by_depth: BTreeMap<usize, Versions> = BTreeMap::new();
         for (key, head) in last {
-            by_depth
-                .entry(key.iter().filter(|byte| **byte == b'/').count())
-                .or_default()
-                .insert(key, head);
+            let depth = key.iter().filter(|byte| **byte == b'/').count();
+            by_depth.entry(depth).or_default().insert(key, head);
         }
         for versions in by_depth.into_values().rev() {
             let (waiting, ready): (Versions, Versions) = {
@@ -225,13 +228,7 @@ impl Round<'_> {
     }
 
     async fn send(&self, versions: Versions, marks: bool) {
-        let Sender {
-            link,
-            lease,
-            remote,
-            has_stopped,
-            ..
-        } = self.sender;
+        let (Sender { link, lease, remote, .. }, has_stopped) = (self.sender, &self.sender.has_stopped);
         let (now, mut due) = (link.coordinator().runtime.now(), Vec::new());
         let is_flush = lease.flushed_round.get() == lease.round.get();
         for (key, head) in &versions {
@@ -250,12 +247,10 @@ impl Round<'_> {
                 // First, so that the link is not `Stuck` during a long round once the key is readable again.
                 Some(stuck) if stuck.is_unreadable() => due.push((0, false, key, head)),
                 // Keys that fail every time must not stop a round before the others, and those that keep changing must not wait.
-                stuck => due.push((
-                    stuck.map_or(0, |stuck| stuck.rounds),
-                    !self.failed.earlier.contains_key(key),
-                    key,
-                    head,
-                )),
+                stuck => {
+                    let is_new = !self.failed.earlier.contains_key(key);
+                    due.push((stuck.map_or(0, |stuck| stuck.rounds), is_new, key, head));
+                }
             }
         }
         due.sort_by_key(|(rounds, is_new, ..)| (*rounds, *is_new));
@@ -283,11 +278,8 @@ impl Round<'_> {
         match outcome {
             // A large object may be a whole checkpoint, and a last key stands for one. The previous one has to stay then.
             Ok(Outcome::Deleted { .. }) if link.settings.is_last(key) || !is_inline(head) || head.coding.manifest => {
-                self.failed.fail(
-                    key,
-                    head,
-                    Failure::new(Cause::Superseded, "it was deleted before it could be uploaded"),
-                );
+                let failure = Failure::new(Cause::Superseded, "it was deleted before it could be uploaded");
+                self.failed.fail(key, head, failure);
             }
             Ok(Outcome::Deleted { tombstone }) => {
                 self.failed.missing.borrow_mut().insert(key.clone(), head.clone());

@@ -1,16 +1,13 @@
 //! The leader's side of one key's upload or delete: chooses nodes, retries, and notes which requests are in doubt.
 
-use crate::body::byte_span::ByteSpan;
 use crate::link::coordination::context::Link;
-use crate::link::coordination::job::{Choice, Outcome, Parts, Task};
+use crate::link::coordination::job::{Choice, Outcome, Task};
 use crate::link::coordination::lease::Lease;
 use crate::link::coordination::node::Count;
-use crate::link::coordination::window::Window;
-use crate::link::decision::examine::before_upload;
 use crate::link::decision::table::Action;
-use crate::link::fetch::checksum::part_digests;
+use crate::link::inspection::checksum::part_digests;
+use crate::link::inspection::examine::before_upload;
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::record::stamp::Stamp;
 use crate::link::record::state::KeyNote;
 use crate::link::upload::plan::Held;
 use crate::link::upload::receipt::{Receipt, check_parts, check_stored};
@@ -18,7 +15,7 @@ use crate::metadata::link_mark::LinkMark;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use openlake_drive::{Head, Kind};
-use openlake_remote::RemoteBucket;
+use openlake_remote::{Parts, RemoteBucket, Window};
 use std::cell::Cell;
 use std::rc::Rc;
 
@@ -152,13 +149,12 @@ impl Sender<'_> {
 
     async fn send_parts(&self, key: &Bytes, listed: &Head, parts: Parts, retries: Retries) -> Result<(), Failure> {
         let (link, remote) = (self.link, &self.remote);
-        let (name, stamp) = (link.check_uploadable(key, listed)?, link.stamp(listed));
+        let name = link.check_uploadable(key, listed)?;
         // An earlier attempt may have succeeded unnoticed. Before a repair, the stamp may be on other bytes.
         let may_have_arrived = !is_repair(link, listed) && !self.lease.in_doubt(key).is_empty();
         let arrived = async || {
             let theirs = link.counted(remote.head(name)).await.ok()?;
-            let is_ours = theirs.size == listed.size && Stamp::of(&theirs) == Some(stamp);
-            is_ours.then_some(theirs.etag)
+            link.is_upload_of(listed, &theirs).then_some(theirs.etag)
         };
         if may_have_arrived && let Some(etag) = arrived().await {
             return link
@@ -168,10 +164,7 @@ impl Sender<'_> {
         let headers = link.headers_to_send(listed);
         let create = async |_| link.counted(remote.create_upload(name, &headers)).await;
         let upload = self.attempts(Retries::Few, 0, None, create).await?;
-        let note = KeyNote {
-            key: name.to_owned(),
-            text: upload.clone(),
-        };
+        let note = KeyNote::new(name.as_bytes(), &upload);
         self.lease.state.borrow_mut().uploads.push(note.clone());
         self.lease.publish();
         let (is_usual_cut, has_failed) = (Parts::of(listed.size) == Some(parts), Cell::new(false));
@@ -181,8 +174,8 @@ impl Sender<'_> {
                     return Err(Failure::superseded());
                 }
                 let (node, listed, upload) = (self.any_node(), listed.clone(), upload.clone());
-                if !is_usual_cut {
-                    let ByteSpan { first, length } = parts.span(number);
+                if let Some(range) = (!is_usual_cut).then(|| parts.span(number)) {
+                    let (first, length) = (range.start, range.end - range.start);
                     let task = Task::UploadRange {
                         listed,
                         upload,
@@ -205,11 +198,8 @@ impl Sender<'_> {
                     None => link.run_on(node, key, Task::UploadPart { listed, upload, number }).await,
                 }
             };
-            match self
-                .attempts(retries, listed.size, None, request)
-                .await
-                .inspect_err(|_| has_failed.set(true))?
-            {
+            let sent = self.attempts(retries, listed.size, None, request).await;
+            match sent.inspect_err(|_| has_failed.set(true))? {
                 Outcome::SentPart { etag, md5 } => Ok((number, etag, Some(md5))),
                 Outcome::Sent { etag } => Ok((number, etag, None)),
                 _ => Err(Failure::superseded()),
@@ -220,8 +210,7 @@ impl Sender<'_> {
         let mut sent = sent.collect::<Vec<_>>().await.into_iter().collect::<Result<Vec<_>, _>>()?;
         sent.sort_unstable();
         let receipts = sent.iter().filter_map(|(number, etag, md5)| {
-            let (ByteSpan { first, length }, md5) = (parts.span(*number), md5.as_deref()?);
-            let range = first..first + length;
+            let (range, md5) = (parts.span(*number), md5.as_deref()?);
             Some(Receipt { range, md5, etag })
         });
         let receipts: Vec<_> = receipts.collect();
@@ -267,11 +256,8 @@ fn is_repair(link: &Link, head: &Head) -> bool {
 pub(crate) async fn abort_uploads(link: &Link, lease: &Lease, remote: &dyn RemoteBucket) {
     let open = lease.state.borrow().uploads.clone();
     for note in open {
-        if link
-            .counted(remote.abort_upload(&note.key, &note.text))
-            .await
-            .is_err_and(|failure| failure.cause != Cause::Rejected)
-        {
+        let aborted = link.counted(remote.abort_upload(&note.key, &note.text)).await;
+        if aborted.is_err_and(|failure| failure.cause != Cause::Rejected) {
             return;
         }
         lease.state.borrow_mut().uploads.retain(|open| *open != note);

@@ -3,15 +3,14 @@
 use crate::body::byte_span::ByteSpan;
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
-use crate::link::coordination::job::{Choice, Outcome, Parts};
+use crate::link::coordination::job::{Choice, Outcome};
 use crate::link::coordination::node::Count;
 use crate::link::decision::compare::Ours;
 use crate::link::decision::table::{self, Action};
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::record::stamp::Stamp;
 use crate::link::upload::receipt::{Receipt, check_stored};
 use crate::metadata::Metadata;
-use crate::metadata::link_mark::{Residency, expired_version, parse_etag};
+use crate::metadata::link_mark::{Residency, expired_version};
 use crate::metadata::lost::loss_mark;
 use crate::metadata::version_id::is_restored;
 use crate::read::locate::Need;
@@ -26,8 +25,9 @@ use openlake_checksum::hex;
 use openlake_checksum::md5::Md5;
 use openlake_drive::{Head, Kind};
 use openlake_peer::MAX_SKEW_MS;
-use openlake_remote::{Call, Content, Fault, Payload, RemoteError, RemoteObject};
+use openlake_remote::{Call, Content, Fault, Parts, Payload, RemoteError, RemoteObject, Stamp, parse_etag};
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::pin::pin;
 use std::rc::Rc;
 use std::task::Poll;
@@ -35,6 +35,9 @@ use std::time::Duration;
 
 /// A body of up to this size is always kept in memory between its digest and its request.
 const ALWAYS_KEPT_BYTES: u64 = 128 << 10;
+
+/// The remote's ETag, and the MD5 in hex.
+type Sent = (String, String);
 
 /// The bytes of a request: in memory, or read a second time.
 enum Outgoing {
@@ -66,14 +69,9 @@ impl Link {
         });
         let left = Duration::from_millis(not_after_ms.saturating_sub(coordinator.wall_ms()));
         coordinator.runtime.timeout(left, checked).await.ok().flatten().unwrap_or_else(|| {
-            let failure = Failure::new(
-                Cause::Unavailable,
-                format!("remote {}: an upload took too long", self.settings.target.remote),
-            );
-            Err(Failure {
-                is_in_doubt: true,
-                ..failure
-            })
+            let text = format!("remote {}: an upload took too long", self.settings.target.remote);
+            let (failure, is_in_doubt) = (Failure::new(Cause::Unavailable, text), true);
+            Err(Failure { is_in_doubt, ..failure })
         })
     }
 
@@ -83,10 +81,8 @@ impl Link {
             return Err(Failure::new(Cause::Rejected, "the object is unrecoverable"));
         }
         if Metadata::decode(&head.metadata).needs_customer_key() {
-            return Err(Failure::new(
-                Cause::Rejected,
-                "the object is encrypted with a customer-provided key",
-            ));
+            let text = "the object is encrypted with a customer-provided key";
+            return Err(Failure::new(Cause::Rejected, text));
         }
         self.settings.remote_key(key)
     }
@@ -115,7 +111,7 @@ impl Link {
             let Payload { length, md5, content } = payload;
             self.counted(remote.put(name, &headers, Payload { length, md5, content })).await
         };
-        let (etag, md5) = match self.send_range(operation, located, ByteSpan::whole(head.size), put).await {
+        let (etag, md5) = match self.send_range(operation, located, 0..head.size, put).await {
             Err(failure) if failure.cause == Cause::Superseded => {
                 let tombstone = self.current(key).await?.filter(|head| head.kind == Kind::Tombstone);
                 return tombstone.map(|tombstone| Outcome::Deleted { tombstone }).ok_or(failure);
@@ -129,31 +125,29 @@ impl Link {
         Ok(Outcome::Done)
     }
 
-    /// Returns the part's ETag and its MD5. `span`: its bytes, unless they are the usual ones.
+    /// `range`: the part's bytes, unless they are the usual ones.
     pub async fn upload_part(
         &self,
         key: &Bytes,
         listed: &Head,
         (upload, number): (&str, u16),
-        span: Option<ByteSpan>,
-    ) -> Result<(String, String), Failure> {
-        let (operation, current) = self
-            .locate(key, Need::Data { first: 0, count: 0 })
-            .await?
-            .ok_or_else(Failure::superseded)?;
+        range: Option<Range<u64>>,
+    ) -> Result<Sent, Failure> {
+        let found = self.locate(key, Need::Data { first: 0, count: 0 }).await?;
+        let (operation, current) = found.ok_or_else(Failure::superseded)?;
         let located = if self.is_same_object(&current.head, listed) {
             current
         } else {
             everywhere(&operation, listed)
         };
         let (name, remote) = (self.settings.remote_key(key)?, self.remote().await?);
-        let span = span.unwrap_or(Parts::of(listed.size).ok_or_else(Failure::superseded)?.span(number));
+        let range = range.unwrap_or(Parts::of(listed.size).ok_or_else(Failure::superseded)?.span(number));
         let put = async |payload: Payload<'_>| {
             let Payload { length, md5, content } = payload;
             self.counted(remote.put_part(name, upload, number, Payload { length, md5, content }))
                 .await
         };
-        self.send_range(&operation, located, span, put).await
+        self.send_range(&operation, located, range, put).await
     }
 
     /// Sends a delete, unless the link keeps deleted objects, or the remote has a later version or one that the link may not delete.
@@ -203,14 +197,15 @@ impl Link {
             == Action::Proceed
     }
 
-    /// Reads a range for its MD5, which a request needs before its body, and sends it. Returns the ETag, and the MD5 in hex.
+    /// Reads a range for its MD5, which a request needs before its body, and sends it.
     async fn send_range(
         &self,
         operation: &Rc<Operation>,
         located: Located,
-        ByteSpan { first, length }: ByteSpan,
+        range: Range<u64>,
         send: impl AsyncFnOnce(Payload<'_>) -> Result<String, Failure>,
-    ) -> Result<(String, String), Failure> {
+    ) -> Result<Sent, Failure> {
+        let (first, length) = (range.start, range.end - range.start);
         let (coordinator, version) = (self.coordinator(), Located::new(located.head.clone(), located.holders));
         let open = async |located| {
             operation.deadline.restart();
@@ -228,19 +223,15 @@ impl Link {
             pieces.extend(keeps.then_some(bytes));
         }
         drop(body);
-        let mut content = if keeps {
+        let mut outgoing = if keeps {
             Outgoing::Kept(pieces)
         } else {
             Outgoing::Read(Box::new(open(version).await?), None)
         };
         let md5 = md5.finish();
-        let sent = send(Payload {
-            length,
-            md5,
-            content: &mut content,
-        })
-        .await;
-        if let Outgoing::Read(_, Some(error)) = content {
+        let content = &mut outgoing;
+        let sent = send(Payload { length, md5, content }).await;
+        if let Outgoing::Read(_, Some(error)) = outgoing {
             return Err(error.into());
         }
         sent.map(|etag| (etag, hex(&md5)))

@@ -1,18 +1,20 @@
 //! The leader's watch over the remote: paced verifications, the end of keys' faults, and a changed endpoint.
 
+use crate::bucket::settings;
+use crate::commit::condition::Condition;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::lease::Lease;
+use crate::link::inspection::read_back::prove_readable;
 use crate::link::record::difference::{Difference, DifferenceKind};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::{Doubted, Health, KeyFault, Verification};
+use crate::link::record::settings::setting_name;
 use crate::link::record::step::{LinkOperation, Progress};
 use crate::link::record::tally::Tally;
-use crate::link::record::wire::hash;
-use crate::link::service::change::rebind;
-use crate::link::verification::read_back::prove_readable;
 use crate::link::verification::verify::{Verifier, note_result};
 use crate::metadata::link_mark::is_stub;
 use bytes::Bytes;
+use openlake_checksum::stable_hash;
 use openlake_drive::Kind;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -111,17 +113,28 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
         let is_unproven = |found: &Difference| found.kind.is_loss() || found.kind == DifferenceKind::Unreadable;
         if let Some(example) = differences.into_iter().find(is_unproven) {
             let (name, example) = (&link.name, example.key);
+            let repair = if link.view.mode.uploads() { " --repair" } else { "" };
             let text = format!(
                 "{}. The new one lacks objects of the bucket or has other versions, such as {example}. Restore the endpoint, or accept it \
-                 with 'openlake remote link {name} --force', and then run 'openlake remote verify {name}'.",
+                 with 'openlake remote link {name} --force', and then run 'openlake remote verify {name}{repair}'.",
                 suspension.text
             );
             return Err(Failure { text, ..suspension });
         }
         if is_done {
-            return Ok(rebind(link, remote.endpoint(), link.coordinator().wall_ms()).await?);
+            return rebind(link, remote.endpoint(), link.coordinator().wall_ms()).await;
         }
     }
+}
+
+/// Records the remote's endpoint, unless the link's options have changed meanwhile.
+async fn rebind(link: &Link, endpoint: &str, compare_before_ms: u64) -> Result<(), Failure> {
+    let (now_ms, etag, buckets) = (link.coordinator().wall_ms(), link.setting_etag, &link.store().buckets);
+    let text = link
+        .settings
+        .encode(&link.binding.with_endpoint(endpoint, compare_before_ms, now_ms));
+    let (name, unchanged) = (setting_name(link.view.id), Condition::Matches { etag, parts: 0 });
+    Ok(Box::pin(settings::write(buckets, &link.name, &name, Some(text.into()), &unchanged)).await?)
 }
 
 /// Records the keys whose requests were in doubt, and forgets the faults that have ended. `asked_ms`: when each key was last tried.
@@ -130,7 +143,9 @@ pub(crate) async fn review(link: &Link, lease: &Lease, asked_ms: &mut BTreeMap<u
     lease.health.replace(known.clone());
     let mut ended = Vec::new();
     for fault in &known.faults {
-        let asked_ms = asked_ms.entry(hash(fault.since_ms, fault.key.as_bytes())).or_insert(fault.since_ms);
+        let asked_ms = asked_ms
+            .entry(stable_hash(fault.since_ms, fault.key.as_bytes()))
+            .or_insert(fault.since_ms);
         // The longer a fault lasts, the less often the remote is asked.
         let asks = now_ms.saturating_sub(*asked_ms) >= (now_ms.saturating_sub(fault.since_ms) / 4).min(HOUR_MS);
         *asked_ms = if asks { now_ms } else { *asked_ms };
@@ -138,7 +153,12 @@ pub(crate) async fn review(link: &Link, lease: &Lease, asked_ms: &mut BTreeMap<u
             ended.push(fault);
         }
     }
-    asked_ms.retain(|id, _| known.faults.iter().any(|fault| hash(fault.since_ms, fault.key.as_bytes()) == *id));
+    asked_ms.retain(|id, _| {
+        known
+            .faults
+            .iter()
+            .any(|fault| stable_hash(fault.since_ms, fault.key.as_bytes()) == *id)
+    });
     let doubted = lease.doubted.borrow().clone();
     let is_current = |known: &Doubted| now_ms < known.since_ms + DOUBTED_FOR_MS && !doubted.contains(&known.key_hash);
     if ended.is_empty() && doubted.is_empty() && known.doubted.iter().all(is_current) {

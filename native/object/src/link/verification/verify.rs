@@ -6,16 +6,16 @@ use crate::link::coordination::faults::{Skipped, Work};
 use crate::link::coordination::findings::hold_text;
 use crate::link::coordination::records::has_pair;
 use crate::link::decision::compare::Comparison;
-use crate::link::decision::examine::{Examined, examine};
 use crate::link::decision::table::{Action, Purpose};
 use crate::link::import::pairs::{Pair, pairs};
 use crate::link::import::refresh::adopt;
+use crate::link::inspection::examine::{Examined, examine};
+use crate::link::inspection::read_back::{STEP_BYTES, compare_bytes, prove_readable};
 use crate::link::record::difference::{Difference, DifferenceKind};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
 use crate::link::record::step::Progress;
 use crate::link::record::tally::Tally;
-use crate::link::verification::read_back::{STEP_BYTES, compare_bytes, prove_readable};
 use crate::metadata::link_mark::{DAMAGED, LACKS_HEADERS, UPLOADED, is_stub};
 use crate::metadata::without_pairs;
 use bytes::Bytes;
@@ -35,16 +35,6 @@ pub(crate) struct Verifier<'link> {
 
 /// A difference without its key. `is_repaired`: it is to be.
 type Found = Option<Difference>;
-
-fn found(kind: DifferenceKind, reason: &str) -> Difference {
-    Difference {
-        key: String::new(),
-        kind,
-        reason: reason.to_owned(),
-        is_repaired: false,
-        is_damage: false,
-    }
-}
 
 impl<'link> Verifier<'link> {
     /// Compares the whole bucket, without downloads or repairs.
@@ -70,11 +60,8 @@ impl<'link> Verifier<'link> {
                 tally.second_pass_after.get_or_insert_with(|| progress.after.clone());
                 continue;
             }
-            let size = pair
-                .ours
-                .as_ref()
-                .filter(|head| self.reads_data && !is_stub(head))
-                .map_or(0, |head| head.size);
+            let downloaded = pair.ours.as_ref().filter(|head| self.reads_data && !is_stub(head));
+            let size = downloaded.map_or(0, |head| head.size);
             if let Some((last, _)) = keys.last().filter(|_| offset > 0 || bytes + size > STEP_BYTES) {
                 end = Some(page.start.within_page(&String::from_utf8_lossy(<&Bytes>::clone(last))).text());
                 break;
@@ -104,11 +91,8 @@ impl<'link> Verifier<'link> {
         }
         // A repair is the decision to do without the other copies.
         let is_guarded = |head: &Head| link.case(head, page.guards_all && self.purpose == Purpose::Verify).is_guarded();
-        for head in keys
-            .iter()
-            .filter_map(|(_, pair)| pair.ours.as_ref())
-            .filter(|head| !link.is_pending(head))
-        {
+        let ours = keys.iter().filter_map(|(_, pair)| pair.ours.as_ref());
+        for head in ours.filter(|head| !link.is_pending(head)) {
             tally.local += u64::from(is_guarded(head));
             (progress.objects, progress.bytes) = (progress.objects + 1, progress.bytes + head.size);
         }
@@ -138,7 +122,7 @@ impl<'link> Verifier<'link> {
                     // The listing may be older than the delete.
                     Some(_) => link.observe(self.remote, key).await?.is_some(),
                 };
-            return Ok(is_remote_only.then(|| found(DifferenceKind::RemoteOnly, "")));
+            return Ok(is_remote_only.then(|| Difference::new(DifferenceKind::RemoteOnly, "")));
         };
         let listed = pair.theirs.as_ref();
         if link.is_pending(head) || listed.is_none() && link.compare(&link.ours(key, head), None) == Comparison::Expired {
@@ -153,22 +137,14 @@ impl<'link> Verifier<'link> {
             false => self.examine(key, head, listed).await?,
         };
         if difference.is_none() && listed.is_some_and(|listed| listed.is_archived) {
-            return Ok(Some(found(DifferenceKind::Archived, "")));
+            return Ok(Some(Difference::new(DifferenceKind::Archived, "")));
         }
         if difference.is_none() && self.reads_data {
+            let range = offset.min(head.size)..head.size.min(offset + STEP_BYTES);
             let compared = match is_stub(head) {
                 true => prove_readable(link, key, head).await,
                 false if head.size == 0 => Ok(()),
-                false => {
-                    compare_bytes(
-                        link,
-                        self.remote,
-                        (key, head),
-                        offset.min(head.size)..head.size.min(offset + STEP_BYTES),
-                        true,
-                    )
-                    .await
-                }
+                false => compare_bytes(link, self.remote, (key, head), range, true).await,
             };
             difference = match compared {
                 Err(failure) if failure.is_damage && !is_stub(head) => {
@@ -205,7 +181,7 @@ impl<'link> Verifier<'link> {
             (Action::Adopt, _, None) if !link.is_in_listing(self.remote, key).await? => {
                 let reason =
                     "the remote's listing is incomplete. MinIO lists no key below the name of an object: if there is one, rename it";
-                return Ok(Some(found(DifferenceKind::Unlisted, reason)));
+                return Ok(Some(Difference::new(DifferenceKind::Unlisted, reason)));
             }
             _ => {}
         }
@@ -215,13 +191,13 @@ impl<'link> Verifier<'link> {
     fn finding(&self, head: &Head, (comparison, theirs): Examined) -> Found {
         let case = self.link.case(head, false);
         let mut difference = match (comparison, theirs) {
-            (Comparison::Damaged, _) => found(DifferenceKind::Different, "its bytes differ under the same ETag"),
-            (Comparison::HeadersChanged | Comparison::HeadersLost, _) => found(DifferenceKind::Different, "its headers differ"),
-            (_, Some(RemoteObject { size, etag, .. })) => found(
+            (Comparison::Damaged, _) => Difference::new(DifferenceKind::Different, "its bytes differ under the same ETag"),
+            (Comparison::HeadersChanged | Comparison::HeadersLost, _) => Difference::new(DifferenceKind::Different, "its headers differ"),
+            (_, Some(RemoteObject { size, etag, .. })) => Difference::new(
                 DifferenceKind::Different,
                 &format!("the remote has {size} bytes with the ETag {etag}"),
             ),
-            (_, None) => found(DifferenceKind::Missing, ""),
+            (_, None) => Difference::new(DifferenceKind::Missing, ""),
         };
         difference.is_damage = matches!(comparison, Comparison::Damaged | Comparison::HeadersLost);
         match (case.action(self.purpose, comparison), self.purpose != Purpose::Verify) {

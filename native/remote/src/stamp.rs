@@ -1,21 +1,23 @@
 //! The header that names the version of an upload: `LINK-TIME-HASH`. It is ordinary user metadata, which travels with copies and with
 //! rewrites of the object, so it does not prove that the remote has certain bytes.
 
-use crate::link::record::wire::hash;
-use crate::metadata::link_mark::parse_etag;
-use openlake_remote::RemoteObject;
+use crate::bucket::RemoteObject;
+use crate::etag::parse_etag;
+use crate::request::USER_PREFIX;
+use openlake_checksum::stable_hash;
 
-pub(crate) const STAMP: &str = "x-amz-meta-openlake-write";
-pub(crate) const USER_PREFIX: &str = "x-amz-meta-";
+const STAMP: &str = "x-amz-meta-openlake-write";
+/// The limit of S3. An object whose own metadata leaves no room has no stamp, which only costs shortcuts.
+const USER_METADATA_BYTES: usize = 2048;
 
 /// Whether a stored header travels to and from the remote.
-pub(crate) fn travels(name: &str) -> bool {
+pub fn travels(name: &str) -> bool {
     let is_standard = matches!(name, "cache-control" | "expires") || name.starts_with("content-");
     (is_standard || name.starts_with(USER_PREFIX)) && name != STAMP
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Stamp {
+pub struct Stamp {
     pub link: u64,
     /// When the version was written.
     pub time_ms: u64,
@@ -24,8 +26,8 @@ pub(crate) struct Stamp {
 }
 
 fn content_hash<'text>(size: u64, etag: &[u8; 16], headers: impl Iterator<Item = (&'text str, &'text str)>) -> u64 {
-    let add = |sum, (name, value): (&str, &str)| sum ^ hash(hash(0, name.as_bytes()), value.as_bytes());
-    headers.filter(|(name, _)| travels(name)).fold(hash(size, etag), add)
+    let add = |sum, (name, value): (&str, &str)| sum ^ stable_hash(stable_hash(0, name.as_bytes()), value.as_bytes());
+    headers.filter(|(name, _)| travels(name)).fold(stable_hash(size, etag), add)
 }
 
 impl Stamp {
@@ -52,7 +54,17 @@ impl Stamp {
         let untyped = headers().filter(|(name, _)| *name != "content-type");
         [content_hash(size, &etag, headers()), content_hash(size, &etag, untyped)].contains(&self.content)
     }
-    pub fn text(self) -> String {
-        format!("{:016x}-{:012x}-{:016x}", self.link, self.time_ms, self.content)
+    /// The headers of an upload of the stamped object, which has these.
+    pub fn with_headers(self, own: &[(&str, &str)]) -> Vec<(String, String)> {
+        let mut headers: Vec<_> = own.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+        headers.push((
+            STAMP.to_owned(),
+            format!("{:016x}-{:012x}-{:016x}", self.link, self.time_ms, self.content),
+        ));
+        let user = headers.iter().filter(|(name, _)| name.starts_with(USER_PREFIX));
+        if user.map(|(name, value)| name.len() + value.len()).sum::<usize>() > USER_METADATA_BYTES {
+            headers.pop();
+        }
+        headers
     }
 }

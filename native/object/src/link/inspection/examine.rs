@@ -5,18 +5,17 @@ use crate::link::coordination::context::{Context, Link};
 use crate::link::coordination::faults::known_fault;
 use crate::link::decision::compare::Comparison;
 use crate::link::decision::table::{Action, Purpose};
+use crate::link::inspection::read_back::{STEP_BYTES, compare_bytes};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
-use crate::link::record::stamp::Stamp;
-use crate::link::record::wire::hash;
-use crate::link::verification::read_back::{STEP_BYTES, compare_bytes};
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{LinkMark, Residency};
+use crate::metadata::link_mark::{LinkMark, Residency, is_stub};
 use crate::metadata::value_of;
 use crate::set::bucket_view::BucketView;
 use bytes::Bytes;
+use openlake_checksum::stable_hash;
 use openlake_drive::{Head, Kind, LINK_MARK};
-use openlake_remote::{RemoteBucket, RemoteObject};
+use openlake_remote::{RemoteBucket, RemoteObject, Stamp};
 use std::rc::Rc;
 
 pub(crate) type Examined = (Comparison, Option<RemoteObject>);
@@ -33,30 +32,50 @@ pub(crate) async fn examine(
         return Ok((link.compare(&ours, None), None));
     };
     theirs.last_modified_ms = theirs.last_modified_ms.max(listed_ms);
-    let (comparison, stamp) = (link.compare(&ours, Some(&theirs)), Stamp::of(&theirs));
-    let may_be_own = matches!(comparison, Comparison::Older | Comparison::Newer) && stamp.is_some_and(|stamp| stamp.link == link.view.id);
-    ours.was_in_doubt = may_be_own && Health::read(link).await?.doubted.iter().any(|known| known.key_hash == hash(0, key));
+    let mut comparison = link.compare(&ours, Some(&theirs));
+    if !matches!(comparison, Comparison::Older | Comparison::Newer) {
+        return Ok((comparison, Some(theirs)));
+    }
+    if Stamp::of(&theirs).is_some_and(|stamp| stamp.link == link.view.id) {
+        let doubted = Health::read(link).await?.doubted;
+        ours.was_in_doubt = doubted.iter().any(|known| known.key_hash == stable_hash(0, key));
+        comparison = link.compare(&ours, Some(&theirs));
+    }
     // An upload that takes effect twice gets two ETags with SSE-KMS, and so can a copy to a new endpoint. The bytes decide.
-    let is_copy = matches!(comparison, Comparison::Older | Comparison::Newer) && theirs.last_modified_ms < link.binding.moved_ms;
-    let may_be_equal = is_copy || ours.was_in_doubt && stamp == Some(link.stamp(head));
+    let may_be_equal = theirs.last_modified_ms < link.binding.moved_ms || ours.was_in_doubt && link.is_upload_of(head, &theirs);
     if may_be_equal && ours.has_data && head.size == theirs.size && head.size <= STEP_BYTES {
         let metadata = link.marked(&head.metadata, Residency::Clean, &theirs.etag);
-        match Box::pin(compare_bytes(
-            link,
-            remote,
-            (key, &Head { metadata, ..head.clone() }),
-            0..head.size,
-            true,
-        ))
-        .await
-        {
-            Ok(()) => return Ok((Comparison::Touched, Some(theirs))),
+        let adopted = Head { metadata, ..head.clone() };
+        match Box::pin(compare_bytes(link, remote, (key, &adopted), 0..head.size, true)).await {
+            Ok(()) => comparison = Comparison::Touched,
             // A local object that cannot be read must not block the comparison.
             Err(failure) if failure.is_transient() && failure.cause != Cause::Local => return Err(failure),
             Err(_) => {}
         }
     }
-    Ok((link.compare(&ours, Some(&theirs)), Some(theirs)))
+    Ok((comparison, Some(theirs)))
+}
+
+/// The link's next upload ends the emptiness of a remote, but must not end the guard of fetched copies. Returns whether these have one.
+pub(crate) async fn remember_empty_remote(link: &Link, rows: &[(Bytes, Head)]) -> Result<bool, StoreError> {
+    let is_copy = |(_, head): &(Bytes, Head)| !link.is_pending(head) && !is_stub(head) && !link.case(head, false).is_guarded();
+    let has_copy = link.view.mode.uploads() && rows.iter().any(is_copy);
+    if has_copy {
+        Health::update(link, &|health| health.is_wary = true).await?;
+    }
+    Ok(has_copy)
+}
+
+/// Before a round of uploads, after which no import could tell that the remote was empty.
+pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
+    let may_have_copies = link.view.mode.imports() && link.settings.guards_fetched != Some(true);
+    let mut next = (may_have_copies && link.is_remote_empty().await?).then(String::new);
+    while let Some(after) = next {
+        let page = link.page("", &after).await?;
+        let has_copy = remember_empty_remote(link, &page.rows).await?;
+        next = page.end.filter(|_| !has_copy);
+    }
+    Ok(())
 }
 
 /// What becomes of a pending version. One from before the link, or before its endpoint changed, must not replace a newer object.
@@ -76,18 +95,18 @@ pub(crate) async fn before_upload(
         return Ok((Action::Upload, None));
     }
     let remedy = format!("Allow s3:GetObject and s3:ListBucket, or run 'openlake remote link {name} --force'");
-    let theirs = link.observe(remote, key).await.map_err(|failure| match failure.cause {
-        Cause::Rejected => Failure::new(
-            Cause::Rejected,
-            format!("the remote may have a newer object ({}). {remedy}", failure.text),
-        ),
-        _ => failure,
-    })?;
+    let theirs = match link.observe(remote, key).await {
+        Err(failure) if failure.cause == Cause::Rejected => {
+            let text = format!("the remote may have a newer object ({}). {remedy}", failure.text);
+            return Err(Failure::new(Cause::Rejected, text));
+        }
+        theirs => theirs?,
+    };
     let comparison = link.compare(&link.ours(key, head), theirs.as_ref());
     Ok((link.case(head, false).action(Purpose::FirstUpload, comparison), theirs))
 }
 
-/// Tells lifecycle rules whether they may remove an object only here. It reads no bytes, because a backup may be in an archive tier.
+/// Tells lifecycle rules whether they may remove an object only here. It asks for no proof of the bytes, which may be archived.
 /// An error: the remote cannot be asked about any key.
 pub(crate) async fn is_backed_up(context: Rc<Context>, bucket: BucketView, key: Bytes) -> Result<bool, StoreError> {
     let link = context.link_of(bucket).await?;

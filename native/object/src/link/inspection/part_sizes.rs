@@ -14,11 +14,7 @@ pub(crate) async fn part_sizes(link: &Link, key: &[u8], size: u64, count: u16, i
         return Ok(vec![size]);
     }
     let (remote, name) = (link.any_remote().await?, link.settings.remote_key(key)?);
-    let ask = async |number| match link
-        .context
-        .retrying(async || link.counted(remote.part_bytes(name, number)).await)
-        .await
-    {
+    let ask = async |number| match link.ask(async || remote.part_bytes(name, number).await).await {
         // It has just described the object.
         Err(failure) if failure.cause == Cause::Superseded => Err(Failure::new(Cause::Unavailable, failure.text)),
         Err(failure) if failure.cause == Cause::Rejected => {

@@ -1,18 +1,16 @@
 //! Checks fetched bytes against whatever checksum is known (linked-buckets.md, "Fetches and eviction").
 
-use crate::body::byte_span::ByteSpan;
 use crate::body::checksum_kind::ChecksumKind;
 use crate::link::coordination::context::{Context, Link};
-use crate::link::coordination::job::{Outcome, Parts, Task};
-use crate::link::fetch::part_sizes::part_sizes;
+use crate::link::coordination::job::{Outcome, Task};
+use crate::link::inspection::part_sizes::part_sizes;
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::record::wire::hash;
-use crate::metadata::link_mark::{PART_DIGESTS, parse_etag};
+use crate::metadata::link_mark::PART_DIGESTS;
 use crate::metadata::{unhex, value_of};
 use bytes::Bytes;
-use openlake_checksum::{Algorithm, Hasher, base64, hex};
+use openlake_checksum::{Algorithm, Hasher, base64, hex, stable_hash};
 use openlake_drive::Head;
-use openlake_remote::{Call, Content, Fault, RemoteError, RemoteObject};
+use openlake_remote::{Call, Content, Fault, MultipartMd5, Parts, RemoteError, RemoteObject, parse_etag};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
@@ -34,15 +32,8 @@ pub(crate) struct Check {
     /// The first hex digits of the result.
     expected: String,
     hasher: Hasher,
-    composite: Option<Composite>,
-}
-
-/// The MD5 of the MD5s of parts.
-struct Composite {
-    /// Of the parts that follow the present one.
-    sizes: std::vec::IntoIter<u64>,
-    left_bytes: u64,
-    digests: Hasher,
+    /// Takes the place of `hasher`.
+    composite: Option<MultipartMd5>,
 }
 
 /// What a record keeps of the MD5s of its uploaded parts. `None`: one is unknown, or they are too many.
@@ -66,15 +57,14 @@ pub(crate) fn has_checked_parts(head: &Head) -> bool {
 /// The fewest bytes around an offset that can have a checksum: its part, or the whole object.
 pub(crate) fn checked_span(head: &Head, offset: u64) -> Range<u64> {
     let parts = Parts::of(head.size).filter(|_| has_checked_parts(head));
-    let ByteSpan { first, length } = parts.map_or(ByteSpan::whole(head.size), |parts| parts.span(parts.number_at(offset)));
-    first..first + length
+    parts.map_or(0..head.size, |parts| parts.span(parts.number_at(offset)))
 }
 
 impl Check {
     fn new(link: &Link, (key, number): (&[u8], u16), source: &'static str, algorithm: Algorithm, expected: String) -> Check {
         Check {
             context: link.context.clone(),
-            id: hash(hash(link.view.id ^ u64::from(number), key), expected.as_bytes()),
+            id: stable_hash(stable_hash(link.view.id ^ u64::from(number), key), expected.as_bytes()),
             source,
             expected,
             hasher: Hasher::new(algorithm),
@@ -83,14 +73,8 @@ impl Check {
     }
 
     pub fn of_part(link: &Link, key: &[u8], stub: &Head, number: u16) -> Option<Check> {
-        let digest = digest_of_part(stub, number)?;
-        Some(Check::new(
-            link,
-            (key, number),
-            "the MD5 of the uploaded part",
-            Algorithm::Md5,
-            digest.to_owned(),
-        ))
+        let (source, digest) = ("the MD5 of the uploaded part", digest_of_part(stub, number)?);
+        Some(Check::new(link, (key, number), source, Algorithm::Md5, digest.to_owned()))
     }
 
     /// For the `checked_span` that begins at `first`.
@@ -115,16 +99,11 @@ impl Check {
         let derived = link.run_joined(key, Task::Checksum { head, first, end });
         let text = "The object is being checked against its checksum at the remote. Repeat the request later, or warm the object first.";
         let derived = link.coordinator().runtime.timeout(RANGE_WAIT, derived).await;
-        Ok(match derived.map_err(|_| Failure::new(Cause::Throttled, text))?? {
-            Outcome::Checksum { crc } => Some(Check::new(
-                link,
-                (key, 0),
-                "a checked download",
-                Algorithm::Crc64Nvme,
-                format!("{crc:016x}"),
-            )),
-            _ => None,
-        })
+        let Outcome::Checksum { crc } = derived.map_err(|_| Failure::new(Cause::Throttled, text))?? else {
+            return Ok(None);
+        };
+        let (source, expected) = ("a checked download", format!("{crc:016x}"));
+        Ok(Some(Check::new(link, (key, 0), source, Algorithm::Crc64Nvme, expected)))
     }
 
     /// `value`: in base64.
@@ -163,26 +142,16 @@ impl Check {
             return Ok(Some(check));
         }
         let is_suspect = link.context.strikes.has(!check.id);
-        let mut sizes = Box::pin(part_sizes(link, key, stub.size, count, is_suspect)).await?.into_iter();
-        Ok(sizes.next().map(|left_bytes| {
-            let digests = Hasher::new(Algorithm::Md5);
-            let composite = Some(Composite {
-                sizes,
-                left_bytes,
-                digests,
-            });
-            Check { composite, ..check }
-        }))
+        let composite = MultipartMd5::new(Box::pin(part_sizes(link, key, stub.size, count, is_suspect)).await?);
+        Ok(composite.is_some().then_some(Check { composite, ..check }))
     }
 
     /// Whether the bytes were right. Unlike `finish`, it counts no attempt: many responses may have seen the same download.
     pub fn holds(self) -> bool {
-        let mut found = self.hasher.finish();
-        if let Some(mut composite) = self.composite {
-            composite.digests.update(&found);
-            found = composite.digests.finish();
-        }
-        let holds = hex(&found).starts_with(&self.expected);
+        let found = self
+            .composite
+            .map_or_else(|| hex(&self.hasher.finish()), |parts| hex(&parts.finish()));
+        let holds = found.starts_with(&self.expected);
         if !holds {
             // The next check asks for the size of each part.
             self.context.strikes.add(!self.id, self.context.store.coordinator.runtime.now());
@@ -190,20 +159,11 @@ impl Check {
         holds
     }
 
-    pub fn update(&mut self, mut bytes: &[u8]) {
-        while let Some(composite) = &mut self.composite
-            && bytes.len() as u64 > composite.left_bytes
-        {
-            let (last, rest) = bytes.split_at(composite.left_bytes as usize);
-            let mut part = std::mem::replace(&mut self.hasher, Hasher::new(Algorithm::Md5));
-            part.update(last);
-            composite.digests.update(&part.finish());
-            (composite.left_bytes, bytes) = (composite.sizes.next().unwrap_or(u64::MAX), rest);
+    pub fn update(&mut self, bytes: &[u8]) {
+        match &mut self.composite {
+            Some(composite) => composite.update(bytes),
+            None => self.hasher.update(bytes),
         }
-        if let Some(composite) = &mut self.composite {
-            composite.left_bytes -= bytes.len() as u64;
-        }
-        self.hasher.update(bytes);
     }
 
     /// `Unavailable`: another download may have the right bytes.

@@ -1,12 +1,11 @@
 //! Reads a clean object's bytes back from the remote, and compares them with the local ones.
 
-use crate::body::byte_span::ByteSpan;
 use crate::link::coordination::context::Link;
-use crate::link::coordination::job::{Parts, Task};
+use crate::link::coordination::job::Task;
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::has_pair;
 use crate::link::decision::table::Origin;
-use crate::link::fetch::checksum::Check;
+use crate::link::inspection::checksum::Check;
 use crate::link::record::failure::{Cause, Failure};
 use crate::metadata::link_mark::{DAMAGED, is_stub};
 use crate::store::get::{self, Purpose};
@@ -15,7 +14,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_drive::{Ballot, Head};
-use openlake_remote::{Content, RemoteBucket, RemoteObject};
+use openlake_remote::{Content, Parts, RemoteBucket, RemoteObject};
 use std::ops::{Range, RangeInclusive};
 
 /// What is read back of an object that has come from the remote. All of it would double the traffic of a dataset.
@@ -42,11 +41,8 @@ pub(crate) async fn prove_readable(link: &Link, key: &Bytes, head: &Head) -> Res
         return Err(known_damage());
     }
     let is_whole = may_be_upload(link, head) && !is_stub(head) && Parts::of(head.size).is_none();
-    let (remote, range) = (
-        link.remote().await?,
-        0..if is_whole { head.size } else { head.size.min(PROOF_BYTES) },
-    );
-    prove_range(link, &*remote, (key, head), range).await
+    let end = if is_whole { head.size } else { head.size.min(PROOF_BYTES) };
+    prove_range(link, &*link.remote().await?, (key, head), 0..end).await
 }
 
 async fn prove_range(link: &Link, remote: &dyn RemoteBucket, (key, head): (&Bytes, &Head), range: Range<u64>) -> Result<(), Failure> {
@@ -115,8 +111,8 @@ pub(crate) async fn prove_parts(link: &Link, key: &Bytes, head: &Head, numbers: 
 pub(crate) async fn prove_part(link: &Link, key: &Bytes, origin: Ballot, number: u16) -> Result<(), Failure> {
     let head = link.current(key).await?.filter(|head| head.origin == origin);
     let head = head.ok_or_else(Failure::superseded)?;
-    let ByteSpan { first, length } = Parts::of(head.size).ok_or_else(Failure::superseded)?.span(number);
-    let proven = prove_range(link, &*link.remote().await?, (key, &head), first..first + length).await;
+    let range = Parts::of(head.size).ok_or_else(Failure::superseded)?.span(number);
+    let proven = prove_range(link, &*link.remote().await?, (key, &head), range).await;
     if proven.as_ref().is_err_and(|failure| failure.is_damage) {
         link.set_flag((key, &head), DAMAGED, true).await?;
     }
@@ -169,7 +165,7 @@ async fn check_without_local(
 ) -> Result<Option<Check>, Failure> {
     let check = match Parts::of(head.size).map(|parts| (parts, parts.number_at(range.start))) {
         _ if is_stub(head) || range.is_empty() => return Ok(None),
-        Some((parts, number)) if parts.span(number).length == range.end - range.start => Check::of_part(link, key, head, number),
+        Some((parts, number)) if parts.span(number) == *range => Check::of_part(link, key, head, number),
         None if *range == (0..head.size) => Check::of_object(link, key, head, theirs).await?,
         _ => return Ok(None),
     };
