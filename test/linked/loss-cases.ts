@@ -118,7 +118,7 @@ export function lossCases(linked: LinkedCluster): void {
     await pair.run('warm');
     await pair.remote.put({ 0: 'corrected' });
     assert.match(await pair.refused('verify', '--repair'), /InvalidBucketState/);
-    assert.match(await pair.refused('verify'), /1 difference remains\. To delete or replace .* openlake remote sync view\./);
+    assert.match(await pair.refused('verify'), /1 difference remains\. To delete or replace .* openlake remote sync view /);
     await pair.run('sync');
     await pair.run('verify');
     assert.equal(await pair.local.text('0'), 'corrected');
