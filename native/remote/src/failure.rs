@@ -92,6 +92,8 @@ fn fault_of(code: &str, message: &str) -> Option<Fault> {
     let says = |words: &str| message.to_ascii_lowercase().contains(words);
     Some(match code {
         "NoSuchKey" | "NoSuchUpload" => Fault::NotFound,
+        // MinIO answers so for as long as an object is damaged.
+        "SlowDownRead" => Fault::Unavailable,
         code if code.starts_with("SlowDown") || code.contains("Throttling") => Fault::Throttled,
         "InternalError" | "ServiceUnavailable" | "RequestTimeout" | "OperationAborted" => Fault::Unavailable,
         "RequestTimeTooSkewed" | "RequestExpired" | "ExpiredRequest" => Fault::Unavailable,

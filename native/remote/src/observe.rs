@@ -4,6 +4,7 @@
 use crate::bucket::{RemoteBucket, RemoteObject};
 use crate::error::{Fault, RemoteError};
 use crate::etag::split_etag;
+use crate::stamp::without_copied_stamp;
 
 const ATTEMPTS: u32 = 3;
 const PAGE: usize = 1000;
@@ -23,7 +24,7 @@ pub enum Observation {
 pub async fn observe(remote: &dyn RemoteBucket, key: &str) -> Observation {
     let mut contradiction = "the remote lists the key, but answers a HEAD with 404";
     for _ in 0..ATTEMPTS {
-        let described = remote.head(key).await;
+        let described = remote.head(key).await.map(|object| without_copied_stamp(object, key));
         let limit = match &described {
             // A web server gives its maintenance page, of any type, an ETag of another form.
             Ok(object) if split_etag(&object.etag).is_some() => 0,

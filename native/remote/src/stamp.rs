@@ -1,5 +1,5 @@
-//! The header that names the version of an upload: `LINK-TIME-HASH`. It is ordinary user metadata, which travels with copies and with
-//! rewrites of the object, so it does not prove that the remote has certain bytes.
+//! The header that names the version of an upload: `LINK-TIME-HASH-KEY`. It is ordinary user metadata, which travels with copies and with
+//! rewrites of the object, so it does not prove that the remote has certain bytes. Release 0.4.0 neither writes nor reads the key's hash.
 
 use crate::bucket::RemoteObject;
 use crate::etag::parse_etag;
@@ -30,6 +30,17 @@ fn content_hash<'text>(size: u64, etag: &[u8; 16], headers: impl Iterator<Item =
     headers.filter(|(name, _)| travels(name)).fold(stable_hash(size, etag), add)
 }
 
+fn key_field(key: &str) -> String {
+    format!("{:08x}", stable_hash(0, key.as_bytes()) >> 32)
+}
+
+/// A copy of another key's upload is the write of its copier.
+pub(crate) fn without_copied_stamp(mut object: RemoteObject, key: &str) -> RemoteObject {
+    let is_of_key = |text: &str| text.split('-').nth(3).is_none_or(|field| field == key_field(key));
+    object.headers.retain(|(name, text)| name != STAMP || is_of_key(text));
+    object
+}
+
 impl Stamp {
     pub fn new<'text>(
         link: u64,
@@ -55,11 +66,12 @@ impl Stamp {
         [content_hash(size, &etag, headers()), content_hash(size, &etag, untyped)].contains(&self.content)
     }
     /// The headers of an upload of the stamped object, which has these.
-    pub fn with_headers(self, own: &[(&str, &str)]) -> Vec<(String, String)> {
+    pub fn with_headers(self, key: &str, own: &[(&str, &str)]) -> Vec<(String, String)> {
         let mut headers: Vec<_> = own.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let Stamp { link, time_ms, content } = self;
         headers.push((
             STAMP.to_owned(),
-            format!("{:016x}-{:012x}-{:016x}", self.link, self.time_ms, self.content),
+            format!("{link:016x}-{time_ms:012x}-{content:016x}-{}", key_field(key)),
         ));
         let user = headers.iter().filter(|(name, _)| name.starts_with(USER_PREFIX));
         if user.map(|(name, value)| name.len() + value.len()).sum::<usize>() > USER_METADATA_BYTES {

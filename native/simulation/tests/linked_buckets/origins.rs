@@ -251,20 +251,51 @@ fn an_upload_does_not_end_the_hold_of_an_emptied_remote() {
     assert!(scene.attempt(LinkOperation::Sync).is_err());
     assert_eq!(scene.operate(LinkOperation::Evict).objects, 1);
     assert!(scene.has_local(&file(0), 100) && scene.status().state == LinkState::Diverged);
-    scene.link(LinkSettings {
-        guards_fetched: Some(true),
-        ..settings(BUCKET, Mode::WriteBack)
-    });
     assert!(scene.verify(true, false).iter().all(|(.., is_repaired)| *is_repaired));
     scene.await_status("the end of the hold", |status| status.state == LinkState::Synced);
 }
 
 #[test]
-fn an_upload_does_not_hide_that_the_remote_was_empty() {
+fn an_upload_does_not_hide_that_the_remote_was_empty_and_later_copies_follow() {
     let mut scene = warmed(settings(BUCKET, Mode::WriteBack));
     scene.remote.edit(|objects| objects.clear());
     scene.fill(0..1, 100);
     assert!(scene.attempt(LinkOperation::Sync).is_err() && scene.has_local(&file(0), 100));
+    for value in [5, 6] {
+        scene.remote.write("b/latest", value, 10);
+        assert!(scene.attempt(LinkOperation::Sync).is_err());
+        assert_eq!(scene.get("latest"), Ok(Some(value)));
+    }
+
+    let mut scene = Scene::linked(Mode::WriteBack, &[]);
+    scene.fill(0..1, 100);
+    scene.remote.edit(|objects| objects.clear());
+    scene.fill(1..4, 100);
+    assert!(scene.attempt(LinkOperation::Sync).is_err() && scene.has_local("key-0", 0));
+}
+
+#[test]
+fn a_cache_follows_a_remote_that_its_writer_has_filled_again() {
+    let mut scene = warmed(settings(BUCKET, Mode::WriteBack));
+    scene.remote.edit(|objects| objects.clear());
+    assert!(scene.attempt(LinkOperation::Sync).is_err());
+    regenerate(&scene);
+    scene.operate(LinkOperation::Sync);
+    assert_regenerated(&mut scene);
+    assert_eq!(scene.status().state, LinkState::Synced);
+}
+
+#[test]
+fn a_copy_of_an_earlier_upload_to_another_key_is_no_rollback() {
+    let mut scene = Scene::linked(Mode::Backup, &[]);
+    scene.fill(0..1, 100);
+    scene.cluster.run_for(seconds(2));
+    scene.fill(1..2, 100);
+    scene.cluster.run_for(seconds(2));
+    let (mut copy, now_ms) = (scene.remote.objects()["b/key-0"].clone(), scene.remote.now_ms());
+    copy.modified_ms = now_ms;
+    scene.remote.edit(|objects| objects.insert("b/key-1".to_owned(), copy));
+    assert_eq!(scene.verify(true, false), [("key-1".to_owned(), Different, false)]);
 }
 
 #[test]

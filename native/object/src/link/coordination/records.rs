@@ -129,8 +129,8 @@ impl Link {
     pub fn is_same_object(&self, one: &Head, other: &Head) -> bool {
         one.kind == other.kind && (one.origin == other.origin || one.kind == Kind::Data && self.stamp(one) == self.stamp(other))
     }
-    pub fn headers_to_send(&self, head: &Head) -> Vec<(String, String)> {
-        self.stamp(head).with_headers(&headers_of(head))
+    pub fn headers_to_send(&self, key: &str, head: &Head) -> Vec<(String, String)> {
+        self.stamp(head).with_headers(key, &headers_of(head))
     }
 
     /// Notes that the remote has just stored this version under `etag`, unless the key has another one by now. `digests`: of its parts.

@@ -8,7 +8,7 @@ pub enum Origin {
     Uploaded,
     /// Release 0.3.0 did not note that.
     Unknown,
-    /// Its data was fetched from a store that the link no longer uses.
+    /// Its data was fetched from a store that the link no longer uses, or that was emptied since.
     FormerEndpoint,
     Fetched,
 }
@@ -20,7 +20,7 @@ pub struct Case {
     pub has_data: bool,
     pub uploads: bool,
     pub guards_fetched: bool,
-    /// The remote is empty, or the link is wary of it.
+    /// The remote is empty, or a read cannot tell.
     pub guards_all: bool,
 }
 

@@ -12,7 +12,6 @@ use crate::link::inspection::read_back::{
 };
 use crate::link::record::difference::Difference;
 use crate::link::record::failure::{Cause, Failure};
-use crate::link::record::health::Health;
 use crate::link::record::step::Progress;
 use crate::list::page::{Listing, Walk, walk};
 use crate::list::set_cursor::after;
@@ -110,7 +109,7 @@ pub(crate) async fn evict_all(link: &Link, victims: &[Victim], skipped: &Skipped
     // Nothing gives way unless the link's own store answers.
     let has_objects = victims.iter().any(|victim| victim.head.is_some());
     let is_empty = async || link.remote().await.and(link.is_remote_empty().await);
-    let guards_all = has_objects && (link.context.retrying(is_empty).await? || Health::read(link).await?.is_wary);
+    let guards_all = has_objects && link.context.retrying(is_empty).await?;
     let evict = async |victim: &Victim| {
         let evicted = Box::pin(victim.evict(link, guards_all)).await;
         skipped.sift(&victim.key, victim.head.as_deref(), evicted).await

@@ -3,9 +3,7 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::Skipped;
 use crate::link::import::position::Position;
-use crate::link::inspection::examine::remember_empty_remote;
 use crate::link::record::failure::Failure;
-use crate::link::record::health::Health;
 use bytes::Bytes;
 use openlake_drive::Head;
 use openlake_remote::{RemoteBucket, RemoteObject};
@@ -21,7 +19,7 @@ pub(crate) struct Pair {
 pub(crate) struct Pairs {
     pub keys: BTreeMap<Bytes, Pair>,
     pub start: Position,
-    /// Every local copy counts as guarded: the remote is empty, or the link is wary of it.
+    /// Every local copy counts as guarded, because the remote is empty.
     pub guards_all: bool,
     /// The text of the next position; `None`: this is the last page.
     pub end: Option<String>,
@@ -38,11 +36,7 @@ pub(crate) async fn pairs(
     let mut start = Position::parse(after);
     let mut ours = link.page(prefix, &start.after).await?;
     let theirs = start.list(link, remote, prefix).await?;
-    let is_remote_empty = theirs.objects.is_empty() && !ours.rows.is_empty() && link.is_remote_empty().await?;
-    if is_remote_empty {
-        remember_empty_remote(link, &ours.rows).await?;
-    }
-    let guards_all = is_remote_empty || link.view.mode.imports() && Health::read(link).await?.is_wary;
+    let guards_all = theirs.objects.is_empty() && !ours.rows.is_empty() && link.is_remote_empty().await?;
     let their_keys = theirs.objects.iter().map(|listed| &listed.key);
     let their_end = their_keys.clone().max().filter(|_| theirs.is_truncated).cloned();
     start.is_unsorted |= !std::iter::once(start.page_after())

@@ -9,7 +9,7 @@ use crate::link::inspection::read_back::{STEP_BYTES, compare_bytes};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
 use crate::metadata::info::last_modified_ms;
-use crate::metadata::link_mark::{LinkMark, Residency, is_stub};
+use crate::metadata::link_mark::{LinkMark, Residency};
 use crate::metadata::value_of;
 use crate::set::bucket_view::BucketView;
 use bytes::Bytes;
@@ -54,28 +54,6 @@ pub(crate) async fn examine(
         }
     }
     Ok((comparison, Some(theirs)))
-}
-
-/// The link's next upload ends the emptiness of a remote, but must not end the guard of fetched copies. Returns whether these have one.
-pub(crate) async fn remember_empty_remote(link: &Link, rows: &[(Bytes, Head)]) -> Result<bool, StoreError> {
-    let is_copy = |(_, head): &(Bytes, Head)| !link.is_pending(head) && !is_stub(head) && !link.case(head, false).is_guarded();
-    let has_copy = link.view.mode.uploads() && rows.iter().any(is_copy);
-    if has_copy {
-        Health::update(link, &|health| health.is_wary = true).await?;
-    }
-    Ok(has_copy)
-}
-
-/// Before a round of uploads, after which no import could tell that the remote was empty.
-pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
-    let may_have_copies = link.view.mode.imports() && link.settings.guards_fetched != Some(true);
-    let mut next = (may_have_copies && link.is_remote_empty().await?).then(String::new);
-    while let Some(after) = next {
-        let page = link.page("", &after).await?;
-        let has_copy = remember_empty_remote(link, &page.rows).await?;
-        next = page.end.filter(|_| !has_copy);
-    }
-    Ok(())
 }
 
 /// What becomes of a pending version. One from before the link, or before its endpoint changed, must not replace a newer object.

@@ -38,7 +38,7 @@ pub(crate) struct Binding {
     pub endpoint: String,
     /// A version from before this time is not sent over a newer object. 0: all are.
     pub compare_before_ms: u64,
-    /// When the endpoint last changed, or 0.
+    /// When the endpoint last changed or an upload found it emptied, or 0. The local copies from before are guarded.
     pub moved_ms: u64,
 }
 

@@ -3,13 +3,13 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::job::Outcome;
 use crate::link::coordination::lease::Lease;
-use crate::link::inspection::examine::check_for_empty_remote;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::state::KeyNote;
 use crate::link::upload::failed::Failed;
 use crate::link::upload::plan::{Folders, Plan, Unknown, Versions, folder_of};
 use crate::link::upload::send::{Sender, abort_uploads};
 use crate::link::upload::stuck::{MAX_WAITS, Stuck, Wait};
+use crate::link::verification::audit::check_for_empty_remote;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::version_id::is_restored;
 use crate::write::copy_version::is_inline;

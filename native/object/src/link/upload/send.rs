@@ -161,7 +161,7 @@ impl Sender<'_> {
                 .until(self.lease.not_after_ms(), link.mark_clean(key, listed, &etag, None))
                 .await;
         }
-        let headers = link.headers_to_send(listed);
+        let headers = link.headers_to_send(name, listed);
         let create = async |_| link.counted(remote.create_upload(name, &headers)).await;
         let upload = self.attempts(Retries::Few, 0, None, create).await?;
         let note = KeyNote::new(name.as_bytes(), &upload);

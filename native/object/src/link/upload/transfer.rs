@@ -106,7 +106,7 @@ impl Link {
     pub async fn upload_version(&self, key: &Bytes, operation: &Rc<Operation>, located: Located) -> Result<Outcome, Failure> {
         let head = located.head.clone();
         let (name, remote) = (self.check_uploadable(key, &head)?, self.remote().await?);
-        let headers = self.headers_to_send(&head);
+        let headers = self.headers_to_send(name, &head);
         let put = async |payload: Payload<'_>| {
             let Payload { length, md5, content } = payload;
             self.counted(remote.put(name, &headers, Payload { length, md5, content })).await

@@ -8,7 +8,7 @@ use crate::link::inspection::read_back::prove_readable;
 use crate::link::record::difference::{Difference, DifferenceKind};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::{Doubted, Health, KeyFault, Verification};
-use crate::link::record::settings::setting_name;
+use crate::link::record::settings::{Binding, setting_name};
 use crate::link::record::step::{LinkOperation, Progress};
 use crate::link::record::tally::Tally;
 use crate::link::verification::verify::{Verifier, note_result};
@@ -98,7 +98,11 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
     let Err(suspension) = link.check_endpoint(&*remote) else {
         // A link of 0.3.0 has not recorded it.
         if link.binding.endpoint.is_empty() {
-            let _ = rebind(link, remote.endpoint(), link.binding.compare_before_ms).await;
+            let _ = rebind(
+                link,
+                &link.binding.with_endpoint(remote.endpoint(), link.binding.compare_before_ms, 0),
+            )
+            .await;
         }
         return Ok(());
     };
@@ -122,17 +126,36 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
             return Err(Failure { text, ..suspension });
         }
         if is_done {
-            return rebind(link, remote.endpoint(), link.coordinator().wall_ms()).await;
+            let now_ms = link.coordinator().wall_ms();
+            return rebind(link, &link.binding.with_endpoint(remote.endpoint(), now_ms, now_ms)).await;
         }
     }
 }
 
-/// Records the remote's endpoint, unless the link's options have changed meanwhile.
-async fn rebind(link: &Link, endpoint: &str, compare_before_ms: u64) -> Result<(), Failure> {
-    let (now_ms, etag, buckets) = (link.coordinator().wall_ms(), link.setting_etag, &link.store().buckets);
-    let text = link
-        .settings
-        .encode(&link.binding.with_endpoint(endpoint, compare_before_ms, now_ms));
+/// Before a round of uploads, after which no import could tell that the remote was empty. An emptied remote counts as another store.
+pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
+    let mut next = (link.view.mode.imports() && link.is_remote_empty().await?).then(String::new);
+    while let Some(after) = next {
+        let page = link.page("", &after).await?;
+        let heads = page.rows.iter().map(|(_, head)| head);
+        let lost: Vec<_> = heads
+            .filter(|head| !link.is_pending(head) && link.case(head, true).is_guarded())
+            .collect();
+        if !lost.is_empty() {
+            Health::update(link, &|health| health.is_wary = true).await?;
+        }
+        if lost.iter().any(|head| !link.case(head, false).is_guarded()) {
+            let (known, moved_ms) = (link.binding.clone(), link.coordinator().wall_ms());
+            return rebind(link, &Binding { moved_ms, ..known }).await;
+        }
+        next = page.end;
+    }
+    Ok(())
+}
+
+/// Fails if the link's options have changed meanwhile.
+async fn rebind(link: &Link, binding: &Binding) -> Result<(), Failure> {
+    let (text, etag, buckets) = (link.settings.encode(binding), link.setting_etag, &link.store().buckets);
     let (name, unchanged) = (setting_name(link.view.id), Condition::Matches { etag, parts: 0 });
     Ok(Box::pin(settings::write(buckets, &link.name, &name, Some(text.into()), &unchanged)).await?)
 }
