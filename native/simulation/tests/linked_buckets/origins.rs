@@ -3,9 +3,10 @@
 use super::scene::{BUCKET, PART_BYTES, Scene, refusal, seconds};
 use openlake_object::DifferenceKind::{Different, Missing};
 use openlake_object::{LinkOperation, LinkSettings, LinkState, Mode};
+use openlake_remote::Fault;
 use openlake_simulation::linked::client::settings;
 use openlake_simulation::random::Random;
-use openlake_simulation::remote::{Operation, Profile};
+use openlake_simulation::remote::{Fate, Operation, Profile};
 
 const FILES: u64 = 24;
 
@@ -270,6 +271,13 @@ fn an_upload_does_not_hide_that_the_remote_was_empty_and_later_copies_follow() {
     let mut scene = Scene::linked(Mode::WriteBack, &[]);
     scene.fill(0..1, 100);
     scene.remote.edit(|objects| objects.clear());
+    let mut failing_lists = 0..5;
+    scene.remote.set_rule(
+        move |request| match request.operation == Operation::List && failing_lists.next().is_some() {
+            true => Fate::Refused(Fault::Unavailable),
+            false => Fate::Answered,
+        },
+    );
     scene.fill(1..4, 100);
     assert!(scene.attempt(LinkOperation::Sync).is_err() && scene.has_local("key-0", 0));
 }

@@ -70,7 +70,7 @@ pub(crate) fn hold_text(link: &Link, prefix: &str, tally: &Tally) -> String {
     };
     let fetched = match link.settings.guards_fetched {
         Some(true) => "",
-        _ => " (for fetched copies too, first link with --guard All)",
+        _ => " (fetched copies only if they are guarded, as with --guard All)",
     };
     let keep = match link.view.mode.uploads() {
         true => format!("run 'openlake remote verify {name} --repair' to upload them again{forced}{fetched}"),

@@ -134,7 +134,8 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
 
 /// Before a round of uploads, after which no import could tell that the remote was empty. An emptied remote counts as another store.
 pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
-    let mut next = (link.view.mode.imports() && link.is_remote_empty().await?).then(String::new);
+    let is_empty = async || link.is_remote_empty().await;
+    let mut next = (link.view.mode.imports() && link.context.retrying(is_empty).await?).then(String::new);
     while let Some(after) = next {
         let page = link.page("", &after).await?;
         let heads = page.rows.iter().map(|(_, head)| head);
