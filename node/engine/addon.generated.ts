@@ -790,6 +790,8 @@ export type RawCompletion = {
   readonly message?: string | undefined;
   /** On failure: the delete marker that was found instead of an object. */
   readonly marker?: RawMarker | undefined;
+  /** On failure: the erasure set that lacked a quorum. */
+  readonly unavailableSet?: number | undefined;
   readonly flag?: boolean | undefined;
   readonly clusterVersion?: number | undefined;
   /** In decimal digits. */

@@ -58,7 +58,9 @@ export class Calls {
       if (waiting === undefined) continue;
       this.#waiting.delete(completion.id);
       if (typeof completion.code === 'string') {
-        waiting.reject(new EngineError(completion.code as EngineErrorCode, completion.message ?? '', completion.marker));
+        waiting.reject(
+          new EngineError(completion.code as EngineErrorCode, completion.message ?? '', completion.marker, completion.unavailableSet),
+        );
       } else {
         waiting.resolve(completion);
       }

@@ -54,13 +54,16 @@ export class EngineError extends Error {
   readonly text: string;
   /** The delete marker that was found instead of an object. */
   readonly marker: DeleteMarker | undefined;
+  /** The erasure set that lacked a quorum. */
+  readonly unavailableSet: number | undefined;
 
-  constructor(code: EngineErrorCode, text: string, marker?: DeleteMarker) {
+  constructor(code: EngineErrorCode, text: string, marker?: DeleteMarker, unavailableSet?: number) {
     super(text === '' ? code : text);
     this.name = 'EngineError';
     this.code = code;
     this.text = text;
     this.marker = marker;
+    this.unavailableSet = unavailableSet;
   }
 }
 

@@ -189,8 +189,9 @@ export function toS3Error(error: unknown): S3Error | undefined {
   if (error instanceof S3Error) return error;
   if (error instanceof XmlError) return new S3Error(error.code, error.message);
   if (!(error instanceof EngineError)) return undefined;
-  const { code, text, marker } = error;
+  const { code, text, marker, unavailableSet } = error;
   const message = text === '' ? undefined : text;
+  if (unavailableSet !== undefined) return new S3Error(code, message, { UnavailableSet: String(unavailableSet) });
   if (marker === undefined) return new S3Error(code, message);
   const headers = { 'x-amz-delete-marker': 'true', 'x-amz-version-id': marker.version };
   if (code !== 'MethodNotAllowed') return new S3Error(code, message, {}, headers);

@@ -30,6 +30,8 @@ pub struct RawCompletion {
     pub message: Option<String>,
     /// On failure: the delete marker that was found instead of an object.
     pub marker: Option<RawMarker>,
+    /// On failure: the erasure set that lacked a quorum.
+    pub unavailable_set: Option<u32>,
     pub flag: Option<bool>,
     pub cluster_version: Option<u8>,
     /// In decimal digits.
@@ -154,6 +156,7 @@ fn completion_object(completed: Completed) -> RawCompletion {
         Err(failure) => {
             raw.code = Some(failure.code.to_owned());
             raw.message = Some(failure.message);
+            raw.unavailable_set = failure.unavailable_set;
             raw.marker = failure.marker.map(|marker| RawMarker {
                 version: marker.version,
                 last_modified_ms: marker.last_modified_ms as f64,

@@ -84,6 +84,7 @@ pub struct Failure {
     pub message: String,
     /// The delete marker that was found instead of an object.
     pub marker: Option<DeleteMarker>,
+    pub unavailable_set: Option<u32>,
 }
 
 impl Failure {
@@ -92,6 +93,7 @@ impl Failure {
             code,
             message,
             marker: None,
+            unavailable_set: None,
         }
     }
 }
@@ -102,8 +104,14 @@ impl From<StoreError> for Failure {
             StoreError::Deleted(marker) | StoreError::IsDeleteMarker(marker) => Some(marker.clone()),
             _ => None,
         };
+        let unavailable_set = error.unavailable_set();
         let (code, message) = openlake_http::describe(error);
-        Failure { code, message, marker }
+        Failure {
+            code,
+            message,
+            marker,
+            unavailable_set,
+        }
     }
 }
 

@@ -11,6 +11,8 @@ pub struct ErrorDocument {
     pub detail: Option<String>,
     /// The bucket's region, if the request was signed for another one.
     pub region: Option<String>,
+    /// The erasure set of OpenLake that lacked a quorum.
+    pub unavailable_set: Option<u32>,
 }
 
 impl ErrorDocument {
@@ -23,6 +25,7 @@ impl ErrorDocument {
                 message: text("Message"),
                 detail: text("Detail"),
                 region: text("Region"),
+                unavailable_set: child(root, "UnavailableSet").and_then(|set| set.parse().ok()),
             })
         };
         // A message may quote a key in any encoding.

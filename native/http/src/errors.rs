@@ -230,7 +230,7 @@ impl From<StoreError> for Failure {
             StoreError::InvalidRange { size } => vec![("ActualObjectSize", size.to_string())],
             StoreError::Body(body) => std::mem::take(&mut body.elements),
             StoreError::IsDeleteMarker(_) => vec![("ResourceType", "DeleteMarker".to_owned())],
-            _ => Vec::new(),
+            other => Vec::from_iter(other.unavailable_set().map(|set| ("UnavailableSet", set.to_string()))),
         };
         let headers = match &error {
             StoreError::InvalidRange { size } => vec![("content-range", format!("bytes */{size}"))],

@@ -86,6 +86,17 @@ impl StoreError {
     pub(crate) fn invalid_state(message: impl Into<String>) -> StoreError {
         StoreError::Body(BodyError::new("InvalidBucketState", message))
     }
+    /// The text of an outage of one erasure set.
+    pub(crate) fn text_for_set(set: u32, what: &str) -> String {
+        format!("set {set}: {what}")
+    }
+    /// The set of an outage whose text is from `text_for_set`. Clients get it as a field, so that they do not depend on the wording.
+    pub fn unavailable_set(&self) -> Option<u32> {
+        let (StoreError::Unavailable(text) | StoreError::Unknown(text)) = self else {
+            return None;
+        };
+        text.strip_prefix("set ")?.split_once(": ")?.0.parse().ok()
+    }
     /// Whether too few drives answered.
     pub(crate) fn is_outage(&self) -> bool {
         matches!(self, StoreError::Unavailable(_) | StoreError::Unknown(_))

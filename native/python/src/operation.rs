@@ -14,6 +14,9 @@ pub(crate) fn exception<'py>(py: Python<'py>, error: &Error) -> PyResult<Bound<'
     };
     let errors = py.import("openlake._errors")?;
     let exception = errors.call_method1(constructor, (error.message.as_str(), error.code.as_str()))?;
+    if error.status != 0 {
+        exception.setattr("http_status", error.status)?;
+    }
     if let Some(set) = error.unavailable_set {
         exception.setattr("unavailable_set", set)?;
     }

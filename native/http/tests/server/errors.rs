@@ -78,6 +78,8 @@ fn every_error_of_the_store_has_one_code_and_text_for_all_operations() {
                 assert_eq!(answer.error(), (status, code.to_owned()), "{name}");
                 let document = answer.text();
                 assert!(document.contains(&message) && document.contains(&detail), "{document}");
+                let names_set = document.contains("<UnavailableSet>3</UnavailableSet>");
+                assert_eq!(names_set, matches!(name, "Unavailable" | "Unknown"), "{document}");
                 assert_eq!(answer.header("retry-after"), (status == 503).then_some("1"));
             }
         }

@@ -1,5 +1,6 @@
 //! Why slots did not answer, or may lack what they were asked for.
 
+use crate::error::StoreError;
 use crate::set::destination::Destination;
 use openlake_drive::Answer;
 use openlake_peer::CallError;
@@ -43,7 +44,7 @@ impl Silences {
     /// The message of an error: `what` was tried, and these slots failed.
     pub fn explain(&self, destination: &Destination, what: &str) -> String {
         let set = destination.set();
-        let mut text = format!("set {}: {what}", set.id);
+        let mut text = StoreError::text_for_set(set.id, what);
         for (slot, reason) in self.0.borrow().iter() {
             let slot = destination.target.slot(*slot);
             let node = set.slots.get(usize::from(slot)).map_or(0, |place| place.node);
