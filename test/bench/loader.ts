@@ -13,13 +13,14 @@ import { cancellation, exitCodeOf } from './processes.ts';
 const HELP = `Usage: npm run bench:loader -- [options] [WORKLOAD ...]
 
 Runs four nodes (2 + 2) on one CPU and the client on another. Each measurement is a new process, and includes creating the
-client, but not imports or verification. Needs up to 12 GiB in TMPDIR. Exits with 1 if a step fails or returns wrong bytes.
+client, but not imports or verification. Needs up to 20 GiB in TMPDIR. Exits with 1 if a step fails or returns wrong bytes.
 
 Workloads (default: all)
   model        load one safetensors file into CPU tensors; stream it within a memory bound
   checkpoint   save and load a distributed checkpoint of half the model's size
   samples      list a prefix and read its objects of 100 KiB
   files        write and read a file object, with obstore and s3fs; copy a folder, with s5cmd
+  download     cp and s5cmd: four files of the model's size; as many files as samples, of 100 KiB and of 4 KiB
   get          server CPU for a large GET over each transport, compared with four MinIO servers, which read from the page cache
 
 Libraries, at their defaults except for the endpoint, path-style addressing and the following

@@ -6,9 +6,11 @@ import re
 import threading
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from urllib.parse import unquote, urlsplit
+from posixpath import dirname
+from urllib.parse import parse_qs, unquote, urlsplit
 
 LFS_SUFFIXES = (".safetensors", ".bin", ".parquet")
+PAGE_ENTRIES = 4
 
 
 @dataclass
@@ -24,11 +26,11 @@ class Download:
 
 
 class Hub:
-    """One repository, such as "datasets/owner/name". `before` may change a download."""
+    """One repository, such as "datasets/owner/name". `before` may change a download, and `on_request` gets each path."""
 
     def __init__(self, repository):
         self.repository, self.commits, self.revisions, self.downloads = repository, {}, {}, []
-        self.before = self.after_resolving = lambda *download: None
+        self.before = self.after_resolving = self.on_request = lambda *download: None
         self.servers = [ThreadingHTTPServer(("127.0.0.1", 0), Handler) for _ in range(2)]
         self.url, self.cdn_url = (f"http://127.0.0.1:{server.server_port}" for server in self.servers)
         for server in self.servers:
@@ -66,6 +68,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self):
         hub, (_, _, path, query, _) = self.server.hub, urlsplit(self.path)
+        hub.on_request(path)
         api = "/api/" + (hub.repository if hub.repository.count("/") == 2 else f"models/{hub.repository}")
         if found := re.fullmatch(f"{api}(?:/revision/([^/]+))?", path):
             if commit := hub.revisions.get(unquote(found[1] or "main")):
@@ -79,7 +82,11 @@ class Handler(BaseHTTPRequestHandler):
             ]
             if not names:
                 return self.reply(404, headers={"X-Error-Code": "EntryNotFound"})
-            return self.reply(200, json.dumps([entry(name, files[name]) for name in names]).encode())
+            folders = [{"type": "directory", "path": name, "size": 0, "oid": "0" * 40} for name in sorted({*map(dirname, names)} - {""})]
+            start = int(parse_qs(query).get("cursor", [0])[0])
+            rest = [*folders, *(entry(name, files[name]) for name in names)][start:]
+            link = f'<{hub.url}{path}?{query.partition("&cursor")[0]}&cursor={start + PAGE_ENTRIES}>; rel="next"'
+            return self.reply(200, json.dumps(rest[:PAGE_ENTRIES]).encode(), {"Link": link} if len(rest) > PAGE_ENTRIES else {})
         if found := re.fullmatch(f"/{hub.repository}/resolve/([^/]+)/(.+)", path):
             if path.endswith(LFS_SUFFIXES) and self.server is hub.servers[0]:
                 return self.reply(302, headers={"Location": hub.cdn_url + path})

@@ -2,8 +2,9 @@
 import { join } from 'node:path';
 import { s5cmdPath } from '../../provision/bench-peer.mjs';
 import { loaderPython, s3fsPython } from '../../provision/loader-bench.mjs';
+import { pythonFolder } from '../../provision/python-clients.mjs';
 import { packageFolder } from '../../provision/python-package.mjs';
-import { DEFAULT_BUCKET } from '../loads.ts';
+import { DEFAULT_BUCKET, MIB } from '../loads.ts';
 import { generate, runClient, type Store, settle } from '../measure.ts';
 import { median } from '../median.ts';
 import { startMinio, startOpenLake } from '../stores.ts';
@@ -24,6 +25,7 @@ type Entrant = { readonly name: string; readonly library: string; readonly trans
 
 const DRIVER = join(import.meta.dirname, 'driver.py');
 const FILES_DRIVER = join(import.meta.dirname, 'files.py');
+const DOWNLOADS_DRIVER = join(import.meta.dirname, 'downloads.py');
 const STEP_LIMIT_SECONDS = 900;
 const READ_AHEAD_MIB = 128;
 /** Of the model in workloads.py. */
@@ -33,6 +35,11 @@ const PEERS = ['s3torchconnector', 'boto3'];
 /** Half the model, in whole layers of 64 MiB: the drives hold one checkpoint of each library, and those that were replaced. */
 function checkpointMib({ modelMib }: Settings): number {
   return Math.ceil(modelMib / 128) * 64;
+}
+
+function driverOf(library: string, action: string): readonly string[] {
+  if (/^(fill|download) /.test(action)) return [join(pythonFolder, 'bin', 'python'), DOWNLOADS_DRIVER];
+  return [library === 's3fs' ? s3fsPython : loaderPython, /_(file|folder)$/.test(action) ? FILES_DRIVER : DRIVER];
 }
 
 /** Runs one step in a new process, once the store has finished its background work. */
@@ -51,8 +58,7 @@ async function drive(settings: Settings, { library, transport, store }: Entrant,
     TMPDIR: folder,
   };
   await settle(store, 5000);
-  const command = [library === 's3fs' ? s3fsPython : loaderPython, /_(file|folder)$/.test(action) ? FILES_DRIVER : DRIVER];
-  const output = await runClient({ ...store, env }, [...command, JSON.stringify(step)], STEP_LIMIT_SECONDS);
+  const output = await runClient({ ...store, env }, [...driverOf(library, action), JSON.stringify(step)], STEP_LIMIT_SECONDS);
   return JSON.parse(output.trim().split('\n').at(-1) ?? '') as Times;
 }
 
@@ -134,6 +140,23 @@ async function files(settings: Settings): Promise<readonly Comparison[]> {
   ];
 }
 
+async function downloads(settings: Settings): Promise<readonly Comparison[]> {
+  const { modelMib, samples } = settings;
+  const shapes = new Map([
+    [`4 files of ${modelMib} MiB`, `4x${modelMib * MIB}`],
+    [`${samples} files of 100 KiB`, `${samples}x${100 * 1024}`],
+    [`${samples} files of 4 KiB`, `${samples}x${4 * 1024}`],
+  ]);
+  await using store = await startOpenLake(settings.folder, FOUR_NODES);
+  const comparisons: Comparison[] = [];
+  for (const [what, shape] of shapes) {
+    await prepare(settings, store, `fill ${shape}`);
+    const [contenders = []] = await measure(settings, libraries(settings, store, ['s5cmd']), [`download ${shape}`]);
+    comparisons.push({ title: `Download ${what} with cp, including the start of the command`, contenders });
+  }
+  return comparisons;
+}
+
 async function largeGet(settings: Settings): Promise<readonly Comparison[]> {
   await using stack = new AsyncDisposableStack();
   const store = stack.use(await startOpenLake(settings.folder, FOUR_NODES));
@@ -155,5 +178,6 @@ export const WORKLOADS: ReadonlyMap<string, (settings: Settings) => Promise<read
   ['checkpoint', checkpoint],
   ['samples', dataset],
   ['files', files],
+  ['download', downloads],
   ['get', largeGet],
 ]);

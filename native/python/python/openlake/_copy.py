@@ -178,7 +178,7 @@ class _Copy:
 
         if len(files) > 1 and not self._target.is_bucket and not self._is_dry_run and is_url(files[0].source):
             urls = [file.source for file in files if is_needed(file)]
-            self._fetched = dict(zip(urls, self._client.get_many(urls, return_exceptions=True), strict=True))
+            self._fetched.update(zip(urls, self._client.get_many(urls, return_exceptions=True), strict=True))
 
     def _write(self, file: File) -> None:
         target = self._target

@@ -8,7 +8,6 @@ import os
 import select
 import stat
 import time
-from collections import deque
 from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import Protocol
 
@@ -19,7 +18,7 @@ from ._local_io import Output, local_path, open_output, open_source, replacing, 
 from ._object_info import ObjectInfo
 from ._reader import read_range
 from ._requests import Link, find_link
-from ._threads import Workers, check_cancellation, result_of
+from ._threads import check_cancellation, in_order, spare
 from ._writer import ObjectWriter
 
 __all__ = ["local_path", "replacing"]
@@ -85,6 +84,12 @@ def write_file(source: io.FileIO, write: Callable[[memoryview], object], progres
     _require_same_bytes(source, before, count, crc64)
 
 
+def content_type_of(name: str) -> str | None:
+    import mimetypes
+
+    return mimetypes.guess_type(name)[0]
+
+
 def upload_file(
     engine: Callable[[], Engine], path: str, url: str, progress: Progress | None, headers: Mapping[str, str] | None = None
 ) -> ObjectInfo:
@@ -96,27 +101,18 @@ def upload_file(
 
 def _chunks_of(engine: Callable[[], Engine], info: ObjectInfo, file: Output | None) -> Generator[memoryview, None, None]:
     """Each view is valid until the next, and is in `file` already. Buffers take turns, because new memory costs more than its transfer."""
+    starts, unused = range(0, info.size, _CHUNK_BYTES), getattr(spare, "buffers", [])
+    # Unlike a bytearray a mapping is untouched, so the extension module can ask for huge pages.
+    buffers = [unused.pop() if unused else memoryview(mmap.mmap(-1, _CHUNK_BYTES, mmap.MAP_PRIVATE)) for _ in starts[:_CHUNKS]]
 
-    def read(start: int, buffer: memoryview) -> memoryview:
-        read_range(engine(), info, start, chunk := buffer[: info.size - start])
+    def read(start: int) -> memoryview:
+        read_range(engine(), info, start, chunk := buffers[start // _CHUNK_BYTES % _CHUNKS][: info.size - start])
         if file is not None:
             file.write(chunk, start)
         return chunk
 
-    def allocate(start: int) -> memoryview:
-        # Unlike a bytearray it is untouched, so the extension module can ask for huge pages.
-        return memoryview(mmap.mmap(-1, min(_CHUNK_BYTES, info.size - start), mmap.MAP_PRIVATE))
-
-    starts, workers = iter(range(0, info.size, _CHUNK_BYTES)), Workers(_CHUNKS)
-    try:
-        pending = deque(workers.submit(read, start, allocate(start)) for start in itertools.islice(starts, _CHUNKS))
-        while pending:
-            yield (chunk := result_of(pending.popleft()))
-            check_cancellation()
-            if (start := next(starts, None)) is not None:
-                pending.append(workers.submit(read, start, chunk))
-    finally:
-        workers.cancel()
+    yield from in_order(read, starts, _CHUNKS)
+    unused += buffers
 
 
 def _may_be_fetched(engine: Engine, info: ObjectInfo, link_of: LinkFinder) -> bool:

@@ -135,9 +135,10 @@ def _inherit_permissions(descriptor: int, replaced: os.stat_result) -> None:
 @contextlib.contextmanager
 def open_output(path: str, follows_link: bool = True, before_replacing: Callable[[], object] | None = None) -> Iterator[Output]:
     """A file takes the place of `path` if the block succeeds. A name that came from a key must not follow a symbolic link."""
-    if os.path.isdir(path):
+    replaced = _status(path, False)
+    if replaced is not None and os.path.isdir(path):
         raise IsADirectoryError(f"{path} is a directory, expected the path of a file")
-    if is_stream(path, follows_link):
+    if (follows_link or replaced is not None) and is_stream(path, follows_link):
         descriptor = _open_stream(path)
         try:
             yield Output(descriptor, True)
@@ -146,11 +147,10 @@ def open_output(path: str, follows_link: bool = True, before_replacing: Callable
         return
     if follows_link:
         *_, path = _links_from(path)
-    folder, replaced = os.path.dirname(path), _status(path, False)
+        replaced = _status(path, False)
     if replaced is not None and not stat.S_ISREG(replaced.st_mode):
         replaced = None
-    if not os.path.exists(folder or "."):
-        raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), folder)
+    folder = os.path.dirname(path)
     remove_leftovers(folder)
     with open_partial(folder, 0o666 if replaced is None else 0o600) as (partial, descriptor):
         yield Output(descriptor, False)

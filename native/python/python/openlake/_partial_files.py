@@ -40,7 +40,10 @@ def open_partial(folder: str, mode: int) -> Iterator[tuple[str, int]]:
             if os.path.lexists(path):
                 yield path, descriptor
                 return
-        except BaseException:
+        except BaseException as error:
+            if descriptor is None and isinstance(error, FileNotFoundError):
+                # The caller knows the folder, but not this name.
+                raise OSError(error.errno, error.strerror, folder or ".") from None
             with contextlib.suppress(OSError):
                 os.unlink(path)
             raise
@@ -68,15 +71,15 @@ def _remove_if_abandoned(path: str) -> None:
 
 def remove_leftovers(folder: str) -> None:
     """For each download into `folder`. It reports no error, because the download does not depend on it."""
-    if (count := _downloads_until_search.pop(folder, 0)) > 0:
-        _downloads_until_search[folder] = count - 1
-        return
-    try:
-        names = os.listdir(folder or ".")
-    except OSError:
-        return
     if len(_downloads_until_search) >= _MAX_FOLDERS:
         _downloads_until_search.clear()
+    if (count := _downloads_until_search.get(folder, 0)) > 0:
+        _downloads_until_search[folder] = count - 1
+        return
+    # Other threads must not search it meanwhile too.
+    _downloads_until_search[folder], names = _ENTRIES_PER_DOWNLOAD**2, []
+    with contextlib.suppress(OSError):
+        names = os.listdir(folder or ".")
     _downloads_until_search[folder] = len(names) // _ENTRIES_PER_DOWNLOAD
     for name in filter(PARTIAL_NAME.fullmatch, names):
         with contextlib.suppress(OSError):

@@ -2,7 +2,8 @@
 
 import os
 import threading
-from collections.abc import Callable, Collection, Sequence
+from collections import deque
+from collections.abc import Callable, Collection, Generator, Iterable, Sequence
 from concurrent.futures import FIRST_EXCEPTION, CancelledError, Future, ThreadPoolExecutor, wait
 from typing import Any, TypeVar
 
@@ -13,6 +14,9 @@ R = TypeVar("R")
 
 # A signal that another thread receives does not wake the main thread.
 _SIGNAL_CHECK_SECONDS = 0.05
+
+# What a call of `in_parallel` leaves in `spare.buffers` is there for the next call on its thread, and is freed with the thread.
+spare = threading.local()
 
 
 class Workers:
@@ -87,10 +91,32 @@ def in_parallel(function: Callable[[T], R], items: Sequence[T], threads: int = 4
     """The first failure, or Ctrl-C, cancels all calls. It is raised when none of them can touch a buffer any more."""
     if len(items) < 2:
         return [function(item) for item in items]
-    workers = Workers(threads)
+    # A future for each item would cost as much as writing a small file.
+    workers, remaining, results = Workers(threads), enumerate(list(items)), dict[int, R]()
+
+    def work() -> None:
+        spare.buffers = []
+        for index, item in remaining:
+            check_cancellation()
+            results[index] = function(item)
+
     try:
-        futures = [workers.submit(function, item) for item in items]
-        wait_for(futures)
-        return [future.result() for future in futures]
+        wait_for([workers.submit(work) for _ in range(min(threads, len(items)))])
+        return [results[index] for index in range(len(items))]
+    finally:
+        workers.cancel()
+
+
+def in_order(function: Callable[[T], R], items: Iterable[T], threads: int) -> Generator[R, None, None]:
+    """As `in_parallel`, but a call starts only when the caller is done with the result that is `threads` places before it."""
+    workers, pending = Workers(threads), deque[Future[R]]()
+    try:
+        for item in items:
+            check_cancellation()
+            pending.append(workers.submit(function, item))
+            if len(pending) == threads:
+                yield result_of(pending.popleft())
+        while pending:
+            yield result_of(pending.popleft())
     finally:
         workers.cancel()

@@ -5,6 +5,7 @@ import os
 import random
 import subprocess
 import sys
+import threading
 
 import pytest
 from examples import example
@@ -117,6 +118,38 @@ def test_a_broken_download_continues_where_it_ended(hub, origin, bucket_url, mon
     hub.before = interrupt
     assert _copy.copy(origin, f"{SOURCE}/{SHARDS[0]}", f"{bucket_url}/", False) == [True]
     assert origin.get(f"{bucket_url}/{SHARDS[0]}") == files[SHARDS[0]] and hub.downloads[-1].range == "bytes=9000-9999"
+
+
+def test_a_large_file_arrives_in_parallel_ranges_of_which_few_are_held(hub, origin, target, monkeypatch):
+    (place, read), together, seen = target, threading.Barrier(4, timeout=300), []
+
+    def fail_the_second_once(download):
+        if any(download is each for each in hub.downloads[1:5]):
+            together.wait()
+        if download.range == "bytes=1000-1999":
+            # Until its retry has arrived, no fifth range may start.
+            download.status = 200 if seen else 503
+            seen.append(len(hub.downloads))
+
+    monkeypatch.setattr(hub_module, "_REQUEST_BYTES", 1000)
+    hub.commit(files := {"large.parquet": random.Random(1).randbytes(20_500)})
+    hub.before = fail_the_second_once
+    assert _copy.copy(origin, SOURCE, place, False) == [True] and read() == files
+    assert seen == [5, 6] and len(hub.downloads) == 22
+
+
+@pytest.mark.parametrize("stalled", ["/api/models/owner/name", "/tree/", "/resolve/"])
+def test_a_request_without_an_answer_times_out(hub, origin, tmp_path, monkeypatch, stalled):
+    released = threading.Event()
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_DOWNLOAD_TIMEOUT", 0.5)
+    monkeypatch.setattr(hub_module, "_MAX_ATTEMPTS", 2)
+    hub.commit({"file": b"1"})
+    hub.on_request = lambda path: stalled in path and released.wait()
+    try:
+        with pytest.raises(OSError, match="timed out"):
+            _copy.copy(origin, SOURCE, str(tmp_path / "target"), False)
+    finally:
+        released.set()
 
 
 @pytest.mark.parametrize("damaged", [SHARDS[1], "a b/ü#.txt"])

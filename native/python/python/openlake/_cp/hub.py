@@ -2,16 +2,17 @@
 
 import contextlib
 import hashlib
+import json
 import posixpath
 import re
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, TypeVar
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
 from .._errors import denied, failed, not_found
-from .._threads import check_cancellation
+from .._threads import check_cancellation, in_order
 
 T = TypeVar("T")
 
@@ -20,8 +21,13 @@ _URL = re.compile(
     r"(?:@(?P<revision>refs/(?:pr|convert)/[^/]+|[^/]+))?(?:/(?P<path>.*))?",
     re.DOTALL,
 )
+# The ranges of a file are held in memory, because its digest needs them in order. Smaller ones would exhaust the Hub's rate limit.
+_REQUEST_BYTES = 32 << 20
+_REQUESTS_AT_ONCE = 4
+# The first range is requested alone, and shows whether the server sends ranges at all.
+_FIRST_BYTES = 4 << 20
 # huggingface_hub refuses to download more than 50 GB with one request.
-_REQUEST_BYTES = 8 << 30
+_MAX_REQUEST_BYTES = 8 << 30
 _STEP_BYTES = 1 << 20
 # In a row, and without any new byte.
 _MAX_ATTEMPTS = 6
@@ -83,6 +89,16 @@ def _get(url: str, headers: dict[str, str]) -> Iterator[tuple[Any, Iterable[byte
         yield response, response.iter_bytes() if is_httpx else response.iter_content(_STEP_BYTES)
 
 
+def _get_pages(url: str) -> list[dict[str, Any]]:
+    """The entries of a listing. That of huggingface_hub has no timeout."""
+    entries = []
+    while url:
+        with _get(url, {}) as (response, chunks):
+            entries += json.loads(b"".join(chunks))
+            url = response.links.get("next", {}).get("url")
+    return entries
+
+
 @dataclass(frozen=True)
 class HubFile:
     # With the commit.
@@ -122,11 +138,11 @@ class HubFile:
         if position < end:
             raise ConnectionError(f"the response ends at byte {position}, expected {end}")
 
-    def _received(self, end: int) -> Generator[bytes, None, None]:
-        """At least the bytes before `end`. After a failure it continues at the first byte that is missing."""
-        count = failures = 0
+    def _received(self, start: int, end: int) -> Generator[bytes, None, None]:
+        """At least the bytes from `start` to `end`. After a failure it continues at the first byte that is missing."""
+        count, failures = start, 0
         while count < end:
-            with contextlib.closing(self._request(count, min(count + _REQUEST_BYTES, end))) as chunks:
+            with contextlib.closing(self._request(count, min(count + _MAX_REQUEST_BYTES, end))) as chunks:
                 while True:
                     check_cancellation()
                     try:
@@ -141,10 +157,36 @@ class HubFile:
                         count, failures = count + len(chunk), 0
                         yield chunk
 
+    def _read_range(self, start: int, length: int) -> list[bytes]:
+        kept, missing = [], min(length, self.size - start)
+        with contextlib.closing(self._received(start, start + missing)) as chunks:
+            for chunk in chunks:
+                kept.append(chunk[:missing])
+                if (missing := missing - len(chunk)) < 0:
+                    break
+        return kept
+
+    def _unverified(self) -> Generator[bytes, None, None]:
+        count, first_end = 0, min(self.size, _FIRST_BYTES, _REQUEST_BYTES)
+        with contextlib.closing(self._received(0, first_end)) as chunks:
+            for chunk in chunks:
+                count += len(chunk)
+                yield chunk
+        if count > first_end:
+            # The server ignores ranges, so each request would begin at the first byte again.
+            yield from self._received(count, self.size)
+            return
+        length = min(_REQUEST_BYTES, max(_FIRST_BYTES, self.size // _REQUESTS_AT_ONCE))
+        ranges = in_order(lambda start: self._read_range(start, length), range(count, self.size, length), _REQUESTS_AT_ONCE)
+        with contextlib.closing(ranges):
+            for kept in ranges:
+                yield from kept
+                kept.clear()
+
     def chunks(self) -> Generator[bytes, None, None]:
         """The last one comes only if the whole file matches its digest."""
         digest, count, held = self._new_hash(), 0, b""
-        with contextlib.closing(self._received(self.size)) as received:
+        with contextlib.closing(self._unverified()) as received:
             for chunk in received:
                 if held:
                     yield held
@@ -158,7 +200,7 @@ class HubFile:
 
     def require_readable(self) -> None:
         """Anyone can list a gated repository."""
-        with contextlib.closing(self._received(min(self.size, 1))) as received:
+        with contextlib.closing(self._received(0, min(self.size, 1))) as received:
             next(received, None)
 
 
@@ -172,32 +214,32 @@ def list_files(url: str, revision: str | None) -> tuple[str, list[HubFile]]:
     if revision == "" or named and revision not in (None, named):
         raise ValueError(f"--revision is {revision!r}, expected {f'{named!r} as in the source' if named else 'a branch, tag or commit'}")
     hub = _library()
-    api = hub.HfApi()
-    commit = _with_retries(lambda: api.repo_info(repository, revision=named or revision, repo_type=kind).sha, url)
+    api, options = hub.HfApi(), {"revision": named or revision, "repo_type": kind, "timeout": hub.constants.HF_HUB_DOWNLOAD_TIMEOUT}
+    commit = _with_retries(lambda: api.repo_info(repository, **options).sha, url)
     if not commit:
         raise failed(f"{url}: the Hub names no commit for the revision", "HubError")
 
-    def list_tree(folder: str, is_recursive: bool) -> list[Any]:
-        options = {"recursive": is_recursive, "revision": commit, "repo_type": kind}
-        entries = _with_retries(lambda: list(api.list_repo_tree(repository, folder or None, **options)), url)
-        return [entry for entry in entries if hasattr(entry, "blob_id")]
+    def list_tree(folder: str, is_recursive: bool) -> list[dict[str, Any]]:
+        tree = f"{api.endpoint}/api/{kind}s/{repository}/tree/{commit}/{quote(folder, safe='')}".removesuffix("/")
+        entries = _with_retries(lambda: _get_pages(f"{tree}?recursive={str(is_recursive).lower()}"), url)
+        return [entry for entry in entries if entry["type"] == "file"]
 
     entries = []
     with contextlib.suppress(FileNotFoundError):
-        entries = [entry for entry in list_tree(path, True) if not path or entry.path.startswith(f"{path}/")]
+        entries = [entry for entry in list_tree(path, True) if not path or entry["path"].startswith(f"{path}/")]
     if not entries and path and not url.endswith("/"):
-        entries = [entry for entry in list_tree(posixpath.dirname(path), False) if entry.path == path]
+        entries = [entry for entry in list_tree(posixpath.dirname(path), False) if entry["path"] == path]
     if not entries:
         raise not_found(f"{url} is no file, and has none below it in commit {commit}", "NoSuchKey")
     root = f"hf://{'' if kind == 'model' else f'{kind}s/'}{repository}@{commit}"
     return path, [
         HubFile(
-            url=f"{root}/{entry.path}",
-            path=entry.path,
-            download_url=hub.hf_hub_url(repository, entry.path, repo_type=kind, revision=commit),
-            size=entry.size,
-            is_lfs=entry.lfs is not None,
-            digest=entry.blob_id if entry.lfs is None else entry.lfs.sha256,
+            url=f"{root}/{entry['path']}",
+            path=entry["path"],
+            download_url=hub.hf_hub_url(repository, entry["path"], repo_type=kind, revision=commit),
+            size=entry["size"],
+            is_lfs=bool(entry.get("lfs")),
+            digest=(entry.get("lfs") or entry)["oid"],
         )
         for entry in entries
     ]

@@ -4,14 +4,16 @@ import fnmatch
 import os
 import posixpath
 import sys
+import threading
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from .._client import Client
 from .._errors import not_found
 from .._local_io import is_stream
 from .._partial_files import PARTIAL_NAME
-from .._threads import in_parallel
+from .._threads import Workers, in_parallel, result_of
 
 if TYPE_CHECKING:
     from .hub import HubFile
@@ -20,14 +22,15 @@ T = TypeVar("T")
 
 # Up to this size, one GET reads and verifies an object.
 SMALL_BYTES = 4 << 20
-# Each large file has parallel requests of its own, and up to 100 MiB of buffers.
+# Each large file has parallel requests of its own, and up to 100 MiB of buffers; from the Hub, 128 MiB more.
 _LARGE_AT_ONCE = 4
 _SMALL_AT_ONCE = 32
 # The Hub limits the rate of requests.
 _SMALL_AT_ONCE_FROM_HUB = 8
-_FILES_PER_ROUND = 4096
-# The small files of a round may be in memory together.
-_SMALL_BYTES_PER_ROUND = 128 << 20
+# A round of small files is in memory together. The next rounds are fetched while it is written.
+_FILES_PER_ROUND = 1024
+_SMALL_BYTES_PER_ROUND = 16 << 20
+_ROUNDS_AHEAD = 2
 
 
 class File(NamedTuple):
@@ -149,11 +152,17 @@ def for_each(function: Callable[[File], T], files: list[File], prepare: Callable
                 size = 0
             rounds[-1].append(file)
             size += file.size
-    results = []
-    for small in rounds:
-        prepare(small)
-        results += in_parallel(function, small, _SMALL_AT_ONCE if small[0].hub is None else _SMALL_AT_ONCE_FROM_HUB)
-    large = [file for file in files if file.size > SMALL_BYTES]
-    for first in range(0, len(large), _FILES_PER_ROUND):
-        results += in_parallel(function, large[first : first + _FILES_PER_ROUND], _LARGE_AT_ONCE)
-    return results
+    workers, lock, prepared = Workers(_ROUNDS_AHEAD), threading.Lock(), list[Future[object]]()
+
+    def when_prepared(numbered: tuple[int, File]) -> T:
+        with lock:
+            prepared.extend(workers.submit(prepare, ahead) for ahead in rounds[len(prepared) : numbered[0] + 1 + _ROUNDS_AHEAD])
+        result_of(prepared[numbered[0]])
+        return function(numbered[1])
+
+    small = [(number, file) for number, each in enumerate(rounds) for file in each]
+    try:
+        results = in_parallel(when_prepared, small, _SMALL_AT_ONCE_FROM_HUB if files and files[0].hub else _SMALL_AT_ONCE)
+    finally:
+        workers.cancel()
+    return results + in_parallel(function, [file for file in files if file.size > SMALL_BYTES], _LARGE_AT_ONCE)

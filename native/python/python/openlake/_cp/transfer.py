@@ -7,7 +7,17 @@ from collections.abc import Callable
 
 from .._client import Client
 from .._engine import Progress
-from .._local_files import LinkFinder, download, has_same_content, read_crc64, require_readable, stat_with_checksum, steps_of, upload_file
+from .._local_files import (
+    LinkFinder,
+    content_type_of,
+    download,
+    has_same_content,
+    read_crc64,
+    require_readable,
+    stat_with_checksum,
+    steps_of,
+    upload_file,
+)
 from .._local_io import Output
 from .._object_info import ObjectInfo
 from .._requests import send
@@ -53,15 +63,15 @@ def has_same_headers(client: Client, source: str, target: str) -> bool:
 
 def has_hub_file(client: Client, file: File, url: str) -> bool:
     assert file.hub is not None
-    info = client.stat(url)
-    if info.size != file.size:
+    headers = send(client._engine(), "HEAD", url).headers
+    # A proxy may have dropped the length.
+    if int(headers.get("content-length", file.size)) != file.size:
         return False
-    recorded = send(client._engine(), "HEAD", url).headers.get(file.hub.digest_header)
-    if recorded is not None:
-        return recorded == file.hub.digest
+    if file.hub.digest_header in headers:
+        return headers[file.hub.digest_header] == file.hub.digest
     # Another tool has written it.
-    with contextlib.suppress(OSError), client.open(info) as stored:
-        return file.hub.matches(steps_of(stored, info.size))
+    with contextlib.suppress(OSError), client.open(url) as stored:
+        return file.hub.matches(steps_of(stored, file.size))
     return False
 
 
@@ -97,17 +107,10 @@ def _write_hub_file(file: File, write: Callable[[bytes], object], advance: Progr
             advance(len(chunk))
 
 
-def _content_type(name: str) -> dict[str, str]:
-    import mimetypes
-
-    guessed = mimetypes.guess_type(name)[0]
-    return {"content-type": guessed} if guessed else {}
-
-
 def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
+    headers = {"content-type": guessed} if (guessed := content_type_of(file.source if file.hub is None else file.hub.path)) else {}
     if file.hub is not None:
-        headers = {file.hub.digest_header: file.hub.digest, **_content_type(file.hub.path)}
-        with ObjectWriter(client._engine, url, headers=headers) as writer:
+        with ObjectWriter(client._engine, url, headers={file.hub.digest_header: file.hub.digest, **headers}) as writer:
             _write_hub_file(file, writer.write, advance)
     elif is_url(file.source):
         from .._server_copy import copy_on_server
@@ -123,7 +126,7 @@ def to_bucket(client: Client, file: File, url: str, advance: Progress) -> None:
             copy_on_server(engine, info, url, {"x-amz-tagging-directive": "REPLACE"}, advance, asks_for_crc=True)
             say(f"copied {file.source} without its tags: {error}")
     else:
-        upload_file(client._engine, file.source, url, advance, _content_type(file.source))
+        upload_file(client._engine, file.source, url, advance, headers)
 
 
 def to_local(
