@@ -41,6 +41,8 @@ const FRAMEWORKS = [
   'propcache==0.5.4',
   'wrapt==2.5.2',
   'yarl==1.25.1',
+  'universal-pathlib==0.3.11',
+  'pathlib-abc==0.5.2',
   'tensorboard==2.22.0',
   'absl-py==2.5.1',
   'protobuf==7.37.1',

@@ -9,6 +9,7 @@ from urllib.request import urlopen
 
 import pytest
 from local_cluster import OPENLAKE, wait_until
+from seed import SEED
 
 from openlake import Client
 
@@ -37,13 +38,15 @@ def test_large_transfers_are_direct_and_other_clients_see_the_same_object(direct
 
 
 def test_random_ranges_and_batches_are_direct_from_one_mib(direct, bucket_url):
-    url, dice = direct.put_from(f"{bucket_url}/object", DATA).url, random.Random(6)
-    ranges = [(dice.randrange(20 * MIB), bytearray(dice.randrange(MIB, 9 * MIB))) for _ in range(8)]
+    url, dice = direct.put_from(f"{bucket_url}/object", DATA).url, random.Random(SEED)
+    ranges = [(dice.randrange(20 * MIB), bytearray(dice.randrange(MIB, 9 * MIB))) for _ in range(7)] + [(10 * MIB, bytearray(2 * MIB + 5))]
     for offset, buffer in ranges:
         direct.get_into(url, buffer, offset)
     assert all(buffer == DATA[offset : offset + len(buffer)] for offset, buffer in ranges)
-    # One range has a short piece behind a multiple of 12 MiB.
-    assert 0 < counts(direct, "http")[0] == sum(len(buffer) for _, buffer in ranges) - counts(direct)[0] < MIB
+    # A range is divided at the multiples of 12 MiB.
+    pieces = [min(at + len(buffer), end) - max(at, end - 12 * MIB) for at, buffer in ranges for end in (12 * MIB, 24 * MIB, 36 * MIB)]
+    assert counts(direct, "http")[0] == sum(size for size in pieces if 0 < size < MIB)
+    assert counts(direct)[0] == sum(size for size in pieces if size >= MIB)
     sizes, before = [10, 2 * MIB, 4096, MIB - 1, 3 * MIB + 1], counts(direct)[0]
     urls = [direct.put_from(f"{bucket_url}/{size}", DATA[:size]).url for size in sizes]
     assert direct.get_many(urls) == [DATA[:size] for size in sizes]

@@ -169,6 +169,24 @@ def test_the_404_of_an_ingress_is_no_missing_key(proxy, proxied, bucket_url, pag
             getattr(proxied, operation)(*arguments)
 
 
+@pytest.mark.parametrize(
+    ("status", "fields", "number"),
+    [
+        (503, "<Code>ServiceUnavailable</Code><Message>Reworded</Message><UnavailableSet>0</UnavailableSet>", 0),
+        (503, "<Code>ServiceUnavailable</Code><Message>set 3: no quorum</Message><UnavailableSet>7</UnavailableSet>", 7),
+        (503, "<Code>ServiceUnavailable</Code><Message>set 3: no quorum</Message>", 3),
+        (413, None, None),
+    ],
+)
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+def test_an_error_has_its_status_and_set_as_fields(proxy, status, fields, number):
+    proxy.before = lambda exchange: vars(exchange).update(status=status, reply=f"<Error>{fields}</Error>".encode() if fields else b"page")
+    with Client("http", endpoint_url=proxy.url, max_attempts=1) as client, pytest.raises(OpenLakeError) as raised:
+        client.put_from("s3://bucket/key", b"")
+    for error in (raised.value, pickle.loads(pickle.dumps(raised.value))):
+        assert (error.http_status, error.unavailable_set) == (status, number)
+
+
 def test_a_truncated_error_is_requested_again(proxy, proxied):
     proxy.after = once(lambda exchange: True, truncate_reply)
     with pytest.raises(FileNotFoundError, match="NoSuchBucket"):

@@ -14,6 +14,7 @@ import zipfile
 import pytest
 from examples import run_example
 from proxy import flip_middle_bit
+from seed import SEED
 
 from openlake import AsyncClient, Client, OpenLakeError
 
@@ -52,7 +53,7 @@ def test_files_of_any_size_round_trip(client, url, tmp_path, size):
 
 @pytest.mark.parametrize("read_ahead_bytes", [0, 300_000, 64 * MIB])
 def test_random_seeks_and_reads_match_a_file_in_memory(client, url, read_ahead_bytes):
-    dice, model = random.Random(read_ahead_bytes), io.BytesIO(DATA)
+    dice, model = random.Random(SEED + read_ahead_bytes), io.BytesIO(DATA)
     with client.open(client.put_from(url, DATA), read_ahead_bytes=read_ahead_bytes) as file:
         for _ in range(120):
             if dice.random() < 0.3:

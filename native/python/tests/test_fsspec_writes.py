@@ -34,6 +34,7 @@ def labels_of(s3, bucket, key):
     return {name: found.get(name) for name in LABELS} | {"Tagging": tagging}
 
 
+@pytest.mark.filterwarnings("ignore:.*may be incomplete")
 @pytest.mark.parametrize("codec", [None, "gzip", "bz2", "xz", "zip"])
 def test_a_file_is_stored_however_it_ends(fs, bucket, codec):
     def generate(path):
@@ -63,6 +64,63 @@ def test_a_file_is_stored_however_it_ends(fs, bucket, codec):
     assert stored == dict.fromkeys(["block", "cycle", "dropped", "exit", "generator", "handler"], "text")
 
 
+class Logger(contextlib.AbstractContextManager):
+    def __init__(self, file):
+        self.write, self.close = file.write, file.close
+
+    def __exit__(self, *exception):
+        self.close()
+
+
+BLOCKS = {
+    "bytes": lambda fs, path: fs.open(path, "wb"),
+    "append": lambda fs, path: fs.open(path, "ab"),
+    "text": lambda fs, path: fs.open(path, "w", compression="gzip"),
+    "wrapped": lambda fs, path: io.TextIOWrapper(fs.open(path, "wb")),
+    "compressed": lambda fs, path: gzip.open(fs.open(path, "wb"), "wt"),
+    "opened": lambda fs, path: fsspec.open(f"openlake://{path}", "w", compression="bz2"),
+    "logger": lambda fs, path: Logger(fs.open(path, "wb")),
+}
+
+
+@pytest.mark.parametrize("error", [SystemExit(0), SystemExit(), GeneratorExit(), SystemExit(143), KeyboardInterrupt()], ids=repr)
+def test_an_interrupted_block_replaces_nothing_and_is_reported(fs, bucket, caplog, recwarn, error):
+    old, is_silent = {f"{bucket}/old/{name}": b"old" for name in BLOCKS}, repr(error) not in ("SystemExit(143)", "KeyboardInterrupt()")
+    fs.pipe(old)
+    for name, block in BLOCKS.items():
+        for path in (f"{bucket}/old/{name}", f"{bucket}/new/{name}"):
+            caplog.clear()
+            with pytest.raises(type(error)), block(fs, path) as file:
+                file.write("half" if isinstance(file, io.TextIOBase) else b"half")
+                raise error
+            is_stored = "/new/" in path and (is_silent or name == "logger")
+            assert f"{path} {'is stored but may be incomplete' if is_stored else 'was not stored'}" in caplog.text
+            assert fs.exists(path) == (is_stored or path in old)
+            assert not is_silent or path in str(recwarn.pop(RuntimeWarning).message)
+    gc.collect()
+    assert fs.cat(f"{bucket}/old/*") == old
+
+
+def test_a_silent_exit_does_not_replace_what_another_has_just_written(fs, s3, bucket, monkeypatch):
+    file = fs.open(f"{bucket}/key", "wb")
+    monkeypatch.setattr(fs, "isfile", lambda path: not s3.put_object(Bucket=bucket, Key="key", Body=b"other"))
+    with pytest.warns(RuntimeWarning, match="was not stored"), pytest.raises(SystemExit), file:
+        sys.exit(0)
+    assert fs.cat_file(f"{bucket}/key") == b"other"
+
+
+def test_the_other_files_of_a_block_that_cannot_end_replace_nothing(fs, bucket):
+    fs.pipe(f"{bucket}/second", b"old")
+    urls = [f"openlake://{bucket}/{name}" for name in ("first", "second")]
+    with pytest.warns(RuntimeWarning, match="second was not stored"):
+        with contextlib.suppress(ValueError), fsspec.open_files(urls, "w") as files:
+            files[1].write("half")
+            files[0].detach().abort()
+        del files
+        gc.collect()
+    assert fs.cat(f"{bucket}/*") == {f"{bucket}/second": b"old"}
+
+
 AT_EXIT = """
 import atexit, gzip, os, sys, zipfile
 late = lambda: (text.write(fs.read_text(f"{bucket}-other/late")), large.write(bytes(25 << 20)))
@@ -74,6 +132,10 @@ text, large = fs.open(f"{bucket}/text", "w"), fs.open(f"{bucket}/large", "wb")
 packed, archive = gzip.open(fs.open(f"{bucket}/packed", "wb"), "wt"), zipfile.ZipFile(fs.open(f"{bucket}/archive", "wb"), "w")
 member, strict = archive.open("member", "w"), openlake.Client().open(f"s3://{bucket}/strict", "wb")
 text.write("early"), packed.write("packed"), member.write(b"member"), large.write(b"x")
+def suspended():
+    with fs.open(f"{bucket}-other/late", "w") as file:
+        yield file.write("half")
+next(generator := suspended())
 if (child := os.fork()) == 0:
     sys.exit(0)
 os.waitpid(child, 0)
@@ -87,6 +149,7 @@ def test_open_files_are_stored_at_exit_but_not_by_a_forked_child(fs, bucket):
     done = subprocess.run([sys.executable, "-c", AT_EXIT, bucket], capture_output=True, text=True)
     assert done.returncode == 0 and "strict was not stored, because it was not closed" in done.stderr, done.stderr
     assert fs.cat(f"{bucket}/text") == b"early late" and fs.size(f"{bucket}/large") == 25 * MIB + 1, done.stderr
+    assert fs.cat(f"{bucket}-other/late") == b" late" and "late was not stored" in done.stderr
     assert gzip.decompress(fs.cat(f"{bucket}/packed")) == b"packed" and not fs.exists(f"{bucket}/strict")
     assert zipfile.ZipFile(io.BytesIO(fs.cat(f"{bucket}/archive"))).read("member") == b"member"
 
@@ -191,8 +254,32 @@ def test_an_option_is_applied_or_refused_by_name(fs, s3, bucket, tmp_path):
     for name, value in {"requester_pays": True, "use_ssl": True, "addressing_style": "virtual", "proxies": {"http": "x"}}.items():
         with pytest.raises((TypeError, ValueError), match=name):
             OpenLakeFileSystem(config_kwargs={name: value})
+    for name in "sse_customer_key checksum content_md5 if_match expected_bucket_owner endpoint_url compression start".split():
+        with pytest.raises(TypeError, match=name):
+            fs.copy(path, f"{path}2", **{name: "x"})
     with pytest.raises(ValueError, match="mode is 'append'"):
         fs.pipe(path, b"", mode="append")
+
+
+@pytest.mark.filterwarnings("error::RuntimeWarning")
+def test_hints_are_accepted_and_an_unknown_one_is_a_warning(fs, bucket):
+    path = f"{bucket}/key"
+    for each in (bucket, f"{bucket}/folder"):
+        fs.mkdir(each, mode=0o777, exist_ok=True)
+    with fs.open(path, "wb", buffering=0, auto_mkdir=True, overwrite=True) as file:
+        file.write(b"data")
+    fs.copy(path, f"{path}2", callback=fsspec.Callback())
+    with fsspec.open(f"openlake://{path}2", block_size=0, cache_type="none") as file:
+        assert file.read() == fs.cat(path, callback=fsspec.Callback()) == b"data" and len(fs.find(bucket, on_error="raise")) == 2
+    with pytest.warns(RuntimeWarning, match="prefetch, which has no effect"):
+        assert fs.cat_file(path, prefetch=2) == b"data"
+
+
+def test_a_directory_vanishes_when_another_client_deletes_its_files(fs, s3, bucket):
+    fs.pipe(f"{bucket}/d/key", b"")
+    fs.makedirs(f"{bucket}/d", exist_ok=True)
+    s3.delete_object(Bucket=bucket, Key="d/key")
+    assert fs.ls(bucket) == []
 
 
 @pytest.mark.parametrize("cache", ["blockcache", "simplecache", "filecache"])

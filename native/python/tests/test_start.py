@@ -7,6 +7,7 @@ import random
 
 import botocore.session
 import pytest
+from seed import SEED
 
 import openlake
 from openlake import _aws_session
@@ -72,7 +73,7 @@ def test_settings_without_botocore_equal_those_of_botocore(monkeypatch, tmp_path
         (tmp_path / name).write_text(name)
     # Both ways would create the same client for it, which is slow.
     monkeypatch.setattr("openlake._botocore_session.BotocoreSession.endpoint_url", lambda session, region: f"http://{region}.invalid")
-    generator, plain_cases = random.Random(64), 0
+    generator, plain_cases = random.Random(SEED), 0
     for _ in range(200):
 
         def pick(values):

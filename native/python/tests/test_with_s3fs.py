@@ -1,29 +1,39 @@
-"""Random sequences of fsspec calls on OpenLake's filesystem, on s3fs and on a local folder. OPENLAKE_SEEDS=N tries N of them.
+"""Random sequences of fsspec calls on OpenLake's filesystem, on s3fs and on a local folder, while another client changes the files.
 
-Each call must give the result of s3fs, unless `difference` names a row of docs/reference/client-limits.md.
+Each call must give the result of s3fs, unless `difference` names a row of docs/reference/client-limits.md. OPENLAKE_SEEDS=N tries N
+sequences from the seed of the run on.
 """
 
 import contextlib
 import gc
+import gzip
+import io
 import os
 import pickle
 import random
 import shutil
 import sys
+import tarfile
 import urllib.request
+import zipfile
 from collections.abc import Callable
+from pathlib import Path
 from typing import NamedTuple
 
+import datasets
+import pyarrow.parquet
 import pytest
 import s3fs
 from fsspec.core import OpenFile
 from fsspec.implementations.local import LocalFileSystem
 from local_cluster import ROOT
+from seed import SEED
+from upath import UPath
 
 from openlake.fsspec import S3FileSystem
 
-FIRST_SEED = int(os.environ.get("OPENLAKE_SEED", "0"))
-SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("OPENLAKE_SEEDS", "1" if "OPENLAKE_SEED" in os.environ else "3")))
+SEEDS = range(SEED, SEED + int(os.environ.get("OPENLAKE_SEEDS", "2")))
+UNCACHED = {"use_listings_cache": False, "config_kwargs": {"signature_version": "s3v4"}}
 # No name is both a file and a directory, which a local folder cannot have.
 FILES = ["a.txt", "b c+%41ü.csv", "d/a.txt", "d/f.bin", "d/e/a.txt", "g/h.json"]
 FOLDERS = ["d", "d/e", "g", "none"]
@@ -37,8 +47,24 @@ LABELS = [
 
 
 class Side:
-    def __init__(self, fs, root, scratch):
+    def __init__(self, fs, root, scratch, s3):
         self.fs, self.root, self.scratch, self.is_local = fs, root, scratch, isinstance(fs, LocalFileSystem)
+        self.s3 = s3
+
+    def path(self, name, scheme):
+        """The test registers our filesystem for `s3a`, which universal-pathlib treats as it does `s3`."""
+        if self.is_local:
+            return UPath(self.at(name), protocol="file", auto_mkdir=True)
+        return UPath(f"{scheme}://{self.at(name)}") if isinstance(self.fs, S3FileSystem) else UPath(f"s3://{self.at(name)}", **UNCACHED)
+
+    def change_as_another(self, name, text):
+        """An empty text deletes the file."""
+        if self.is_local:
+            (path := Path(self.at(name))).parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(text.encode()) if text else path.unlink(missing_ok=True)
+        else:
+            place = dict(zip(("Bucket", "Key"), self.at(name).split("/", 1), strict=True))
+            self.s3.put_object(**place, Body=text.encode()) if text else self.s3.delete_object(**place)
 
     def at(self, name):
         return f"{self.root}/{name}"
@@ -118,11 +144,35 @@ def put(side, name, text, **options):
     side.fs.put(str(source), side.at(name), **({} if side.is_local else options))
 
 
+def around_another(side, name, text):
+    """What was asked before a change must not answer for the time after it."""
+    fs, path, parent = side.fs, side.at(name), side.at(name).rpartition("/")[0]
+
+    def look():
+        return fs.isdir(parent) and sorted(fs.ls(parent, detail=False)), fs.du(side.root, total=False), fs.exists(path) and fs.cat(path)
+
+    before = look()
+    side.change_as_another(name, text)
+    return before, look()
+
+
+def write_path(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with path.open("w", buffering=1 << 23, encoding="utf-8") as file:
+        file.write(text)
+    return path.read_text(encoding="utf-8"), path.stat().st_size, path.is_file(), path.parent.is_dir()
+
+
+def list_path(path):
+    return path.is_dir() and [sorted(str(each.relative_to(path)) for each in found) for found in (path.iterdir(), path.rglob("*.txt"))]
+
+
 class Step(NamedTuple):
     name: str
     call: Callable
     is_local: bool
     mode: str
+    ending: str
     text: str
     start: int | None
     depth: int | None
@@ -138,7 +188,13 @@ def choose(dice):
     depth, flag, detail = dice.choice([None, 1, 2]), dice.random() < 0.5, dice.random() < 0.5
     start, end, copy = dice.choice([None, 0, 1, -2]), dice.choice([None, 2, 99]), dice.choice(["k/", "k/l/", "g/", "d/e/"])
     hints = dice.choice([{}, {"block_size": 7}, {"cache_type": "none"}, {"cache_type": "bytes"}])
+    scheme = dice.choice(["openlake", "s3a"])
     calls = [
+        *[("another", lambda s: around_another(s, file, text), True)] * 3,
+        ("write path", lambda s: write_path(s.path(file, scheme), text), True),
+        ("list path", lambda s: list_path(s.path(folder, scheme)), True),
+        ("rename path", lambda s: s.path(file, scheme).rename(s.path(other, scheme)).name, True),
+        ("unlink path", lambda s: s.path(file, scheme).unlink(missing_ok=flag), True),
         *[("write", lambda s: write(s, file, mode, ending, codec, text, labels), True)] * 5,
         ("pipe", lambda s: s.fs.pipe({s.at(file): text.encode(), s.at(other): b"x"}, **({} if s.is_local else labels)) and None, True),
         ("create", lambda s: s.fs.pipe_file(s.at(file), text.encode(), mode="create") and None, True),
@@ -170,8 +226,8 @@ def choose(dice):
         ("sign", lambda s: urllib.request.urlopen(s.fs.sign(s.at(file), ResponseContentType="a/b")).headers["content-type"], False),
     ]
     name, call, is_local = dice.choice(calls)
-    shown = (file, other, path, pattern, ending, codec, labels, depth, flag, detail, copy, hints)
-    return Step(name, call, is_local, mode, text, start, depth, shown)
+    shown = (file, other, path, pattern, codec, labels, depth, flag, detail, copy, hints, scheme)
+    return Step(name, call, is_local, mode, ending, text, start, depth, shown)
 
 
 def stored(s3, bucket, prefix):
@@ -203,13 +259,16 @@ def reset(s3, bucket, folder, contents):
 
 
 CHANGES = ("write", "pipe", "create", "put", "touch", "transaction", "copy", "mv", "copy folder", "mv folder", "rm", "put_tags", "setxattr")
+CHANGES += ("another", "write path", "rename path", "unlink path")
 
 
-def difference(step, ours, theirs, local):
+def difference(step, ours, theirs, local, before):
     """The first words of the manual's row that explains why the outcomes differ, or None."""
     is_as_local = all(ours[key] == value for key, value in local.items())
     only_labels = all(ours[key] == theirs[key] for key in ours if key != "labels")
     match step.name:
+        case "write" if step.ending == "exit" and ours["contents"] == before and step.shown[0] in before:
+            return "An exception in a `with` block"
         case "write" if only_labels and ("a" in step.mode or not step.text):
             return "Appending, `setxattr`, and an empty file"
         case "setxattr" if only_labels:
@@ -241,14 +300,16 @@ def difference(step, ours, theirs, local):
 
 # s3fs fails in the finalizer of a dropped file that must not exist.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+@pytest.mark.filterwarnings("ignore:.*has ended its with block", "ignore:UPath 'openlake' filesystem not explicitly")
 @pytest.mark.parametrize("seed", SEEDS)
-def test_random_calls_have_the_results_of_s3fs(s3, bucket, tmp_path, seed):
+def test_random_calls_have_the_results_of_s3fs(s3, bucket, tmp_path, monkeypatch, seed):
+    monkeypatch.setitem(sys.modules["fsspec.registry"]._registry, "s3a", S3FileSystem)
     dice, folder, manual = random.Random(seed), tmp_path / "root", (ROOT / "docs/reference/client-limits.md").read_text()
-    reference = s3fs.S3FileSystem(use_listings_cache=False, config_kwargs={"signature_version": "s3v4"})
-    sides = Side(S3FileSystem(), f"{bucket}/ours", tmp_path / "ours"), Side(reference, f"{bucket}/s3fs", tmp_path / "s3fs")
-    on_disk = Side(LocalFileSystem(auto_mkdir=True), str(folder), tmp_path / "local")
+    filesystems = {"ours": S3FileSystem(), "s3fs": s3fs.S3FileSystem(**UNCACHED)}
+    sides = [Side(fs, f"{bucket}/{name}", tmp_path / name, s3) for name, fs in filesystems.items()]
+    on_disk, contents = Side(LocalFileSystem(auto_mkdir=True), str(folder), tmp_path / "local", None), {}
     folder.mkdir()
-    for _ in range(50):
+    for _ in range(60):
         step = choose(dice)
         ours, theirs = ({"result": side.run(step.call)} for side in sides)
         local = {"result": on_disk.run(step.call)} if step.is_local else {}
@@ -258,5 +319,46 @@ def test_random_calls_have_the_results_of_s3fs(s3, bucket, tmp_path, seed):
             local["contents"] = {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
             reset(s3 if ours != theirs else None, bucket, folder, ours["contents"])
         if ours != theirs:
-            row = difference(step, ours, theirs, local)
+            row = difference(step, ours, theirs, local, contents)
             assert row and f"\n| {row}" in manual, f"{step}\nours: {ours}\ns3fs: {theirs}\nlocal: {local}"
+        contents = ours.get("contents", contents)
+
+
+def formats_of(texts):
+    """By file name, the builder of `datasets` that reads it, and its bytes."""
+    table, lines = pyarrow.table({"text": texts}), "".join(f'{{"text": "{text}"}}\n' for text in texts).encode()
+    parquet, arrow, archive, shard = (io.BytesIO() for _ in range(4))
+    pyarrow.parquet.write_table(table, parquet, row_group_size=2)
+    with pyarrow.ipc.new_stream(arrow, table.schema) as stream:
+        stream.write_table(table)
+    with zipfile.ZipFile(archive, "w") as zipped:
+        zipped.writestr("rows.jsonl", lines)
+    with tarfile.open(fileobj=shard, mode="w") as tar:
+        for number, text in enumerate(texts):
+            (member := tarfile.TarInfo(f"{number}.text")).size = len(text.encode())
+            tar.addfile(member, io.BytesIO(text.encode()))
+    return {
+        "a.arrow": ("arrow", arrow.getvalue()),
+        "a.csv": ("csv", "\n".join(["text", *texts]).encode()),
+        "a.jsonl": ("json", lines),
+        "a.jsonl.gz": ("json", gzip.compress(lines)),
+        "a.parquet": ("parquet", parquet.getvalue()),
+        "a.tar": ("webdataset", shard.getvalue()),
+        "a.txt": ("text", "\n".join(texts).encode()),
+        "a.zip": ("json", archive.getvalue()),
+    }
+
+
+@pytest.mark.filterwarnings("error:.*does not support the option")
+def test_datasets_streams_each_format_as_with_s3fs(s3, bucket, tmp_path, monkeypatch):
+    for name, value in {"HF_DATASETS_CACHE": tmp_path, "HF_UPDATE_DOWNLOAD_COUNTS": False, "HF_HUB_OFFLINE": True}.items():
+        monkeypatch.setattr(datasets.config, name, value)
+    dice = random.Random(SEED)
+    texts = ["".join(dice.choices("abü", k=dice.randint(1, 40))) for _ in range(dice.randint(1, 9))]
+    for name, (builder, data) in formats_of(texts).items():
+        s3.put_object(Bucket=bucket, Key=f"d/{name}", Body=data)
+        # s3fs fails on the options that `datasets` adds for a compressed file or an archive.
+        for scheme, options in {"openlake": None, **({} if name.endswith((".gz", ".tar", ".zip")) else {"s3": UNCACHED})}.items():
+            files = f"{scheme}://{bucket}/d/*{name[1:]}"
+            rows = datasets.load_dataset(builder, data_files=files, split="train", streaming=True, storage_options=options)
+            assert [row["text"] for row in rows] == texts, files

@@ -19,7 +19,7 @@ _RDMA = ("verbs", "shm", "tcp")
 _ALL = (*_RDMA, "direct", "http")
 # A wrong setting should fail quickly.
 _MAX_ATTEMPTS = 3
-# By a pattern that matches a line of the report.
+# By a pattern that matches a line of the report, because the reasons of a transport have no codes. They only select advice.
 _FIXES = {
     r"libfabric\.so\.1": "install libfabric 1.17 or newer, and ibverbs-providers",
     "finds no RDMA NIC": "in a pod, request the NIC from its device plugin; on a host, `openlake fabric check` finds the cause",
@@ -28,10 +28,14 @@ _FIXES = {
     "^shm .*declined": "none is needed unless a node runs on this host outside a pod",
     "^(?!shm |direct ).*declined": "check the nodes' route to this device, and network.rdma and network.rdmaClientNetworks of the cluster",
     "^direct .*no node is reachable": "let this host reach the S3 port of each node, not only the Service",
-    "NoCredentials|InvalidAccessKeyId|SignatureDoesNotMatch": "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE",
+}
+_FIXES_BY_CODE = {
+    **dict.fromkeys(
+        ("NoCredentials", "InvalidAccessKeyId", "SignatureDoesNotMatch"), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
+    ),
+    **dict.fromkeys(("ConnectionFailed", "Timeout"), "set AWS_ENDPOINT_URL to the address of the cluster's S3 service"),
     "AccessDenied": "allow s3:PutObject, s3:GetObject and s3:DeleteObject below the URL",
     "NoSuchBucket": "create the bucket, or pass an existing one",
-    r"ConnectionFailed|\(Timeout\)": "set AWS_ENDPOINT_URL to the address of the cluster's S3 service",
     "TlsError": "set AWS_CA_BUNDLE to the cluster's CA certificate, and check the scheme and host name of AWS_ENDPOINT_URL",
 }
 
@@ -61,9 +65,11 @@ def _reason(error: Exception) -> str:
     return re.sub(r"^\[Errno \d+\] |^transport '\w+' is unavailable: |; configure them.*True| \((Transport|DeviceE)\w+\)$", "", str(error))
 
 
-def _report(name: str, outcome: str, *notes: str) -> None:
+def _report(name: str, outcome: str, *notes: str, error: Exception | None = None) -> None:
     lines = [f"{name:<13} {outcome}", *notes]
     lines += [f"fix: {fix}" for pattern, fix in _FIXES.items() if any(re.search(pattern, line) for line in lines)]
+    if fix := _FIXES_BY_CODE.get(getattr(error, "code", "")):
+        lines.append(f"fix: {fix}")
     print(f"\n{'':<14}".join(lines), flush=True)
 
 
@@ -79,7 +85,7 @@ def _check_path(client: Client, transport: str, gpu: int | None, measure: Measur
         if transport == "direct" and (reason := client.stats()["unavailable"].get("direct")):
             raise failed(reason, "TransportUnavailable")
     except OSError as error:
-        _report(name, f"failed: {_reason(error)}")
+        _report(name, f"failed: {_reason(error)}", error=error)
         return False
     notes = []
     for device, described in client.stats()["devices"].items():
@@ -130,7 +136,7 @@ def _check_cluster(arguments: argparse.Namespace, plain: Client, endpoint_url: s
             try:
                 plain.delete(each)
             except OSError as error:
-                _report("not deleted", _reason(error))
+                _report("not deleted", _reason(error), error=error)
 
 
 def _check(arguments: argparse.Namespace) -> bool:
@@ -179,5 +185,5 @@ def run(check: argparse.ArgumentParser, arguments: argparse.Namespace) -> int:
     try:
         return 0 if _check(arguments) else 1
     except (OSError, ValueError) as error:
-        _report("error", _reason(error))
+        _report("error", _reason(error), error=error)
         return 1

@@ -14,10 +14,12 @@ class OpenLakeError(OSError):
         code: The S3 error code, or the name of a failure of the client. It is also an attribute.
 
     Attributes:
+        http_status: The status of the response, or None if there was none. A FileNotFoundError or PermissionError of a response has it too.
         unavailable_set: The number of the erasure set that lacked a quorum, or None.
         open_upload: The ID of a multipart upload that `put_from` could not abort, or None.
     """
 
+    http_status: int | None = None
     unavailable_set: int | None = None
     open_upload: str | None = None
 

@@ -5,6 +5,7 @@ import mmap
 import multiprocessing.util
 import os
 import posixpath
+import re
 import shutil
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -25,6 +26,8 @@ from .torch._transfer import Read, Stored
 
 ADAPTER_CONFIG_NAME = "adapter_config.json"
 _ADAPTER_NAMES = ("adapter_model.safetensors", "adapter_model.bin")
+# Logs and results, which no class of transformers reads. Each change of one would give the cache another folder.
+_RECORDS = re.compile(r"\.(arrow|csv|err|jsonl|log|out|parquet)(\.gz|\.zst)?$|\.tfevents\.|^(trainer_state|\w+_results)\.json$")
 
 
 def _root_code(client: Client, url: str, subfolder: str | None) -> dict[str, ObjectInfo]:
@@ -68,6 +71,9 @@ def cached_folder(client: Client, url: str, subfolder: str | None = None, cache_
     prefix = _prefix(url, subfolder)
     listing = list_model(client, prefix, with_unknown_folders=False)
     files = _root_code(client, url, subfolder) | {name: listing.files[name] for name in listing.tokenizer_files()}
+    # A model's own code may read anything.
+    if not any(name.endswith(".py") for name in files):
+        files = {name: info for name, info in files.items() if not _RECORDS.search(name)}
     try:
         folder = versioned_folder(client, prefix, files.values(), _cache(cache_dir))
     except OSError:

@@ -1,5 +1,6 @@
 """Lets transformers and PEFT resolve a URL. Libraries pass a model's `name_or_path` back to them, such as PEFT for each save."""
 
+import atexit
 import functools
 import importlib.abc
 import importlib.machinery
@@ -7,27 +8,19 @@ import inspect
 import os
 import re
 import sys
+import warnings
 import weakref
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from types import MethodType, ModuleType
 from typing import Any
 
+from ._internals import PACKAGES, check, owners_of, warn_of_missing
 from ._model_files import CONFIG_NAME, parse_config, read_local
 
-_Patch = Callable[[ModuleType], None]
-
-_AUTO = ("configuration", "modeling", "tokenization", "processing", "image_processing", "video_processing", "feature_extraction")
-_BASES = ("configuration_utils", "generation.configuration_utils", "modeling_utils", "tokenization_utils_base", "processing_utils")
-_MODULES = (
-    *(f"transformers.models.auto.{name}_auto" for name in _AUTO),
-    *(f"transformers.{name}" for name in (*_BASES, "image_processing_base", "video_processing_utils", "feature_extraction_utils")),
-    *(f"transformers.{name}" for name in ("integrations.peft", "pipelines.base", "models.rag.tokenization_rag")),
-    *(f"peft.{name}" for name in ("auto", "config", "peft_model", "mixed_model")),
-)
-_LOADERS = ("from_pretrained", "get_config_dict", "_get_peft_type")
-# Each has its own reference to `load_peft_weights`.
-_WEIGHT_READERS = ("peft", "peft.utils", "peft.utils.hotswap", "peft.utils.save_and_load")
+_PATCHED = {"transformers": "", **PACKAGES["transformers"].patched, **PACKAGES["peft"].patched}
 _NAME_PARAMETERS = ("pretrained_model_name_or_path", "pretrained_model_name", "model_id", "peft_model_id")
+_SAVED_URLS: set[str] = set()
+_WHOLE_SAVE = "pass the outermost object to openlake.transformers.save_pretrained"
 _WRAPPERS: "weakref.WeakSet[Callable[..., Any]]" = weakref.WeakSet()
 
 
@@ -81,6 +74,21 @@ def _with_base_in_bucket(original: Callable[..., Any]) -> Callable[..., Any]:
     return call
 
 
+def _local_twin(url: str) -> str | None:
+    """The local folder that an unpatched caller, which takes the URL for a path, has made of it or of its parent below the bucket."""
+    parent = url.rstrip("/").rpartition("/")[0]
+    places = [url, parent] if parent.count("/") > 2 else [url]
+    return next((os.path.abspath(place) for place in places if os.path.isdir(place)), None)
+
+
+@atexit.register
+def _warn_of_local_twins() -> None:
+    """A caller may also make its folder after the patched call has returned."""
+    for url in _SAVED_URLS:
+        if (folder := _local_twin(url)) is not None:
+            warnings.warn(f"{url} lacks the files in the local folder {folder}: {_WHOLE_SAVE}", RuntimeWarning, stacklevel=1)
+
+
 def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter: str) -> Callable[..., Any]:
     @functools.wraps(original)
     def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
@@ -89,8 +97,12 @@ def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter:
             raise ValueError(f"{parameter} is {place!r}: expected s3://BUCKET/PREFIX or a local folder")
         if isinstance(place, os.PathLike) and re.match("(s3|openlake):/", str(place)):
             raise ValueError(f"{parameter} is {place!r}, which is on the local disk: expected the URL as a string, not as a Path")
-        if not is_bucket_url(place):
+        if not isinstance(place, str) or not is_bucket_url(place):
             return original(owner, *arguments, **options)
+        if (folder := _local_twin(place)) is not None:
+            problem = f"other code has taken it for the local folder {folder}, whose files would not reach the bucket"
+            raise ValueError(f"{parameter} is {place!r}, but {problem}: remove that folder, and {_WHOLE_SAVE}")
+        _SAVED_URLS.add(place)
         if not arguments:
             del options[parameter]
         return target(MethodType(original, owner), place, *arguments[1:], **options)
@@ -98,13 +110,29 @@ def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter:
     return call
 
 
-def _only_local(original: Callable[..., Any], parameter: str, remedy: str) -> Callable[..., Any]:
+def _require_local(parameter: str, place: object, remedy: str) -> None:
+    if isinstance(place, str | os.PathLike) and re.match("(s3|openlake):/", str(place)):
+        raise ValueError(f"{parameter} is {place!r}: expected a local folder. {remedy}")
+
+
+def _saving_vocabulary(original: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(original)
     def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
-        place = arguments[0] if arguments else options.get(parameter)
-        # The Trainer makes a local folder of a URL in `output_dir`.
-        if isinstance(place, str | os.PathLike) and re.match("(s3|openlake):/", str(place)) and not os.path.isdir(place):
-            raise ValueError(f"{parameter} is {place!r}: expected a local folder. {remedy}")
+        _require_local("save_directory", arguments[0] if arguments else options.get("save_directory"), "For a bucket, use save_pretrained")
+        return original(owner, *arguments, **options)
+
+    return call
+
+
+def _training(original: Callable[..., Any]) -> Callable[..., Any]:
+    """The Trainer makes a local folder of a URL. Its first save would fail, but only after it has trained."""
+
+    @functools.wraps(original)
+    def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
+        callback = "openlake.trainer.BucketCheckpoints(RUN_URL)"
+        place = arguments[0] if arguments else options.get("resume_from_checkpoint")
+        _require_local("output_dir", owner.args.output_dir, f"Upload the checkpoints with the callback {callback}")
+        _require_local("resume_from_checkpoint", place, f"Pass the result of {callback}.download(args)")
         return original(owner, *arguments, **options)
 
     return call
@@ -130,54 +158,34 @@ def _patch_method(base: Any, name: str, wrap: Callable[..., Any], *arguments: An
     base.__init_subclass__ = classmethod(init_subclass)
 
 
-def _answering(name: str, answer: Callable[..., Any]) -> _Patch:
-    """For a function whose first argument is a repository."""
+def _answering(original: Callable[..., Any], answer: Callable[..., Any]) -> Callable[..., Any]:
+    """For a function whose first argument is a repository. `answer` gets the function, and its arguments."""
+    first = next(iter(inspect.signature(original).parameters))
 
-    def patch(module: ModuleType) -> None:
-        if (original := getattr(module, name, None)) is None:
-            return
+    @functools.wraps(original)
+    def call(*arguments: Any, **options: Any) -> Any:
+        if not arguments and first in options:
+            arguments = (options.pop(first),)
+        return answer(original, *arguments, **options) if arguments and is_bucket_url(arguments[0]) else original(*arguments, **options)
 
-        @functools.wraps(original)
-        def call(*arguments: Any, **options: Any) -> Any:
-            return answer(*arguments) if arguments and is_bucket_url(arguments[0]) else original(*arguments, **options)
-
-        setattr(module, name, call)
-
-    return patch
-
-
-def _reading_weights(target: Callable[..., Any]) -> _Patch:
-    def patch(module: ModuleType) -> None:
-        if (original := getattr(module, "load_peft_weights", None)) is None:
-            return
-
-        @functools.wraps(original)
-        def call(model_id: Any, *arguments: Any, **options: Any) -> Any:
-            return (
-                target(original, model_id, *arguments, **options) if is_bucket_url(model_id) else original(model_id, *arguments, **options)
-            )
-
-        setattr(module, "load_peft_weights", call)  # noqa: B010
-
-    return patch
+    return call
 
 
 class _Finder(importlib.abc.MetaPathFinder):
     """Patches a module when it is imported. Importing all of them now would take seconds, and some need optional packages."""
 
-    def __init__(self, patches: Mapping[str, list[_Patch]]) -> None:
-        self._patches = patches
+    def __init__(self, patch: Callable[[str], None]) -> None:
+        self._patch = patch
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> importlib.machinery.ModuleSpec | None:
-        spec = importlib.machinery.PathFinder.find_spec(name, path, target) if name in self._patches else None
+        spec = importlib.machinery.PathFinder.find_spec(name, path, target) if name in _PATCHED else None
         if spec is None or not isinstance(spec.loader, importlib.machinery.SourceFileLoader):
             return None
         execute = spec.loader.exec_module
 
         def exec_module(module: ModuleType) -> None:
             execute(module)
-            for patch in self._patches[name]:
-                patch(module)
+            self._patch(name)
 
         spec.loader.exec_module = exec_module  # type: ignore[method-assign]
         return spec
@@ -193,48 +201,47 @@ def install(
     fetch_files: Callable[[dict[str, Any]], None],
     code_folder: Callable[[str, Any], str],
 ) -> None:
-    def patch_classes(module: ModuleType) -> None:
-        for cls in {each for each in vars(module).values() if isinstance(each, type) and each.__module__ == module.__name__}:
-            for name in _LOADERS:
-                if isinstance(method := vars(cls).get(name), classmethod):
-                    setattr(cls, name, classmethod(_redirected(_with_files(method.__func__, fetch_files), from_pretrained)))
-            if "save_pretrained" in vars(cls):
-                _patch_method(cls, "save_pretrained", _saving, save_pretrained, "save_directory")
-            if "save_vocabulary" in vars(cls):
-                _patch_method(cls, "save_vocabulary", _only_local, "save_directory", "For a bucket, use save_pretrained")
-            if inspect.isfunction(method := vars(cls).get("load_adapter")):
-                setattr(cls, "load_adapter", _redirected(method, load_adapter))  # noqa: B010
+    """Applies the patches of the table of internals, and no others."""
+    answers: dict[str, Callable[..., Any]] = {
+        "load_peft_weights": load_adapter,
+        # Without the base model's configuration, PEFT assumes that the embeddings were not resized, and does not save them.
+        "check_file_exists_on_hf_hub": lambda _, url, filename, **options: has_file(url, filename),
+        "find_adapter_config_file": lambda _, url, *arguments, **options: find_adapter_config(url),
+        # `from_config` looks for a model's own code under the `name_or_path` of its configuration.
+        "get_cached_module_file": lambda get, url, *rest, **options: get(code_folder(url, options.get("cache_dir")), *rest, **options),
+    }
+    inherited: dict[str, tuple[Any, ...]] = {
+        "save_pretrained": (_saving, save_pretrained, "save_directory"),
+        "save_model": (_saving, save_model, "output_dir"),
+        "save_vocabulary": (_saving_vocabulary,),
+        "train": (_training,),
+    }
 
-    def patch_model(module: ModuleType) -> None:
-        cls = module.PreTrainedModel
-        cls.from_pretrained = classmethod(_with_base_in_bucket(cls.from_pretrained.__func__))
+    def patch_name(owner: Any, name: str) -> None:
+        original = vars(owner)[name]
+        if name in answers:
+            setattr(owner, name, _answering(original, answers[name]))
+        elif name in inherited:
+            _patch_method(owner, name, *inherited[name])
+        elif name == "load_adapter":
+            setattr(owner, name, _redirected(original, load_adapter))
+        else:
+            load = _redirected(_with_files(original.__func__, fetch_files), from_pretrained)
+            setattr(owner, name, classmethod(_with_base_in_bucket(load) if owner.__module__ == "transformers.modeling_utils" else load))
 
-    def patch_trainer(module: ModuleType) -> None:
-        _patch_method(module.Trainer, "save_model", _saving, save_model, "output_dir")
-        remedy = "Pass the result of openlake.trainer.BucketCheckpoints(RUN_URL).download(args)"
-        _patch_method(module.Trainer, "train", _only_local, "resume_from_checkpoint", remedy)
+    def patch(module: str) -> None:
+        if module in PACKAGES:
+            check(module)
+        for path in _PATCHED[module].split():
+            name = path.rpartition(".")[2]
+            owners = owners_of(sys.modules[module], path)
+            if name not in (*answers, *inherited, "load_adapter"):
+                owners = [owner for owner in owners if isinstance(vars(owner)[name], classmethod)]
+            if not owners:
+                warn_of_missing(f"{module}.{path}")
+            for owner in owners:
+                patch_name(owner, name)
 
-    def patch_code(module: ModuleType) -> None:
-        """`from_config` looks for a model's own code under the `name_or_path` of its configuration."""
-        original = module.get_cached_module_file
-
-        @functools.wraps(original)
-        def call(pretrained_model_name_or_path: Any, *arguments: Any, **options: Any) -> Any:
-            place = pretrained_model_name_or_path
-            return original(code_folder(place, options.get("cache_dir")) if is_bucket_url(place) else place, *arguments, **options)
-
-        setattr(module, "get_cached_module_file", call)  # noqa: B010
-
-    patches: dict[str, list[_Patch]] = {name: [patch_classes] for name in _MODULES}
-    patches |= {name: [_reading_weights(load_adapter)] for name in _WEIGHT_READERS}
-    # Without the base model's configuration, PEFT assumes that the embeddings were not resized, and does not save them.
-    patches["peft.utils.save_and_load"].append(_answering("check_file_exists_on_hf_hub", has_file))
-    patches["transformers.pipelines"] = [_answering("find_adapter_config_file", find_adapter_config)]
-    patches["transformers.modeling_utils"].append(patch_model)
-    patches["transformers.dynamic_module_utils"] = [patch_code]
-    patches["transformers.trainer"] = [patch_trainer]
-    sys.meta_path.insert(0, _Finder(patches))
-    for name, of_module in patches.items():
-        if (module := sys.modules.get(name)) is not None:
-            for patch in of_module:
-                patch(module)
+    sys.meta_path.insert(0, _Finder(patch))
+    for module in [module for module in _PATCHED if sys.modules.get(module) is not None]:
+        patch(module)

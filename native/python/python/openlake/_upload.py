@@ -37,7 +37,7 @@ class Upload:
         self.url, self.size, self.pid = url, 0, os.getpid()
         # After it, the bytes have a gap.
         self.failure: BaseException | None = None
-        self._engine, self._is_exclusive = engine, is_exclusive
+        self._engine, self.is_exclusive = engine, is_exclusive
         self._headers = {name.lower(): value for name, value in headers.items()}
         self._condition = {"if-match": self._headers.pop("if-match")} if "if-match" in self._headers else {}
         self._workers = Workers(_PARTS_IN_FLIGHT)
@@ -125,7 +125,7 @@ class Upload:
             # The store checks the bucket, the permission and the headers. An upload in parts would not get an MD5 as its ETag.
             self._begin()
             self._abort_parts()
-        if self._is_exclusive or self._condition:
+        if self.is_exclusive or self._condition:
             engine = self._engine()
             try:
                 etag = engine.native.stat(engine.start(), self.url)[1]
@@ -133,7 +133,7 @@ class Upload:
                 etag = None
             except PermissionError:
                 return
-            if self._is_exclusive and etag is not None:
+            if self.is_exclusive and etag is not None:
                 raise FileExistsError(errno.EEXIST, f"{self.url} exists")
             if self._condition and self._condition["if-match"].strip('"') not in (etag, etag and "*"):
                 raise OpenLakeError(f"{self.url} has changed (PreconditionFailed)", "PreconditionFailed")
@@ -143,19 +143,19 @@ class Upload:
         try:
             return self._commit(self._engine())
         except OpenLakeError as error:
-            if self._is_exclusive and error.code == "PreconditionFailed":
+            if self.is_exclusive and error.code == "PreconditionFailed":
                 raise FileExistsError(errno.EEXIST, f"{self.url} exists") from error
             raise
 
     def _commit(self, engine: Engine) -> ObjectInfo:
         if self._id is None:
             headers = list((self._headers | self._condition).items())
-            mode: PutMode = "exclusive" if self._is_exclusive else "replace"
+            mode: PutMode = "exclusive" if self.is_exclusive else "replace"
             version, in_cache = engine.native.put_from(engine.start(), self.url, [self._buffer], mode, headers)
         else:
             self._finish_parts()
             conditions = list(self._condition.items())
-            version, in_cache = engine.native.complete_upload(engine.start(), self._id, self._parts, self._is_exclusive, conditions)
+            version, in_cache = engine.native.complete_upload(engine.start(), self._id, self._parts, self.is_exclusive, conditions)
             self._id = None
         return ObjectInfo(self.url, self.size, *version[1:], in_cache)
 

@@ -8,13 +8,23 @@ import opcode
 import sys
 from collections.abc import Collection
 from types import FrameType
+from typing import NamedTuple
 
-_WITH_EXCEPT_START = opcode.opmap["WITH_EXCEPT_START"]
+from ._internals import check
+
+check("python")
+_WITH_EXCEPT_START = opcode.opmap.get("WITH_EXCEPT_START")
 # What lies between a `with` statement and the file. Any other function has decided for itself to close it.
 _RELAYS = ("close", "_close", "__exit__", "_exit_wrapper", "<listcomp>")
 
 # The identity of a frame, and its instruction. A reference would keep the frame's variables alive.
 Exit = tuple[int, int]
+
+
+class Failure(NamedTuple):
+    error: BaseException
+    # Those whose `__exit__` and `close` methods lie between the `with` statement and the file.
+    packages: frozenset[str] = frozenset()
 
 
 def _is_failing(frame: FrameType) -> bool:
@@ -36,21 +46,22 @@ def exits_in_progress() -> list[Exit]:
     return exits
 
 
-def failure_of_block(frame: FrameType | None, earlier: Collection[Exit], packages: Collection[str] | None) -> BaseException | None:
-    """The exception of the `with` statement on whose behalf `frame` closes a file, through code of `packages`, or else of any."""
+def failure_of_block(frame: FrameType | None, earlier: Collection[Exit]) -> Failure | None:
+    """That of the `with` statement on whose behalf `frame` closes a file."""
+    error, packages = None, set[str]()
     while frame is not None and (id(frame), frame.f_lasti) not in earlier:
         if _is_failing(frame):
-            return sys.exc_info()[1]
-        if _is_exit_stack(frame):
+            error = sys.exc_info()[1]
+        elif _is_exit_stack(frame):
             # Its own record, because an inner context manager may have suppressed the exception, or raised one.
             names = frame.f_locals
             error = names["exc"] if "exc" in names else names["exc_details"][1]
-            return error if isinstance(error, BaseException) else None
-        package = str(frame.f_globals.get("__name__")).partition(".")[0]
-        if frame.f_code.co_name not in _RELAYS or packages is not None and package not in packages:
-            break
-        frame = frame.f_back
-    return None
+        elif frame.f_code.co_name in _RELAYS:
+            packages.add(str(frame.f_globals.get("__name__")).partition(".")[0])
+            frame = frame.f_back
+            continue
+        break
+    return Failure(error, frozenset(packages)) if isinstance(error, BaseException) else None
 
 
 def ends_silently(error: BaseException) -> bool:

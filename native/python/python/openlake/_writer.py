@@ -6,7 +6,7 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from types import TracebackType
 from typing import Any
 
@@ -15,7 +15,7 @@ from ._errors import failed
 from ._object_info import ObjectInfo
 from ._unclosed import report, watch
 from ._upload import Upload
-from ._with_blocks import ends_silently, exits_in_progress, failure_of_block
+from ._with_blocks import Failure, ends_silently, exits_in_progress, failure_of_block
 
 _log = logging.getLogger("openlake")
 
@@ -36,8 +36,6 @@ class ObjectWriter(io.BufferedIOBase):
     mode = "wb"
     # If false, `close` leaves it to `commit` to store the object.
     autocommit = True
-    # The packages whose `__exit__` and `close` methods count as wrappers. None stands for all.
-    _wrapper_packages: Collection[str] | None = None
     # Committed or aborted, or not yet constructed.
     _is_finished = True
     _is_dropped = False
@@ -98,8 +96,8 @@ class ObjectWriter(io.BufferedIOBase):
             return
         if self._is_dropped:
             self._finish_dropped()
-        elif (error := failure_of_block(sys._getframe().f_back, self._earlier_exits, self._wrapper_packages)) is not None:
-            self._leave_block(error, is_wrapped=True)
+        elif (failure := failure_of_block(sys._getframe().f_back, self._earlier_exits)) is not None:
+            self._leave_block(failure, is_wrapped=True)
         else:
             self._close()
 
@@ -145,15 +143,15 @@ class ObjectWriter(io.BufferedIOBase):
         if kind is None:
             self._close()
         else:
-            self._leave_block(error or kind(), is_wrapped=False)
+            self._leave_block(Failure(error or kind()), is_wrapped=False)
 
-    def _leave_block(self, error: BaseException, is_wrapped: bool) -> None:
+    def _leave_block(self, failure: Failure, is_wrapped: bool) -> None:
+        error = failure.error
         self.abort()
         if not self._is_inherited:
             if ends_silently(error):
                 raise failed(f"{self.name} was not stored, because {error!r} has ended its with block", "UploadAborted") from error
-            if is_wrapped or isinstance(error, SystemExit):
-                _log.warning("%s was not stored, because %r has ended its with block", self.name, error)
+            _log.warning("%s was not stored, because %r has ended its with block", self.name, error)
         if is_wrapped:
             # The wrapper might suppress it, and its caller would take the file for stored.
             raise error

@@ -8,6 +8,7 @@ from typing import Any
 
 from ._client import Client
 from ._copy import is_url
+from ._internals import check
 from ._model_files import LOAD_FORMAT, model_prefix, take_stream_options
 from ._model_mirror import mirror_model
 
@@ -57,6 +58,7 @@ def _weights(original: Callable[..., Any], loader: Any, source: Any, **arguments
 def _hook_loader() -> None:
     from sglang.srt.plugins.hook_registry import HookRegistry, HookType
 
+    check("sglang")
     HookRegistry.register(_WEIGHTS_ITERATOR, _weights, HookType.AROUND)
 
 

@@ -316,23 +316,13 @@ def _take_own(url: str, options: dict[str, Any]) -> tuple[Client | None, bool]:
 
 
 def _hooked_save_pretrained(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
-    def save(folder: str) -> Any:
-        # The Trainer creates this folder, adds the optimizer's state, and resumes from it. So it must stay complete.
-        if os.path.isdir(url):
-            method(os.path.abspath(url), *arguments, **options)
-            warn(f"{os.path.abspath(url)} is a local folder, which gets a copy. Files that other code writes there do not reach {url}")
-        return method(folder, *arguments, **options)
-
     client, progress = _take_own(url, options)
     named = dict(zip(list(inspect.signature(method).parameters)[1:], arguments, strict=False))
-    return _save(method.__self__, save, url, client, progress, named | options)
+    return _save(method.__self__, lambda folder: method(folder, *arguments, **options), url, client, progress, named | options)
 
 
 def _hooked_save_model(method: Any, url: str, /, *arguments: Any, **options: Any) -> Any:
     """The Trainer writes some files itself, and the weights of a module that is no model of transformers."""
-    # It resumes from the local folders of its own checkpoints.
-    if options.get("_internal_call") or any(arguments):
-        return method(url, *arguments, **options)
     return _save(method.__self__.model, lambda folder: method(folder, *arguments, **options), url, *_take_own(url, options), {})
 
 

@@ -7,8 +7,8 @@ def register() -> None:
     """The entry point of the plug-in. With a release of vLLM that lacks its classes, it only logs a warning."""
     try:
         from ._vllm_loader import install
-    except ImportError as error:
+
+        install()
+    except (ImportError, AttributeError) as error:
         # A release without these classes must still start.
         logging.getLogger("openlake").warning("This release of vLLM cannot use --load-format openlake: %s", error)
-        return
-    install()

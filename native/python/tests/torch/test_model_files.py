@@ -153,7 +153,9 @@ def test_a_model_with_code_in_the_root_named_weights_a_head_and_its_own_generate
 def test_a_tokenizer_has_the_same_files_in_each_run(client, prefix, put, tmp_path):
     put({"bpe.codes": b"w a 1\n"})
     put({"tokenizer_config.json": b'{"tokenizer_class": "PhobertTokenizer"}', "vocab.txt": b"walrus 1\n"})
-    first, second = (from_pretrained(AutoTokenizer, prefix, cache_dir=tmp_path / "cache") for _ in range(2))
+    first = from_pretrained(AutoTokenizer, prefix, cache_dir=tmp_path / "cache")
+    put({"predictions.jsonl": b"{}", "train.log": b"step 1"})
+    second = from_pretrained(AutoTokenizer, prefix, cache_dir=tmp_path / "cache")
     assert first.vocab_file == second.vocab_file and Path(first.vocab_file).is_relative_to(tmp_path / "cache")
     save_pretrained(pickle.loads(pickle.dumps(first)), prefix + "saved")
     assert client.get(prefix + "saved/bpe.codes") == b"w a 1\n" and first.name_or_path == prefix

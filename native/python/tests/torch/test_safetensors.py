@@ -10,6 +10,7 @@ import pytest
 import safetensors.torch
 import torch
 import torch.distributed.checkpoint as dcp
+from seed import SEED
 
 from openlake.torch import (
     Chunk,
@@ -235,7 +236,7 @@ def test_an_ambiguous_prefix_and_a_wrong_index(client, prefix):
 def test_slices_equal_indexing(client, prefix, monkeypatch, staging_bytes, gap_bytes):
     monkeypatch.setattr(_transfer, "_STAGING_BYTES", staging_bytes)
     monkeypatch.setattr(_transfer, "_MAX_GAP_BYTES", gap_bytes)
-    generator = random.Random(0)
+    generator = random.Random(SEED)
     tensors = {str(number): torch.randn([generator.randint(1, 7) for _ in range(number % 5)]) for number in range(200)}
 
     def any_slice(size):

@@ -1,16 +1,20 @@
 """Adapters, offloading and pipelines with a model from a bucket, each compared with the same files in a local folder."""
 
+import contextlib
 import copy
+import importlib
 import json
 import os
 import pickle
 import subprocess
 import sys
+import warnings
 from pathlib import Path
 
 import pytest
 import safetensors.torch
 import torch
+import transformers
 from examples import run_example
 from peft import AutoPeftModelForCausalLM, LoraConfig, PeftModel, get_peft_model
 from peft.utils.hotswap import hotswap_adapter
@@ -26,7 +30,8 @@ from transformers import (
     pipeline,
 )
 
-from openlake import Client
+from openlake import Client, _pretrained_hooks
+from openlake._internals import PACKAGES, check
 from openlake.torch import load_file
 from openlake.transformers import from_pretrained, load_adapter, save_pretrained
 
@@ -189,12 +194,17 @@ def test_the_own_methods_save_to_the_bucket(client, base, prefix, tmp_path, monk
         model.config.save_pretrained(prefix, True)
     assert os.listdir() == ["base"]
 
-    # As the Trainer does.
-    os.makedirs(url := prefix + "both")
-    with pytest.warns(RuntimeWarning, match="is a local folder"):
-        model.save_pretrained(url)
-    for place in (url, os.path.abspath(url)):
-        torch.testing.assert_close(logits(AutoModelForCausalLM.from_pretrained(place)), logits(model))
+    # As SentenceTransformer does before it saves its parts, into the folder itself or below it.
+    os.makedirs(url := prefix + "outer")
+    for part, place in ((model, url), (generator.tokenizer, url + "/"), (tuned, url + "/part")):
+        with pytest.raises(ValueError, match="whose files would not reach the bucket"):
+            part.save_pretrained(place)
+    assert list(client.list(url)) == []
+    os.makedirs(prefix + "model")
+    with pytest.warns(RuntimeWarning, match="/model lacks the files"):
+        _pretrained_hooks._warn_of_local_twins()
+    with pytest.raises(ValueError, match=r"output_dir is .*BucketCheckpoints"):
+        transformers.Trainer(model, transformers.TrainingArguments(prefix + "run", use_cpu=True)).train()
 
 
 def test_a_second_adapter_loads_and_is_swapped_in(base, prefix):
@@ -286,3 +296,22 @@ def test_from_config_finds_the_code_of_a_model(client, base, tmp_path, monkeypat
     config = json.loads(client.get(base + "config.json")) | {"auto_map": {"AutoModelForSeq2SeqLM": "own.Own"}}
     client.put_from(base + "config.json", json.dumps(config).encode())
     assert type(AutoModelForSeq2SeqLM.from_config(AutoConfig.from_pretrained(base), trust_remote_code=True)).__name__ == "Own"
+
+
+def test_the_table_of_internals_matches_the_libraries_and_a_renamed_function_is_a_warning(monkeypatch):
+    for name in ("accelerate", "fsspec", "lightning", "lightning_fabric", "pandas", "peft", "pytorch_lightning", "transformers"):
+        package = PACKAGES[name]
+        assert package.releases == (".".join(importlib.import_module(name).__version__.split(".")[:2]),)
+        for module in (*package.read, *package.patched):
+            # It needs torchvision.
+            with contextlib.suppress(*[ImportError] * ("video" in module)):
+                importlib.import_module(module)
+        with warnings.catch_warnings():
+            warnings.simplefilter("error", RuntimeWarning)
+            check(name)
+    # A new import of this module, as of a release that has renamed the function.
+    monkeypatch.setitem(_pretrained_hooks._PATCHED, name := "peft.utils.hotswap", "renamed_since")
+    monkeypatch.setattr("peft.utils.hotswap", sys.modules[name])
+    monkeypatch.delitem(sys.modules, name)
+    with pytest.warns(RuntimeWarning, match=f"{name}.renamed_since, which is missing"):
+        importlib.import_module(name)

@@ -4,6 +4,10 @@ import sys
 from collections.abc import Iterator
 from types import FrameType
 
+from .._internals import check
+
+check("fsspec")
+check("pandas")
 _TEXT_OPENERS = {("fsspec.core", "__init__"), ("openlake._fsspec.opening", "open"), ("pandas.io.common", "get_handle")}
 
 

@@ -46,12 +46,13 @@ class Folders(Listing):
             FileNotFoundError: The bucket of the directory does not exist.
             FileExistsError: `acl` is given for a bucket that exists.
         """
+        # The permission bits of pathlib.
+        options.pop("mode", None)
         if "/" in (name := self._target(path)):
-            refuse_others("mkdir of a directory", options, ("exist_ok",))
+            refuse_others("mkdir of a directory", options)
             self._require_bucket(name)
             return
         engine = self.client._engine()
-        options.pop("exist_ok", None)
         region = options.pop("region_name", None) or engine.settings.region
         headers = headers_of("mkdir", options, {"acl": "x-amz-acl", "ACL": "x-amz-acl"})
         if self._has_bucket(name):
@@ -73,6 +74,10 @@ class Folders(Listing):
         if not key and not exist_ok:
             self.mkdir(bucket)
             return
+        # One with files must vanish when another client deletes them.
+        with contextlib.suppress(FileNotFoundError, PermissionError):
+            if key and self._has_children(name):
+                return
         self._require_bucket(bucket)
         if key:
             self._empty_folders.add(name)

@@ -49,7 +49,7 @@ class Opening(Folders):
         compression: str | None = None,
         **options: Any,
     ) -> Any:
-        """Opens a file. One for writing is stored when it is closed or dropped, unless an exception ends its `with` block.
+        """Opens a file. One for writing is stored when it is closed or dropped, but replaces nothing if an exception ends its `with` block.
 
         Args:
             path: The file.
@@ -61,7 +61,7 @@ class Opening(Folders):
                 as `ContentType`, `Metadata`, `Tagging` and `ServerSideEncryption`.
 
         Raises:
-            TypeError: An option is not supported.
+            TypeError: An option that would change the result is not supported.
         """
         if "r" in mode:
             options.pop("size", None)
@@ -80,7 +80,7 @@ class Opening(Folders):
 
     @contextlib.contextmanager
     def _abandoning(self, file: Writer) -> Iterator[None]:
-        """Also after SystemExit, with which a `with` block would store half of the bytes."""
+        """Also after SystemExit, with which a `with` block would store half of the bytes as a new key."""
         try:
             yield
         except BaseException:

@@ -2,6 +2,7 @@
 
 import os
 import re
+import warnings
 from collections.abc import Collection, Mapping
 from datetime import datetime, timezone
 from email.utils import format_datetime
@@ -20,17 +21,23 @@ _ALIASES = {
     "token": "aws_session_token",
     "username": "aws_access_key_id",
 }
-_FILESYSTEM_HINTS = {
-    *("asynchronous", "listings_expiry_time", "loop", "max_paths", "skip_instance_cache", "use_listings_cache"),
+# fsspec.open passes the options of a file to its filesystem, so both accept all of them.
+_HINTS = {
+    *("asynchronous", "listings_expiry_time", "loop", "max_paths", "skip_instance_cache", "use_listings_cache", "refresh"),
     *("cache_regions", "default_block_size", "default_cache_type", "default_fill_cache", "fixed_upload_size", "local_expiry_check"),
-    *("max_concurrency", "max_pool_connections", "tcp_keepalive", "user_agent_extra"),
+    *("max_concurrency", "max_pool_connections", "tcp_keepalive", "user_agent", "user_agent_appid", "user_agent_extra"),
+    *("batch_size", "block_size", "blocksize", "buffering", "cache_options", "cache_type", "chunksize", "fill_cache", "size"),
+    *("auto_mkdir", "callback", "create_parents", "exist_ok", "on_error", "encoding", "errors", "newline"),
     # Hugging Face datasets passes these options of aiohttp to every filesystem.
     *("requote_redirect_url", "trust_env"),
 }
-HINTS = {
-    *("batch_size", "block_size", "blocksize", "cache_options", "cache_type", "chunksize", "fill_cache", "max_concurrency", "refresh"),
-    *("size", "encoding", "errors", "newline"),
-}
+# A parameter of S3, which is capitalized, or an option with a word for checks, encryption, routing, or what is stored or returned.
+_BINDING = re.compile(
+    r"^[A-Z]|(^|_)(checksums?|consistency|crc\w*|digest|etag|exclusive|expected|hash|if|md5|mode|overwrite|sha\d+|validate|verify"
+    r"|(en|de)crypt\w*|kms\w*|sse\w*|ssl|tls|ca|keys?|secret|token|password|username|credentials|anon\w*|aws|profile|session"
+    r"|addressing|bucket|client|config|endpoint|headers|host|kwargs|prox(y|ies)|region|requester|s3|storage|transport|url"
+    r"|acl|compression|content|control|expires|lock|metadata|tag\w*|end|maxdepth|range|recursive|start|version\w*)(_|$)"
+)
 # The parameters of PutObject that apply equally to an upload in parts.
 HEADERS = {
     "ACL": "x-amz-acl",
@@ -65,10 +72,16 @@ _SWITCHES = ("preserve_etag", "requester_pays", "session", "version_id")
 
 
 def refuse_others(method: str, options: Mapping[str, Any], known: Collection[str] = ()) -> None:
+    """Libraries pass options that their users cannot remove, so an unknown one that binds to nothing is only a warning."""
     for name, value in options.items():
-        if name not in known and name not in HINTS and (value or name not in _SWITCHES):
-            # The value may be a key.
-            raise TypeError(f"{method} does not support the option {name}" + (f", expected one of {', '.join(known)}" if known else ""))
+        is_default = value is None or not value and name in _SWITCHES or name == "overwrite" and value is True
+        if name in known or name in _HINTS or is_default:
+            continue
+        # The value may be a key.
+        problem = f"{method} does not support the option {name}"
+        if _BINDING.search(name):
+            raise TypeError(problem + (f", expected one of {', '.join(known)}" if known else ""))
+        warnings.warn(f"{problem}, which has no effect", RuntimeWarning, stacklevel=2)
 
 
 def require_choice(name: str, value: object, *choices: object) -> None:
@@ -120,16 +133,15 @@ def _from_config(config: dict[str, Any]) -> dict[str, Any]:
         config["anonymous"] = True
     elif signature is not None:
         require_choice("signature_version", signature, "s3v4", "v4")
-    s3 = dict(config.pop("s3", None) or {})
-    refuse_others("s3 in config_kwargs", s3, ("addressing_style",))
-    return config | s3
+    s3 = config.pop("s3", None) or {}
+    return {**config, **s3}
 
 
 def open_client(options: Mapping[str, Any], client_kwargs: Mapping[str, Any], config_kwargs: Mapping[str, Any]) -> Client:
     arguments: dict[str, Any] = {}
     for given, value in (*_from_config(dict(config_kwargs)).items(), *client_kwargs.items(), *options.items()):
         name = "ca_bundle" if given == "verify" and isinstance(value, str | os.PathLike) else _ALIASES.get(given, given)
-        if value is None or name in _FILESYSTEM_HINTS or not value and name in (*_SWITCHES, "anonymous"):
+        if value is None or name in _HINTS or not value and name in (*_SWITCHES, "anonymous"):
             continue
         if arguments.setdefault(name, value) != value:
             raise ValueError(f"{given} is given twice with different values, expected one")

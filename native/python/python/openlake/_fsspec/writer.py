@@ -1,4 +1,4 @@
-"""Files for writing, which are stored unless their caller sees an exception, and the transactions that commit them together."""
+"""Files for writing, of which an interrupted one replaces no object, and the transactions that commit them together."""
 
 import contextlib
 import gc
@@ -15,12 +15,14 @@ from fsspec.transaction import Transaction
 from .._object_info import ObjectInfo
 from .._unclosed import after_collection, close_wrappers, outside_workers, report
 from .._upload import Upload
-from .._with_blocks import ends_silently
+from .._with_blocks import Failure, ends_silently, failure_of_block
 from .._writer import ObjectWriter
 from .callers import is_from_with_statement, is_making_text_file
 
 _log = logging.getLogger("openlake")
 
+# Their wrappers never suppress the exception of a block. That of another package may, or may be a logger that saves what it has.
+_PLAIN_WRAPPERS = frozenset({*sys.stdlib_module_names, "fsspec", "pandas", "pyarrow"})
 # By the identity of their file. From here, the garbage collector cannot close one before the text file above it has flushed.
 _compressors: dict[int, Any] = {}
 
@@ -45,8 +47,6 @@ class _Sink(io.RawIOBase):
 
 
 class Writer(ObjectWriter):
-    # These never suppress the exception of a block, so it reaches the caller.
-    _wrapper_packages = frozenset({*sys.stdlib_module_names, "fsspec", "pandas", "pyarrow"})
     _sink: _Sink | None = None
     # Before compression. Not every compressor can tell.
     _plain_bytes = 0
@@ -141,17 +141,37 @@ class Writer(ObjectWriter):
         self._entered_by = threading.current_thread()
         return super().__enter__()
 
-    def _leave_block(self, error: BaseException, is_wrapped: bool) -> None:
-        """It does not raise the exception again, because `open_files` would then leave its other files to be stored when dropped."""
+    def _leave_block(self, failure: Failure, is_wrapped: bool) -> None:
+        """It does not raise the exception again, because `open_files` would then not close its other files."""
+        reason = f"{failure.error!r} has ended its with block"
         if self._is_inherited:
             self.abort()
-        elif ends_silently(error):
-            self._close()
+        elif ends_silently(failure.error) or not failure.packages <= _PLAIN_WRAPPERS:
+            self._store_if_new(reason)
         else:
             self.abandon()
-            _log.warning("%s was not stored, because %r has ended its with block", self.name, error)
+            _log.warning("%s was not stored, because %s", self.name, reason)
+
+    def _store_if_new(self, reason: str) -> None:
+        """Nothing shows whether the file is complete. It is worth more than no object, and less than the previous one."""
+        is_stored = False
+        try:
+            if self._upload.failure is None and not self.fs._is_known_file(self.path):
+                self._upload.is_exclusive = True
+                self._close()
+                is_stored = True
+        except Exception as error:
+            reason += f", and it cannot be stored as a new key: {error}"
+        finally:
+            if not is_stored:
+                self.abandon()
+        report(f"{self.name} {'is stored but may be incomplete' if is_stored else 'was not stored'}, because {reason}")
 
     def _store_dropped(self) -> None:
+        # As in a suspended generator, or after another file of `open_files` has failed.
+        if self._entered_by is not None and not self._is_finished:
+            self._store_if_new("its with block has not ended")
+            return
         try:
             self._close()
         except Exception as error:
@@ -170,6 +190,8 @@ class Writer(ObjectWriter):
             super()._finish_dropped()
             return
         try:
+            # So that a wrapper's `close` counts as a drop, and not as the caller's decision.
+            self._is_dropped = self._entered_by is not None
             close_wrappers([self])
         except Exception as error:
             self.abort()
@@ -183,6 +205,9 @@ class Writer(ObjectWriter):
         # Only the garbage collector sets this mark before it calls a finalizer.
         elif gc.is_finalized(self):
             after_collection(self._finish_dropped)
+        # A compressor does not close its file, but lets go of it.
+        elif (failure := failure_of_block(sys._getframe().f_back, self._earlier_exits)) is not None:
+            self._leave_block(failure, is_wrapped=True)
         else:
             self._finish_dropped()
 

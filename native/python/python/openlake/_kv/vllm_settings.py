@@ -5,6 +5,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from .._internals import check
 from .fingerprint import describe_model, fields_of
 
 # Some models choose their RoPE factors by `max_model_len`.
@@ -52,6 +53,7 @@ def calling_config() -> Any:
     Neither vLLM nor LMCache passes it to a storage plug-in, and vLLM sets no current configuration in its scheduler. Their connectors,
     which are on the call stack, have it.
     """
+    check("vllm")
     for variables in _variables_of_callers():
         for name in ("vllm_config", "_vllm_config"):
             if hasattr(variables.get(name), "model_config"):
