@@ -357,8 +357,12 @@ def test_datasets_streams_each_format_as_with_s3fs(s3, bucket, tmp_path, monkeyp
     texts = ["".join(dice.choices("abü", k=dice.randint(1, 40))) for _ in range(dice.randint(1, 9))]
     for name, (builder, data) in formats_of(texts).items():
         s3.put_object(Bucket=bucket, Key=f"d/{name}", Body=data)
-        # s3fs fails on the options that `datasets` adds for a compressed file or an archive.
-        for scheme, options in {"openlake": None, **({} if name.endswith((".gz", ".tar", ".zip")) else {"s3": UNCACHED})}.items():
+        # s3fs fails on the options that `datasets` adds for the other formats.
+        reference = [("s3", UNCACHED)] if name.endswith((".arrow", ".csv", ".jsonl", ".parquet")) else []
+        for scheme, options in [("openlake", None), *reference]:
             files = f"{scheme}://{bucket}/d/*{name[1:]}"
             rows = datasets.load_dataset(builder, data_files=files, split="train", streaming=True, storage_options=options)
             assert [row["text"] for row in rows] == texts, files
+    s3.put_object(Bucket=bucket, Key="old.txt", Body="ü".encode("latin-1"))
+    rows = datasets.load_dataset("text", data_files=f"openlake://{bucket}/old.txt", split="train", streaming=True, encoding="latin-1")
+    assert list(rows) == [{"text": "ü"}]

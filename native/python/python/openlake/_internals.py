@@ -145,7 +145,15 @@ def _is_gone(module: str) -> bool:
 
 def warn_of_missing(name: str) -> None:
     advice = "install a release that the manual lists as tested, because saves, epochs or resumes can be wrong"
-    warnings.warn(f"openlake relies on {name}, which is missing: {advice}", RuntimeWarning, stacklevel=2)
+    warnings.warn(f"openlake relies on {name}, which is missing: {advice}", RuntimeWarning, stacklevel=1)
+
+
+def check_module(name: str, module: str) -> None:
+    """For one that is completely imported."""
+    package = PACKAGES[name]
+    for path in f"{package.read.get(module, '')} {package.patched.get(module, '')}".split():
+        if not owners_of(sys.modules[module], path):
+            warn_of_missing(f"{module}.{path}")
 
 
 def check(name: str) -> None:
@@ -154,13 +162,10 @@ def check(name: str) -> None:
     if package.is_pinned and ".".join(version.split(".")[:2]) not in package.releases:
         problem = f"openlake relies on internals of {name}, and is tested with {' and '.join(package.releases)}, not {version}"
         advice = "check that saved models load, that each epoch has every sample once, and that a resume continues where it stopped"
-        warnings.warn(f"{problem}: {advice}", RuntimeWarning, stacklevel=2)
-    for module, paths in (*package.read.items(), *package.patched.items()):
+        warnings.warn(f"{problem}: {advice}", RuntimeWarning, stacklevel=1)
+    for module in {**package.read, **package.patched}:
         if (found := sys.modules.get(module)) is None:
-            missing = [module] if _is_gone(module) else []
-        else:
-            # One that is still being imported does not have its names yet.
-            is_ready = not getattr(found.__spec__, "_initializing", False)
-            missing = [f"{module}.{path}" for path in paths.split() if is_ready and not owners_of(found, path)]
-        for each in missing:
-            warn_of_missing(each)
+            if _is_gone(module):
+                warn_of_missing(module)
+        elif not getattr(found.__spec__, "_initializing", False):
+            check_module(name, module)

@@ -14,10 +14,10 @@ from collections.abc import Callable, Sequence
 from types import MethodType, ModuleType
 from typing import Any
 
-from ._internals import PACKAGES, check, owners_of, warn_of_missing
+from ._internals import PACKAGES, check, check_module, owners_of, warn_of_missing
 from ._model_files import CONFIG_NAME, parse_config, read_local
 
-_PATCHED = {"transformers": "", **PACKAGES["transformers"].patched, **PACKAGES["peft"].patched}
+_MODULES = dict.fromkeys(module for name in ("transformers", "peft") for module in (name, *PACKAGES[name].read, *PACKAGES[name].patched))
 _NAME_PARAMETERS = ("pretrained_model_name_or_path", "pretrained_model_name", "model_id", "peft_model_id")
 _SAVED_URLS: set[str] = set()
 _WHOLE_SAVE = "pass the outermost object to openlake.transformers.save_pretrained"
@@ -178,7 +178,7 @@ class _Finder(importlib.abc.MetaPathFinder):
         self._patch = patch
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> importlib.machinery.ModuleSpec | None:
-        spec = importlib.machinery.PathFinder.find_spec(name, path, target) if name in _PATCHED else None
+        spec = importlib.machinery.PathFinder.find_spec(name, path, target) if name in _MODULES else None
         if spec is None or not isinstance(spec.loader, importlib.machinery.SourceFileLoader):
             return None
         execute = spec.loader.exec_module
@@ -225,23 +225,20 @@ def install(
             _patch_method(owner, name, *inherited[name])
         elif name == "load_adapter":
             setattr(owner, name, _redirected(original, load_adapter))
-        else:
+        elif isinstance(original, classmethod):
             load = _redirected(_with_files(original.__func__, fetch_files), from_pretrained)
             setattr(owner, name, classmethod(_with_base_in_bucket(load) if owner.__module__ == "transformers.modeling_utils" else load))
+        else:
+            warn_of_missing(f"{owner.__name__}.{name} as a class method")
 
     def patch(module: str) -> None:
-        if module in PACKAGES:
-            check(module)
-        for path in _PATCHED[module].split():
-            name = path.rpartition(".")[2]
-            owners = owners_of(sys.modules[module], path)
-            if name not in (*answers, *inherited, "load_adapter"):
-                owners = [owner for owner in owners if isinstance(vars(owner)[name], classmethod)]
-            if not owners:
-                warn_of_missing(f"{module}.{path}")
-            for owner in owners:
-                patch_name(owner, name)
+        if (package := module.partition(".")[0]) == module:
+            check(package)
+        check_module(package, module)
+        for path in PACKAGES[package].patched.get(module, "").split():
+            for owner in owners_of(sys.modules[module], path):
+                patch_name(owner, path.rpartition(".")[2])
 
     sys.meta_path.insert(0, _Finder(patch))
-    for module in [module for module in _PATCHED if sys.modules.get(module) is not None]:
+    for module in [module for module in _MODULES if sys.modules.get(module) is not None]:
         patch(module)

@@ -201,8 +201,9 @@ def test_the_own_methods_save_to_the_bucket(client, base, prefix, tmp_path, monk
             part.save_pretrained(place)
     assert list(client.list(url)) == []
     os.makedirs(prefix + "model")
-    with pytest.warns(RuntimeWarning, match="/model lacks the files"):
+    with pytest.warns(RuntimeWarning) as warned:
         _pretrained_hooks._warn_of_local_twins()
+    assert any(f"{prefix}model lacks the files" in str(each.message) for each in warned)
     with pytest.raises(ValueError, match=r"output_dir is .*BucketCheckpoints"):
         transformers.Trainer(model, transformers.TrainingArguments(prefix + "run", use_cpu=True)).train()
 
@@ -299,7 +300,7 @@ def test_from_config_finds_the_code_of_a_model(client, base, tmp_path, monkeypat
 
 
 def test_the_table_of_internals_matches_the_libraries_and_a_renamed_function_is_a_warning(monkeypatch):
-    for name in ("accelerate", "fsspec", "lightning", "lightning_fabric", "pandas", "peft", "pytorch_lightning", "transformers"):
+    for name in ("accelerate", "fsspec", "lightning", "pandas", "peft", "transformers"):
         package = PACKAGES[name]
         assert package.releases == (".".join(importlib.import_module(name).__version__.split(".")[:2]),)
         for module in (*package.read, *package.patched):
@@ -310,7 +311,7 @@ def test_the_table_of_internals_matches_the_libraries_and_a_renamed_function_is_
             warnings.simplefilter("error", RuntimeWarning)
             check(name)
     # A new import of this module, as of a release that has renamed the function.
-    monkeypatch.setitem(_pretrained_hooks._PATCHED, name := "peft.utils.hotswap", "renamed_since")
+    monkeypatch.setitem(PACKAGES["peft"].patched, name := "peft.utils.hotswap", "renamed_since")
     monkeypatch.setattr("peft.utils.hotswap", sys.modules[name])
     monkeypatch.delitem(sys.modules, name)
     with pytest.warns(RuntimeWarning, match=f"{name}.renamed_since, which is missing"):

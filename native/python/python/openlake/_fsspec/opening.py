@@ -25,6 +25,8 @@ from .options import headers_of, refuse_others, require_choice
 from .reader import Reader, UncachedReader
 from .writer import CheckedTransaction, TextWriter, Writer
 
+_TEXT_OPTIONS = ("encoding", "errors", "newline")
+
 
 def overlay(lower: dict[str, str], upper: dict[str, str]) -> dict[str, str]:
     """Metadata and encryption each take several headers, which are replaced together."""
@@ -63,11 +65,14 @@ class Opening(Folders):
         Raises:
             TypeError: An option that would change the result is not supported.
         """
+        if "b" not in mode:
+            # Hugging Face datasets passes them to the filesystem instead of the file.
+            options = {name: value for name, value in self.storage_options.items() if name in _TEXT_OPTIONS} | options
         if "r" in mode:
             options.pop("size", None)
             return super().open(path, mode, block_size, cache_options, compression, **options)
         codec = get_compression(self._name(path), compression)
-        text = {name: options.pop(name) for name in ("encoding", "errors", "newline") if name in options}
+        text = {name: options.pop(name) for name in _TEXT_OPTIONS if name in options}
         file: Writer = super().open(path, mode if "b" in mode else mode.replace("t", "") + "b", **options)
         with self._abandoning(file):
             if codec is not None:
