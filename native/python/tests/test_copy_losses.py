@@ -75,7 +75,8 @@ def test_only_whole_weights_supersede(origin, bucket_url, tmp_path, name, conten
     target = put(origin, f"{bucket_url}/m/", sharded(b"old"))
     (tmp_path / name).write_bytes(content)
     assert _copy.copy(origin, str(tmp_path), target, False) == [True]
-    assert stored(origin, target) == ({"config.json": b"{}"} if supersedes else sharded(b"old")) | {name: content}
+    aside = {f"{each}.superseded": data for each, data in sharded(b"old").items() if name != SINGLE and each != "config.json"}
+    assert stored(origin, target) == ({"config.json": b"{}"} | aside if supersedes else sharded(b"old")) | {name: content}
 
 
 def test_what_cannot_be_listed_fails_alone(origin, bucket_url, tmp_path, monkeypatch):

@@ -69,7 +69,7 @@ def test_the_example_with_filters_and_its_dry_run(store, bucket, tmp_path, monke
 
 
 @pytest.mark.parametrize("proxy", ["s3"], indirect=True)
-def test_a_dry_run_names_what_it_would_delete_and_only_reads(store, proxy, proxied, tmp_path, capsys):
+def test_a_dry_run_names_what_it_would_change_and_only_reads(store, proxy, proxied, tmp_path, capsys):
     source, target = store("new", sharded(b"new")), store("old", {"config.json": b"[]", SINGLE: b"old"})
     _copy.copy(proxied, target, str(tmp_path), False)
     (tmp_path / f".openlake-{'0' * 32}.partial").touch()
@@ -78,12 +78,12 @@ def test_a_dry_run_names_what_it_would_delete_and_only_reads(store, proxy, proxi
     for place in (target, f"{tmp_path}/"):
         assert _copy.copy(proxied, source, place, False, _copy.Options(is_dry_run=True)) == [True] * 4
         lines = capsys.readouterr().out.splitlines()
-        assert f"(dryrun) delete: {place}{SINGLE}" in lines and f"(dryrun) invalidate: {place}config.json" in lines
+        assert f"(dryrun) rename: {place}{SINGLE}" in lines and f"(dryrun) invalidate: {place}config.json" in lines
     assert {exchange.method for exchange in proxy.exchanges} == {"GET", "HEAD"} and contents(tmp_path) == before
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "rules", "deleted"),
+    ("old", "new", "rules", "renamed"),
     [
         ({SINGLE: b"old"}, sharded(b"new"), ["-*.md"], {SINGLE}),
         ({SINGLE: b"old"}, sharded(b"new"), [f"-{SHARDS[1]}"], set()),
@@ -92,11 +92,11 @@ def test_a_dry_run_names_what_it_would_delete_and_only_reads(store, proxy, proxi
         (sharded(b"old"), {SINGLE: b"new", "config.json": b"[]"}, ["-*.json"], set()),
     ],
 )
-def test_a_filtered_copy_changes_only_what_it_selects(store, origin, capsys, old, new, rules, deleted):
+def test_a_filtered_copy_changes_only_what_it_selects(store, origin, capsys, old, new, rules, renamed):
     source, target, options = store("new", new), store("old", old), filters(*rules)
     assert set(_copy.copy(origin, source, target, False, options)) == {True}
     selected = {name: content for name, content in new.items() if is_selected(options.filters, name)}
-    assert stored(origin, target) == {name: content for name, content in (old | selected).items() if name not in deleted}
+    assert stored(origin, target) == {name + ".superseded" * (name in renamed): content for name, content in (old | selected).items()}
     assert "warning" in capsys.readouterr().err
 
 
@@ -171,7 +171,8 @@ def test_a_failed_download_leaves_the_old_model_or_none(store, proxy, proxied, t
     _copy.copy(proxied, store("m", old), str(tmp_path), False)
     proxy.before, source = deny, store("m", new)
     _copy.copy(proxied, source, str(tmp_path), False)
-    assert contents(tmp_path) == old | ({} if failing == SHARDS else {SHARDS[0]: b"new", "config.json": invalid_content("config.json")})
+    gates = {name: invalid_content(name) for name in ("config.json", INDEX)}
+    assert contents(tmp_path) == old | ({} if failing == SHARDS else {SHARDS[0]: b"new", **gates})
     proxy.before = lambda exchange: None
     assert all(isinstance(outcome, bool) for outcome in _copy.copy(proxied, source, str(tmp_path), False)) and contents(tmp_path) == new
 

@@ -10,12 +10,9 @@ from typing import NamedTuple
 from ._client import Client
 from ._cp import transfer
 from ._cp.aliases import find_aliases, rounds
-from ._cp.linked import prepare_bucket
-from ._cp.local_models import Gates
-from ._cp.order import folder_of, is_model_file, require_complete, stages
 from ._cp.selection import Selection, select
-from ._cp.source import File, Filter, find_files, for_each, is_selected, is_url, say
-from ._cp.target import OlderWeights, Target, warn_of_older_settings, warn_of_older_weights
+from ._cp.source import SMALL_BYTES, File, Filter, find_files, for_each, is_selected, is_url, say
+from ._cp.target import may_overwrite_sources, warn_of_older_settings, warn_of_older_weights
 from ._engine import Progress
 from ._errors import failed
 from ._invalidation import exists
@@ -23,7 +20,11 @@ from ._local_files import has_same_content, stat_with_checksum
 from ._local_io import is_stream, local_path, open_output
 from ._partial_files import remove_leftovers
 from ._progress import progress_bar
-from ._write_quorum import require_writable
+from ._publish.executor import Executor
+from ._publish.facts import Change, State
+from ._publish.plan import LAST_SUFFIXES, MARKERS, Step, plan_publish
+from ._publish.target import Target
+from ._weight_names import SINGLE_NAME, is_model_file, saved_models
 
 __all__ = ["Options", "copy", "is_url"]
 
@@ -45,6 +46,9 @@ _CODES_OF_ONE_FILE = (
 _CODES_OF_UNKNOWN_OBJECT = ("AccessDenied", "InvalidObjectState", "ServiceUnavailable", "SlowDown")
 # So many names almost certainly reach every erasure set.
 _MAX_TESTED_OTHERS = 1000
+_STATES: dict[bool | None, State] = {True: "same", False: "changed", None: "added"}
+_DRY_RUN_VERBS = {"gate": "invalidate", "invalidate": "invalidate", "invalidate_unseen": "invalidate", "set_aside": "rename"}
+_DRY_RUN_VERBS |= {"delete": "delete", "unbind": "remove transformers_weights"}
 
 
 class Options(NamedTuple):
@@ -58,7 +62,7 @@ class Options(NamedTuple):
 
 def _concerns_one_file(error: Exception) -> bool:
     # A proxy that limits the size of requests sends no S3 error code.
-    return getattr(error, "code", None) in _CODES_OF_ONE_FILE or str(error).endswith("HTTP status 413 (HttpError)")
+    return getattr(error, "code", None) in _CODES_OF_ONE_FILE or getattr(error, "http_status", None) == 413
 
 
 @contextlib.contextmanager
@@ -106,36 +110,30 @@ def _report(file: File, error: Exception) -> Exception:
     return error
 
 
-class _Copy:
-    def __init__(self, target: Target, selection: Selection, sources: set[str], is_wanted: Callable[[str], bool], is_dry_run: bool) -> None:
-        self._client, self._target, self._files, self._is_dry_run = target.client, target, selection.files, is_dry_run
-        self._missing = [file for file, error in selection.refused]
-        self._unread = selection.unread
+class _Copy(Executor):
+    def __init__(self, target: Target, selection: Selection, is_dry_run: bool) -> None:
+        super().__init__(target)
+        self._client, self._selection, self._is_dry_run = target.client, selection, is_dry_run
+        self.missing = [str(file.name) for file, error in selection.refused]
+        self._failed: list[str] = []
         self._fetched: dict[str, bytes | OSError] = {}
         self._advance: Progress = int
-        # By source: the result of `_compare` for each model file. It omits a target that is also a source, which must stay readable.
+        self._outcomes: list[bool | Exception] = []
+        # By source: the results of `_compare` before the first write, so that no file is compared twice.
         self._compared: dict[str, bool | None] = {}
-        # By source: the results of `_is_there` before the first write, so that no file is compared twice.
-        self._was_there: dict[str, bool | None] = {}
-
-        def compare(file: File) -> None:
-            with _deferring_errors_of_one_file():
-                if self._place(file) not in sources:
-                    self._compared[file.source] = self._compare(file)
-
-        for_each(compare, list(filter(is_model_file, self._files)))
-        self._older = OlderWeights(target, selection.weights, sources, {str(file.name) for file in self._files}, is_wanted)
-        self._gates = Gates(target, self._files, self._compared, self._older.names)
+        # The files of the plan by name, and those that need no order.
+        self._planned: dict[str, File] = {}
+        self._unplanned: list[File] = []
 
     def _place(self, file: File) -> str:
-        return self._target.root if file.name is None else self._target.place(file.name)
+        return self.target.root if file.name is None else self.target.place(file.name)
 
     def _compare(self, file: File) -> bool | None:
         """Whether the target has the file's content. None if it has no such file, or either end is a stream."""
         client, place = self._client, self._place(file)
-        if file.is_stream or not self._target.is_bucket and is_stream(place, follows_link=file.name is None):
+        if file.is_stream or not self.target.is_bucket and is_stream(place, follows_link=file.name is None):
             return None
-        if not self._target.is_bucket:
+        if not self.target.is_bucket:
             return transfer.has_local_copy(client, file, place)
         if file.hub is not None:
             return _compare_object(client, place, lambda: transfer.has_hub_file(client, file, place))
@@ -143,30 +141,52 @@ class _Copy:
 
     def _is_there(self, file: File) -> bool | None:
         """As `_compare`, but the headers count too."""
-        if file.source in self._was_there:
-            return self._was_there[file.source]
         if not (is_equal := self._compared[file.source] if file.source in self._compared else self._compare(file)):
             return is_equal
-        is_between_prefixes = self._target.is_bucket and is_url(file.source)
+        is_between_prefixes = self.target.is_bucket and is_url(file.source)
         return not is_between_prefixes or transfer.has_same_headers(self._client, file.source, self._place(file))
 
-    def _require_writable(self) -> None:
-        """An unavailable erasure set ends the copy at any file, and old and new files of any name may then load together."""
+    def _plan(self, sources: set[str], is_wanted: Callable[[str], bool]) -> list[Step]:
+        target, files, compared = self.target, self._selection.files, self._compared
 
         def compare(file: File) -> None:
+            # A target that is also a source must stay readable.
             with _deferring_errors_of_one_file():
-                self._was_there[file.source] = self._is_there(file)
+                if file.source not in compared and self._place(file) not in sources:
+                    compared[file.source] = self._compare(file)
 
-        older = list(map(self._target.place, self._older.names))
-        # The copy of a large dataset starts without waiting for all comparisons.
-        if not (older or False in self._compared.values() or 1 < len(self._files) <= _MAX_TESTED_OTHERS):
-            return
-        for_each(compare, self._files)
-        changing = [file for file in self._files if not self._was_there.get(file.source, True)]
-        if changing and (older or len(changing) > 1 and False in self._was_there.values()):
-            others = [file for file in changing if not is_model_file(file)]
-            tested = [*filter(is_model_file, changing), *others[:_MAX_TESTED_OTHERS]]
-            require_writable(self._client, [*map(self._place, tested), *older])
+        def may_remove(name: str) -> bool:
+            return is_wanted(name) and not (target.is_bucket and target.place(name) in sources)
+
+        for_each(compare, [file for file in files if is_model_file(file.name or "")])
+        together = {str(file.name): file for file in files if file.source in compared} if compared else {}
+        folder, others = target.observe(models := saved_models(self._selection.weights)), list[File]()
+        # An unavailable erasure set ends the copy at any file, and old and new files of any name may then load together.
+        # But the copy of a large dataset starts without waiting for all comparisons.
+        if target.is_bucket and (folder.names or False in compared.values() or 1 < len(files) <= _MAX_TESTED_OTHERS):
+            for_each(compare, files)
+            others = [file for file in files if file.name not in together and not compared.get(file.source, True)]
+            others = sorted(others, key=lambda file: compared[file.source] is None)[:_MAX_TESTED_OTHERS]
+        last = [file for file in files if f"/{file.name}".endswith(LAST_SUFFIXES) or file.name in self._selection.weights]
+        self._planned = together | {str(file.name): file for file in others + last}
+        self._unplanned = [file for file in files if file.name not in self._planned]
+        states = {name: _STATES[compared.get(file.source, True)] for name, file in self._planned.items()}
+        changing = {name: file.source for name, file in together.items() if states[name] != "same"}
+        added = [name for name in changing if states[name] == "added"]
+        remote = target.observe_remote([*(name for name in changing if states[name] == "changed"), *sorted(folder.names)], added)
+        indexes = {name: shards for name, shards in self._selection.indexes.items() if name in states}
+        change = Change(states, together.keys(), models, indexes, True, may_remove, not may_overwrite_sources(target, changing))
+        steps = plan_publish(folder, change, remote)
+        if remote.uploads and not change.may_invalidate and len(changing) > max(len(added), 1):
+            problem = "until a link has uploaded the files, its remote can have old and new ones that load together"
+            self.warnings.append(f"{problem}: they were not invalidated, because the source may be the same objects at that remote")
+        if remote.uploads and not remote.sends_deletes:
+            # An earlier save may have deleted a single file, which only its configuration hid at the remote.
+            kept = {posixpath.join(posixpath.dirname(name), SINGLE_NAME) for name in folder.bound_configs} - states.keys()
+            kept |= {name for step in steps if step.action == "invalidate" for name in step.related}
+            if names := ", ".join(map(target.place, sorted(kept))):
+                self.warnings.append(f"if the link ignores deletes, its remote may fail to load until you delete these there: {names}")
+        return steps
 
     def _fetch(self, files: list[File]) -> None:
         """Reads in batches the small objects that no local file can equal."""
@@ -176,99 +196,112 @@ class _Copy:
                 return self._compared.get(file.source) is False or not os.path.exists(self._place(file))
             return False
 
-        if len(files) > 1 and not self._target.is_bucket and not self._is_dry_run and is_url(files[0].source):
+        if len(files) > 1 and not self.target.is_bucket and not self._is_dry_run and is_url(files[0].source):
             urls = [file.source for file in files if is_needed(file)]
             self._fetched.update(zip(urls, self._client.get_many(urls, return_exceptions=True), strict=True))
 
+    def _gated(self, file: File) -> Progress:
+        """An upload reports its last byte before it commits. A copy within the store has no such moment."""
+        left = 0 if is_url(file.source) or file.size <= SMALL_BYTES else file.size
+
+        def advance(count: int) -> None:
+            nonlocal left
+            if left > 0 >= (left := left - count):
+                self.before_commit(str(file.name))
+            self._advance(count)
+
+        if left == 0:
+            self.before_commit(str(file.name))
+        return advance
+
     def _write(self, file: File) -> None:
-        target = self._target
+        target = self.target
         if target.is_bucket:
-            transfer.to_bucket(self._client, file, self._place(file), self._advance)
+            transfer.to_bucket(self._client, file, self._place(file), self._gated(file) if file.name in self.gates else self._advance)
         else:
             if file.name is None and not os.path.lexists(folder := os.path.dirname(target.root) or "."):
                 os.makedirs(folder, exist_ok=True)
             path = target.root if file.name is None else local_path(target.root, file.name)
-            output = open_output(path, file.name is None, lambda: self._gates.before_writing(file))
+            output = open_output(path, file.name is None, lambda: self.before_commit(str(file.name)))
             transfer.to_local(self._client, file, output, self._advance, target.link_of, self._fetched.pop(file.source, None))
+
+    def _require_complete(self, name: str) -> None:
+        """Readers and restores take a folder with one of the last files for complete. A model behind a gate stays whole while it can."""
+        if name in self.gates or f"/{name}".endswith(LAST_SUFFIXES):
+            folder, shards = posixpath.dirname(name), self._selection.indexes.get(name, ())
+            for other in self.missing:
+                is_beside = is_model_file(other) and posixpath.dirname(other) == folder or other in shards
+                if other.startswith(posixpath.join(folder, "")) if name.endswith(MARKERS) else is_beside:
+                    raise failed(f"it would complete a folder that lacks {other}", "IncompleteFolder")
 
     def _copy_one(self, file: File) -> bool | Exception:
         try:
-            if file.name in self._unread:
-                raise self._unread[file.name]
-            is_closed = self._gates.begin_copy(file)
+            if file.name in self._selection.unread:
+                raise self._selection.unread[file.name]
+            is_closed = self.begin(str(file.name))
             is_there = self._is_there(file)
-            if self._target.is_bucket or is_closed or not is_there:
-                require_complete(file, self._missing, self._gates.names)
+            if self.missing and (self.target.is_bucket or is_closed or not is_there):
+                self._require_complete(str(file.name))
             if self._is_dry_run:
                 print("" if is_there else f"(dryrun) copy: {file.source} to {self._place(file)}\n", end="")
             elif is_closed or not is_there:
                 self._write(file)
             else:
                 self._advance(file.size)
-                if not self._target.is_bucket:
+                if not self.target.is_bucket:
                     remove_leftovers(os.path.dirname(self._place(file)))
         except (OSError, ValueError) as error:
             if not _concerns_one_file(error):
                 raise
-            self._missing.append(file)
+            self._failed.append(str(file.name))
             return _report(file, error)
         return not is_there
 
-    def _prepare(self) -> str | None:
-        """Returns a warning for afterwards."""
-        if self._target.is_bucket:
-            self._require_writable()
-            return prepare_bucket(self._target, self._files, self._compared, self._older)
-        folders = set(map(posixpath.dirname, self._gates.names))
-        changing = [file for file in self._files if folder_of(file) in folders and not self._compared.get(file.source, True)]
-        for_each(lambda file: transfer.require_source(self._client, file, None), changing)
-        return None
+    def write(self, names: Sequence[str]) -> None:
+        files, self._unplanned, self._failed = [*self._unplanned, *(self._planned[name] for name in names)], [], []
+        self._outcomes += for_each(self._copy_one, files, self._fetch)
+        self.missing += self._failed
 
-    def _announce_invalidations(self) -> None:
-        planned = set(map(self._target.place, self._gates.names))
-        if self._target.is_bucket:
-            prepare_bucket(self._target, self._files, self._compared, self._older, planned)
-        for place in sorted(planned):
-            print(f"(dryrun) invalidate: {place}")
+    def require_sources(self, names: Sequence[str]) -> None:
+        link_of = self.target.link_of if self.target.is_bucket else None
+        for_each(lambda file: transfer.require_source(self._client, file, link_of), [self._planned[name] for name in names])
 
-    def _delete_older_weights(self) -> None:
-        older, folders = self._older, set(map(posixpath.dirname, self._older.names))
-        if any(is_model_file(file) and folder_of(file) in folders for file in self._missing):
-            problem = (
-                f"the older {', '.join(older.names)} was not deleted, and {self._target.root} may fail to load until all files are copied"
-            )
-            raise failed(problem, "SupersededWeights")
-        if self._is_dry_run:
-            older.announce()
+    def delete(self, name: str) -> None:
+        super().delete(name)
+        if name not in self.set_aside:
+            self.warnings.append(f"deleted {self.target.place(name)}, which the copied weights supersede")
+
+    def apply(self, step: Step) -> None:
+        if self._is_dry_run and step.action not in ("write", "warn"):
+            for name in step.names if step.action in _DRY_RUN_VERBS else ():
+                if step.action != "delete" or name not in self.set_aside:
+                    print(f"(dryrun) {_DRY_RUN_VERBS[step.action]}: {self.target.place(name)}")
+            self.set_aside.update(step.names if step.action == "set_aside" else ())
             return
-        for name in older.configs & self._gates.names:
-            self._gates.close(posixpath.dirname(name))
-        older.delete()
+        try:
+            super().apply(step)
+        except OSError as error:
+            if step.action not in ("set_aside", "delete"):
+                raise
+            raise failed(str(error), "SupersededWeights") from error
 
-    def run(self, label: str, has_progress: bool) -> list[bool | Exception]:
-        files, configs, outcomes = self._files, self._older.configs, list[bool | Exception]()
-        if self._is_dry_run:
-            self._announce_invalidations()
-        warning = None if self._is_dry_run else self._prepare()
+    def copy(self, label: str, has_progress: bool, sources: set[str], is_wanted: Callable[[str], bool]) -> list[bool | Exception]:
+        files, steps = self._selection.files, self._plan(sources, is_wanted)
         total_bytes = None if any(file.is_stream for file in files) else sum(file.size for file in files)
-        with progress_bar("Copying", label, total_bytes, has_progress and not self._is_dry_run) as bar:
-            self._advance = bar or int
-            for stage in stages([file for file in files if file.name not in configs], self._gates.names):
-                outcomes += for_each(self._copy_one, stage, self._fetch)
-            last = [file for file in files if file.name in configs]
-            try:
-                self._delete_older_weights()
-            except OSError as error:
-                if getattr(error, "code", None) != "SupersededWeights":
-                    raise
-                print(f"error: {error}", file=sys.stderr)
-                # The configurations are not copied. If nothing else has failed, the delete counts as a file.
-                return outcomes + [error] * (len(last) or int(not self._missing))
-            outcomes += for_each(self._copy_one, last)
-        self._older.report()
-        if warning:
-            say(warning)
-        return outcomes
+        try:
+            with progress_bar("Copying", label, total_bytes, has_progress and not self._is_dry_run) as bar:
+                self._advance = bar or int
+                self.run(steps)
+        except OSError as error:
+            if getattr(error, "code", None) != "SupersededWeights":
+                raise
+            print(f"error: {error}", file=sys.stderr)
+            # If no file is left that could fail, the removal counts as one.
+            self._outcomes += [error] * max(len(files) - len(self._outcomes), 1)
+        finally:
+            for warning in self.warnings:
+                say(warning)
+        return self._outcomes
 
 
 def _check_alias(target: Target, file: File, error: Exception) -> bool | Exception:
@@ -288,7 +321,7 @@ def copy(client: Client, source: str, target: str, has_progress: bool, options: 
     found, is_one_file = find_files(client, source, target, options.revision, options.prefers_prefix, is_wanted)
     destination, aliases = Target(client, target), dict[File, Exception]()
     if is_one_file:
-        selection = Selection(found if is_wanted(posixpath.basename(source)) else [], set(), [], {})
+        selection = Selection(found if is_wanted(posixpath.basename(source)) else [], set(), [], {}, {})
     elif not destination.is_bucket and (is_stream(target) or os.path.isfile(target)):
         raise ValueError(f"target is {target!r}, expected a folder, because {source} is one")
     else:
@@ -303,7 +336,7 @@ def copy(client: Client, source: str, target: str, has_progress: bool, options: 
             outcomes += [_report(file, failed("it could replace a source that was not copied", "IncompleteFolder")) for file in files]
             continue
         part = selection._replace(files=files, weights=selection.weights & {str(file.name) for file in files})
-        outcomes += _Copy(destination, part, sources, is_wanted, options.is_dry_run).run(source, has_progress)
+        outcomes += _Copy(destination, part, options.is_dry_run).copy(source, has_progress, sources, is_wanted)
         has_failed = any(isinstance(outcome, Exception) for outcome in outcomes)
     outcomes += [_check_alias(destination, file, error) for file, error in aliases.items()]
     if not is_one_file:

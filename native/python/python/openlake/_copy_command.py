@@ -28,7 +28,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     ):
         add(flag, dest="filters", action="append", default=[], type=functools.partial(Filter, is_include), metavar="PATTERN", help=text)
     add("--revision", help="the branch, tag or commit of an hf:// source (default: main)")
-    add("--dryrun", "--dry-run", action="store_true", help="print what would be copied, invalidated and deleted, and change nothing")
+    add(
+        "--dryrun",
+        "--dry-run",
+        action="store_true",
+        help="print what would be copied, invalidated, renamed and deleted, and change nothing",
+    )
     add("--recursive", action="store_true", help="not needed for folders; prefers a prefix to an object of the same name")
     add("--transport", default="auto", help="of the client (default: %(default)s)")
     add("--quiet", action="store_true", help="print no progress and no summary")

@@ -9,9 +9,8 @@ import torch
 
 from ._client import Client
 from ._model_files import files_in_index, read_local, weights_url
-from ._weight_names import has_save_id
+from ._weight_names import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME, has_save_id
 from .torch._load import iter_as_engines
-from .torch._shards import CONSOLIDATED, INDEX_NAME, SINGLE_NAME, UNFINISHED_NAME
 
 
 def _sources(prefix: str, folder: str, choose: Callable[[], Iterable[str]], is_default: bool) -> list[str] | None:

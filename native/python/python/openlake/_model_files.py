@@ -2,15 +2,17 @@
 
 import json
 import os
+import posixpath
 import re
+from collections.abc import Mapping
 from typing import Any
+
+from ._weight_names import BOUND_INDEX, SAVE_ID_KEY
 
 LOAD_FORMAT = "openlake"
 CONFIG_NAME = "config.json"
 # With this field, transformers loads only the weights that it names.
 WEIGHTS_FIELD = "transformers_weights"
-# The copy of the index that a save names there: the revision of the configuration in its folder, and a digest of it.
-BOUND_INDEX = re.compile(r"model-r(\d+)-[0-9a-f]{16}\.safetensors\.index\.json")
 
 
 def model_prefix(url: str) -> str:
@@ -31,6 +33,21 @@ def parse_config(text: bytes | None) -> dict[str, Any]:
 def files_in_index(text: bytes | None) -> list[str]:
     weight_map = parse_config(text).get("weight_map")
     return sorted({file for file in weight_map.values() if isinstance(file, str)}) if isinstance(weight_map, dict) else []
+
+
+def shards_of(index: str, text: bytes) -> set[str]:
+    """By their names beside that of the index. Those that would lead out of its folder are omitted."""
+    files = [file for file in files_in_index(text) if "\0" not in file and {"", ".", ".."}.isdisjoint(file.split("/"))]
+    return {posixpath.join(posixpath.dirname(index), file) for file in files}
+
+
+def encode_json(document: object) -> bytes:
+    """As transformers writes it."""
+    return (json.dumps(document, indent=2, sort_keys=True) + "\n").encode()
+
+
+def encode_index(weight_map: Mapping[str, str], size: int, save_id: str) -> bytes:
+    return encode_json({"metadata": {"total_size": size, SAVE_ID_KEY: save_id}, "weight_map": weight_map})
 
 
 def bound_index(config: dict[str, Any]) -> re.Match[str] | None:

@@ -13,7 +13,7 @@ from ._model_files import files_in_index
 from ._threads import in_parallel
 from ._weight_names import INDEX, SHARD
 
-_WEIGHTS = re.compile(r".*\.(bin|ckpt|distcp|gguf|h5|msgpack|onnx|onnx_data|ot|pt|pth|safetensors|tensors|tflite)", re.DOTALL)
+_WEIGHTS = re.compile(r".*\.(bin|ckpt|distcp|gguf|h5|msgpack|onnx|onnx_data|ot|pt|pth|safetensors|superseded|tensors|tflite)", re.DOTALL)
 _PICKLED = (".bin", ".pt", ".pth")
 # The weights of a whole model, in any variant.
 _MAIN = re.compile(r"(model|pytorch_model|diffusion_pytorch_model|openvino_model|consolidated)\..*", re.DOTALL)

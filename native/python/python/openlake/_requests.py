@@ -21,6 +21,7 @@ class Link(NamedTuple):
     sends_deletes: bool = False
     # The URL of its prefix at the remote.
     target: str = ""
+    has_pending_deletes: bool = False
 
     @property
     def uploads(self) -> bool:
@@ -62,7 +63,8 @@ def find_link(engine: Engine, url: str) -> Link | None:
         document = ElementTree.fromstring(body)
         if mode := document.findtext("{*}Mode"):
             target = f"s3://{document.findtext('{*}Bucket')}/{document.findtext('{*}Prefix') or ''}"
-            return Link(mode, mode == "WriteBack" or document.findtext("{*}Deletes") == "Mirror", target)
+            sends_deletes = mode == "WriteBack" or document.findtext("{*}Deletes") == "Mirror"
+            return Link(mode, sends_deletes, target, document.findtext("{*}Status/{*}PendingDeletes") != "0")
     return Link() if engine.native.stats()["server"] == "s3" else None
 
 
@@ -76,19 +78,10 @@ def replication_status(engine: Engine, url: str) -> str | None:
         return None
 
 
-def is_replicated(engine: Engine, url: str, may_be_unreadable: bool = True) -> bool:
+def is_replicated(engine: Engine, url: str) -> bool:
     """For an object that exists. True if in doubt, because the HEAD of a stub fails when the remote does."""
     try:
         return replication_status(engine, url) is not None
     except OSError as error:
-        is_denied = isinstance(error, PermissionError)
-        if is_denied and not may_be_unreadable:
-            return False
         link = find_link(engine, url)
-        return not is_denied if link is None else link.uploads
-
-
-def may_ignore_deletes(engine: Engine, url: str) -> bool:
-    """For a bucket whose link uploads."""
-    link = find_link(engine, url)
-    return link is None or not link.sends_deletes
+        return not isinstance(error, PermissionError) if link is None else link.uploads

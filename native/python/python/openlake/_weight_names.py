@@ -1,16 +1,37 @@
-"""The names of weight files, and the rule for which of them a save or a copy supersedes."""
+"""The names of weight files, and which of them belong to one model."""
 
 import posixpath
 import re
 from collections.abc import Collection
 
+SINGLE_NAME = "model.safetensors"
+INDEX_NAME = "model.safetensors.index.json"
+# While a folder has parts of two saves, the index names this file. It never exists, so other readers fail too instead of loading a mixture.
+UNFINISHED_NAME = "save-in-progress-or-interrupted.safetensors"
+# In the metadata of each shard and of the index. Releases up to 0.3.0 replaced shards one by one, which could leave a mixture.
+SAVE_ID_KEY = "openlake_save_id"
 # The limit of the safetensors library.
 MAX_HEADER_BYTES = 100_000_000
 # The ID precedes the numbers, because transformers and SGLang recognize a shard by the end of its name.
 SHARD = re.compile(r"(?P<stem>.+?)(?P<id>-[0-9a-f]{16})?(?P<numbers>-\d+-of-\d+)(?P<format>\.safetensors|\.bin)")
 INDEX = re.compile(r"(?P<stem>.+)(?P<format>\.safetensors|\.bin)\.index(?P<variant>\.[^/]+)?\.json")
+# The copy of the index that a save names in config.json: the revision of the configuration in its folder, and a digest of it.
+BOUND_INDEX = re.compile(r"model-r(\d+)-[0-9a-f]{16}\.safetensors\.index\.json")
+VARIANT = re.compile(r"model\.(?!safetensors)[^/]+\.safetensors")
+# Mistral's own layout: the same weights under other names. transformers ignores these files, and vLLM prefers them.
+CONSOLIDATED = re.compile(r"consolidated[^/]*\.safetensors")
+# Files that load together. Logs, datasets and Lightning's self-contained *.ckpt are not among them, and stay valid during a copy.
+_MODEL_FILE = re.compile(
+    r".*(\.(distcp|jinja|metadata|model|pt|pth|safetensors)|config\.json|index(\.\w+)?\.json)|.*(model|optimizer|scheduler).*\.bin"
+    r"|(added_tokens|modules|special_tokens_map|tokenizer|trainer_state|vocab)\.json|(merges|vocab)\.txt"
+)
+_MODEL_SUFFIXES = (".bin", ".distcp", ".jinja", ".json", ".metadata", ".model", ".pt", ".pth", ".safetensors", ".txt")
 # The stems that transformers, PEFT and diffusers look for, as safetensors and pickled. Any other file may be the user's own.
 _STEMS = (("model", "pytorch_model"), ("adapter_model", "adapter_model"), ("diffusion_pytorch_model", "diffusion_pytorch_model"))
+
+
+def is_model_file(name: str) -> bool:
+    return name.endswith(_MODEL_SUFFIXES) and bool(_MODEL_FILE.fullmatch(name.rpartition("/")[2]))
 
 
 def whole_name(name: str) -> str | None:
@@ -19,6 +40,8 @@ def whole_name(name: str) -> str | None:
         # Qwen names its shards model.safetensors-N-of-M.safetensors.
         return shard["stem"].removesuffix(shard["format"]) + shard["format"]
     if index := INDEX.fullmatch(name):
+        if BOUND_INDEX.fullmatch(posixpath.basename(name)):
+            return posixpath.join(posixpath.dirname(name), SINGLE_NAME)
         return index["stem"] + (index["variant"] or "") + index["format"]
     return name if name.endswith((".safetensors", ".bin")) else None
 
@@ -28,13 +51,18 @@ def has_save_id(name: str) -> bool:
     return bool((shard := SHARD.fullmatch(name)) and shard["id"])
 
 
+def is_saved_shard(name: str) -> bool:
+    """Whether it is numbered as transformers numbers shards. `model-1-of-3.safetensors` may be a fold of a cross-validation."""
+    return bool((shard := SHARD.fullmatch(name)) and re.fullmatch(r"-\d{5}-of-\d{5,6}", shard["numbers"]))
+
+
 def index_name(whole: str) -> str:
     folder, name = posixpath.split(whole)
     stem, *variant, suffix = name.split(".")
     return posixpath.join(folder, ".".join([stem, suffix, "index", *variant, "json"]))
 
 
-def _formats(whole: str) -> tuple[str, str] | None:
+def formats(whole: str) -> tuple[str, str] | None:
     """The names of these weights as safetensors, which readers prefer, and pickled."""
     folder, name = posixpath.split(whole)
     stem, *variant, suffix = name.split(".")
@@ -46,36 +74,6 @@ def _formats(whole: str) -> tuple[str, str] | None:
 
 
 def saved_models(saved: Collection[str]) -> set[str]:
-    """The whole names of the models that these files hold. Shards without their index are none, nor is an index alone."""
-    with_data = {posixpath.dirname(name) for name in saved if name.endswith((".safetensors", ".bin"))}
-    wholes = {whole_name(name) for name in saved if not SHARD.fullmatch(name) and posixpath.dirname(name) in with_data}
-    return {whole for whole in wholes if whole and _formats(whole)}
-
-
-def rivals(saved: Collection[str]) -> set[str]:
-    """The whole names under which a reader may find other weights in place of those saved."""
-    return {rival for whole in saved_models(saved) for rival in _formats(whole) or ()}
-
-
-def listing_stems(wholes: Collection[str]) -> list[str]:
-    """Listing only these skips the checkpoints and datasets that may lie in the same folders."""
-    return sorted({posixpath.join(posixpath.dirname(whole), posixpath.basename(whole).partition(".")[0]) for whole in wholes})
-
-
-def superseded(saved: Collection[str], present: Collection[str]) -> list[str]:
-    """The files that a reader would load in place of the saved weights, or together with them. Shards come last.
-
-    These are the other form of the same weights, single or sharded, and safetensors beside a save that is only pickled.
-    """
-    models, wanted = saved_models(saved), rivals(saved)
-
-    def is_superseded(name: str) -> bool:
-        whole = whole_name(name)
-        if whole is None or whole not in wanted:
-            return False
-        if whole not in models:
-            return whole.endswith(".safetensors")
-        # Readers ignore a shard that the index does not name. Without an index, vLLM loads every file.
-        return not SHARD.fullmatch(name) or index_name(whole) not in saved
-
-    return sorted(filter(is_superseded, set(present).difference(saved)), key=lambda name: (bool(SHARD.fullmatch(name)), name))
+    """The whole names of the models that readers find in these files. Shards without their index are none."""
+    wholes = {whole_name(name) for name in saved if INDEX.fullmatch(name) or formats(name)}
+    return set(filter(None, wholes))

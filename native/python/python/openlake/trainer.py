@@ -5,7 +5,7 @@ import json
 import os
 import re
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
@@ -17,8 +17,12 @@ from ._client import Client
 from ._default_client import client_or_default
 from ._errors import OpenLakeError
 from ._local_files import local_path
+from ._publish.executor import Executor
+from ._publish.facts import Change, Folder, Remote
+from ._publish.plan import Step, plan_publish
+from ._publish.target import Target
 from ._threads import in_parallel
-from ._weight_names import superseded
+from ._weight_names import saved_models
 from .torch._process import warn, warn_if_cache
 
 __all__ = ["BucketCheckpoints"]
@@ -106,6 +110,40 @@ def _is_first_on_disk(args: TrainingArguments, folder: Path) -> bool:
         return bool(are_first[args.process_index])
     finally:
         own.unlink(missing_ok=True)
+
+
+class _Upload(Executor):
+    """Every rank runs the plan. Each file is uploaded by one of the ranks that have `seen` it, and the first rank does all else."""
+
+    def __init__(self, target: Target, args: TrainingArguments, folder: Path, seen: list[set[str]]) -> None:
+        super().__init__(target)
+        self._args, self._folder, self._seen, self._marker = args, folder, seen, b""
+
+    def publish(self, listed: list[str], on_disks: set[str]) -> None:
+        """`listed` are in the bucket already. Those that are gone from the disks stay, unless new weights supersede them."""
+        names = sorted(set[str]().union(*self._seen) - {_MARKER, _CLAIM})
+        change = Change(dict.fromkeys([*names, _MARKER], "added"), models=saved_models(names), may_remove=lambda name: name not in on_disks)
+        # The marker lists its files, so the remote needs no other protection.
+        steps = [step for step in plan_publish(Folder(listed), change, Remote()) if step.action != "warn"]
+        removed = {name for step in steps if step.action in ("delete", "discard") for name in step.names}
+        self._marker = "".join(f"{name}\n" for name in sorted({*names, *listed} - removed)).encode()
+        self.run(steps)
+        for warning in self.warnings:
+            warn(warning)
+
+    def apply(self, step: Step) -> None:
+        apply = super().apply
+        _on_ranks(self._args, lambda: apply(step) if step.action == "write" or self._args.process_index == 0 else None)
+
+    def write(self, names: Sequence[str]) -> None:
+        client, place, own = self.target.client, self.target.place, []
+        for number, name in enumerate(names):
+            ranks = [0] if name == _MARKER else [rank for rank, of_rank in enumerate(self._seen) if name in of_rank]
+            if ranks[number % len(ranks)] == self._args.process_index:
+                own.append(name)
+        in_parallel(lambda name: client.upload_file(self._folder / name, place(name)), [name for name in own if name != _MARKER])
+        if _MARKER in own:
+            warn_if_cache(client, self.target.root, client.put_from(place(_MARKER), self._marker))
 
 
 class BucketCheckpoints(TrainerCallback):
@@ -212,10 +250,7 @@ class BucketCheckpoints(TrainerCallback):
             return
         late = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path, _ in now.items() - before.items()})
         present = _on_ranks(args, lambda: {str(path.relative_to(folder)) for path in now})
-        # Other files that are gone stay in the bucket, because a callback may only be freeing the disk.
-        stale = set(superseded(set[str]().union(*late), listed)).difference(*present)
-        self._upload_files(args, step, folder, late, [name for name in listed if name not in stale])
-        _on_first_rank(args, lambda: self._delete(step, stale))
+        _Upload(Target(client_or_default(self._client), self._url(step)), args, folder, late).publish(listed, set[str]().union(*present))
 
     def _url(self, step: int, name: str = "") -> str:
         return f"{self._prefix}checkpoint-{step}/{name}"
@@ -282,18 +317,7 @@ class BucketCheckpoints(TrainerCallback):
         if before is not None and before.is_own and not before.is_complete:
             _on_first_rank(args, lambda: self._delete(step, before.names - {*names, _CLAIM}))
         _on_first_rank(args, lambda: client.put_from(self._url(step, _CLAIM), b"").url)
-        self._upload_files(args, step, folder, seen, [])
-
-    def _upload_files(self, args: TrainingArguments, step: int, folder: Path, seen: list[set[str]], listed: list[str]) -> None:
-        """Uploads each file from one of the ranks that have `seen` it, and then a marker that also has the names in `listed`."""
-        client, names, own = client_or_default(self._client), sorted(set[str]().union(*seen) - {_MARKER, _CLAIM}), []
-        for number, name in enumerate(names):
-            ranks = [rank for rank, of_rank in enumerate(seen) if name in of_rank]
-            if ranks[number % len(ranks)] == args.process_index:
-                own.append(name)
-        _on_ranks(args, lambda: len(in_parallel(lambda name: client.upload_file(folder / name, self._url(step, name)), own)))
-        marker = "".join(f"{name}\n" for name in sorted({*names, *listed})).encode()
-        _on_first_rank(args, lambda: warn_if_cache(client, self._prefix, client.put_from(self._url(step, _MARKER), marker)))
+        _Upload(Target(client, self._url(step)), args, folder, seen).publish([], set())
 
     def _delete_old(self, step: int, best: int | None, limit: int) -> None:
         """As the Trainer does on the disk. A folder that was never completed by this class may be the only copy of something else."""

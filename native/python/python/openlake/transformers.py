@@ -21,13 +21,13 @@ from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
 from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_file, cached_folder
 from ._pretrained_hooks import is_bucket_url
 from ._pretrained_weights import save_keeping_weights
-from ._weight_names import SHARD
+from ._publish.layout import Parts, new_save_id
+from ._weight_names import SAVE_ID_KEY, SHARD
 from .torch._group import Ranks, joined
 from .torch._header import serialize
-from .torch._process import progress_bar, warn, warn_if_cache
-from .torch._shards import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME, if_visible
-from .torch._store import store_files, store_model
-from .torch._weight_files import Parts, new_save_id, total_bytes, with_save_id
+from .torch._process import warn
+from .torch._shards import if_visible
+from .torch._store import store_files
 
 # The client with which each prefix was last loaded, or None for the default. A library that passes the URL back has no other.
 _CLIENTS: dict[str, Client | None] = {}
@@ -300,11 +300,7 @@ def _save(obj: Any, save: Callable[[str], Any], url: str, given: Client | None, 
     for name, (tensors, metadata) in weights.items():
         files[name] = serialize(tensors, {**(metadata or {}), SAVE_ID_KEY: save_id} if SHARD.fullmatch(name) else metadata)
     if files:
-        store = store_model if SINGLE_NAME in weights or INDEX_NAME in files else store_files
-        files = with_save_id(files, save_id)
-        with progress_bar("Saving", url, total_bytes(files), progress) as advance:
-            written = store(client, prefix, files, advance)
-        warn_if_cache(client, url, written)
+        store_files(client, prefix, files, progress, save_id)
     if type(result) in (list, tuple):
         return type(result)(each.replace(folder + os.sep, prefix, 1) if isinstance(each, str) else each for each in result)
     return result

@@ -201,8 +201,8 @@ def test_nothing_is_invalidated_without_need(link, local, origin, prefix, tmp_pa
     monkeypatch.setattr(_invalidation, "invalid_content", lambda url: pytest.fail(f"{url} is invalidated"))
     url = link("WriteBack")
     for number in (1, 2):
-        save_pretrained(with_generation(number), prefix + "model/", client=origin)
-        copy(with_generation(number), prefix + "copy/", origin, tmp_path / "model", **SHARDED)
+        save_pretrained(llama(number), prefix + "model/", client=origin, **SHARDED)
+        _copy.copy(origin, prefix + "model/", prefix + "copy/", False)
         save_pretrained(llama(number), url + "/model/", client=local)
         save_pretrained(tokenizer(1), url + "/model/", client=local)
         save_pretrained(Pipeline(number), url + "/pipeline/", client=local)

@@ -173,7 +173,7 @@ def test_gated_weights_cost_no_model_and_others_supersede_it(hub, origin, target
     assert read() == old
     hub.before = lambda download: None
     _copy.copy(origin, SOURCE, place, False)
-    assert read() == model(2)
+    assert read() == model(2) | {"model.safetensors.superseded": b"old"}
 
 
 def test_a_missing_library_is_named(tmp_path):

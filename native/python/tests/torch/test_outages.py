@@ -263,7 +263,7 @@ def copy_files(client, prefix, files, advance):
 
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-@pytest.mark.parametrize("store", [_store.store_model, _store.store_files, copy_files])
+@pytest.mark.parametrize("store", [_store.store_files, copy_files])
 @pytest.mark.parametrize("unavailable", ["config.json", "README.md"])
 def test_a_save_changes_nothing_if_a_fixed_name_is_unavailable(proxy, proxied, origin, prefix, store, unavailable):
     names = ("model.safetensors", "config.json", "README.md")

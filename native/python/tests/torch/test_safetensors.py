@@ -184,7 +184,7 @@ def test_a_sharded_model_by_index_and_by_prefix(client, observed, prefix):
     tensors, index = layers(), prefix + "model.safetensors.index.json"
     save_file(tensors, prefix, max_shard_bytes=800, client=client)
     files = json.loads(client.get(index))["weight_map"]
-    assert re.fullmatch(r"model-[0-9a-f]{16}-00003-of-00003\.safetensors", files["layer.4"])
+    assert files["layer.4"] == "model-00003-of-00003.safetensors"
     assert_same({name: safetensors.torch.load(client.get(prefix + file))[name] for name, file in files.items()}, tensors)
     assert_same(load_file(prefix, client=client), tensors)
     assert_same(load_file(prefix.rstrip("/"), client=client), tensors)

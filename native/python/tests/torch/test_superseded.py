@@ -8,11 +8,10 @@ from test_fixed_names import SHARDED, Files, copy, write
 from test_remote_order import INDEX, Model, folder_of, llama, numbers_in, numbers_of, record, stored
 
 from openlake import _copy, _invalidation
-from openlake._weight_names import superseded
 from openlake.torch import load_file, save_model
 from openlake.transformers import save_pretrained
 
-SINGLE, SHARD = "model.safetensors", "model-00001-of-00002.safetensors"
+SINGLE = "model.safetensors"
 
 pytestmark = pytest.mark.filterwarnings("error:the files are stored")
 
@@ -38,33 +37,19 @@ def load(folder):
     return None
 
 
-@pytest.mark.parametrize(
-    ("saved", "present", "expected"),
-    [
-        ([SHARD, INDEX], [SINGLE, "model-1-of-9.safetensors", "pytorch_model.bin", "model.fp16.safetensors", f"a/{SINGLE}"], [SINGLE]),
-        ([SINGLE], [SHARD, INDEX, "adapter_model.safetensors"], [INDEX, SHARD]),
-        (["a/adapter_model.bin"], ["a/adapter_model.safetensors", f"a/{SINGLE}"], ["a/adapter_model.safetensors"]),
-        (["pytorch_model.fp16.bin"], [SINGLE, "model.safetensors.index.fp16.json"], ["model.safetensors.index.fp16.json"]),
-        (["pytorch_model.bin", SINGLE], [SINGLE], []),
-        ([INDEX], [SINGLE], []),
-        ([SHARD], [SINGLE, INDEX], []),
-        (["data.bin", "model.bin"], ["data.safetensors", "data-1-of-2.bin", SINGLE], []),
-    ],
-)
-def test_only_files_that_readers_would_load_instead_are_superseded(saved, present, expected):
-    assert superseded(saved, present) == expected
-
-
 @pytest.mark.parametrize(("old", "new"), [("single", "shards"), ("shards", "single"), ("shards", "pickled")])
-def test_a_copy_deletes_superseded_weights_and_says_so(origin, prefix, tmp_path, capsys, old, new):
+def test_a_copy_removes_or_renames_superseded_weights_and_says_so(origin, prefix, tmp_path, capsys, old, new):
     for number, name in enumerate((old, new), 1):
         saved, options = form(name, number)
         copy(saved, prefix, origin, tmp_path / name, **options)
         _copy.copy(origin, prefix, str(tmp_path / "target"), False)
-    assert stored(origin, prefix).keys() - {"generation_config.json"} <= {path.name for path in (tmp_path / new).iterdir()}
+    aside = {f"{path.name}.superseded": path.read_bytes() for path in (tmp_path / old).glob("model*") if new != "single"}
+    expected = aside | {path.name: path.read_bytes() for path in (tmp_path / new).iterdir()}
+    assert {**stored(origin, prefix), "generation_config.json": None} == {**expected, "generation_config.json": None}
     assert load(tmp_path / "target") == load(write(tmp_path / "bucket", stored(origin, prefix))) == {2}
     said, name = capsys.readouterr().err, SINGLE if old == "single" else INDEX
-    assert f"deleted {prefix}{name}," in said and f"deleted {tmp_path}/target/{name}," in said
+    verb = "renamed" if aside else "deleted"
+    assert f"{verb} {prefix}{name}" in said and f"{verb} {tmp_path}/target/{name}" in said
 
 
 def test_a_failed_copy_and_the_copy_of_one_file_delete_nothing(origin, prefix, tmp_path, capsys):
@@ -101,9 +86,13 @@ def test_only_a_complete_source_supersedes_weights(origin, prefix, tmp_path, dam
 
 
 def test_a_pickled_save_supersedes_safetensors(origin, prefix):
-    for name in ("adapter_model.safetensors", "adapter_model.bin"):
-        save_pretrained(Files(1, name), prefix, client=origin)
-    assert list(stored(origin, prefix)) == ["adapter_model.bin"]
+    for number in (1, 2):
+        save_pretrained(Files(number, "adapter_model.safetensors"), prefix, client=origin)
+        with pytest.warns(RuntimeWarning, match="renamed .*adapter_model.safetensors to"):
+            save_pretrained(Files(number, "adapter_model.bin"), prefix, client=origin)
+    files = stored(origin, prefix)
+    assert files.keys() == {"adapter_model.bin", "adapter_model.safetensors.superseded", "adapter_model.safetensors.2.superseded"}
+    assert files["adapter_model.safetensors.superseded"] != files["adapter_model.safetensors.2.superseded"]
 
 
 def test_a_remote_that_keeps_deleted_files_never_loads_them(link, local, origin, remote, bucket, bucket_url, tmp_path, capsys):

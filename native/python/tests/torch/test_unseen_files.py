@@ -96,7 +96,7 @@ def test_a_copy_does_not_ask_for_deletes_that_the_link_sends(link, local, tmp_pa
     for number, options in enumerate(({}, SHARDED)):
         copy(llama(number), url, local, tmp_path / str(number), **options)
     said = capsys.readouterr().err
-    assert "supersede" in said and "ignores deletes" not in said
+    assert "renamed" in said and "ignores deletes" not in said
 
 
 @pytest.mark.parametrize("deleted", [ADAPTER, ADAPTER[:1]], ids=["all", "one"])

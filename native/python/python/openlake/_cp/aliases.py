@@ -5,9 +5,9 @@ import posixpath
 from collections.abc import Callable
 
 from .._errors import failed
-from .order import folder_of
+from .._publish.target import Target
+from .selection import folder_of
 from .source import File
-from .target import Target
 
 
 def find_aliases(target: Target, found: list[File], is_wanted: Callable[[str], bool]) -> dict[File, Exception]:

@@ -2,14 +2,13 @@
 
 import contextlib
 import json
-import posixpath
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 from .._invalidation import invalid_content
-from .._model_files import files_in_index
+from .._model_files import files_in_index, shards_of
 from .._threads import in_parallel
-from .._weight_names import INDEX, MAX_HEADER_BYTES, rivals, saved_models, whole_name
+from .._weight_names import INDEX, MAX_HEADER_BYTES, formats, saved_models, whole_name
 from .source import File, is_url
 
 _POINTER = b"version https://git-lfs.github.com/spec/"
@@ -31,7 +30,7 @@ class Defects(NamedTuple):
 
 def find_defects(sizes: Mapping[str, int], read: Callable[[str], bytes]) -> Defects:
     """`sizes`: of the source's model files, by name."""
-    invalid, shards, unread = set[str](), dict[str, set[str]](), dict[str, OSError]()
+    invalid, foreign, shards, unread = set[str](), set[str](), dict[str, set[str]](), dict[str, OSError]()
 
     def inspect(name: str) -> None:
         try:
@@ -44,11 +43,13 @@ def find_defects(sizes: Mapping[str, int], read: Callable[[str], bytes]) -> Defe
         if content == invalid_content(name):
             invalid.add(name)
         elif INDEX.fullmatch(name):
-            shards[name] = {posixpath.join(posixpath.dirname(name), file) for file in files_in_index(content)}
+            shards[name] = shards_of(name, content)
+            if len(shards[name]) < len(files_in_index(content)):
+                foreign.add(name)
 
     in_parallel(inspect, [name for name, size in sizes.items() if INDEX.fullmatch(name) or size == len(invalid_content(name))])
     valid = sizes.keys() - invalid
-    incomplete = {name for name, files in shards.items() if not files or not files <= valid}
+    incomplete = foreign | {name for name, files in shards.items() if not files or not files <= valid}
     models = saved_models(valid - incomplete)
     leftovers = {name for name in invalid if whole_name(name) in models}
     return Defects(incomplete, leftovers, invalid - leftovers, shards, unread)
@@ -73,7 +74,7 @@ def _is_cut_off(path: str, size: int) -> bool:
 def lacks_weights(file: File, read: Callable[[File], bytes]) -> bool:
     """Whether it is empty, a pointer of Git LFS, or a local file that ends early. Objects and the Hub's files are stored as a whole."""
     name = str(file.name)
-    if not name.endswith((".safetensors", ".bin")) or not rivals([whole_name(name) or name]):
+    if not name.endswith((".safetensors", ".bin")) or not formats(whole_name(name) or name):
         return False
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
         if file.size == 0 or file.size in _POINTER_SIZES and read(file).startswith(_POINTER):

@@ -8,6 +8,7 @@ import math
 import os
 import re
 import uuid
+from collections.abc import Sequence
 from typing import Any
 
 import torch
@@ -18,6 +19,10 @@ from torch.futures import Future
 
 from .. import Client, OpenLakeError
 from .._errors import failed
+from .._publish.executor import Executor
+from .._publish.facts import Change, Folder, Remote
+from .._publish.plan import plan_publish
+from .._publish.target import Target
 from .._write_quorum import refuses_writes
 from ._checkpoint_format import (
     DATA_NAME,
@@ -68,6 +73,24 @@ def _serialize(name: str, data: torch.Tensor | io.BytesIO) -> list[bytes | torch
     # A copy, because torch.save writes the whole storage of a view.
     torch.save(data.detach().to("cpu", copy=True), stream)
     return [stream.getvalue()]
+
+
+class _Commit(Executor):
+    """The ranks have stored the data under new names. `remaining` is the number of earlier leftovers that stay."""
+
+    def __init__(self, target: Target, metadata: bytes, unused: set[Leftover], remaining: int) -> None:
+        super().__init__(target)
+        self._client, self._prefix, self._metadata, self._unused, self.remaining = target.client, target.root, metadata, unused, remaining
+
+    def write(self, names: Sequence[str]) -> None:
+        if METADATA_NAME in names:
+            self.written = commit_once(lambda: self._client.put_from(self._prefix + METADATA_NAME, self._metadata))
+
+    def discard(self, names: Sequence[str]) -> None:
+        try:
+            self.remaining += len(delete_available(self._client, self._prefix, self._unused))
+        except OSError as error:
+            _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", self._prefix, error)
 
 
 class StorageWriter(storage.StorageWriter):
@@ -169,16 +192,13 @@ class StorageWriter(storage.StorageWriter):
             # They are not listed again, or the list would grow with each save that may not delete.
             remaining = []
             _log.warning("Cannot delete the data that earlier saves have left at %s: %s", prefix, error)
-        encoded = encode_metadata(metadata, names, {*unused, *remaining})
-        written = commit_once(lambda: client.put_from(prefix + METADATA_NAME, encoded))
-        try:
-            if left := len(remaining) + len(delete_available(client, prefix, unused)):
-                _log.warning(
-                    "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save", prefix, left
-                )
-        except OSError as error:
-            _log.warning("Saved the checkpoint %s, but cannot delete the data of the previous one: %s", prefix, error)
-        warn_if_cache(client, prefix, written)
+        commit = _Commit(Target(client, prefix), encode_metadata(metadata, names, {*unused, *remaining}), unused, len(remaining))
+        commit.run(plan_publish(Folder(), Change({METADATA_NAME: "changed"}, unused=[each.name for each in unused]), Remote()))
+        if left := commit.remaining:
+            _log.warning(
+                "Saved the checkpoint %s. Up to %d unused objects in unavailable erasure sets stay until the next save", prefix, left
+            )
+        warn_if_cache(client, prefix, commit.written)
 
 
 def _read_metadata(client: Client, prefix: str) -> bytes | None:

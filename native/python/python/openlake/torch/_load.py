@@ -15,7 +15,7 @@ from .. import Client
 from .._threads import Workers, in_parallel, result_of
 from ._exchange import ROUND_BYTES, exchange, fill, read_together, shared_elements
 from ._group import Ranks, joined
-from ._header import Header, read_header
+from ._header import Header
 from ._pretrained import unverified_buffers
 from ._process import client_or_default, progress_bar, staggered, warn
 from ._shards import find_files, find_tensors
@@ -348,13 +348,14 @@ def _load_model(
 
 
 def read_metadata(url: str, *, client: Client | None = None) -> dict[str, str]:
-    """The metadata of one safetensors file, which is empty if the file has none. Reads only the header.
+    """The metadata of a safetensors file, or the entries on which all files of a model agree. Reads only the headers.
 
     Args:
-        url: A safetensors file.
+        url: A file, the `*.index.json` of a sharded model, or the prefix of its files.
         client: By default, a client that is configured by the environment.
 
     Raises:
-        SafetensorsError: The header is invalid.
+        SafetensorsError: A header or the index is invalid.
     """
-    return read_header(client_or_default(client), url).metadata
+    found = [header.metadata for header in find_files(client_or_default(client), url)]
+    return {key: value for each in found for key, value in each.items() if all(other.get(key, value) == value for other in found)}

@@ -5,14 +5,16 @@ from collections.abc import Mapping
 import torch
 
 from .. import Client
+from .._model_files import encode_index
+from .._publish.layout import new_save_id
+from .._weight_names import INDEX_NAME, SAVE_ID_KEY, SINGLE_NAME
 from ._header import METADATA_KEY, check_dtype, serialize
 from ._pretrained import derived_patterns, renamed_weights
 from ._process import client_or_default, progress_bar, warn, warn_if_cache
-from ._shards import INDEX_NAME, INDEX_SUFFIX, SAVE_ID_KEY, SINGLE_NAME, check_url
-from ._store import store_model
+from ._shards import INDEX_SUFFIX, check_url
+from ._store import store_files
 from ._tensors import batches, check_memory, is_plain, shared_groups
 from ._transfer import size_of, write_object
-from ._weight_files import Parts, encode_index, new_save_id, shard_name, total_bytes
 
 _SHARD_BYTES = 5_000_000_000
 
@@ -46,23 +48,23 @@ def _write(
     if shard_bytes < 1:
         raise ValueError(f"max_shard_bytes is {shard_bytes}: expected a positive number")
     prefix, _, file = url.rpartition("/")
-    files: dict[str, Parts]
+    save_id = new_save_id()
     if file:
         if shard_bytes != _SHARD_BYTES and sum(map(size_of, tensors.values())) > shard_bytes:
             warn(f"max_shard_bytes is {shard_bytes}, but {url} is saved as one larger file: for shards, end the URL with '/'")
         files = {file: serialize(tensors, metadata)}
     else:
-        save_id, shards = new_save_id(), list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))
-        names = {shard_name(save_id, number, len(shards)): shard for number, shard in enumerate(shards, 1)}
+        shards = list(batches(tensors, lambda name: size_of(tensors[name]), shard_bytes))
+        names = {f"model-{number:05}-of-{len(shards):05}.safetensors": shard for number, shard in enumerate(shards, 1)}
         marked = {"format": "pt", **(metadata or {}), SAVE_ID_KEY: save_id}
         files = {each: serialize({name: tensors[name] for name in shard}, marked) for each, shard in names.items()}
         weight_map = {name: each for each, shard in names.items() for name in shard}
         files[INDEX_NAME] = [encode_index(weight_map, sum(map(size_of, tensors.values())), save_id)]
-    with progress_bar("Saving", url, total_bytes(files), progress) as advance:
-        if file in ("", SINGLE_NAME):
-            written = store_model(client, prefix + "/", files, advance)
-        else:
-            written = write_object(client, url, files[file], advance)
+    if file in ("", SINGLE_NAME):
+        store_files(client, prefix + "/", files, progress, save_id)
+        return
+    with progress_bar("Saving", url, sum(map(size_of, files[file])), progress) as advance:
+        written = write_object(client, url, files[file], advance)
     warn_if_cache(client, url, written)
 
 

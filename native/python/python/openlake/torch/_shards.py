@@ -9,20 +9,13 @@ from .. import Client
 from .._errors import not_found
 from .._invalidation import is_invalidated
 from .._threads import in_parallel
+from .._weight_names import CONSOLIDATED, INDEX_NAME, SAVE_ID_KEY, SHARD, SINGLE_NAME, UNFINISHED_NAME, index_name, whole_name
 from ._header import MAX_JSON_BYTES, Header, SafetensorsError, invalid, parse_json, read_header
 from ._process import error_code, warn
 
 T = TypeVar("T")
 
-SINGLE_NAME = "model.safetensors"
-INDEX_NAME = "model.safetensors.index.json"
 INDEX_SUFFIX = ".index.json"
-# Mistral's own layout: the same weights under other names. transformers ignores these files, and vLLM prefers them.
-CONSOLIDATED = re.compile(r"consolidated[^/]*\.safetensors")
-# In the metadata of each shard and of the index. Releases up to 0.3.0 replaced shards one by one, which could leave a mixture.
-SAVE_ID_KEY = "openlake_save_id"
-# While a folder has parts of two saves, the index names this file. It never exists, so other readers fail too instead of loading a mixture.
-UNFINISHED_NAME = "save-in-progress-or-interrupted.safetensors"
 _NUMBERED = re.compile(r"(.*)-\d+-of-(\d+)\.safetensors")
 
 
@@ -118,6 +111,13 @@ def _resolve_prefix(client: Client, prefix: str) -> _Index | list[str]:
     return urls
 
 
+def _renamed_shard(client: Client, url: str) -> list[str] | None:
+    """A save that replaces a model puts its ID into the usual name of a shard."""
+    index = if_visible(lambda: _read_index(client, index_name(whole_name(url) or url)))
+    files = set(index.files.values()) if index else ()
+    return [file for file in files if SHARD.sub(r"\g<stem>\g<numbers>\g<format>", file) == url and file != url] or None
+
+
 def _resolve(client: Client, url: str, use: Callable[[_Index | list[str]], T]) -> T:
     check_url(url)
     if url.endswith("/") or url.count("/") == 2:
@@ -127,8 +127,10 @@ def _resolve(client: Client, url: str, use: Callable[[_Index | list[str]], T]) -
     try:
         return use([url])
     except (FileNotFoundError, PermissionError):
-        # The name of a model's folder is often written without the slash.
-        found = None if url.endswith(".safetensors") else if_visible(lambda: _resolve_prefix(client, url + "/"))
+        found: _Index | list[str] | None = _renamed_shard(client, url) if SHARD.fullmatch(url) else None
+        if not url.endswith(".safetensors"):
+            # The name of a model's folder is often written without the slash.
+            found = if_visible(lambda: _resolve_prefix(client, url + "/"))
         if found is None:
             raise
     return use(found)

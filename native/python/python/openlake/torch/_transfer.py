@@ -1,7 +1,7 @@
 """Moves tensors to and from objects. Contiguous data needs no copy; all other data passes through bounded staging buffers."""
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 import torch
@@ -137,6 +137,22 @@ def write_object(client: Client, url: str, parts: Sequence[bytes | torch.Tensor]
     synchronize(tensors)
     with on_device(device):
         return client.put_from(url, buffers or [b""], progress=progress)
+
+
+def stream_object(
+    client: Client, url: str, parts: Sequence[bytes | torch.Tensor], progress: Progress | None, before_commit: Callable[[], None]
+) -> ObjectInfo:
+    """Slower than `write_object`, but the caller can act between the upload and the moment at which readers see it."""
+    with client.open(url, "wb") as file:
+        for part in filter(size_of, parts):
+            if isinstance(part, torch.Tensor):
+                copy_into(copy := allocate(part.shape, part.dtype), part.detach())
+                part = bytes_of(copy)
+            file.write(part)
+            (progress or int)(size_of(part))
+        before_commit()
+    assert file.info is not None
+    return file.info
 
 
 def size_of(part: bytes | torch.Tensor) -> int:
