@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--dryrun",
         "--dry-run",
         action="store_true",
-        help="print what would be copied, invalidated, renamed and deleted, and change nothing",
+        help="print what would be copied, invalidated, renamed or deleted, and stop",
     )
     add("--recursive", action="store_true", help="not needed for folders; prefers a prefix to an object of the same name")
     add("--transport", default="auto", help="of the client (default: %(default)s)")

@@ -1,5 +1,6 @@
 """Moves tensors to and from objects. Contiguous data needs no copy; all other data passes through bounded staging buffers."""
 
+import ctypes
 import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -147,8 +148,9 @@ def stream_object(
         for part in filter(size_of, parts):
             if isinstance(part, torch.Tensor):
                 copy_into(copy := allocate(part.shape, part.dtype), part.detach())
-                part = bytes_of(copy)
-            file.write(part)
+                file.write((ctypes.c_char * size_of(copy)).from_address(copy.data_ptr()))
+            else:
+                file.write(part)
             (progress or int)(size_of(part))
         before_commit()
     assert file.info is not None
