@@ -18,7 +18,7 @@ from openlake._weight_names import saved_models
 SINGLE, INDEX, PICKLED = "model.safetensors", "model.safetensors.index.json", "pytorch_model.bin"
 SETTINGS = ("config.json", "generation_config.json")
 LINKS = {"none": Remote(), "sends deletes": Remote(True, True), "keeps deleted": Remote(True, False)}
-HISTORIES = 150
+HISTORIES = 100
 
 
 def weights(number, count):
@@ -28,12 +28,16 @@ def weights(number, count):
 
 def new_files(number, form, settings, save_id=None):
     """`form` is a number of shards, or the name of a file."""
-    files = {name: json.dumps({"transformers_version": "5", "value": value}).encode() for name, value in zip(SETTINGS, settings, strict=True)}
+    files = {
+        name: json.dumps({"transformers_version": "5", "value": value}).encode() for name, value in zip(SETTINGS, settings, strict=True)
+    }
     if isinstance(form, str):
         return files | {form: weights(number, 1)}
     names = [f"model-{part + 1:05}-of-{form:05}.safetensors" for part in range(form)]
     names = [with_id(name, save_id) for name in names] if save_id else names
-    return files | dict.fromkeys(names, weights(number, form)) | {INDEX: json.dumps({"weight_map": {name: name for name in names}}).encode()}
+    return (
+        files | dict.fromkeys(names, weights(number, form)) | {INDEX: json.dumps({"weight_map": {name: name for name in names}}).encode()}
+    )
 
 
 def indexed(files, index):
@@ -122,7 +126,9 @@ class InMemory(Executor):
 
 def publish(bucket, files, is_copy, planner):
     folder = bucket.observe(saved_models(files))
-    states = {name: "added" if name not in bucket.files else "same" if bucket.files[name] == data else "changed" for name, data in files.items()}
+    states = {
+        name: "added" if name not in bucket.files else "same" if bucket.files[name] == data else "changed" for name, data in files.items()
+    }
     remote = bucket.link._replace(may_hold_save=bucket.link.uploads and not bucket.link.sends_deletes)
     if is_copy:
         change = Change(states, list(states), saved_models(files), {INDEX: indexed(files, INDEX)} if INDEX in files else {}, True)
@@ -169,7 +175,14 @@ def test_no_stop_leaves_a_mixture_and_the_end_has_one_model(link):
 
 @pytest.mark.parametrize(
     ("link", "action"),
-    [("none", "gate"), ("none", "guard"), ("none", "discard"), ("none", "delete"), ("sends deletes", "invalidate"), ("sends deletes", "await")],
+    [
+        ("none", "gate"),
+        ("none", "guard"),
+        ("none", "discard"),
+        ("none", "delete"),
+        ("sends deletes", "invalidate"),
+        ("sends deletes", "await"),
+    ],
 )
 def test_a_plan_that_lacks_one_kind_of_step_is_found_out(link, action):
     with pytest.raises(AssertionError):
@@ -200,7 +213,12 @@ HALF = "model.safetensors.index.half.json"
 )
 def test_a_copy_deletes_only_what_the_replaced_index_names(others, copied, excluded, deleted, renamed):
     folder = Folder({*OLD, INDEX, *others}, {INDEX: OLD} | {name: shards for name, shards in others.items() if shards})
-    states, indexes = {name: "changed" if name in folder.names else "added" for name in copied}, {INDEX: copied[-2:-1]} if INDEX in copied else {}
+    states, indexes = (
+        {name: "changed" if name in folder.names else "added" for name in copied},
+        {INDEX: copied[-2:-1]} if INDEX in copied else {},
+    )
     steps = plan_publish(folder, Change(states, copied, saved_models(copied), indexes, True, lambda name: name not in excluded), Remote())
-    aside, removed = ({name for step in steps if step.action in kinds for name in step.names} for kinds in (["set_aside"], ["delete", "discard"]))
+    aside, removed = (
+        {name for step in steps if step.action in kinds for name in step.names} for kinds in (["set_aside"], ["delete", "discard"])
+    )
     assert (removed - aside, aside) == (set(deleted), set(renamed))

@@ -20,7 +20,7 @@ from ._local_files import has_same_content, stat_with_checksum
 from ._local_io import is_stream, local_path, open_output
 from ._partial_files import remove_leftovers
 from ._progress import progress_bar
-from ._publish.executor import Executor
+from ._publish.executor import MAY_MIX, Executor
 from ._publish.facts import Change, State
 from ._publish.plan import LAST_SUFFIXES, MARKERS, Step, plan_publish
 from ._publish.target import Target
@@ -178,8 +178,7 @@ class _Copy(Executor):
         change = Change(states, together.keys(), models, indexes, True, may_remove, not may_overwrite_sources(target, changing))
         steps = plan_publish(folder, change, remote)
         if remote.uploads and not change.may_invalidate and len(changing) > max(len(added), 1):
-            problem = "until a link has uploaded the files, its remote can have old and new ones that load together"
-            self.warnings.append(f"{problem}: they were not invalidated, because the source may be the same objects at that remote")
+            self.warnings.append(f"the files are not invalidated, because the source may be the same objects at the remote. So {MAY_MIX}")
         if remote.uploads and not remote.sends_deletes:
             # An earlier save may have deleted a single file, which only its configuration hid at the remote.
             kept = {posixpath.join(posixpath.dirname(name), SINGLE_NAME) for name in folder.bound_configs} - states.keys()

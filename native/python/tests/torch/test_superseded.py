@@ -1,14 +1,17 @@
 """Older weights never win over a newer save or copy: in a bucket, in a local folder, or at a remote that keeps deleted files."""
 
 import contextlib
+import json
 
 import pytest
 import torch
 from test_fixed_names import SHARDED, Files, copy, write
-from test_remote_order import INDEX, Model, folder_of, llama, numbers_in, numbers_of, record, stored
+from test_remote_order import INDEX, SHARD_BYTES, Model, folder_of, llama, numbers_in, numbers_of, record, stored
 
 from openlake import _copy, _invalidation
-from openlake.torch import load_file, save_model
+from openlake.torch import load_file, read_metadata, save_file, save_model
+from openlake.torch._header import serialize
+from openlake.torch._store import store_files
 from openlake.transformers import save_pretrained
 
 SINGLE = "model.safetensors"
@@ -50,6 +53,61 @@ def test_a_copy_removes_or_renames_superseded_weights_and_says_so(origin, prefix
     said, name = capsys.readouterr().err, SINGLE if old == "single" else INDEX
     verb = "renamed" if aside else "deleted"
     assert f"{verb} {prefix}{name}" in said and f"{verb} {tmp_path}/target/{name}" in said
+
+
+def test_three_versions_leave_one_model_and_their_metadata_has_known_urls(origin, prefix, tmp_path):
+    for number, (source, count) in enumerate([("a/", 2), ("a/", 3), ("b/", 2)], 1):
+        save_file(
+            {str(part): torch.tensor(number) for part in range(count)},
+            prefix + source,
+            {"step": str(number)},
+            max_shard_bytes=1,
+            client=origin,
+        )
+        for name in ("", INDEX, f"model-00001-of-{count:05}.safetensors"):
+            assert read_metadata(prefix + source + name, client=origin)["step"] == str(number)
+        for target in (prefix + "prod/", str(tmp_path)):
+            assert set(_copy.copy(origin, prefix + source, target, False)) == {True}
+        assert (
+            stored(origin, prefix + "prod/")
+            == {path.name: path.read_bytes() for path in tmp_path.iterdir()}
+            == stored(origin, prefix + source)
+        )
+
+
+@pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
+@pytest.mark.parametrize("size", [1, 4 << 20])
+def test_weights_that_fail_to_upload_leave_the_previous_configuration(proxy, proxied, prefix, size):
+    def files(number):
+        return {"config.json": [b'{"a": %d}' % number], SINGLE: serialize({"w": torch.full((size,), float(number))}, None)}
+
+    store_files(proxied, prefix, files(1), False)
+    before = stored(proxied, prefix)
+    proxy.before = lambda exchange: exchange.method == "PUT" and SINGLE in exchange.path and setattr(exchange, "status", 403)
+    with pytest.raises(PermissionError):
+        store_files(proxied, prefix, files(2), False)
+    assert stored(proxied, prefix) == before
+    proxy.before = lambda exchange: None
+    store_files(proxied, prefix, files(2), False)
+    assert (proxied.get(prefix + "config.json"), load_file(prefix, client=proxied)["w"].unique().item()) == (b'{"a": 2}', 2)
+
+
+@pytest.mark.parametrize("options", [["WriteBack"], ["Backup", "--deletes", "Mirror"]], ids=["WriteBack", "Mirror"])
+def test_the_remote_is_asked_whether_a_prefix_is_new(link, local, origin, remote, bucket, bucket_url, tmp_path, options):
+    url, states = link(*options), record(remote, bucket)
+    llama(1).save_pretrained(tmp_path, **SHARDED)
+    usual = {path.name for path in tmp_path.iterdir()}
+    save_pretrained(llama(1), url + "/new/", client=local, **SHARDED)
+    local.flush(url)
+    assert stored(local, url + "/new/").keys() == usual
+    assert not any(data == _invalidation.invalid_content(name) for state in states for name, data in state.items())
+    _copy.copy(origin, str(tmp_path), bucket_url + "/unseen/", False)
+    remote.before = lambda exchange: exchange.method == "DELETE" and setattr(exchange, "status", 503)
+    for folder in ("/unseen/", "/new/"):
+        for name in usual if folder == "/new/" else ():
+            local.delete(url + folder + name)
+        save_model(llama(2), url + folder, client=local, max_shard_bytes=SHARD_BYTES[2])
+        assert [name for name in json.loads(local.get(url + folder + INDEX))["weight_map"].values() if name in usual] == []
 
 
 def test_a_failed_copy_and_the_copy_of_one_file_delete_nothing(origin, prefix, tmp_path, capsys):

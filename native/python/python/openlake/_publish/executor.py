@@ -14,6 +14,8 @@ from .._write_quorum import require_writable
 from .plan import Step
 from .target import Target
 
+MAY_MIX = "until a link has uploaded them, its remote can have old and new ones that load together"
+
 
 class _Gate:
     def __init__(self, names: Sequence[str]) -> None:
@@ -133,12 +135,9 @@ class Executor:
             # The local save matters more, and reports any fault that affects its own writes.
             if not self._is_late and (step.action == "invalidate" or step.related):
                 self._is_late, link = True, self.target.link_of(client._engine(), urls[0])
-                warning = (
-                    "the files are stored, but until a link has uploaded them, its remote can have old and new ones that load together"
-                )
                 kept = step.related if step.action == "invalidate" and not (link and link.sends_deletes) else ()
                 remedy = f". If the link ignores deletes, delete these at the remote: {', '.join(map(self.target.place, kept))}"
-                self.warnings.append(f"{warning}: {error}{remedy if kept else ''}")
+                self.warnings.append(f"the files are stored, but {MAY_MIX}: {error}{remedy if kept else ''}")
 
     def _remove(self, step: Step, name: str) -> None:
         client, place = self.target.client, self.target.place(name)

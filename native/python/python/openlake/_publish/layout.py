@@ -84,6 +84,7 @@ def lay_out(
             is_taken = remote.may_hold_save or not folder.is_listed or not present.isdisjoint(map(whole_name, (index, *shards)))
             renamed = {name: with_id(name, save_id) for name in shards if is_taken}
             files = {renamed.get(name, name): parts for name, parts in files.items()}
+            states.pop(index, None)
             files[index] = [rename_in_index(index, saved[index][0], renamed, save_id)]
     if SINGLE_NAME in files or INDEX_NAME in files:
         _add_indexes(files, states, folder, remote, save_id)

@@ -153,7 +153,6 @@ def plan_publish(folder: Folder, change: Change, remote: Remote) -> list[Step]:
     doomed = {old.model: _doomed(old, change, remote) if is_linked else [] for old in obsolete}
     unseen = _unseen(added, visible) if is_linked and remote.may_hold_save and not remote.is_down else set()
     invalid = visible.union(unseen, *doomed.values()) if is_linked and not is_atomic else set()
-    gates = list(_gates(change, visible)) if change.may_invalidate and not is_linked else []
     growing = {whole_name(name) for name in added if name.endswith(".safetensors")}
     guards = {
         index: SINGLE_NAME if old.model in old.entries and (change.is_copy or remote.uploads) else UNFINISHED_NAME
@@ -161,6 +160,10 @@ def plan_publish(folder: Folder, change: Change, remote: Remote) -> list[Step]:
         if posixpath.basename(old.model) == SINGLE_NAME and old.model in growing and (old.model in old.entries or old.shards)
         if (index := index_name(old.model)) not in folder.names and index not in invalid and change.may_invalidate
     }
+    known = {*guards, *folder.names}
+    # Without an index, vLLM loads the new shards as soon as it has the last one.
+    visible |= {max(shards) for name, shards in change.indexes.items() if shards and name in visible and name not in known}
+    gates = list(_gates(change, visible)) if change.may_invalidate and not is_linked else []
 
     # A save can move its new shards to another erasure set, and writes the unchanged files too.
     movable = set[str]().union(*change.indexes.values()) if not change.is_copy else set()

@@ -20,7 +20,7 @@ from .._write_quorum import require_writable
 from ._checkpoint_format import Leftover
 from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
-from ._process import progress_bar, warn, warn_if_cache
+from ._process import Progress, progress_bar, warn, warn_if_cache
 from ._shards import if_visible
 from ._transfer import size_of, stream_object, write_object
 
@@ -50,7 +50,7 @@ class _Save(Executor):
         self._movable = {name for name in named if SHARD.fullmatch(name) and change.files.get(name) == "added"}
         self._moved: dict[str, str] = {}
         self._guards: list[str] = []
-        self._advance = None
+        self._advance: Progress | None = None
 
     def store(self, steps: list[Step], has_progress: bool) -> ObjectInfo:
         self._guards = [name for step in steps if step.action == "guard" for name in step.names]
@@ -78,6 +78,7 @@ class _Save(Executor):
         client, prefix, stored, leftovers = self._client, self._prefix, list[Leftover](), list[Leftover]()
         try:
             for name in names:
+                self.before_commit(name)
                 candidates = itertools.chain([name], map(functools.partial(with_id, name), iter(new_save_id, "")))
                 self._written = write_under_any_name(client, prefix, candidates.__next__, self._files[name], self._advance, leftovers)
                 stored.append(Leftover(self._written.url.removeprefix(prefix)))
