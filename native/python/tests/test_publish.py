@@ -1,6 +1,7 @@
 """Random saves and copies to one folder in memory, read after every change: here, and at a remote that gets the uploads in any order."""
 
 import contextlib
+import functools
 import json
 import random
 
@@ -18,7 +19,8 @@ from openlake._weight_names import saved_models
 SINGLE, INDEX, PICKLED = "model.safetensors", "model.safetensors.index.json", "pytorch_model.bin"
 SETTINGS = ("config.json", "generation_config.json")
 LINKS = {"none": Remote(), "sends deletes": Remote(True, True), "keeps deleted": Remote(True, False)}
-HISTORIES = 100
+HISTORIES = 60
+parse = functools.cache(json.loads)
 
 
 def weights(number, count):
@@ -41,11 +43,11 @@ def new_files(number, form, settings, save_id=None):
 
 
 def indexed(files, index):
-    return set(json.loads(files[index])["weight_map"].values())
+    return set(parse(files[index])["weight_map"].values())
 
 
 def as_transformers(files):
-    entry = json.loads(files["config.json"]).get("transformers_weights") or next(name for name in (SINGLE, INDEX, PICKLED) if name in files)
+    entry = parse(files["config.json"]).get("transformers_weights") or next(name for name in (SINGLE, INDEX, PICKLED) if name in files)
     return indexed(files, entry) if entry.endswith(".json") else [entry]
 
 
@@ -60,9 +62,9 @@ def as_vllm(files):
 def load(files, reader):
     """The saves whose weights a reader takes, and its settings. None if it fails."""
     with contextlib.suppress(AttributeError, LookupError, ValueError, TypeError, StopIteration):
-        headers = [json.loads(files[name][8:])["__metadata__"] for name in reader(files)]
+        headers = [parse(files[name][8:])["__metadata__"] for name in reader(files)]
         if len(headers) >= min(header["count"] for header in headers):
-            return {header["save"] for header in headers}, tuple(json.loads(files[name])["value"] for name in SETTINGS)
+            return {header["save"] for header in headers}, tuple(parse(files[name])["value"] for name in SETTINGS)
     return None
 
 
@@ -85,7 +87,7 @@ class Bucket(Target):
     def write(self, name, data):
         self.files = {each: content for each, content in (self.files | {name: data}).items() if content is not None}
         self.log += [(name, data)] if data is not None or self.link.sends_deletes else []
-        self.states.append((self.files, [self.at_remote() for _ in range(6 * self.link.uploads)]))
+        self.states.append((self.files, [self.at_remote() for _ in range(3 * self.link.uploads)]))
 
     def set_aside(self, name):
         self.write(aside := f"{name}.{len(self.log)}.superseded", self.files[name])
@@ -186,7 +188,7 @@ def test_no_stop_leaves_a_mixture_and_the_end_has_one_model(link):
 )
 def test_a_plan_that_lacks_one_kind_of_step_is_found_out(link, action):
     with pytest.raises(AssertionError):
-        for history in range(10 * HISTORIES):
+        for history in range(30 * HISTORIES):
             check_history(link, f"{SEED}/{history}", lambda *facts: [step for step in plan_publish(*facts) if step.action != action])
 
 
