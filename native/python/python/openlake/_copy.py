@@ -24,7 +24,7 @@ from ._publish.executor import MAY_MIX, Executor
 from ._publish.facts import Change, State
 from ._publish.plan import LAST_SUFFIXES, MARKERS, Step, plan_publish
 from ._publish.target import Target
-from ._weight_names import SINGLE_NAME, is_model_file, saved_models
+from ._weight_names import BOUND_INDEX, SINGLE_NAME, is_model_file, saved_models
 
 __all__ = ["Options", "copy", "is_url"]
 
@@ -183,7 +183,7 @@ class _Copy(Executor):
             # An earlier save may have deleted a single file, which only its configuration hid at the remote.
             kept = {posixpath.join(posixpath.dirname(name), SINGLE_NAME) for name in folder.bound_configs} - states.keys()
             kept |= {name for step in steps if step.action == "invalidate" for name in step.related}
-            if names := ", ".join(map(target.place, sorted(kept))):
+            if names := ", ".join(target.place(name) for name in sorted(kept) if not BOUND_INDEX.fullmatch(posixpath.basename(name))):
                 self.warnings.append(f"if the link ignores deletes, its remote may fail to load until you delete these there: {names}")
         return steps
 
