@@ -210,7 +210,7 @@ HALF = "model.safetensors.index.half.json"
         ({}, [SINGLE], OLD[:1], [], []),
         ({FOLD: None}, [PICKLED], [], [], [*OLD, INDEX]),
         ({}, [PICKLED, NEW, INDEX], [], OLD, []),
-        ({}, [NEW, "model.bin", f"a/{SINGLE}", "adapter_model.bin"], [], [], []),
+        ({}, [NEW, "model.bin", f"a/{SINGLE}", "adapter_model.bin", "LICENSE"], [], [], []),
     ],
 )
 def test_a_copy_deletes_only_what_the_replaced_index_names(others, copied, excluded, deleted, renamed):

@@ -65,7 +65,7 @@ def index_name(whole: str) -> str:
 def formats(whole: str) -> tuple[str, str] | None:
     """The names of these weights as safetensors, which readers prefer, and pickled."""
     folder, name = posixpath.split(whole)
-    stem, *variant, suffix = name.split(".")
+    stem, *variant, suffix = name.split(".") if "." in name else (name, "")
     for safe, pickled in _STEMS:
         if (stem, suffix) in ((safe, "safetensors"), (pickled, "bin")):
             middle = "".join(f".{part}" for part in variant)
