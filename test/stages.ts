@@ -270,6 +270,8 @@ function systemTests(): readonly Defined[] {
   ];
 }
 
+const RELEASED = 'native/python/tests/released';
+
 /** The Python package: its types, and a job for each test file. None may write into native/, whose content decides what is compiled. */
 function pythonPackage(): readonly Defined[] {
   const python = ['env', 'PYTHONDONTWRITEBYTECODE=1', `OPENLAKE_TEST_NODE=${process.execPath}`];
@@ -287,6 +289,16 @@ function pythonPackage(): readonly Defined[] {
       };
     });
   };
+  /** The tests and examples of releases, against today's package. */
+  const released = (stage: Stage, part: string, folders: readonly string[], ...variables: readonly string[]): readonly Defined[] =>
+    ['0.3.0', '0.4.0'].map((release) => ({
+      ...stage,
+      name: `${RELEASED} ${release} ${part}`,
+      command: [...python, ...variables, `PYTHONPATH=${folders.join(':')}`, packagePython, `${RELEASED}/main.py`, release, part],
+    }));
+  const withFrameworks = withNodes('python', 'python package', 'training frameworks', 'libfabric');
+  const serving = withNodes('engines', 'root', 'python package', 'inference engines', 'cpu engine', 'language model', 'libfabric');
+  const cpuEngines = [`OPENLAKE_TEST_CPU_ENGINE=${cpuEngineFolder}`, `OPENLAKE_TEST_CPU_SGLANG=${cpuSglangFolder}`];
   return [
     ...commands(
       { stage: 'python', needs: ['python', 'pytorch'], isBackground: true },
@@ -303,23 +315,27 @@ function pythonPackage(): readonly Defined[] {
       [packageFolder],
       `OPENLAKE_TEST_PROXIES=${proxiesFolder}`,
     ),
-    ...tests(
-      withNodes('python', 'python package', 'training frameworks', 'libfabric'),
-      /^native\/python\/tests\/(torch\/test_(frameworks|libraries)|(\w+\/)?test_with_\w+)\.py$/,
-      [packageFolder, frameworksFolder],
-    ),
+    ...tests(withFrameworks, /^native\/python\/tests\/(torch\/test_(frameworks|libraries)|(\w+\/)?test_with_\w+)\.py$/, [
+      packageFolder,
+      frameworksFolder,
+    ]),
     ...tests(
       withNodes('engines', 'python package', 'inference engines', 'libfabric'),
       /^native\/python\/tests\/engines\/test_(?!serving\.)\w+\.py$/,
       [packageFolder, enginesFolder],
     ),
-    ...tests(
-      withNodes('engines', 'root', 'python package', 'inference engines', 'cpu engine', 'language model', 'libfabric'),
-      /^native\/python\/tests\/engines\/test_serving\.py$/,
-      [packageFolder, enginesFolder],
-      `OPENLAKE_TEST_CPU_ENGINE=${cpuEngineFolder}`,
-      `OPENLAKE_TEST_CPU_SGLANG=${cpuSglangFolder}`,
+    ...tests(serving, /^native\/python\/tests\/engines\/test_serving\.py$/, [packageFolder, enginesFolder], ...cpuEngines),
+    ...released(
+      withNodes('python', 'python package', 'training frameworks', 'reverse proxies', 'libfabric'),
+      'client',
+      [packageFolder, frameworksFolder],
+      `OPENLAKE_TEST_PROXIES=${proxiesFolder}`,
     ),
+    ...released(withNodes('python', 'python package', 'training frameworks', 'language model', 'libfabric'), 'torch', [
+      packageFolder,
+      frameworksFolder,
+    ]),
+    ...released(serving, 'engines', [packageFolder, enginesFolder], ...cpuEngines),
   ];
 }
 
