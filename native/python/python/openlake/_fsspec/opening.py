@@ -3,7 +3,6 @@
 import contextlib
 import errno
 import io
-import mimetypes
 import os
 import warnings
 from collections.abc import Iterator
@@ -15,7 +14,7 @@ from fsspec.compression import compr
 from fsspec.core import get_compression
 
 from .._invalidation import exists
-from .._local_files import write_file
+from .._local_files import content_type_of, write_file
 from .._requests import is_replicated, replication_status
 from .._server_copy import is_content_header, read_tags
 from .entries import head
@@ -188,7 +187,7 @@ class Opening(Folders):
         if os.path.isdir(lpath):
             return
         if "content-type" not in self._default_headers | headers_of("put_file", options):
-            options["ContentType"] = mimetypes.guess_type(lpath)[0]
+            options["ContentType"] = content_type_of(lpath)
         callback.set_size(os.path.getsize(lpath))
         with open(lpath, "rb", buffering=0) as source, self._storing("put_file", rpath, mode, options) as target:
             write_file(source, target.write, callback.relative_update)
