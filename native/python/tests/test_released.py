@@ -22,6 +22,7 @@ def test_a_test_has_changed_if_anything_that_it_uses_has(digit):
 
 def test_only_private_names_may_be_missing():
     exec(with_optional_private_imports("from openlake import (\n    _gone,\n    Client,\n)\nClient"), {})
+    exec(with_optional_private_imports("from openlake import _copy\n@(lambda gone: id)(_copy.gone)\ndef f(): pass"), {})
     with pytest.raises(ImportError):
         exec(with_optional_private_imports("from openlake import _gone, Gone"), {})
 

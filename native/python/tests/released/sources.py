@@ -90,10 +90,14 @@ class Suite:
 
 def with_optional_private_imports(source: str) -> str:
     """A private name that is gone then fails only the tests that use it, instead of their whole file. Line numbers stay."""
-    lines = source.split("\n")
+    lines, private = source.split("\n"), set()
     for statement in ast.parse(source).body:
+        for decorator in getattr(statement, "decorator_list", []) if private else []:
+            for index in range(decorator.lineno - 1, decorator.end_lineno):
+                lines[index] = re.sub(rf"(?<![\w.\"'])({'|'.join(private)})\.(\w+)", r"getattr(\1, '\2', None)", lines[index])
         if isinstance(statement, ast.ImportFrom) and any(_is_private(statement.module, alias.name) for alias in statement.names):
             steps = []
+            private |= {alias.asname or alias.name for alias in statement.names if _is_private(statement.module, alias.name)}
             for alias in statement.names:
                 single = ast.unparse(ast.ImportFrom(statement.module, [alias], 0))
                 optional = f"try: {single}\nexcept ImportError: pass"
