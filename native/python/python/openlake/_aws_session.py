@@ -55,9 +55,7 @@ class AwsSession:
         if self._opened is None:
             from ._botocore_session import BotocoreSession
 
-            self._opened = BotocoreSession(self._profile, self._overrides)
-            if self._keys is not None:
-                self._opened.set_credentials(*self._keys)
+            self._opened = BotocoreSession(self._profile, self._overrides, self._keys)
         return self._opened
 
     def variable(self, name: str) -> Any:

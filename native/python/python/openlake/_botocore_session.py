@@ -6,7 +6,6 @@ from typing import Any
 
 import botocore
 import botocore.config
-import botocore.httpsession
 import botocore.session
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -21,20 +20,15 @@ def _reading_configuration() -> Iterator[None]:
         raise ValueError(f"the AWS configuration is invalid: {error}") from error
 
 
-def bundled_ca_path() -> str:
-    return str(botocore.httpsession.get_cert_path(True))
-
-
 class BotocoreSession:
-    def __init__(self, profile: str | None, overrides: dict[str, str]) -> None:
+    def __init__(self, profile: str | None, overrides: dict[str, str], keys: tuple[str, str, str | None] | None) -> None:
         with _reading_configuration():
             self._session = botocore.session.Session(profile=profile)
         # Set on the session, these also apply to its STS requests.
         for name, value in overrides.items():
             self._session.set_config_variable(name, value)
-
-    def set_credentials(self, access_key: str, secret_key: str, token: str | None) -> None:
-        self._session.set_credentials(access_key, secret_key, token)
+        if keys is not None:
+            self._session.set_credentials(*keys)
 
     def variable(self, name: str) -> Any:
         with _reading_configuration():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import functools
 import inspect
 import io
 import operator
@@ -16,10 +17,10 @@ from ._engine import Engine, KnownNodes, Progress
 from ._local_files import download_file, upload_file
 from ._object_info import ObjectInfo
 from ._put_mode import put_mode
-from ._reader import READ_AHEAD_BYTES, open_reader
+from ._reader import READ_AHEAD_BYTES, ObjectReader
 from ._settings import Options
 from ._stats import complete_stats
-from ._transports import trusts_rdma_networks
+from ._transports import TRUST_VARIABLE, trusts_rdma_networks
 from ._verification import Verification
 from ._writer import ObjectWriter
 
@@ -209,7 +210,7 @@ class Client:
         """
         if mode == "rb":
             info = obj if isinstance(obj, ObjectInfo) else self.stat(obj)
-            return open_reader(self._engine, info, _byte_count("read_ahead_bytes", read_ahead_bytes))
+            return io.BufferedReader(ObjectReader(self._engine, info, _byte_count("read_ahead_bytes", read_ahead_bytes)), 64 << 10)
         if mode not in ("wb", "xb"):
             raise ValueError(f"mode is {mode!r}, expected 'rb', 'wb' or 'xb'; for text, wrap the file in io.TextIOWrapper")
         return ObjectWriter(self._engine, obj.url if isinstance(obj, ObjectInfo) else obj, is_exclusive=mode == "xb")
@@ -367,3 +368,15 @@ class Client:
         """The counters of this process: bytes by transport and path, why they took no faster one, and requests by node."""
         engine = self._engine()
         return complete_stats(engine.native.stats(), engine.settings)
+
+
+@functools.lru_cache(maxsize=1)
+def _default_client(_environment: tuple[tuple[str, str], ...]) -> Client:
+    return Client()
+
+
+def client_or_default(client: Client | None) -> Client:
+    """The default client is shared until its variables change, so that each call does not discover the nodes and register memory."""
+    if client is not None:
+        return client
+    return _default_client(tuple((name, os.environ[name]) for name in os.environ if name.startswith(("AWS_", TRUST_VARIABLE))))

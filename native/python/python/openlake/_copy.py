@@ -4,20 +4,20 @@ import contextlib
 import os
 import posixpath
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from ._client import Client
 from ._cp import transfer
-from ._cp.aliases import find_aliases, rounds
 from ._cp.selection import Selection, select
-from ._cp.source import SMALL_BYTES, File, Filter, find_files, for_each, is_selected, is_url, say
-from ._cp.target import may_overwrite_sources, warn_of_older_settings, warn_of_older_weights
+from ._cp.source import SMALL_BYTES, File, Filter, find_files, for_each, is_selected, say
+from ._cp.target import find_aliases, may_overwrite_sources, rounds, warn_of_older_settings, warn_of_older_weights
 from ._engine import Progress
 from ._errors import failed
 from ._invalidation import exists
 from ._local_files import has_same_content, stat_with_checksum
 from ._local_io import is_stream, local_path, open_output
+from ._object_info import is_url
 from ._partial_files import remove_leftovers
 from ._progress import progress_bar
 from ._publish.executor import MAY_MIX, Executor
@@ -25,8 +25,6 @@ from ._publish.facts import Change, State
 from ._publish.plan import LAST_SUFFIXES, MARKERS, Step, plan_publish
 from ._publish.target import Target
 from ._weight_names import BOUND_INDEX, SINGLE_NAME, is_model_file, saved_models
-
-__all__ = ["Options", "copy", "is_url"]
 
 # Errors that concern one file. Any other would repeat for all.
 _CODES_OF_ONE_FILE = (
@@ -63,16 +61,6 @@ class Options(NamedTuple):
 def _concerns_one_file(error: Exception) -> bool:
     # A proxy that limits the size of requests sends no S3 error code.
     return getattr(error, "code", None) in _CODES_OF_ONE_FILE or getattr(error, "http_status", None) == 413
-
-
-@contextlib.contextmanager
-def _deferring_errors_of_one_file() -> Iterator[None]:
-    """The copy of the file meets such an error again, and reports it."""
-    try:
-        yield
-    except (OSError, ValueError) as error:
-        if not _concerns_one_file(error):
-            raise
 
 
 def _compare_object(client: Client, url: str, compare: Callable[[], bool]) -> bool | None:
@@ -151,9 +139,13 @@ class _Copy(Executor):
 
         def compare(file: File) -> None:
             # A target that is also a source must stay readable.
-            with _deferring_errors_of_one_file():
+            try:
                 if file.source not in compared and self._place(file) not in sources:
                     compared[file.source] = self._compare(file)
+            except (OSError, ValueError) as error:
+                # The copy of the file meets an error of its own again, and reports it.
+                if not _concerns_one_file(error):
+                    raise
 
         def may_remove(name: str) -> bool:
             return is_wanted(name) and not (target.is_bucket and target.place(name) in sources)

@@ -9,8 +9,9 @@ import sys
 
 from ._client import Client
 from ._copy import Options, copy
-from ._cp.source import Filter, is_url, say
+from ._cp.source import Filter, say
 from ._local_io import require_open
+from ._object_info import is_url
 
 # Kubernetes stops a container with the first, and a closed terminal sends the second.
 _STOP_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
@@ -28,12 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     ):
         add(flag, dest="filters", action="append", default=[], type=functools.partial(Filter, is_include), metavar="PATTERN", help=text)
     add("--revision", help="the branch, tag or commit of an hf:// source (default: main)")
-    add(
-        "--dryrun",
-        "--dry-run",
-        action="store_true",
-        help="print what would be copied, invalidated, renamed or deleted, and stop",
-    )
+    add("--dryrun", "--dry-run", action="store_true", help="print what would be copied, invalidated, renamed or deleted, and stop")
     add("--recursive", action="store_true", help="not needed for folders; prefers a prefix to an object of the same name")
     add("--transport", default="auto", help="of the client (default: %(default)s)")
     add("--quiet", action="store_true", help="print no progress and no summary")

@@ -14,14 +14,12 @@ from typing import Protocol
 from . import _native
 from ._engine import Engine, Progress
 from ._errors import OpenLakeError, failed
-from ._local_io import Output, local_path, open_output, open_source, replacing, require_open, wait_until_ready
+from ._local_io import Output, open_output, open_source, require_open, wait_until_ready
 from ._object_info import ObjectInfo
 from ._reader import read_range
 from ._requests import Link, find_link
 from ._threads import check_cancellation, in_order, spare
 from ._writer import ObjectWriter
-
-__all__ = ["local_path", "replacing"]
 
 _STEP_BYTES = 4 << 20
 # What the extension module reads with one request.

@@ -7,9 +7,11 @@ from collections.abc import Iterable, Mapping
 
 from ._client import Client, ObjectInfo
 from ._invalidation import is_invalidated
-from ._local_files import has_same_content, local_path, replacing
+from ._local_files import has_same_content
+from ._local_io import local_path, replacing
 from ._model_files import files_in_index, read_local
 from ._model_listing import Listing, list_model
+from ._reader import read_bytes
 from ._threads import in_parallel
 from ._weight_names import INDEX, MAX_HEADER_BYTES
 
@@ -50,16 +52,9 @@ def versioned_folder(client: Client, prefix: str, files: Iterable[ObjectInfo], c
 
 def _header(client: Client, info: ObjectInfo) -> bytes:
     """The file ends where its tensors would begin. Whatever reads them fails, where a sparse file would give it zeros."""
-
-    def first(count: int) -> bytes:
-        start = bytearray(min(count, info.size))
-        if start:
-            client.get_ranges_into(info, [(0, start)])
-        return bytes(start)
-
-    length = int.from_bytes(start := first(8), "little")
+    length = int.from_bytes(start := read_bytes(client._engine(), info, 0, 8), "little")
     # The loader says what is wrong with an invalid file.
-    return first(8 + length) if length <= MAX_HEADER_BYTES else start
+    return read_bytes(client._engine(), info, 0, 8 + length) if length <= MAX_HEADER_BYTES else start
 
 
 def _write(folder: str, name: str, content: bytes) -> None:

@@ -31,3 +31,7 @@ def _restore_info(info: ObjectInfo, state: Sequence[object]) -> None:
 
 # Before Python 3.11.4, `dataclass` replaces a method of this name.
 ObjectInfo.__setstate__ = _restore_info  # type: ignore[attr-defined]
+
+
+def is_url(place: object) -> bool:
+    return isinstance(place, str) and place.startswith("s3://")

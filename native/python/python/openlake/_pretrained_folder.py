@@ -8,14 +8,14 @@ import posixpath
 import re
 import shutil
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 import torch
 
 from ._client import Client, ObjectInfo
 from ._errors import not_found
-from ._local_files import local_path
+from ._local_io import local_path
 from ._model_files import CONFIG_NAME, WEIGHTS_FIELD, files_in_index, model_prefix, parse_config, read_local
 from ._model_listing import list_model
 from ._model_mirror import download, folder_name, indexed_files, versioned_folder
@@ -42,20 +42,21 @@ def _prefix(url: str, subfolder: str | None) -> str:
     return model_prefix(model_prefix(url) + ("" if name == "." else name))
 
 
-def _cache(cache_dir: Any) -> str:
+def _cache_folder(client: Client, prefix: str, files: Iterable[ObjectInfo], cache_dir: Any) -> str | None:
+    """None unless it is writable."""
     from huggingface_hub import constants
 
-    return os.path.abspath(os.path.expanduser(cache_dir or constants.HF_ASSETS_CACHE))
+    try:
+        folder = versioned_folder(client, prefix, files, os.path.abspath(os.path.expanduser(cache_dir or constants.HF_ASSETS_CACHE)))
+    except OSError:
+        return None
+    return folder if os.access(folder, os.W_OK) else None
 
 
 def cached_file(client: Client, url: str, cache_dir: Any = None) -> str:
     """A copy of one object, for an argument that names a file. Without a writable cache, it stays until this process ends."""
     info, (prefix, _, name) = client.stat(url), url.rpartition("/")
-    try:
-        folder = versioned_folder(client, prefix + "/", [info], _cache(cache_dir))
-    except OSError:
-        folder = None
-    if folder is None or not os.access(folder, os.W_OK):
+    if (folder := _cache_folder(client, prefix + "/", [info], cache_dir)) is None:
         folder = tempfile.mkdtemp(prefix="openlake-")
         multiprocessing.util.Finalize(None, shutil.rmtree, (folder, True), exitpriority=0)
     download(client, {name: info}, [name], folder)
@@ -74,13 +75,8 @@ def cached_folder(client: Client, url: str, subfolder: str | None = None, cache_
     # A model's own code may read anything.
     if not any(name.endswith(".py") for name in files):
         files = {name: info for name, info in files.items() if not _RECORDS.search(name)}
-    try:
-        folder = versioned_folder(client, prefix, files.values(), _cache(cache_dir))
-    except OSError:
-        return None
-    if not os.access(folder, os.W_OK):
-        return None
-    download(client, files, files, folder)
+    if (folder := _cache_folder(client, prefix, files.values(), cache_dir)) is not None:
+        download(client, files, files, folder)
     return folder
 
 

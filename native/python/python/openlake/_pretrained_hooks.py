@@ -16,6 +16,7 @@ from typing import Any
 
 from ._internals import PACKAGES, check, check_module, owners_of, warn_of_missing
 from ._model_files import CONFIG_NAME, parse_config, read_local
+from ._object_info import is_url
 
 _MODULES = dict.fromkeys(module for name in ("transformers", "peft") for module in (name, *PACKAGES[name].read, *PACKAGES[name].patched))
 _NAME_PARAMETERS = ("pretrained_model_name_or_path", "pretrained_model_name", "model_id", "peft_model_id")
@@ -24,32 +25,26 @@ _WHOLE_SAVE = "pass the outermost object to openlake.transformers.save_pretraine
 _WRAPPERS: "weakref.WeakSet[Callable[..., Any]]" = weakref.WeakSet()
 
 
-def is_bucket_url(name: object) -> bool:
-    return isinstance(name, str) and name.startswith("s3://")
-
-
 def _redirected(original: Callable[..., Any], target: Callable[..., Any]) -> Callable[..., Any]:
     """Calls `target` with the original method and the URL. A subclass that has called it through `super()` must not run again."""
 
     @functools.wraps(original)
     def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
         for position, argument in enumerate(arguments[:2]):
-            if is_bucket_url(argument) and not (position and isinstance(arguments[0], str)):
+            if is_url(argument) and not (position and isinstance(arguments[0], str)):
                 return target(MethodType(original, owner), argument, *arguments[:position], *arguments[position + 1 :], **options)
         for name in _NAME_PARAMETERS:
-            if is_bucket_url(options.get(name)):
+            if is_url(options.get(name)):
                 return target(MethodType(original, owner), options.pop(name), *arguments, **options)
         return original(owner, *arguments, **options)
 
     return call
 
 
-def _with_files(original: Callable[..., Any], fetch_files: Callable[[dict[str, Any]], None]) -> Callable[..., Any]:
-    """An argument can name a file in a bucket even if the folder is local or on the Hub."""
-
+def _preceded(original: Callable[..., Any], prepare: Callable[[tuple[Any, ...], dict[str, Any]], None]) -> Callable[..., Any]:
     @functools.wraps(original)
     def call(*arguments: Any, **options: Any) -> Any:
-        fetch_files(options)
+        prepare(arguments, options)
         return original(*arguments, **options)
 
     return call
@@ -66,7 +61,7 @@ def _with_base_in_bucket(original: Callable[..., Any]) -> Callable[..., Any]:
         if is_local and not os.path.exists(os.path.join(folder, CONFIG_NAME)):
             subfolder = hub.get("subfolder", options.get("subfolder")) or ""
             adapter = parse_config(read_local(os.path.join(folder, subfolder), "adapter_config.json"))
-            if is_bucket_url(base := adapter.get("base_model_name_or_path")):
+            if is_url(base := adapter.get("base_model_name_or_path")):
                 options.pop(_NAME_PARAMETERS[0], None)
                 arguments, options["adapter_kwargs"] = (base, *arguments[1:]), {**hub, "_adapter_model_path": os.fspath(folder)}
         return original(owner, *arguments, **options)
@@ -97,7 +92,7 @@ def _saving(original: Callable[..., Any], target: Callable[..., Any], parameter:
             raise ValueError(f"{parameter} is {place!r}: expected s3://BUCKET/PREFIX or a local folder")
         if isinstance(place, os.PathLike) and re.match("(s3|openlake):/", str(place)):
             raise ValueError(f"{parameter} is {place!r}, which is on the local disk: expected the URL as a string, not as a Path")
-        if not isinstance(place, str) or not is_bucket_url(place):
+        if not isinstance(place, str) or not is_url(place):
             return original(owner, *arguments, **options)
         if (folder := _local_twin(place)) is not None:
             problem = f"other code has taken it for the local folder {folder}, whose files would not reach the bucket"
@@ -115,27 +110,16 @@ def _require_local(parameter: str, place: object, remedy: str) -> None:
         raise ValueError(f"{parameter} is {place!r}: expected a local folder. {remedy}")
 
 
-def _saving_vocabulary(original: Callable[..., Any]) -> Callable[..., Any]:
-    @functools.wraps(original)
-    def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
-        _require_local("save_directory", arguments[0] if arguments else options.get("save_directory"), "For a bucket, use save_pretrained")
-        return original(owner, *arguments, **options)
-
-    return call
+def _check_vocabulary(arguments: tuple[Any, ...], options: dict[str, Any]) -> None:
+    _require_local("save_directory", arguments[1] if arguments[1:] else options.get("save_directory"), "For a bucket, use save_pretrained")
 
 
-def _training(original: Callable[..., Any]) -> Callable[..., Any]:
+def _check_training(arguments: tuple[Any, ...], options: dict[str, Any]) -> None:
     """The Trainer makes a local folder of a URL. Its first save would fail, but only after it has trained."""
-
-    @functools.wraps(original)
-    def call(owner: Any, /, *arguments: Any, **options: Any) -> Any:
-        callback = "openlake.trainer.BucketCheckpoints(RUN_URL)"
-        place = arguments[0] if arguments else options.get("resume_from_checkpoint")
-        _require_local("output_dir", owner.args.output_dir, f"Upload the checkpoints with the callback {callback}")
-        _require_local("resume_from_checkpoint", place, f"Pass the result of {callback}.download(args)")
-        return original(owner, *arguments, **options)
-
-    return call
+    callback = "openlake.trainer.BucketCheckpoints(RUN_URL)"
+    place = arguments[1] if arguments[1:] else options.get("resume_from_checkpoint")
+    _require_local("output_dir", arguments[0].args.output_dir, f"Upload the checkpoints with the callback {callback}")
+    _require_local("resume_from_checkpoint", place, f"Pass the result of {callback}.download(args)")
 
 
 def _patch_method(base: Any, name: str, wrap: Callable[..., Any], *arguments: Any) -> None:
@@ -166,7 +150,7 @@ def _answering(original: Callable[..., Any], answer: Callable[..., Any]) -> Call
     def call(*arguments: Any, **options: Any) -> Any:
         if not arguments and first in options:
             arguments = (options.pop(first),)
-        return answer(original, *arguments, **options) if arguments and is_bucket_url(arguments[0]) else original(*arguments, **options)
+        return answer(original, *arguments, **options) if arguments and is_url(arguments[0]) else original(*arguments, **options)
 
     return call
 
@@ -213,8 +197,8 @@ def install(
     inherited: dict[str, tuple[Any, ...]] = {
         "save_pretrained": (_saving, save_pretrained, "save_directory"),
         "save_model": (_saving, save_model, "output_dir"),
-        "save_vocabulary": (_saving_vocabulary,),
-        "train": (_training,),
+        "save_vocabulary": (_preceded, _check_vocabulary),
+        "train": (_preceded, _check_training),
     }
 
     def patch_name(owner: Any, name: str) -> None:
@@ -226,7 +210,8 @@ def install(
         elif name == "load_adapter":
             setattr(owner, name, _redirected(original, load_adapter))
         elif isinstance(original, classmethod):
-            load = _redirected(_with_files(original.__func__, fetch_files), from_pretrained)
+            # An argument can name a file in a bucket even if the folder is local or on the Hub.
+            load = _redirected(_preceded(original.__func__, lambda _, options: fetch_files(options)), from_pretrained)
             setattr(owner, name, classmethod(_with_base_in_bucket(load) if owner.__module__ == "transformers.modeling_utils" else load))
         else:
             warn_of_missing(f"{owner.__name__}.{name} as a class method")

@@ -29,6 +29,13 @@ def read_range(engine: Engine, info: ObjectInfo, offset: int, target: memoryview
     engine.native.get_ranges_into(engine.start(), info.url, (info.size, info.etag, info.version_id), [(offset, target)])
 
 
+def read_bytes(engine: Engine, info: ObjectInfo, start: int, end: int) -> bytes:
+    """As a slice, it ends with the object."""
+    if data := bytearray(max(min(end, info.size) - start, 0)):
+        read_range(engine, info, start, memoryview(data))
+    return bytes(data)
+
+
 class ObjectReader(io.RawIOBase):
     def __init__(self, engine: Callable[[], Engine], info: ObjectInfo, read_ahead_bytes: int) -> None:
         self._workers: Workers | None = None
@@ -126,7 +133,3 @@ class ObjectReader(io.RawIOBase):
         self._spare.clear()
         super().close()
         self._drop_all()
-
-
-def open_reader(engine: Callable[[], Engine], info: ObjectInfo, read_ahead_bytes: int) -> io.BufferedReader:
-    return io.BufferedReader(ObjectReader(engine, info, read_ahead_bytes), 64 << 10)

@@ -115,9 +115,9 @@ def _default_ca_path() -> str:
 
     if path := ssl.get_default_verify_paths().cafile:
         return path
-    from ._botocore_session import bundled_ca_path
+    from botocore.httpsession import get_cert_path
 
-    return bundled_ca_path()
+    return str(get_cert_path(True))
 
 
 def _read_ca_bundle(configured: str | None) -> str:

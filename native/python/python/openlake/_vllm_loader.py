@@ -17,10 +17,10 @@ from vllm.model_executor.model_loader.ep_weight_filter import should_skip_weight
 from vllm.model_executor.models.utils import is_pp_missing_parameter
 
 from ._client import Client
-from ._copy import is_url
 from ._engine_weights import stream_weights
 from ._model_files import LOAD_FORMAT, model_prefix, take_stream_options
 from ._model_mirror import mirror_model
+from ._object_info import is_url
 
 # In `model_loader_extra_config`, which reaches the workers: the prefix that each local folder stands for.
 _PREFIXES = "prefixes"

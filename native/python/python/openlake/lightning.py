@@ -9,8 +9,7 @@ from typing import Any
 import fsspec
 import torch
 
-from ._client import Client
-from ._default_client import client_or_default
+from ._client import Client, client_or_default
 from ._threads import in_parallel
 from .torch._frameworks import warn_if_untested
 from .torch._process import warn, warn_if_cache

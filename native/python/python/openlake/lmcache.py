@@ -12,9 +12,8 @@ from lmcache.utils import CacheEngineKey
 from lmcache.v1.memory_management import MemoryObj
 
 from ._errors import failed
-from ._kv.blocks import BlockStore, leading_hits
+from ._kv.blocks import BlockStore, ProcessBound, leading_hits
 from ._kv.fingerprint import fingerprint
-from ._kv.process_bound import ProcessBound
 from ._kv.vllm_settings import calling_config, describe_worker
 
 __all__ = ["OpenLakeConnector"]

@@ -9,8 +9,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from ._kv.blocks import BlockStore
-from ._kv.process_bound import ProcessBound
+from ._kv.blocks import BlockStore, ProcessBound
 
 __all__ = ["OpenLakePlugin"]
 

@@ -20,11 +20,10 @@ from sglang.srt.runtime_context import get_context, get_lora, get_model, get_ser
 from sglang.version import __version__ as sglang_version
 
 from ._buffers import Buffer
-from ._copy import is_url
 from ._errors import failed
-from ._kv.blocks import BlockStore, leading_hits
+from ._kv.blocks import BlockStore, ProcessBound, leading_hits
 from ._kv.fingerprint import describe_adapter, describe_files, describe_model, fields_of, fingerprint
-from ._kv.process_bound import ProcessBound
+from ._object_info import is_url
 
 __all__ = ["OpenLakeStorage"]
 

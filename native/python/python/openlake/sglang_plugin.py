@@ -7,10 +7,10 @@ from collections.abc import Callable
 from typing import Any
 
 from ._client import Client
-from ._copy import is_url
 from ._internals import check
 from ._model_files import LOAD_FORMAT, model_prefix, take_stream_options
 from ._model_mirror import mirror_model
+from ._object_info import is_url
 
 # Workers inherit it: the prefix that each local folder stands for, and the options of the stream. Without it, the loader has no hook.
 _VARIABLE = "OPENLAKE_SGLANG_MODELS"

@@ -13,10 +13,9 @@ import torch.distributed as dist
 from transformers import TrainerCallback, TrainerControl, TrainerState, TrainingArguments
 
 from . import transformers as _patches  # noqa: F401 (without them, `save_model` takes a URL for a local folder)
-from ._client import Client
-from ._default_client import client_or_default
+from ._client import Client, client_or_default
 from ._errors import OpenLakeError
-from ._local_files import local_path
+from ._local_io import local_path
 from ._publish.executor import Executor
 from ._publish.facts import Change, Folder, Remote
 from ._publish.plan import Step, plan_publish

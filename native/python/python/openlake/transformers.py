@@ -13,13 +13,12 @@ import torch
 import torch.distributed as dist
 
 from . import _pretrained_hooks
-from ._client import Client
-from ._default_client import client_or_default
+from ._client import Client, client_or_default
 from ._errors import not_found
 from ._invalidation import is_invalidated
 from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
+from ._object_info import is_url
 from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_file, cached_folder
-from ._pretrained_hooks import is_bucket_url
 from ._pretrained_weights import save_keeping_weights
 from ._publish.layout import Parts, new_save_id
 from ._weight_names import SAVE_ID_KEY, SHARD
@@ -101,7 +100,7 @@ def _fetch_files(options: dict[str, Any], client: Client | None = None) -> None:
     for name, url in urls.items():
         if url.startswith("openlake://"):
             raise ValueError(f"{name} is {url!r}: expected s3://BUCKET/KEY or a local file")
-        if is_bucket_url(url):
+        if is_url(url):
             client = client or client_or_default(_take_own(url.rpartition("/")[0], options)[0])
             options[name] = cached_file(client, url, options.get("cache_dir"))
 
@@ -157,7 +156,7 @@ def _load_in_folder(
             options["adapter_kwargs"]["subfolder"] = _ADAPTER_LINK
         model, adapter = own if kind == "model" else None, parse_config(read_local(own.path, ADAPTER_CONFIG_NAME))
         if adapter and (kind == "adapter and base" or kind == "model" and not own.has(CONFIG_NAME)):
-            model = create(base, None) if is_bucket_url(base := adapter.get(_BASE_FIELD, "")) else None
+            model = create(base, None) if is_url(base := adapter.get(_BASE_FIELD, "")) else None
             if model is not None:
                 _CLIENTS[model_prefix(base)] = given
                 with open(os.path.join(own.path, ADAPTER_CONFIG_NAME), "w") as file:

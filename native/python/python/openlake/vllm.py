@@ -11,10 +11,9 @@ from vllm.v1.kv_offload.base import LookupResult, Medium, OffloadingSpec, Offloa
 from vllm.v1.kv_offload.file_mapper import FileMapper
 from vllm.v1.kv_offload.tiering.base import JobResult, ParentContext, SecondaryTierManager, TransferJob
 
-from ._kv.blocks import BlockStore
+from ._kv.blocks import BlockStore, ProcessBound
 from ._kv.fingerprint import describe_model, fields_of, fingerprint
 from ._kv.lora import LoraAdapters
-from ._kv.process_bound import ProcessBound
 from ._kv.vllm_settings import calling_config, calling_lora_request, describe_engine
 
 __all__ = ["OpenLakeTier"]

@@ -1,15 +1,91 @@
 """Decides which files a copy takes: those that its filters select, unless they would pass for a model or checkpoint that they are not."""
 
 import contextlib
+import json
 import posixpath
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
+from .._client import Client
 from .._errors import failed
+from .._invalidation import invalid_content
+from .._model_files import files_in_index, shards_of
+from .._object_info import is_url
 from .._publish.target import Target
-from .._weight_names import is_model_file
-from .defects import find_defects, lacks_weights
+from .._threads import in_parallel
+from .._weight_names import INDEX, MAX_HEADER_BYTES, formats, is_model_file, saved_models, whole_name
 from .source import File, read, say
+
+_POINTER = b"version https://git-lfs.github.com/spec/"
+_POINTER_SIZES = range(120, 150)
+
+
+class _Defects(NamedTuple):
+    # Indexes that name a file which the source lacks.
+    incomplete: set[str]
+    # Invalidated files that other weights of the source have superseded, as at a remote that keeps deleted files.
+    leftovers: set[str]
+    # Invalidated files of a save that has not ended.
+    unfinished: set[str]
+    # The files that each index names.
+    shards: dict[str, set[str]]
+    # The indexes that could not be read.
+    unread: dict[str, OSError]
+
+
+def _find_defects(client: Client, files: Mapping[str, File]) -> _Defects:
+    """Those that an interrupted save or download has left in the source's model files."""
+    invalid, foreign, shards, unread = set[str](), set[str](), dict[str, set[str]](), dict[str, OSError]()
+
+    def inspect(name: str) -> None:
+        try:
+            content = read(client, files[name])
+        except OSError as error:
+            # The copy of this file reports it.
+            content = b""
+            if INDEX.fullmatch(name):
+                unread[name] = error
+        if content == invalid_content(name):
+            invalid.add(name)
+        elif INDEX.fullmatch(name):
+            shards[name] = shards_of(name, content)
+            if len(shards[name]) < len(files_in_index(content)):
+                foreign.add(name)
+
+    in_parallel(inspect, [name for name, file in files.items() if INDEX.fullmatch(name) or file.size == len(invalid_content(name))])
+    valid = files.keys() - invalid
+    incomplete = foreign | {name for name, named in shards.items() if not named or not named <= valid}
+    models = saved_models(valid - incomplete)
+    leftovers = {name for name in invalid if whole_name(name) in models}
+    return _Defects(incomplete, leftovers, invalid - leftovers, shards, unread)
+
+
+def _is_cut_off(path: str, size: int) -> bool:
+    with open(path, "rb") as file:
+        start = file.read(9)
+        if start.startswith(b"PK\3\4") and path.endswith(".bin"):
+            import zipfile
+
+            return not zipfile.is_zipfile(file)
+        length = int.from_bytes(start[:8], "little")
+        if start[8:] != b"{" or not 0 < length <= MAX_HEADER_BYTES:
+            return False
+        if size < 8 + length:
+            return True
+        header = json.loads(b"{" + file.read(length - 1))
+    return any(size < 8 + length + tensor["data_offsets"][1] for name, tensor in header.items() if name != "__metadata__")
+
+
+def _lacks_weights(client: Client, file: File) -> bool:
+    """Whether it is empty, a pointer of Git LFS, or a local file that ends early. Objects and the Hub's files are stored as a whole."""
+    name = str(file.name)
+    if not name.endswith((".safetensors", ".bin")) or not formats(whole_name(name) or name):
+        return False
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+        if file.size == 0 or file.size in _POINTER_SIZES and read(client, file).startswith(_POINTER):
+            return True
+        return file.hub is None and not is_url(file.source) and _is_cut_off(file.source, file.size)
+    return False
 
 
 class Selection(NamedTuple):
@@ -46,9 +122,9 @@ def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) 
     # An excluded file can show that a selected one belongs to an unfinished save.
     folders = {folder_of(file) for file in files if is_model_file(str(file.name))}
     models = {str(file.name): file for file in found if is_model_file(str(file.name)) and folder_of(file) in folders}
-    defects = find_defects({name: file.size for name, file in models.items()}, lambda name: read(target.client, models[name]))
+    defects = _find_defects(target.client, models)
     unfinished = set(map(posixpath.dirname, defects.unfinished))
-    hollow = [file for file in files if file.name in models and lacks_weights(file, lambda each: read(target.client, each))]
+    hollow = [file for file in files if file.name in models and _lacks_weights(target.client, file)]
     for file in hollow:
         say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
     selection, hollow_folders = Selection([], set(), [], defects.unread, defects.shards), set(map(folder_of, hollow))

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 from .._client import Client
 from .._errors import not_found
 from .._local_io import is_stream
+from .._object_info import is_url
 from .._partial_files import PARTIAL_NAME
 from .._threads import Workers, in_parallel, result_of
 
@@ -49,10 +50,6 @@ class Filter(NamedTuple):
 
 def say(warning: str) -> None:
     print(f"warning: {warning}", file=sys.stderr)
-
-
-def is_url(place: object) -> bool:
-    return isinstance(place, str) and place.startswith("s3://")
 
 
 def is_selected(filters: Sequence[Filter], name: str, local_root: str | None = None) -> bool:

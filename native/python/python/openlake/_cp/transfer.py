@@ -19,10 +19,10 @@ from .._local_files import (
     upload_file,
 )
 from .._local_io import Output
-from .._object_info import ObjectInfo
+from .._object_info import ObjectInfo, is_url
 from .._requests import send
 from .._writer import ObjectWriter
-from .source import SMALL_BYTES, File, is_url, say
+from .source import SMALL_BYTES, File, say
 
 _MD5_DIGITS = 32
 

@@ -1,16 +1,61 @@
-"""Files for reading. Each keeps to the version that it has opened, also through a pickle."""
+"""Files for reading. Each keeps to the version that it has opened, also through a pickle and through `blockcache::`."""
 
+import fcntl
 import io
+import mmap
+import os
+from collections.abc import Callable
 from typing import Any
 
+from fsspec.implementations.cache_metadata import CacheMetadata
 from fsspec.spec import AbstractBufferedFile
 
+from .._local_io import replacing
 from .._object_info import ObjectInfo
-from .._reader import READ_AHEAD_BYTES, ObjectReader, read_range
+from .._reader import READ_AHEAD_BYTES, ObjectReader, read_bytes
 from .._threads import in_parallel
-from .block_cache import keep_to_version
 from .entries import Entry
 from .folders import THREADS
+
+_STEP_BYTES = 16 << 20
+
+
+def _was_removed(cache: Any) -> bool:
+    """Whether the file is new, although fsspec still lists blocks of it, as after `pop_from_cache`. A new file has zeros."""
+    if cache.blocks or not cache.size:
+        return False
+    folder, name = os.path.split(cache.location)
+    (metadata := CacheMetadata([folder])).load()
+    for detail in metadata.cached_files[-1].values():
+        if detail["fn"] == name and detail["blocks"]:
+            start = 0 if detail["blocks"] is True else min(detail["blocks"]) * cache.blocksize
+            return not cache.cache[start : min(start + cache.blocksize, cache.size - 1)].strip(b"\0")
+    return False
+
+
+def _keep_to_version(cache: Any, info: ObjectInfo, read: Callable[[int, int], bytes]) -> None:
+    """Gives an MMapCache a file of this version. Readers of another one keep theirs, which loses its name.
+
+    fsspec never forgets a block: it merges the lists of all versions and processes. Only a complete file is right under any such list.
+    """
+    folder, name = os.path.split(cache.location)
+    os.makedirs(records := os.path.join(folder, ".openlake-versions"), exist_ok=True)
+    version = f"{info.size} {info.etag}\n"
+    with open(os.path.join(records, name), "a+") as record:
+        fcntl.flock(record, fcntl.LOCK_EX)
+        record.seek(0)
+        if (known := record.read()) != version or _was_removed(cache):
+            if known or cache.blocks:
+                # The file is of an unknown version if this process ends before the record is complete.
+                print("replacing", file=record, flush=True)
+                with replacing(cache.location) as write:
+                    for start in range(0, info.size, _STEP_BYTES):
+                        write(read(start, start + _STEP_BYTES))
+            record.truncate(0)
+            record.write(version)
+        if info.size:
+            with open(cache.location, "r+b") as file:
+                cache.cache = mmap.mmap(file.fileno(), info.size)
 
 
 def _reopen(kind: Any, arguments: tuple[object, ...], position: int) -> Any:
@@ -87,7 +132,7 @@ class UncachedReader(AbstractBufferedFile, _OfObject):  # type: ignore[misc]
         # The fetcher of `blockcache::` reads by name, and would mix the blocks of two versions.
         if name == "cache" and getattr(value, "multi_fetcher", None) is not None:
             value.multi_fetcher = self._fetch_blocks
-            keep_to_version(value, self._info, self._fetch_range)
+            _keep_to_version(value, self._info, self._fetch_range)
         super().__setattr__(name, value)
 
     def _fetch_blocks(self, ranges: list[tuple[int, int]]) -> list[bytes]:
@@ -102,10 +147,7 @@ class UncachedReader(AbstractBufferedFile, _OfObject):  # type: ignore[misc]
             raise
 
     def _fetch_range(self, start: int, end: int) -> bytes:
-        data = bytearray(max(min(end, self._info.size) - start, 0))
-        if data:
-            read_range(self.fs.client._engine(), self._info, start, memoryview(data))
-        return bytes(data)
+        return read_bytes(self.fs.client._engine(), self._info, start, end)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _reopen, (UncachedReader, (self.fs, self._info, self.details, self.blocksize, self._named_version), self.tell())

@@ -13,6 +13,7 @@ from fsspec.utils import check_contained, isfilelike
 from .._errors import OpenLakeError
 from .._local_files import steps_of
 from .._local_io import replacing
+from .._reader import read_bytes
 from .._server_copy import copy_on_server, is_content_header
 from .._threads import in_parallel
 from .entries import Head, head
@@ -39,10 +40,7 @@ class Transfers(Opening):
             return self.client.get(f"s3://{name}")
         info = head(self.client._engine(), name, version_id).info
         wanted = range(info.size)[start:end]
-        data = bytearray(len(wanted))
-        if data:
-            self.client.get_ranges_into(info, [(wanted.start, data)])
-        return bytes(data)
+        return read_bytes(self.client._engine(), info, wanted.start, wanted.stop)
 
     def cat(self, path: Any, recursive: bool = False, on_error: str = "raise", maxdepth: int | None = None, **options: Any) -> Any:
         """Returns the bytes of a file, or for a list or pattern a dict of them by name.

@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any
+from typing import Any, NoReturn
 
 from .._buffers import Buffer
 from .._client import Client
@@ -26,10 +26,6 @@ _MAX_REMEMBERED_KEYS = 65536
 
 def _size(buffer: Buffer) -> int:
     return int(buffer.nbytes if hasattr(buffer, "nbytes") else memoryview(buffer).nbytes)
-
-
-def _is_miss(error: Exception) -> bool:
-    return getattr(error, "code", None) == "NoSuchKey"
 
 
 def _checked(keys: Sequence[str]) -> Sequence[str]:
@@ -50,6 +46,23 @@ def _remember(known: set[str], keys: Iterable[str]) -> None:
 def leading_hits(flags: Sequence[bool]) -> int:
     """The number of hits before the first miss. A block is useless without those before it."""
     return next((index for index, is_hit in enumerate(flags) if not is_hit), len(flags))
+
+
+class ProcessBound:
+    """An adapter that shares memory, descriptors and threads with its engine, and so refuses to leave the process that created it.
+
+    A forked child has none of its parent's threads, so work that it queued for them would wait forever.
+    """
+
+    def _bind_to_process(self) -> None:
+        self._pid = os.getpid()
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError(f"cannot pickle {type(self).__name__}: create one in each process")
+
+    def _check_process(self) -> None:
+        if self._pid != os.getpid():
+            raise RuntimeError(f"{type(self).__name__} does not work after a fork: create one in each process")
 
 
 class _ProcessState:
@@ -225,9 +238,8 @@ class BlockStore:
         return not (self._is_closed or self._state().outage.locked())
 
     def _report(self, error: Exception) -> None:
-        if _is_miss(error):
+        if (code := getattr(error, "code", None)) == "NoSuchKey":
             return
-        code = getattr(error, "code", None)
         if code in _OUTAGE_CODES:
             if self._state().outage.acquire(blocking=False):
                 _log.warning("%s is unreachable, so all blocks miss until it responds: %s", self._prefix, error)

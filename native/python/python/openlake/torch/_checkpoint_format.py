@@ -7,6 +7,8 @@ The list lets a writer delete the checkpoint that it replaces without unpickling
 A list of leftovers may precede it: the objects that the checkpoint does not use, and that its save may have been unable to delete.
 """
 
+import functools
+import io
 import json
 import os
 import pickle
@@ -99,3 +101,34 @@ def location_of(entry: object) -> Location:
     if transforms := getattr(entry, "transform_descriptors", None):
         raise ValueError(f"{name} was written with the extensions {transforms}: expected none")
     return Location(name, offset, length, *getattr(entry, _LAYOUT, ()))
+
+
+class _Recorder(io.BytesIO):
+    """Records the position and size of each gap instead of storing it."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.gaps: list[tuple[int, int]] = []
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET, /) -> int:
+        self.gaps.append((self.tell(), offset if whence == os.SEEK_CUR else -1))
+        return self.tell()
+
+
+@functools.lru_cache(maxsize=4096)
+def envelope(dtype: torch.dtype, shape: tuple[int, ...]) -> tuple[bytes, bytes] | None:
+    """What torch.save writes around the elements in row-major order, so that these can be uploaded from their own memory.
+
+    None if this PyTorch does not leave exactly one gap for them.
+    The ZIP entry of the elements has no valid CRC-32, as with `set_crc32_options(False)`. torch.load does not check it.
+    """
+    if not hasattr(torch.serialization, "skip_data"):
+        return None
+    # Its pages are never touched.
+    tensor, stream = torch.empty(shape, dtype=dtype, device="cpu"), _Recorder()
+    with torch.serialization.skip_data():
+        torch.save(tensor, stream)
+    if [size for _, size in stream.gaps] != [tensor.nbytes]:
+        return None
+    written, (position, _) = stream.getvalue(), stream.gaps[0]
+    return written[:position], written[position:]

@@ -32,6 +32,7 @@ from ._checkpoint_format import (
     data_names,
     encode_metadata,
     entry_of,
+    envelope,
     is_checkpoint_url,
     leftovers_of,
     prefix_of,
@@ -40,7 +41,6 @@ from ._late_requests import commit_once, delete_once
 from ._outages import delete_available, write_under_any_name
 from ._process import client_or_default, error_code, progress_bar, warn_if_cache
 from ._tensors import batches, check_memory, is_plain
-from ._torch_format import envelope
 from ._transfer import size_of
 
 _log = logging.getLogger("openlake")

@@ -156,9 +156,7 @@ def iter_tensors(
         client, device = client_or_default(client), torch.device(device)
         selected = _select(client, url, names, slices, ranks)
     selected.sort(key=lambda each: (getattr(each.stored.source, "url", ""), each.stored.offset))
-    if group is None:
-        return _stream(client, selected, device, url, read_ahead_bytes, progress)
-    return _stream_together(client, selected, device, url, read_ahead_bytes, progress, group)
+    return _start_stream(client, selected, device, url, read_ahead_bytes, progress, group)
 
 
 def _check_read_ahead(read_ahead_bytes: int) -> None:
@@ -195,14 +193,14 @@ def iter_as_engines(
             for name in header.entries
             if last.get(name) is header
         ]
-    if group is None:
-        return _stream(client, selected, CPU, urls[0], read_ahead_bytes, progress)
-    return _stream_together(client, selected, CPU, urls[0], read_ahead_bytes, progress, group)
+    return _start_stream(client, selected, CPU, urls[0], read_ahead_bytes, progress, group)
 
 
-def _stream_together(
-    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool, group: "dist.ProcessGroup"
+def _start_stream(
+    client: Client, selected: list[_Selected], device: torch.device, url: str, limit: int, progress: bool, group: "dist.ProcessGroup | None"
 ) -> Generator[tuple[str, torch.Tensor], None, None]:
+    if group is None:
+        return _stream(client, selected, device, url, limit, progress)
     stream = _exchanged(client, selected, device, url, limit, progress, group)
     # A generator that has not started could not tell the other ranks that it is closed.
     next(stream)

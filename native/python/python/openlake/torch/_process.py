@@ -10,7 +10,7 @@ from typing import TypeVar
 import torch.distributed as dist
 
 from .. import Client, ObjectInfo, _progress
-from .._default_client import client_or_default as client_or_default
+from .._client import client_or_default as client_or_default
 from .._progress import Progress as Progress
 
 T = TypeVar("T")

@@ -93,10 +93,7 @@ def copy_into(target: torch.Tensor, source: torch.Tensor) -> None:
 
 def on_device(device: torch.device) -> contextlib.AbstractContextManager[object]:
     """PyTorch exports a CUDA tensor only while its device is the current one."""
-    stack = contextlib.ExitStack()
-    if device.type == "cuda":
-        stack.enter_context(torch.cuda.device(device))
-    return stack
+    return torch.cuda.device(device) if device.type == "cuda" else contextlib.nullcontext()
 
 
 def synchronize(tensors: Iterable[torch.Tensor]) -> None:
