@@ -8,6 +8,7 @@ import pickle
 import random
 import subprocess
 import sys
+import tarfile
 import urllib.parse
 import urllib.request
 import zipfile
@@ -119,6 +120,60 @@ def test_the_other_files_of_a_block_that_cannot_end_replace_nothing(fs, bucket):
         del files
         gc.collect()
     assert fs.cat(f"{bucket}/*") == {f"{bucket}/second": b"old"}
+
+
+@pytest.mark.parametrize("wrap", [gzip.open, lambda file, _: tarfile.open(fileobj=file, mode="w|gz")], ids=["gzip", "tar"])
+def test_an_unclosed_file_replaces_nothing_after_its_wrapper_has_failed(fs, bucket, wrap):
+    def write(path):
+        file = fs.open(path, "wb")
+        with wrap(file, "wb"):
+            raise KeyError
+
+    fs.pipe(f"{bucket}/old", b"old")
+    for key, outcome in (("old", "was not stored"), ("new", "is stored but may be incomplete")):
+        with pytest.warns(RuntimeWarning, match=f"{key} {outcome}"):
+            with contextlib.suppress(KeyError):
+                write(f"{bucket}/{key}")
+            gc.collect()
+    assert fs.cat(f"{bucket}/old") == b"old" and fs.exists(f"{bucket}/new")
+
+
+@pytest.mark.parametrize("mode", ["w", "wb"])
+def test_a_file_that_is_dropped_in_a_handler_replaces_only_if_it_was_opened_there(fs, bucket, caplog, mode):
+    fs.pipe(path := f"{bucket}/key", b"old")
+    file = fs.open(path, mode)
+    try:
+        raise KeyError
+    except KeyError:
+        with pytest.warns(RuntimeWarning, match="was not stored"):
+            del file
+        assert fs.cat(path) == b"old"
+        fs.open(path, mode).write("new" if mode == "w" else b"new")
+    assert fs.cat(path) == b"new" and "key was replaced by a file that was never closed" in caplog.text
+
+
+INTERRUPTED = """
+import fsspec, sys, tarfile
+fs, bucket = fsspec.filesystem("openlake"), sys.argv[1]
+def write():
+    text = fs.open(f"{bucket}/text", "w")
+    with tarfile.open(fileobj=fs.open(f"{bucket}/local", "wb"), mode="w") as tar:
+        tar.addfile(tarfile.TarInfo("member"))
+        exec(sys.argv[2])
+log, left = fs.open(f"{bucket}/log", "a"), fs.open(f"{bucket}/left", "w")
+log.write(" more")
+with tarfile.open(fileobj=fs.open(f"{bucket}/global", "wb"), mode="w") as tar:
+    write()
+"""
+
+
+@pytest.mark.parametrize("ending", ["sys.exit(0)", "raise ValueError"])
+def test_a_file_that_is_open_at_exit_may_append_but_not_replace(fs, bucket, ending):
+    old = {f"{bucket}/{key}": b"old" for key in ("text", "local", "left", "global")}
+    fs.pipe({**old, f"{bucket}/log": b"old"})
+    done = subprocess.run([sys.executable, "-c", INTERRUPTED, bucket, ending], capture_output=True, text=True)
+    assert fs.cat(f"{bucket}/*") == {**old, f"{bucket}/log": b"old more"}, done.stderr
+    assert all(f"{path} was not stored" in done.stderr for path in old), done.stderr
 
 
 AT_EXIT = """
@@ -273,6 +328,22 @@ def test_hints_are_accepted_and_an_unknown_one_is_a_warning(fs, bucket):
         assert file.read() == fs.cat(path, callback=fsspec.Callback()) == b"data" and len(fs.find(bucket, on_error="raise")) == 2
     with pytest.warns(RuntimeWarning, match="prefetch, which has no effect"):
         assert fs.cat_file(path, prefetch=2) == b"data"
+
+
+def test_an_option_of_botocore_is_a_hint_or_is_refused_by_name(fs, bucket):
+    hints = {"request_checksum_calculation": "when_required", "parameter_validation": False, "s3": {"use_accelerate_endpoint": False}}
+    assert OpenLakeFileSystem(config_kwargs=hints).ls(bucket) == []
+    with pytest.raises(TypeError, match="does not support the option use_fips_endpoint"):
+        OpenLakeFileSystem(config_kwargs={"use_fips_endpoint": True})
+
+
+def test_a_made_directory_vanishes_with_a_file_that_was_seen_in_it(fs, s3, bucket):
+    for look in (fs.ls, fs.find, fs.isdir, lambda folder: fs.info(f"{folder}/key")):
+        fs.makedirs(f"{bucket}/made")
+        s3.put_object(Bucket=bucket, Key="made/key", Body=b"")
+        look(f"{bucket}/made")
+        s3.delete_object(Bucket=bucket, Key="made/key")
+        assert not fs.exists(f"{bucket}/made")
 
 
 def test_a_directory_vanishes_when_another_client_deletes_its_files(fs, s3, bucket):

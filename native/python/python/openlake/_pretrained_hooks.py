@@ -5,6 +5,7 @@ import functools
 import importlib.abc
 import importlib.machinery
 import inspect
+import itertools
 import os
 import re
 import sys
@@ -70,10 +71,14 @@ def _with_base_in_bucket(original: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _local_twin(url: str) -> str | None:
-    """The local folder that an unpatched caller, which takes the URL for a path, has made of it or of its parent below the bucket."""
-    parent = url.rstrip("/").rpartition("/")[0]
-    places = [url, parent] if parent.count("/") > 2 else [url]
-    return next((os.path.abspath(place) for place in places if os.path.isdir(place)), None)
+    """The local folder that an unpatched caller, which takes the URL for a path, has made of it or of an ancestor below the bucket."""
+    names = url.rstrip("/").split("/")
+    for height in range(max(len(names) - 3, 1)):
+        for place, folders, files in itertools.islice(os.walk("/".join(names[: len(names) - height])), 1):
+            # Above the parent, one that has only folders merely leads to another prefix.
+            if height < 2 or files or not folders:
+                return os.path.abspath(place)
+    return None
 
 
 @atexit.register

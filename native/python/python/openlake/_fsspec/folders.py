@@ -15,11 +15,6 @@ THREADS = 16
 
 
 class Folders(Listing):
-    def _forget_parents(self, name: str) -> None:
-        """From now on they exist as long as they have objects."""
-        while "/" in (name := name.rpartition("/")[0]):
-            self._empty_folders.discard(name)
-
     def _has_bucket(self, bucket: str) -> bool | None:
         """None if the caller may not ask."""
         try:

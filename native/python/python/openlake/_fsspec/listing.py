@@ -16,7 +16,7 @@ from .options import refuse_others
 
 VERSION_MARK = "?versionId="
 
-# By endpoint, the directories that this process has made and not yet written to. fsspec has an instance for each thread.
+# By endpoint, the directories that this process has made and not yet seen a file in. fsspec has an instance for each thread.
 _empty_folders: dict[str, set[str]] = {}
 
 
@@ -59,8 +59,15 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
         bucket, _, key = name.partition("/")
         return bucket, key, version_id
 
+    def _forget_parents(self, name: str) -> None:
+        """From now on they exist as long as they have objects."""
+        while self._empty_folders and "/" in (name := name.rpartition("/")[0]):
+            self._empty_folders.discard(name)
+
     def _has_children(self, name: str) -> bool:
-        return any(objects for objects, _ in self.client._pages(f"s3://{name}/", max_keys=1))
+        if is_found := any(objects for objects, _ in self.client._pages(f"s3://{name}/", max_keys=1)):
+            self._forget_parents(f"{name}/")
+        return is_found
 
     def _empty_below(self, name: str) -> list[str]:
         return [each for each in self._empty_folders.copy() if f"{each}/".startswith(f"{name}/")]
@@ -81,11 +88,14 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
             self._has_children(name)
             return directory(name)
         try:
-            return head(self.client._engine(), name, version_id).entry
+            entry = head(self.client._engine(), name, version_id).entry
         except FileNotFoundError:
             if version_id is None and (self._has_children(name) or self._empty_below(name)):
                 return directory(name)
             raise
+        if version_id is None:
+            self._forget_parents(name)
+        return entry
 
     # The base class would take any error, such as a denied or unreachable store, for a missing path.
     def _type_of(self, path: Any, **options: Any) -> str | None:
@@ -135,6 +145,8 @@ class Listing(AbstractFileSystem):  # type: ignore[misc]
             if versions and entry.get("VersionId", "null") != "null" and not entry["name"].endswith("/"):
                 yield {**entry, "name": entry["name"] + VERSION_MARK + entry["VersionId"]}
             elif versions or entry.get("IsLatest", True):
+                if not versions:
+                    self._forget_parents(entry["name"])
                 yield entry
         for folder in self._empty_below(name):
             if f"{folder}/".startswith(start):

@@ -1,5 +1,6 @@
 """The options of s3fs. Each becomes an argument of the client or a header, is a hint that changes no result, or is refused by name."""
 
+import inspect
 import os
 import re
 import warnings
@@ -28,6 +29,8 @@ _HINTS = {
     *("max_concurrency", "max_pool_connections", "tcp_keepalive", "user_agent", "user_agent_appid", "user_agent_extra"),
     *("batch_size", "block_size", "blocksize", "buffering", "cache_options", "cache_type", "chunksize", "fill_cache", "size"),
     *("auto_mkdir", "callback", "create_parents", "exist_ok", "on_error", "encoding", "errors", "newline"),
+    *("defaults_mode", "disable_request_compression", "parameter_validation", "request_min_compression_size_bytes"),
+    *("request_checksum_calculation", "response_checksum_validation"),
     # Hugging Face datasets passes these options of aiohttp to every filesystem.
     *("requote_redirect_url", "trust_env"),
 }
@@ -68,7 +71,10 @@ HEADERS = {
 }
 COPY_HEADERS = {**HEADERS, "MetadataDirective": "x-amz-metadata-directive", "TaggingDirective": "x-amz-tagging-directive"}
 # Only their defaults are supported.
-_SWITCHES = ("preserve_etag", "requester_pays", "session", "version_id")
+_SWITCHES = (
+    *("preserve_etag", "requester_pays", "session", "version_id"),
+    *("use_accelerate_endpoint", "use_dualstack_endpoint", "use_fips_endpoint"),
+)
 
 
 def refuse_others(method: str, options: Mapping[str, Any], known: Collection[str] = ()) -> None:
@@ -146,6 +152,8 @@ def open_client(options: Mapping[str, Any], client_kwargs: Mapping[str, Any], co
         if arguments.setdefault(name, value) != value:
             raise ValueError(f"{given} is given twice with different values, expected one")
     use_ssl, verify, style = arguments.pop("use_ssl", None), arguments.pop("verify", True), arguments.pop("addressing_style", "auto")
+    if unknown := sorted(arguments.keys() - (known := inspect.signature(Client).parameters)):
+        raise TypeError(f"the filesystem does not support the option {', '.join(unknown)}, expected one of {', '.join(known)}")
     client = Client(**arguments)
     settings = client._engine().settings
     endpoint, is_tls = settings.endpoint_url, settings.endpoint_url.startswith("https:")

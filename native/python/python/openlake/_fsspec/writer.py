@@ -8,6 +8,7 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Mapping
+from types import FrameType
 from typing import Any
 
 from fsspec.transaction import Transaction
@@ -25,6 +26,7 @@ _log = logging.getLogger("openlake")
 _PLAIN_WRAPPERS = frozenset({*sys.stdlib_module_names, "fsspec", "pandas", "pyarrow"})
 # By the identity of their file. From here, the garbage collector cannot close one before the text file above it has flushed.
 _compressors: dict[int, Any] = {}
+_AT_EXIT = "it was still open when the program ended"
 
 
 class _Sink(io.RawIOBase):
@@ -53,10 +55,15 @@ class Writer(ObjectWriter):
     _entered_by: threading.Thread | None = None
     # Its caller has seen why, so a transaction goes on without it.
     is_abandoned = False
+    _is_appending = False
+    # Why it may be incomplete, should it never be closed.
+    _doubt: str | None = None
 
     def __init__(self, fs: Any, path: str, is_exclusive: bool, autocommit: bool, headers: Mapping[str, str]) -> None:
         self.fs, self.path, self.autocommit, self.blocksize = fs, path, autocommit, fs.blocksize
         self._start: ObjectInfo | None = None
+        # A reference would keep the variables of its traceback alive, and so this file.
+        self._earlier_error = id(sys.exc_info()[1])
         super().__init__(fs.client._engine, f"s3://{path}", is_exclusive, headers)
         if is_from_with_statement():
             self.__enter__()
@@ -76,14 +83,22 @@ class Writer(ObjectWriter):
     def start_with(self, source: ObjectInfo, may_keep: bool) -> None:
         """With `may_keep`, the object stays as it is if nothing is added."""
         self._upload.write_object(source)
-        self._start = source if may_keep else None
+        self._start, self._is_appending = source if may_keep else None, True
 
     def compress(self, open_compressor: Callable[..., Any], mode: str) -> None:
         """Compressors do not close their file. Inside of it, one `close` ends both, and can raise."""
         self._sink = _Sink(self._upload)
         _compressors[id(self)] = open_compressor(self._sink, mode=mode)
 
+    def _new_error(self) -> str | None:
+        """A file that was opened in a handler is not interrupted by that handler's exception."""
+        error = sys.exc_info()[1]
+        return None if error is None or id(error) == self._earlier_error else f"it was not closed after {type(error).__name__}"
+
     def _write(self, data: Any) -> int:
+        # Archives and compressors write their end while an exception leaves their block, and do not close their file.
+        if not self._is_dropped:
+            self._doubt = self._new_error()
         if self._sink is None:
             return self._upload.write(data)
         self._upload.check_usable()
@@ -165,17 +180,27 @@ class Writer(ObjectWriter):
         finally:
             if not is_stored:
                 self.abandon()
-        report(f"{self.name} {'is stored but may be incomplete' if is_stored else 'was not stored'}, because {reason}")
+        # Loggers leave their files open.
+        tell = _log.warning if is_stored and reason == _AT_EXIT else report
+        tell(f"{self.name} {'is stored but may be incomplete' if is_stored else 'was not stored'}, because {reason}")
 
     def _store_dropped(self) -> None:
-        # As in a suspended generator, or after another file of `open_files` has failed.
-        if self._entered_by is not None and not self._is_finished:
-            self._store_if_new("its with block has not ended")
+        if self._is_finished:
             return
-        try:
-            self._close()
-        except Exception as error:
-            report(f"{self.name} was not closed, and cannot be stored: {error}")
+        # As in a suspended generator, or after another file of `open_files` has failed.
+        if self._entered_by is not None:
+            self._store_if_new("its with block has not ended")
+        elif self._doubt is not None and not self._is_appending:
+            self._store_if_new(self._doubt)
+        else:
+            try:
+                is_replacing = not self._is_appending and self.fs._is_known_file(self.path)
+                self._close()
+                if is_replacing:
+                    _log.warning("%s was replaced by a file that was never closed, and may be incomplete", self.name)
+            except Exception as error:
+                self.abort()
+                report(f"{self.name} was not closed, and cannot be stored: {error}")
 
     def _finish_dropped(self) -> None:
         if self._is_finished or self._is_inherited:
@@ -191,13 +216,22 @@ class Writer(ObjectWriter):
             return
         try:
             # So that a wrapper's `close` counts as a drop, and not as the caller's decision.
-            self._is_dropped = self._entered_by is not None
+            self._is_dropped, self._doubt = True, self._doubt or _AT_EXIT
             close_wrappers([self])
         except Exception as error:
             self.abort()
             report(f"{self.name} was not closed, and cannot be stored: {error}")
         else:
             self._store_dropped()
+
+    def _note_drop(self, running: FrameType | None) -> None:
+        """No code is running when the interpreter releases the traceback of a SystemExit, which it does before atexit."""
+        self._doubt = self._doubt or (_AT_EXIT if running is None else self._new_error())
+
+    def _dealloc_warn(self, wrapper: object) -> None:
+        super()._dealloc_warn(wrapper)
+        if not gc.is_finalized(wrapper):
+            self._note_drop(sys._getframe().f_back)
 
     def __del__(self) -> None:
         if self._is_finished or not self.autocommit:
@@ -209,6 +243,7 @@ class Writer(ObjectWriter):
         elif (failure := failure_of_block(sys._getframe().f_back, self._earlier_exits)) is not None:
             self._leave_block(failure, is_wrapped=True)
         else:
+            self._note_drop(sys._getframe().f_back)
             self._finish_dropped()
 
 
