@@ -9,7 +9,7 @@ import zipfile
 
 import pytest
 from test_copy import COMMAND, contents
-from test_copy_options import SINGLE, filters, sharded, stored
+from test_copy_options import INDEX, SHARDS, SINGLE, filters, sharded, stored
 
 from openlake import _copy
 
@@ -77,6 +77,51 @@ def test_only_whole_weights_supersede(origin, bucket_url, tmp_path, name, conten
     assert _copy.copy(origin, str(tmp_path), target, False) == [True]
     aside = {f"{each}.superseded": data for each, data in sharded(b"old").items() if name != SINGLE and each != "config.json"}
     assert stored(origin, target) == ({"config.json": b"{}"} | aside if supersedes else sharded(b"old")) | {name: content}
+
+
+def saved(letter, index=INDEX):
+    shard = f"model-{letter * 16}-00001-of-00001.safetensors"
+    return {shard: letter.encode(), index: json.dumps({"weight_map": {"w": shard}}).encode()}
+
+
+BOUND = [f"model-r{revision}-{'0' * 16}.safetensors.index.json" for revision in (1, 2)]
+CURRENT = saved("b") | saved("b", BOUND[1]) | {"config.json": json.dumps({"transformers_weights": BOUND[1]}).encode()}
+MISTRAL, ADAPTER = {"consolidated.safetensors": b"new"}, {"adapter_model.safetensors": b"old"}
+
+
+@pytest.mark.parametrize(
+    ("model", "stale"),
+    [
+        ({SINGLE: b"new"}, {INDEX: saved("a")[INDEX]}),
+        (saved("b"), {BOUND[0]: saved("a")[INDEX]}),
+        (CURRENT | {"model-1-of-3.safetensors": b"fold"}, saved("a", BOUND[0])),
+        (CURRENT | saved("c"), saved("a", BOUND[0])),
+    ],
+)
+def test_what_earlier_saves_left_in_the_source_is_skipped(origin, bucket_url, capsys, model, stale):
+    source, target = put(origin, f"{bucket_url}/new/", model | stale), put(origin, f"{bucket_url}/m/", saved("a") | saved("a", BOUND[0]))
+    assert _copy.copy(origin, source, target, False) == [True] * len(model) and stored(origin, target) == model
+    [skipped] = (line for line in capsys.readouterr().err.splitlines() if "skipped" in line)
+    assert all(source + name in skipped for name in stale)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "rules", "named"),
+    [
+        (saved("a"), saved("b"), ["-*.json"], saved("a")),
+        (sharded(b"old"), sharded(b"new"), [f"-{SHARDS[1]}"], SHARDS[1:]),
+        (saved("a"), MISTRAL, [], saved("a")),
+        (ADAPTER, saved("b"), [], ADAPTER),
+        ({}, sharded(b"new") | {SINGLE: b"old"}, [], [SINGLE, *SHARDS]),
+        (sharded(b"old"), sharded(b"new"), ["-*.json"], []),
+        (sharded(b"old"), sharded(b"new") | MISTRAL | {"pytorch_model.bin": b"new", "model.fp16.safetensors": b"new"}, [], []),
+    ],
+)
+def test_a_copy_warns_unless_it_leaves_one_model(origin, bucket_url, capsys, old, new, rules, named):
+    source, target = put(origin, f"{bucket_url}/new/", new), put(origin, f"{bucket_url}/m/", old)
+    assert not codes(_copy.copy(origin, source, target, False, filters(*rules)))
+    warnings = capsys.readouterr().err
+    assert bool(warnings) == bool(named) and all(name in warnings for name in named)
 
 
 def test_what_cannot_be_listed_fails_alone(origin, bucket_url, tmp_path, monkeypatch):

@@ -12,6 +12,7 @@ from openlake._invalidation import invalid_content
 from openlake._publish.executor import Executor
 from openlake._publish.facts import Change, Folder, Remote
 from openlake._publish.layout import lay_out, with_id
+from openlake._publish.one_model import find_stale, models_to_observe
 from openlake._publish.plan import plan_publish
 from openlake._publish.target import Target
 from openlake._weight_names import saved_models
@@ -190,6 +191,50 @@ def test_a_plan_that_lacks_one_kind_of_step_is_found_out(link, action):
     with pytest.raises(AssertionError):
         for history in range(30 * HISTORIES):
             check_history(link, f"{SEED}/{history}", lambda *facts: [step for step in plan_publish(*facts) if step.action != action])
+
+
+def copy_of(bucket, source, is_wanted=lambda name: True):
+    """Returns the warnings."""
+    indexes = {name: indexed(source, name) for name in source if name.endswith(".index.json")}
+    stale = find_stale(source, indexes, [parse(source["config.json"]).get("transformers_weights")])
+    files = {name: data for name, data in source.items() if name not in stale and is_wanted(name)}
+    models = saved_models([name for name in files if indexes.get(name, set()) <= files.keys()])
+    states = {name: "changed" if name in bucket.files else "added" for name in files}
+    change = Change(states, list(files), models, {name: indexes[name] for name in indexes if name in files}, True, is_wanted)
+    executor = InMemory(bucket, files, change)
+    executor.run(plan_publish(bucket.observe(models | models_to_observe(files)), change, Remote()))
+    return executor.warnings
+
+
+def test_a_copy_of_any_source_leaves_its_model_or_warns():
+    for history in range(5 * HISTORIES):
+        chance = random.Random(f"{SEED}/{history}")
+        bucket = Bucket(Remote(), chance)
+        forms = [chance.choice([SINGLE, 2, 3]) for _ in range(3)]
+        ids = [chance.choice([None, letter * 16]) for letter in "abc"]
+        old, other, source = (new_files(number, forms[number], (0, 0), ids[number]) for number in range(3))
+        copy_of(bucket, old)
+        kind = chance.choice(["stale index", "kept shards", "no index", "filter", "both forms"])
+        bound = f"model-r1-{'0' * 16}.safetensors.index.json"
+        if kind == "stale index" and INDEX in old and (SINGLE in source or ids[0]):
+            source = {INDEX: old[INDEX], bound: old[INDEX]} | source
+        elif kind == "kept shards" and INDEX in source:
+            kept = new_files(1, 2, (0, 0), "d" * 16)
+            source = kept | {bound: kept[INDEX]} | source
+        elif kind == "no index":
+            source.pop(INDEX, None)
+        elif kind == "both forms" and (SINGLE in source) != (SINGLE in other):
+            source = other | source
+        excluded = chance.choice([".json", "index.json", "2-of-00003.safetensors"]) if kind == "filter" else "?"
+        warnings = copy_of(bucket, source, lambda name, excluded=excluded: not name.endswith(excluded))
+        loaded = [load(bucket.files, reader) for reader in (as_transformers, as_vllm, as_streamer)]
+        where = f"{kind}, seed {SEED}/{history}: {sorted(bucket.files)}, {warnings}"
+        if kind in ("stale index", "kept shards"):
+            assert loaded == [({2}, (0, 0))] * 3, where
+        if any(each and each[0] != {2} for each in loaded):
+            assert warnings, where
+        elif all(loaded):
+            assert not warnings, where
 
 
 OLD = [f"model-0000{number}-of-00002.safetensors" for number in (1, 2)]

@@ -22,6 +22,7 @@ from ._partial_files import remove_leftovers
 from ._progress import progress_bar
 from ._publish.executor import MAY_MIX, Executor
 from ._publish.facts import Change, State
+from ._publish.one_model import models_to_observe
 from ._publish.plan import LAST_SUFFIXES, MARKERS, Step, plan_publish
 from ._publish.target import Target
 from ._weight_names import BOUND_INDEX, SINGLE_NAME, is_model_file, saved_models
@@ -152,7 +153,8 @@ class _Copy(Executor):
 
         for_each(compare, [file for file in files if is_model_file(file.name or "")])
         together = {str(file.name): file for file in files if file.source in compared} if compared else {}
-        folder, others = target.observe(models := saved_models(self._selection.weights)), list[File]()
+        models, others = saved_models(self._selection.weights), list[File]()
+        folder = target.observe(models | models_to_observe(together))
         # An unavailable erasure set ends the copy at any file, and old and new files of any name may then load together.
         # But the copy of a large dataset starts without waiting for all comparisons.
         if target.is_bucket and (folder.names or False in compared.values() or 1 < len(files) <= _MAX_TESTED_OTHERS):
@@ -173,7 +175,7 @@ class _Copy(Executor):
             self.warnings.append(f"the files are not invalidated, because the source may be the same objects at the remote. So {MAY_MIX}")
         if remote.uploads and not remote.sends_deletes:
             # An earlier save may have deleted a single file, which only its configuration hid at the remote.
-            kept = {posixpath.join(posixpath.dirname(name), SINGLE_NAME) for name in folder.bound_configs} - states.keys()
+            kept = {posixpath.join(posixpath.dirname(name), SINGLE_NAME) for name in folder.bound_configs if models} - states.keys()
             kept |= {name for step in steps if step.action == "invalidate" for name in step.related}
             if names := ", ".join(target.place(name) for name in sorted(kept) if not BOUND_INDEX.fullmatch(posixpath.basename(name))):
                 self.warnings.append(f"if the link ignores deletes, its remote may fail to load until you delete these there: {names}")

@@ -9,11 +9,12 @@ from typing import NamedTuple
 from .._client import Client
 from .._errors import failed
 from .._invalidation import invalid_content
-from .._model_files import files_in_index, shards_of
+from .._model_files import CONFIG_NAME, bound_index, files_in_index, parse_config, shards_of
 from .._object_info import is_url
+from .._publish.one_model import find_stale
 from .._publish.target import Target
 from .._threads import in_parallel
-from .._weight_names import INDEX, MAX_HEADER_BYTES, formats, is_model_file, saved_models, whole_name
+from .._weight_names import BOUND_INDEX, INDEX, MAX_HEADER_BYTES, formats, is_model_file, saved_models, whole_name
 from .source import File, read, say
 
 _POINTER = b"version https://git-lfs.github.com/spec/"
@@ -116,6 +117,19 @@ def _first_absent(target: Target, names: list[str]) -> str | None:
     return None
 
 
+def _find_stale(client: Client, found: Mapping[str, File], defects: _Defects, doubtful: set[str]) -> set[str]:
+    """None in the `doubtful` folders, whose current weights are not known to be whole."""
+    bound = set[str]()
+    for folder in {posixpath.dirname(name) for name in defects.shards if BOUND_INDEX.fullmatch(posixpath.basename(name))}:
+        try:
+            if (config := found.get(posixpath.join(folder, CONFIG_NAME))) and (index := bound_index(parse_config(read(client, config)))):
+                bound.add(posixpath.join(folder, index[0]))
+        except OSError:
+            doubtful = doubtful | {folder}
+    stale = find_stale(found.keys() - defects.leftovers, defects.shards, bound) if defects.shards else ()
+    return {name for name in stale if posixpath.dirname(name) not in doubtful}
+
+
 def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) -> Selection:
     files = [file for file in found if is_wanted(str(file.name))]
     excluded = {str(file.name) for file in found} - {str(file.name) for file in files}
@@ -128,7 +142,11 @@ def select(target: Target, found: list[File], is_wanted: Callable[[str], bool]) 
     for file in hollow:
         say(f"{file.source} is empty, cut off or a pointer of Git LFS, so the weights of its folder supersede nothing")
     selection, hollow_folders = Selection([], set(), [], defects.unread, defects.shards), set(map(folder_of, hollow))
-    for file in files:
+    doubtful = unfinished | hollow_folders | set(map(posixpath.dirname, defects.unread))
+    stale = _find_stale(target.client, {str(file.name): file for file in found}, defects, doubtful)
+    if skipped := ", ".join(file.source for file in files if file.name in stale):
+        say(f"skipped these, which are no part of the model in their folder. To get one, copy it as a single file: {skipped}")
+    for file in (file for file in files if file.name not in stale):
         if (name := str(file.name)) not in models and not name.endswith("_SUCCESS"):
             selection.files.append(file)
             continue

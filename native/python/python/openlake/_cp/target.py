@@ -10,10 +10,9 @@ from .._errors import failed
 from .._model_files import CONFIG_NAME
 from .._object_info import is_url
 from .._publish.facts import Change
-from .._publish.obsolete import find_obsolete
+from .._publish.one_model import find_rivals, models_to_observe
 from .._publish.target import Target
 from .._threads import in_parallel
-from .._weight_names import saved_models
 from .selection import folder_of
 from .source import File, say
 
@@ -94,8 +93,8 @@ def warn_of_older_settings(target: Target, copied: set[str], found: set[str]) ->
 def warn_of_older_weights(client: Client, place: str) -> None:
     """For the copy of one file, which may be one of several that make up a save."""
     folder, name = posixpath.split(place)
-    if models := saved_models([name]):
+    if models := models_to_observe([name]):
         with contextlib.suppress(OSError):
-            for old in find_obsolete(Target(client, folder or ".").observe(models), Change({name: "changed"}, models=models, is_copy=True)):
-                if old.entries:
-                    say(f"readers may load these in place of {place}: {', '.join(old.entries)}")
+            for _, others, warning in find_rivals(Target(client, folder or ".").observe(models), Change({name: "added"})):
+                if others:
+                    say(f"{place}: {warning.format(', '.join(others))}")

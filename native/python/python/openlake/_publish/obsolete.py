@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from .._model_files import CONFIG_NAME, WEIGHTS_FIELD
-from .._weight_names import CONSOLIDATED, INDEX, SHARD, SINGLE_NAME, formats, is_saved_shard, whole_name
+from .._weight_names import CONSOLIDATED, SHARD, SINGLE_NAME, formats, is_saved_shard, whole_name
 from .facts import Change, Folder
 
 
@@ -19,8 +19,6 @@ class Obsolete(NamedTuple):
     precious: list[str]
     # A configuration that stays, and names one of the entries.
     unbound: list[str]
-    # What stays and may still be loaded, by the warning for it.
-    remaining: dict[str, list[str]]
 
 
 def find_obsolete(folder: Folder, change: Change) -> Iterator[Obsolete]:
@@ -35,7 +33,7 @@ def find_obsolete(folder: Folder, change: Change) -> Iterator[Obsolete]:
             named_by[shard].add(index)
     used = set(change.files).union(*change.indexes.values())
     for model in sorted(change.models):
-        directory, (safe, pickled) = posixpath.dirname(model), formats(model) or (model, model)
+        directory, safe = posixpath.dirname(model), (formats(model) or [model])[0]
         # Readers prefer safetensors to a pickle, and vLLM prefers Mistral's layout to both.
         foreign = set() if safe in change.models else set(by_model[safe])
         if safe == posixpath.join(directory, SINGLE_NAME) and (model == safe or safe not in change.models):
@@ -54,14 +52,4 @@ def find_obsolete(folder: Folder, change: Change) -> Iterator[Obsolete]:
         shards = sorted(filter(change.may_remove, unneeded.difference(entries, kept)))
         proven = replaced | named.intersection(shards) if change.is_copy else {*entries, *shards}
         precious = [name for name in (*entries, *shards) if name in foreign or named_by[name] & foreign or name not in proven]
-        pickles = by_model[pickled] - used if pickled not in change.models else set()
-        remaining = {
-            "the filters keep older weights, which readers may load in place of the copied ones: {}": kept,
-            "readers that take every file load these together with the new weights: {}": sorted(
-                (old | named).difference(entries, shards, kept)
-            ),
-            "older weights in {} remain, which readers load if they do not use safetensors": sorted(
-                name for name in pickles if not INDEX.fullmatch(name)
-            ),
-        }
-        yield Obsolete(model, entries, shards, precious, unbound, remaining)
+        yield Obsolete(model, entries, shards, precious, unbound)

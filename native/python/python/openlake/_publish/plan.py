@@ -15,6 +15,7 @@ from .._model_files import CONFIG_NAME
 from .._weight_names import BOUND_INDEX, INDEX, SHARD, SINGLE_NAME, UNFINISHED_NAME, formats, has_save_id, index_name, whole_name
 from .facts import Change, Folder, Remote
 from .obsolete import Obsolete, find_obsolete
+from .one_model import find_rivals
 
 # These tell readers that all below their folder is complete.
 MARKERS = (".metadata", "_SUCCESS")
@@ -135,7 +136,6 @@ def _removal(old: Obsolete, change: Change, invalid: Collection[str], doomed: li
         Step("invalidate", doomed, doomed),
         Step("delete", [name for name in names if name not in optional], [old.model] if is_bound else []),
         Step("discard", optional),
-        *(Step("warn", remaining, warning=warning) for warning, remaining in old.remaining.items()),
     ]
     return [step._replace(folder=directory) for step in steps]
 
@@ -184,4 +184,6 @@ def plan_publish(folder: Folder, change: Change, remote: Remote) -> list[Step]:
     removal = [step for old in obsolete for step in _removal(old, change, invalid, [] if invalid else doomed[old.model], guards)]
     # A new configuration must not lead to the old weights.
     steps += data + (completing + removal if is_atomic else removal + completing) + [Step("discard", sorted(change.unused))]
+    rivals = find_rivals(folder, change, entries.union(*(old.shards for old in obsolete)))
+    steps += [Step("warn", names, folder=directory, warning=warning) for directory, names, warning in rivals]
     return [step for step in steps if step.names or step.action == "write"]
