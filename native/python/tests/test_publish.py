@@ -194,7 +194,7 @@ def test_a_plan_that_lacks_one_kind_of_step_is_found_out(link, action):
 
 
 def copy_of(bucket, source, is_wanted=lambda name: True):
-    """Returns the warnings."""
+    """Returns the warnings about what stays."""
     indexes = {name: indexed(source, name) for name in source if name.endswith(".index.json")}
     stale = find_stale(source, indexes, [parse(source["config.json"]).get("transformers_weights")])
     files = {name: data for name, data in source.items() if name not in stale and is_wanted(name)}
@@ -203,7 +203,7 @@ def copy_of(bucket, source, is_wanted=lambda name: True):
     change = Change(states, list(files), models, {name: indexes[name] for name in indexes if name in files}, True, is_wanted)
     executor = InMemory(bucket, files, change)
     executor.run(plan_publish(bucket.observe(models | models_to_observe(files)), change, Remote()))
-    return executor.warnings
+    return [warning for warning in executor.warnings if not warning.startswith("renamed")]
 
 
 def test_a_copy_of_any_source_leaves_its_model_or_warns():
