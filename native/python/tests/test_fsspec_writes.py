@@ -168,12 +168,18 @@ with tarfile.open(fileobj=fs.open(f"{bucket}/global", "wb"), mode="w") as tar:
 
 
 @pytest.mark.parametrize("ending", ["sys.exit(0)", "raise ValueError"])
-def test_a_file_that_is_open_at_exit_may_append_but_not_replace(fs, bucket, ending):
-    old = {f"{bucket}/{key}": b"old" for key in ("text", "local", "left", "global")}
-    fs.pipe({**old, f"{bucket}/log": b"old"})
+def test_the_unclosed_files_of_an_interrupted_function_replace_nothing(fs, bucket, ending):
+    fs.pipe(old := {f"{bucket}/{key}": b"old" for key in ("text", "local")})
     done = subprocess.run([sys.executable, "-c", INTERRUPTED, bucket, ending], capture_output=True, text=True)
-    assert fs.cat(f"{bucket}/*") == {**old, f"{bucket}/log": b"old more"}, done.stderr
+    assert fs.cat(list(old)) == old, done.stderr
     assert all(f"{path} was not stored" in done.stderr for path in old), done.stderr
+
+
+def test_a_program_that_leaves_a_file_open_replaces_its_object(fs, bucket):
+    fs.pipe({f"{bucket}/{key}": b"old" for key in ("log", "left")})
+    done = subprocess.run([sys.executable, "-c", INTERRUPTED, bucket, "left.write('new')"], capture_output=True, text=True)
+    assert [fs.cat(f"{bucket}/{key}") for key in ("log", "left")] == [b"old more", b"new"], done.stderr
+    assert "left was replaced by a file that was never closed" in done.stderr
 
 
 AT_EXIT = """

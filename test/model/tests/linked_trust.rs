@@ -33,11 +33,37 @@ fn the_manual_shows_the_table_that_decides() {
     use Comparison::{Damaged, Expired, HeadersChanged, HeadersLost, LateUpload, Missing, Newer, Older, Same, Touched};
     use Purpose::{Evict, ExpireLocally, ExpireRemotely, FirstUpload, ForcedRepair, Import, Repair, Verify};
     let page = include_str!("../../../docs/internals/linked-buckets.md");
-    let purposes = [Import, Verify, Repair, ForcedRepair, Evict, ExpireLocally, ExpireRemotely, FirstUpload];
+    let purposes = [
+        Import,
+        Verify,
+        Repair,
+        ForcedRepair,
+        Evict,
+        ExpireLocally,
+        ExpireRemotely,
+        FirstUpload,
+    ];
     let heading = purposes.map(|purpose| format!("`{purpose:?}`")).join(" | ");
     assert!(page.contains(&format!("| Comparison | {heading} |\n")));
-    for comparison in [Same, Touched, HeadersChanged, HeadersLost, Damaged, LateUpload, Older, Newer, Missing, Expired] {
-        let case = |origin| Case { origin, has_data: true, uploads: true, guards_fetched: false, guards_all: false };
+    for comparison in [
+        Same,
+        Touched,
+        HeadersChanged,
+        HeadersLost,
+        Damaged,
+        LateUpload,
+        Older,
+        Newer,
+        Missing,
+        Expired,
+    ] {
+        let case = |origin| Case {
+            origin,
+            has_data: true,
+            uploads: true,
+            guards_fetched: false,
+            guards_all: false,
+        };
         let cell = |purpose| match [Origin::Uploaded, Origin::Fetched].map(|origin| case(origin).action(purpose, comparison)) {
             [guarded, other] if guarded == other => format!("{guarded:?}"),
             [guarded, other] => format!("{guarded:?} / {other:?}"),

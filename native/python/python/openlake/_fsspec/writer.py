@@ -26,7 +26,6 @@ _log = logging.getLogger("openlake")
 _PLAIN_WRAPPERS = frozenset({*sys.stdlib_module_names, "fsspec", "pandas", "pyarrow"})
 # By the identity of their file. From here, the garbage collector cannot close one before the text file above it has flushed.
 _compressors: dict[int, Any] = {}
-_AT_EXIT = "it was still open when the program ended"
 
 
 class _Sink(io.RawIOBase):
@@ -180,9 +179,7 @@ class Writer(ObjectWriter):
         finally:
             if not is_stored:
                 self.abandon()
-        # Loggers leave their files open.
-        tell = _log.warning if is_stored and reason == _AT_EXIT else report
-        tell(f"{self.name} {'is stored but may be incomplete' if is_stored else 'was not stored'}, because {reason}")
+        report(f"{self.name} {'is stored but may be incomplete' if is_stored else 'was not stored'}, because {reason}")
 
     def _store_dropped(self) -> None:
         if self._is_finished:
@@ -216,7 +213,10 @@ class Writer(ObjectWriter):
             return
         try:
             # So that a wrapper's `close` counts as a drop, and not as the caller's decision.
-            self._is_dropped, self._doubt = True, self._doubt or _AT_EXIT
+            self._is_dropped = True
+            # An interactive session outlives its exceptions.
+            if hasattr(sys, "last_value") and not hasattr(sys, "ps1"):
+                self._doubt = "it was still open when an exception ended the program"
             close_wrappers([self])
         except Exception as error:
             self.abort()
@@ -226,7 +226,7 @@ class Writer(ObjectWriter):
 
     def _note_drop(self, running: FrameType | None) -> None:
         """No code is running when the interpreter releases the traceback of a SystemExit, which it does before atexit."""
-        self._doubt = self._doubt or (_AT_EXIT if running is None else self._new_error())
+        self._doubt = self._doubt or ("it was still open when the program exited" if running is None else self._new_error())
 
     def _dealloc_warn(self, wrapper: object) -> None:
         super()._dealloc_warn(wrapper)
