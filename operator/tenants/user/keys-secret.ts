@@ -2,7 +2,8 @@
  * The Secret with a user's access key, for `envFrom`: it has the environment variables that the AWS CLI and SDKs read.
  *
  * They read a CA bundle only from a file, so it is stored under the conventional key `ca.crt`. Setting AWS_CA_BUNDLE would break pods that
- * mount nothing at its path. `envFrom` skips `ca.crt` or, from Kubernetes 1.30, creates an unused variable of that name.
+ * mount nothing at its path. A pod that mounts the Secret sets it from the optional key `ca.path`, and so runs with and without a CA.
+ * `envFrom` skips both keys or, from Kubernetes 1.30, creates unused variables of these names.
  *
  * The Secret is always read from the API server, not from a cache, because it determines which access keys are revoked.
  */
@@ -22,6 +23,7 @@ import { decodeData, encodeData } from '../../kube/secret-data.ts';
 const KEYS_HASH = `${GROUP}/keys-hash`;
 const ROTATION = `${GROUP}/keys-rotation`;
 const CA_KEY = 'ca.crt';
+const CA_PATH_KEY = 'ca.path';
 
 export type KeyPair = { readonly accessKeyId: string; readonly secretKey: string };
 export type SecretPlace = {
@@ -67,7 +69,7 @@ function dataOf({ accessKeyId, secretKey, endpoint, region, caBundle }: SecretCo
     AWS_ENDPOINT_URL: endpoint,
     AWS_REGION: region,
     AWS_DEFAULT_REGION: region,
-    ...(caBundle === undefined ? {} : { [CA_KEY]: caBundle }),
+    ...(caBundle === undefined ? {} : { [CA_KEY]: caBundle, [CA_PATH_KEY]: `/etc/openlake/${CA_KEY}` }),
   };
 }
 
@@ -98,5 +100,5 @@ export async function writeKeysSecret(
   await (seen.kind === 'absent' ? createObject(client, secret) : applyObject(client, secret));
   // What was there when the Secret was created is not taken back by leaving it out.
   const isOutdated = seen.kind === 'ours' && CA_KEY in seen.data && !(CA_KEY in data);
-  if (isOutdated) await mergeObject(client, resources.secrets, { ...place, body: { data: { [CA_KEY]: null } } });
+  if (isOutdated) await mergeObject(client, resources.secrets, { ...place, body: { data: { [CA_KEY]: null, [CA_PATH_KEY]: null } } });
 }
