@@ -3338,7 +3338,58 @@ spec:
 
 ---
 # Source: openlake-operator/templates/rbac.yaml
-# Cluster-wide permissions: read-only, except for patching buckets and users, to remove finalizers in a terminating namespace.
+# Bound nowhere by the chart. A RoleBinding to it lets the operator write the Secrets of a team's users.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: openlake-openlake-operator-tenant
+  labels:
+    app.kubernetes.io/name: openlake-operator
+    app.kubernetes.io/instance: openlake-operator
+    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: openlake-operator-0.4.0
+rules:
+  - apiGroups:
+    - openlake.dev
+    resources:
+    - openlakebuckets
+    - openlakeusers
+    verbs:
+    - get
+    - list
+    - watch
+    - patch
+  - apiGroups:
+    - openlake.dev
+    resources:
+    - openlakebuckets/status
+    - openlakeusers/status
+    verbs:
+    - patch
+  - apiGroups:
+    - openlake.dev
+    resources:
+    - openlakeusers/finalizers
+    verbs:
+    - update
+  - apiGroups:
+    - ""
+    resources:
+    - secrets
+    verbs:
+    - get
+    - create
+    - patch
+  - apiGroups:
+    - ""
+    resources:
+    - events
+    verbs:
+    - create
+---
+# Source: openlake-operator/templates/rbac.yaml
+# Cluster-wide permissions: read-only, except for buckets, users and Events. None for Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -3374,6 +3425,19 @@ rules:
     - list
     - watch
     - patch
+  - apiGroups:
+    - openlake.dev
+    resources:
+    - openlakebuckets/status
+    - openlakeusers/status
+    verbs:
+    - patch
+  - apiGroups:
+    - ""
+    resources:
+    - events
+    verbs:
+    - create
   - apiGroups:
     - ""
     resources:

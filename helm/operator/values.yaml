@@ -16,7 +16,8 @@ replicas: 2
 # Existing namespaces in which the operator manages clusters. Defaults to the release namespace. Each gets its own Role.
 watchNamespaces: []
 
-# Additional existing namespaces for OpenLakeBuckets and OpenLakeUsers only. Each gets a minimal Role and cannot run a cluster.
+# Existing namespaces of teams, in which the operator may write the Secrets of OpenLakeUsers. A change restarts the operator;
+# `kubectl openlake enable` needs neither this list nor a restart.
 tenantNamespaces: []
 
 crds:

@@ -1,8 +1,8 @@
 /**
  * The operator's RBAC rules. The chart's roles are generated from them, and tests run with them.
  *
- * There is a Role in each watched and each tenant namespace, and a ClusterRole that can modify only buckets and users. There are no
- * wildcards, no permission to modify Nodes, and no access to the Secrets of other namespaces.
+ * There is a Role in each watched namespace, a RoleBinding in each tenant namespace, and a cluster-wide role that can modify only buckets
+ * and users. There are no wildcards, no permission to modify Nodes, and no access to the Secrets of other namespaces.
  */
 import { BUCKET_PLURAL } from '../api/bucket.ts';
 import { GROUP, PLURAL } from '../api/cluster.ts';
@@ -56,7 +56,7 @@ export const namespaceRules: readonly PolicyRule[] = [
   rule('cert-manager.io', ['issuers', 'certificates'], ['get', 'create', 'patch']),
 ];
 
-/** In each tenant namespace, which has buckets and users but no cluster. */
+/** In each tenant namespace, which has buckets and users but no cluster. They suffice for an operator without the cluster-wide watch. */
 export const tenantRules: readonly PolicyRule[] = [
   rule(GROUP, [BUCKET_PLURAL, USER_PLURAL], [...watch, 'patch']),
   rule(GROUP, [`${BUCKET_PLURAL}/status`, `${USER_PLURAL}/status`], ['patch']),
@@ -75,8 +75,10 @@ export const clusterRules: readonly PolicyRule[] = [
   rule('', ['nodes'], watch),
   // To see which nodes belong to clusters of other namespaces.
   rule(GROUP, [PLURAL], ['list']),
-  // A terminating namespace loses its Role first, and then waits for the finalizers of these resources.
+  // In a namespace that is not enabled, or no longer, deletions must finish and resources must say what they lack.
   rule(GROUP, [BUCKET_PLURAL, USER_PLURAL], [...watch, 'patch']),
+  rule(GROUP, [`${BUCKET_PLURAL}/status`, `${USER_PLURAL}/status`], ['patch']),
+  rule('', ['events'], ['create']),
   // For clusters that are open to namespaces with certain labels.
   rule('', ['namespaces'], ['get']),
   // To see whether the class for storage pods exists.

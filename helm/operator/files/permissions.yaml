@@ -188,6 +188,19 @@ cluster:
       - watch
       - patch
   - apiGroups:
+      - openlake.dev
+    resources:
+      - openlakebuckets/status
+      - openlakeusers/status
+    verbs:
+      - patch
+  - apiGroups:
+      - ""
+    resources:
+      - events
+    verbs:
+      - create
+  - apiGroups:
       - ""
     resources:
       - namespaces

@@ -56,7 +56,17 @@ roleRef:
 subjects:
   {{- toYaml (list $subject) | nindent 2 }}
 ---
-# Cluster-wide permissions: read-only, except for patching buckets and users, to remove finalizers in a terminating namespace.
+# Bound nowhere by the chart. A RoleBinding to it lets the operator write the Secrets of a team's users.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ .Release.Namespace }}-{{ $name }}-tenant
+  labels:
+    {{- $labels | nindent 4 }}
+rules:
+  {{- toYaml $permissions.tenant | nindent 2 }}
+---
+# Cluster-wide permissions: read-only, except for buckets, users and Events. None for Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -34,13 +34,20 @@ test('the operator gets a role in each watched namespace, and only the cluster-w
   assert.deepEqual(rulesIn('openlake'), leaseRules);
   const clusterWide = objects.filter((object) => object['kind'] === 'ClusterRole');
   assert.deepEqual(
-    clusterWide.map((role) => role['rules']),
-    [clusterRules],
+    clusterWide.map(({ metadata, rules }) => [metadata.name, rules]),
+    [
+      ['openlake-openlake-operator-tenant', tenantRules],
+      ['openlake-openlake-operator', clusterRules],
+    ],
   );
+  const bound = objects.filter(({ roleRef }) => roleRef?.kind === 'ClusterRole').map(({ roleRef }) => roleRef.name);
+  assert.deepEqual(bound, ['openlake-openlake-operator']);
   assert.deepEqual(clusterRules, [
     { apiGroups: [''], resources: ['nodes'], verbs: ['get', 'list', 'watch'] },
     { apiGroups: ['openlake.dev'], resources: ['openlakeclusters'], verbs: ['list'] },
     { apiGroups: ['openlake.dev'], resources: ['openlakebuckets', 'openlakeusers'], verbs: ['get', 'list', 'watch', 'patch'] },
+    { apiGroups: ['openlake.dev'], resources: ['openlakebuckets/status', 'openlakeusers/status'], verbs: ['patch'] },
+    { apiGroups: [''], resources: ['events'], verbs: ['create'] },
     { apiGroups: [''], resources: ['namespaces'], verbs: ['get'] },
     { apiGroups: ['scheduling.k8s.io'], resources: ['priorityclasses'], verbs: ['get'] },
   ]);
