@@ -24,16 +24,32 @@ export const CONDITION_TYPES = [
 
 export type ConditionType = (typeof CONDITION_TYPES)[number];
 
+/**
+ * What ends the problem that a reason names. It decides between Reconciling and Stalled.
+ *
+ * - `administrator`: nothing that the operator is doing will.
+ * - `change`: an administrator, or a change in progress, as an upgrade or a new pool can.
+ * - `waiting`: it usually ends automatically, but the operator cannot know, so the wait has a deadline.
+ * - `recovery`: the recovery of an erasure set, which has no deadline.
+ */
+export type EndedBy = 'administrator' | 'change' | 'waiting' | 'recovery';
+
 type Entry = {
   /** The condition type, or other part of the API, in which the reason appears. */
   readonly place: ConditionType | 'Rollout' | 'Member' | 'Event' | 'Bucket' | 'User' | 'Bucket, User';
   readonly impact: string;
+  /** Absent if the reason names no problem, or if the step that reports it decides. */
+  readonly endedBy?: EndedBy;
 };
 
 const table = {
   Serving: { place: 'Ready', impact: 'reads and writes succeed' },
   SetsUnavailable: { place: 'Ready', impact: 'writes, and possibly reads, fail for the objects of the affected sets' },
-  SetsFull: { place: 'Ready', impact: 'writes fail with 507 for the objects of the affected sets; reads and deletes work' },
+  SetsFull: {
+    place: 'Ready',
+    endedBy: 'change',
+    impact: 'writes fail with 507 for the objects of the affected sets; reads and deletes work',
+  },
   SetsUnknown: { place: 'Ready', impact: 'unknown: no two nodes report the same state' },
   Bootstrapping: { place: 'Ready', impact: 'the cluster is not in service yet' },
   Deleting: { place: 'Ready', impact: 'pods are deleted; data is retained' },
@@ -50,11 +66,15 @@ const table = {
   Forbidden: { place: 'Stalled', impact: 'changes are not applied; running pods are not affected' },
   ChildNotOurs: { place: 'Stalled', impact: 'the existing object is not modified' },
   ChildRefused: { place: 'Stalled', impact: 'the object is not applied; running pods are not affected' },
-  ApiUnavailable: { place: 'Stalled', impact: 'changes wait for the API server; the data path is not affected' },
+  ApiUnavailable: { place: 'Stalled', endedBy: 'waiting', impact: 'changes wait for the API server; the data path is not affected' },
   AllHealthy: { place: 'Degraded', impact: 'none' },
-  NodesStarting: { place: 'Degraded', impact: 'redundancy is reduced until they serve and have healed' },
+  NodesStarting: { place: 'Degraded', endedBy: 'waiting', impact: 'redundancy is reduced until they serve and have healed' },
   SetsDegraded: { place: 'Degraded', impact: 'redundancy is reduced; reads and writes continue while sets have quorum' },
-  ObjectsUnrecoverable: { place: 'Degraded', impact: 'reads of these objects fail; keep the drives that were removed from their sets' },
+  ObjectsUnrecoverable: {
+    place: 'Degraded',
+    endedBy: 'change',
+    impact: 'reads of these objects fail; keep the drives that were removed from their sets',
+  },
   NotInService: { place: 'Degraded', impact: 'the cluster is not in service yet' },
   MembersNotServing: { place: 'Degraded', impact: 'depends on the state of the erasure sets' },
   Valid: { place: 'SpecValid', impact: 'none' },
@@ -65,19 +85,23 @@ const table = {
   AdoptInUse: { place: 'SpecValid', impact: 'no pod starts' },
   LayoutNotRecovered: { place: 'SpecValid', impact: 'the nodes open no drive' },
   WriteOffNotConfirmed: { place: 'SpecValid', impact: 'no set is written off' },
-  LayoutImpossible: { place: 'SpecValid', impact: 'no pod starts' },
+  LayoutImpossible: { place: 'SpecValid', endedBy: 'change', impact: 'no pod starts' },
   Eligible: { place: 'NodesEligible', impact: 'none' },
-  NodesNotEligible: { place: 'NodesEligible', impact: 'no pod starts until enough nodes are eligible' },
+  NodesNotEligible: { place: 'NodesEligible', endedBy: 'change', impact: 'no pod starts until enough nodes are eligible' },
   Stable: { place: 'MembershipStable', impact: 'none' },
   LabelsLost: { place: 'MembershipStable', impact: 'none: the nodes remain members' },
-  NodeGone: { place: 'MembershipStable', impact: 'the member is unavailable until its node returns or is replaced' },
+  NodeGone: { place: 'MembershipStable', endedBy: 'change', impact: 'the member is unavailable until its node returns or is replaced' },
   ReplacementScheduled: { place: 'MembershipStable', impact: 'the member is unavailable until its node returns or is replaced' },
   ReplacementInProgress: { place: 'MembershipStable', impact: 'redundancy is reduced until the backfill completes' },
-  ReplacementInvalid: { place: 'MembershipStable', impact: 'the member keeps its node' },
-  ReplacementUnsafe: { place: 'MembershipStable', impact: 'the member keeps its node; the operator retries' },
-  ReplacementStalled: { place: 'MembershipStable', impact: 'redundancy stays reduced until the new node serves' },
-  NoEligibleSpare: { place: 'MembershipStable', impact: 'redundancy stays reduced until the node returns or is replaced' },
-  TooManyNodesDown: { place: 'MembershipStable', impact: 'no node is replaced automatically' },
+  ReplacementInvalid: { place: 'MembershipStable', endedBy: 'change', impact: 'the member keeps its node' },
+  ReplacementUnsafe: { place: 'MembershipStable', endedBy: 'waiting', impact: 'the member keeps its node; the operator retries' },
+  ReplacementStalled: { place: 'MembershipStable', endedBy: 'change', impact: 'redundancy stays reduced until the new node serves' },
+  NoEligibleSpare: {
+    place: 'MembershipStable',
+    endedBy: 'change',
+    impact: 'redundancy stays reduced until the node returns or is replaced',
+  },
+  TooManyNodesDown: { place: 'MembershipStable', endedBy: 'change', impact: 'no node is replaced automatically' },
   NodeMarkedForRemoval: { place: 'MembershipStable', impact: 'the drives of the node are lost when the platform removes it' },
   CredentialsFound: { place: 'CredentialsValid', impact: 'none' },
   SecretMissing: { place: 'CredentialsValid', impact: 'the last known credentials remain valid' },
@@ -90,46 +114,66 @@ const table = {
   CertificatesFound: { place: 'CertificatesValid', impact: 'none' },
   CertificateExpiresSoon: { place: 'CertificatesValid', impact: 'none until the certificate expires' },
   CertificateMissing: { place: 'CertificatesValid', impact: 'nodes keep their last certificate, or run without TLS; a new cluster waits' },
-  CertificateRequested: { place: 'CertificatesValid', impact: 'S3 has no TLS until it is issued; a new cluster that specifies TLS waits' },
+  CertificateRequested: {
+    place: 'CertificatesValid',
+    endedBy: 'waiting',
+    impact: 'S3 has no TLS until it is issued; a new cluster that specifies TLS waits',
+  },
   CertificateInvalid: { place: 'CertificatesValid', impact: 'nodes keep their last certificate, or run without TLS; a new cluster waits' },
   CertificateExpired: { place: 'CertificatesValid', impact: 'open connections continue; new ones from S3 clients or restarted nodes fail' },
   TlsDisabled: { place: 'PeersEncrypted', impact: 'an attacker between nodes can read and modify traffic, but cannot join' },
   LinksEncrypted: { place: 'PeersEncrypted', impact: 'none' },
   LinksNotEncrypted: { place: 'PeersEncrypted', impact: 'some traffic between nodes can be read on the network' },
   ConfigInForce: { place: 'ConfigApplied', impact: 'none' },
-  ConfigPending: { place: 'ConfigApplied', impact: 'some nodes still use the previous configuration' },
+  ConfigPending: { place: 'ConfigApplied', endedBy: 'waiting', impact: 'some nodes still use the previous configuration' },
   ConfigRefused: { place: 'ConfigApplied', impact: 'the node keeps its previous configuration' },
-  ConfigNotUnderstood: { place: 'ConfigApplied', impact: 'older nodes ignore the listed settings until spec.version is upgraded' },
+  ConfigNotUnderstood: {
+    place: 'ConfigApplied',
+    endedBy: 'change',
+    impact: 'older nodes ignore the listed settings until spec.version is upgraded',
+  },
   Safe: { place: 'UpgradeSafe', impact: 'none' },
-  LayoutCannotSpareNode: { place: 'UpgradeSafe', impact: 'a restart would stop writes, or reads of new objects, so it waits for approval' },
+  LayoutCannotSpareNode: {
+    place: 'UpgradeSafe',
+    endedBy: 'administrator',
+    impact: 'a restart would stop writes, or reads of new objects, so it waits for approval',
+  },
   Balanced: { place: 'Rebalancing', impact: 'none' },
   Moving: { place: 'Rebalancing', impact: 'none' },
   Purging: { place: 'Rebalancing', impact: 'none: a further decommission waits' },
-  WaitingForNodes: { place: 'Rebalancing', impact: 'none: the change of pools waits' },
-  TargetFull: { place: 'Rebalancing', impact: 'the move waits until objects are deleted or a pool is added' },
-  TargetDegraded: { place: 'Rebalancing', impact: 'the move waits until the set has recovered' },
-  SourceUnavailable: { place: 'Rebalancing', impact: 'the move waits until the set has recovered' },
-  Stuck: { place: 'Rebalancing', impact: 'the move waits until all drives of the set answer, or the version is deleted' },
-  InsufficientCapacity: { place: 'Rebalancing', impact: 'the move does not begin' },
-  LastPool: { place: 'Rebalancing', impact: 'the decommission does not begin' },
+  WaitingForNodes: { place: 'Rebalancing', endedBy: 'waiting', impact: 'none: the change of pools waits' },
+  TargetFull: { place: 'Rebalancing', endedBy: 'change', impact: 'the move waits until objects are deleted or a pool is added' },
+  TargetDegraded: { place: 'Rebalancing', endedBy: 'recovery', impact: 'the move waits until the set has recovered' },
+  SourceUnavailable: { place: 'Rebalancing', endedBy: 'recovery', impact: 'the move waits until the set has recovered' },
+  Stuck: {
+    place: 'Rebalancing',
+    endedBy: 'change',
+    impact: 'the move waits until all drives of the set answer, or the version is deleted',
+  },
+  InsufficientCapacity: { place: 'Rebalancing', endedBy: 'change', impact: 'the move does not begin' },
+  LastPool: { place: 'Rebalancing', endedBy: 'change', impact: 'the decommission does not begin' },
   DecommissionQueued: { place: 'Rebalancing', impact: 'none: the decommission begins afterwards' },
-  UpgradeRequired: { place: 'Rebalancing', impact: 'pools change once all nodes are upgraded' },
+  UpgradeRequired: { place: 'Rebalancing', endedBy: 'change', impact: 'pools change once all nodes are upgraded' },
   RemotesUsable: { place: 'RemotesValid', impact: 'none' },
-  RemoteUnusable: { place: 'RemotesValid', impact: 'nodes keep the previous settings of that remote, or lack it; its allow rules apply' },
+  RemoteUnusable: {
+    place: 'RemotesValid',
+    endedBy: 'change',
+    impact: 'nodes keep the previous settings of that remote, or lack it; its allow rules apply',
+  },
   Guarded: { place: 'DrainProtected', impact: 'none' },
   GuardsDisabled: { place: 'DrainProtected', impact: 'drains can take erasure sets offline' },
-  GuardsMissing: { place: 'DrainProtected', impact: 'drains of the listed nodes are not blocked' },
-  GuardsRefused: { place: 'DrainProtected', impact: 'drains of the listed nodes are not blocked' },
+  GuardsMissing: { place: 'DrainProtected', endedBy: 'waiting', impact: 'drains of the listed nodes are not blocked' },
+  GuardsRefused: { place: 'DrainProtected', endedBy: 'administrator', impact: 'drains of the listed nodes are not blocked' },
   BudgetNotEnforced: { place: 'DrainProtected', impact: 'objects are lost if the platform removes nodes faster than they are backfilled' },
   PlatformAcknowledged: { place: 'DrainProtected', impact: 'none, if the platform is set up as its procedure requires' },
   SetsWouldLoseWrites: { place: 'Rollout', impact: 'none: the restart waits' },
   TooFewSpareShards: { place: 'Rollout', impact: 'none: the restart waits' },
   PreviousNotBack: { place: 'Rollout', impact: 'none: the restart waits' },
-  PodCannotReturn: { place: 'Rollout', impact: 'none: the pod keeps running, and other members restart' },
+  PodCannotReturn: { place: 'Rollout', endedBy: 'administrator', impact: 'none: the pod keeps running, and other members restart' },
   ViewsDisagree: { place: 'Rollout', impact: 'none: the restart waits' },
   LeaseTooOld: { place: 'Rollout', impact: 'none: the restart waits' },
   RolloutPaused: { place: 'Rollout', impact: 'none: the restart waits' },
-  WaitingForApproval: { place: 'Rollout', impact: 'none: the restart waits' },
+  WaitingForApproval: { place: 'Rollout', endedBy: 'administrator', impact: 'none: the restart waits' },
   NoPod: { place: 'Member', impact: 'the member is unavailable' },
   PodNotRunning: { place: 'Member', impact: 'the member is unavailable' },
   NotReady: { place: 'Member', impact: 'the member is unavailable or starting' },
@@ -155,10 +199,22 @@ const table = {
   RestartingPod: { place: 'Event', impact: 'one node is unavailable while it restarts' },
   PeerTlsChanged: { place: 'Event', impact: 'none' },
   S3TlsChanged: { place: 'Event', impact: 'if nodes require TLS, clients that use http:// are rejected' },
-  CertificateNotRequested: { place: 'Event', impact: 'no certificate is issued yet; the operator retries' },
-  ConsoleNotExposed: { place: 'Event', impact: 'the console lacks its Service or Ingress, or they are outdated; S3 is not affected' },
-  StorageNetworkNotExposed: { place: 'Event', impact: 'the Service `NAME-storage` is missing, or its endpoints are outdated' },
-  ConsoleOidcDisabled: { place: 'Event', impact: 'OIDC sign-in to the console is disabled until the Secret is valid; S3 is not affected' },
+  CertificateNotRequested: { place: 'Event', endedBy: 'administrator', impact: 'no certificate is issued yet; the operator retries' },
+  ConsoleNotExposed: {
+    place: 'Event',
+    endedBy: 'administrator',
+    impact: 'the console lacks its Service or Ingress, or they are outdated; S3 is not affected',
+  },
+  StorageNetworkNotExposed: {
+    place: 'Event',
+    endedBy: 'administrator',
+    impact: 'the Service `NAME-storage` is missing, or its endpoints are outdated',
+  },
+  ConsoleOidcDisabled: {
+    place: 'Event',
+    endedBy: 'change',
+    impact: 'OIDC sign-in to the console is disabled until the Secret is valid; S3 is not affected',
+  },
   RolloutDone: { place: 'Event', impact: 'none' },
   SetsChanged: { place: 'Event', impact: 'depends on the state of the erasure sets' },
   SecretsGenerated: { place: 'Event', impact: 'none' },
@@ -166,7 +222,7 @@ const table = {
   StatusNotWritten: { place: 'Event', impact: 'the status is outdated; the operator retries' },
   InForce: { place: 'Bucket, User', impact: 'none' },
   ResourceInvalid: { place: 'Bucket, User', impact: 'changes are not applied; the existing state is retained' },
-  ClusterNotFound: { place: 'Bucket, User', impact: 'changes wait until the cluster exists' },
+  ClusterNotFound: { place: 'Bucket, User', endedBy: 'waiting', impact: 'changes wait until the cluster exists' },
   ClusterNotReady: { place: 'Bucket, User', impact: 'changes wait until the cluster is ready' },
   NamespaceNotAllowed: { place: 'Bucket, User', impact: 'buckets are not modified; users have no access to any bucket' },
   NodesTooOld: { place: 'Bucket, User', impact: "changes wait until the cluster's spec.version is upgraded" },
@@ -174,16 +230,16 @@ const table = {
   RequestRefused: { place: 'Bucket, User', impact: 'changes are not applied; the existing state is retained' },
   NameTaken: { place: 'Bucket, User', impact: 'none: the existing bucket or user is not modified' },
   SettingRefused: { place: 'Bucket', impact: 'the rejected setting keeps its previous value; the others are applied' },
-  SettingHeld: { place: 'Bucket', impact: 'the setting keeps its previous value; the others are applied' },
+  SettingHeld: { place: 'Bucket', endedBy: 'waiting', impact: 'the setting keeps its previous value; the others are applied' },
   SettingRetained: { place: 'Bucket', impact: 'the setting stays in effect; the spec is applied' },
   BucketNotEmpty: { place: 'Bucket', impact: 'the bucket and the resource remain until the bucket is empty' },
   LinkSuspended: { place: 'Bucket', impact: 'nothing is uploaded or fetched; pending writes are retained' },
   Importing: { place: 'Bucket', impact: 'listings are slower, and may fail with 503' },
-  RemoteUnavailable: { place: 'Bucket', impact: 'the link is not made or changed; the operator retries' },
+  RemoteUnavailable: { place: 'Bucket', endedBy: 'waiting', impact: 'the link is not made or changed; the operator retries' },
   Unlinking: { place: 'Bucket', impact: 'none' },
   UnlinkRefused: { place: 'Bucket', impact: 'the bucket stays linked; the operator retries' },
   BucketStillLinked: { place: 'Bucket', impact: 'the bucket and the resource remain; deleting objects may delete them at the remote' },
-  BucketsMissing: { place: 'User', impact: 'the user lacks the listed buckets' },
+  BucketsMissing: { place: 'User', endedBy: 'waiting', impact: 'the user lacks the listed buckets' },
   PolicyRefused: { place: 'User', impact: 'a rejected policy grants nothing; if bucket grants are rejected, previous ones remain' },
   SecretTaken: { place: 'User', impact: 'no access key is created; the Secret is not modified' },
   BucketCreated: { place: 'Event', impact: 'none' },
@@ -204,3 +260,8 @@ const table = {
 export type Reason = keyof typeof table;
 
 export const reasons: Readonly<Record<Reason, Entry>> = table;
+
+/** `reason` may come from a status that another release wrote. */
+export function endedBy(reason: string | undefined): EndedBy | undefined {
+  return reasons[reason as Reason]?.endedBy;
+}

@@ -1,5 +1,5 @@
 /** Kubernetes Events for changes of the status, each recorded once when it happens. */
-import type { Reason } from '../api/reasons.ts';
+import { endedBy, type Reason } from '../api/reasons.ts';
 import type { ClusterStatus } from '../api/status.ts';
 import type { PlannedEvent } from './actions.ts';
 
@@ -30,18 +30,6 @@ function warnOfPlatform(before: ClusterStatus, after: ClusterStatus): PlannedEve
   return [{ type: 'Warning', reason: now.reason, message: now.message }];
 }
 
-/** Reasons of the condition Rebalancing that may need an administrator. */
-const REBALANCE_WARNINGS: readonly string[] = [
-  'LayoutImpossible',
-  'InsufficientCapacity',
-  'LastPool',
-  'UpgradeRequired',
-  'TargetFull',
-  'TargetDegraded',
-  'SourceUnavailable',
-  'Stuck',
-] satisfies readonly Reason[];
-
 function comparePools(before: ClusterStatus, after: ClusterStatus): PlannedEvent[] {
   if (before.pools === undefined) return [];
   const changed = (after.pools ?? []).filter(({ name, state }) => before.pools?.find((pool) => pool.name === name)?.state !== state);
@@ -49,7 +37,10 @@ function comparePools(before: ClusterStatus, after: ClusterStatus): PlannedEvent
     ({ name, state }): PlannedEvent => ({ type: 'Normal', reason: 'PoolChanged', message: `pool ${name} is ${state}` }),
   );
   const [was, now] = [before, after].map(({ conditions }) => conditions?.find(({ type }) => type === 'Rebalancing'));
-  if (now === undefined || now.reason === was?.reason || !REBALANCE_WARNINGS.includes(now.reason)) return events;
+  if (now === undefined || now.reason === was?.reason) return events;
+  const mayNeedAdministrator = endedBy(now.reason) === 'change' || endedBy(now.reason) === 'recovery';
+  // The condition NodesEligible has a Warning of its own.
+  if (!mayNeedAdministrator || now.reason === 'NodesNotEligible') return events;
   return [...events, { type: 'Warning', reason: now.reason as Reason, message: now.message }];
 }
 

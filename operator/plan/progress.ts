@@ -4,7 +4,7 @@
  */
 import { formatTimestamp } from '../../node/text/time.ts';
 import type { ClusterSpec } from '../api/cluster.ts';
-import type { ConditionType, Reason } from '../api/reasons.ts';
+import { type ConditionType, endedBy, type Reason } from '../api/reasons.ts';
 import type { ClusterStatus, RolloutStatus } from '../api/status.ts';
 import { type Finding, type Findings, no, yes } from './conditions.ts';
 import { describeStates } from './health/member-names.ts';
@@ -34,48 +34,6 @@ export type Progress = {
   readonly waiting?: NonNullable<ClusterStatus['waiting']>;
 };
 
-/** Nothing that the operator is doing will end these. */
-const REFUSALS: readonly string[] = [
-  'WaitingForApproval',
-  'LayoutCannotSpareNode',
-  'PodCannotReturn',
-  'GuardsRefused',
-  'CertificateNotRequested',
-  'ConsoleNotExposed',
-  'StorageNetworkNotExposed',
-] satisfies readonly Reason[];
-
-/** These need an administrator too, unless a change in progress ends them, as an upgrade or a new pool can. The gravest first. */
-const LASTING: readonly Reason[] = [
-  'ObjectsUnrecoverable',
-  'SetsFull',
-  'NodeGone',
-  'ReplacementInvalid',
-  'ReplacementStalled',
-  'NoEligibleSpare',
-  'TooManyNodesDown',
-  'LayoutImpossible',
-  'InsufficientCapacity',
-  'LastPool',
-  'UpgradeRequired',
-  'TargetFull',
-  'Stuck',
-  'RemoteUnusable',
-  'ConsoleOidcDisabled',
-  'ConfigNotUnderstood',
-];
-
-/** These usually end automatically, but the operator cannot know. */
-const AWAITED: readonly Reason[] = [
-  'ConfigPending',
-  'CertificateRequested',
-  'WaitingForNodes',
-  'ReplacementUnsafe',
-  'GuardsMissing',
-  'ApiUnavailable',
-  'NodesStarting',
-];
-
 export function assessProgress(input: ProgressInput, parts: Parts): Progress {
   const { findings, spec } = input;
   const blocker = findings.Stalled ?? findBlocker(findings);
@@ -90,10 +48,7 @@ export function assessProgress(input: ProgressInput, parts: Parts): Progress {
   if (refusal !== undefined) return stalled(refusal);
   const work = findWork(input, { parts, all });
   if (work !== undefined) return awaitWork(work, input, parts);
-  const isMoving = parts.Rebalancing.reason === 'Moving';
-  const lasting = LASTING.flatMap((wanted) => all.filter(({ reason }) => reason === wanted)).find(
-    ({ reason }) => reason !== 'SetsFull' || !isMoving,
-  );
+  const lasting = findLasting(input, parts);
   return lasting === undefined ? settled(no('UpToDate')) : stalled(lasting);
 }
 
@@ -112,7 +67,7 @@ function findBlocker({ SpecValid, CredentialsValid, CertificatesValid, ConfigApp
 
 function findRefusal({ rollout, findings, members, unmet, cluster }: ProgressInput, parts: Parts): Finding | undefined {
   const held = rollout?.blockedReason ?? '';
-  if (findings.Reconciling?.reason === 'RollingRestart' && REFUSALS.includes(held))
+  if (findings.Reconciling?.reason === 'RollingRestart' && endedBy(held) === 'administrator')
     return held === 'LayoutCannotSpareNode' ? parts.UpgradeSafe : no(held as Reason, findings.Reconciling.message);
   // In the first pass of a generation, Kubernetes has refused only the previous template.
   const isSeen = cluster.status.observedGeneration === cluster.generation;
@@ -122,13 +77,21 @@ function findRefusal({ rollout, findings, members, unmet, cluster }: ProgressInp
   if (isSeen && refused.length > 0) return no('PodRefused', describeStates(refused.map(describeMember)));
   // Procedures wait for Reconciling to end, so these must not hide a rollout or a change of TLS that goes on.
   if (findings.Reconciling !== undefined) return undefined;
-  return [parts.DrainProtected, ...unmet].find(({ reason }) => REFUSALS.includes(reason));
+  return [parts.DrainProtected, ...unmet].find(({ reason }) => endedBy(reason) === 'administrator');
+}
+
+/** The gravest problem that is left once no change is in progress. A move can still make room in a full set. */
+function findLasting({ unmet }: ProgressInput, parts: Parts): Finding | undefined {
+  const { Degraded, Ready, MembershipStable, Rebalancing, RemotesValid, ConfigApplied } = parts;
+  return [Degraded, Ready, MembershipStable, Rebalancing, RemotesValid, ...unmet, ConfigApplied].find(
+    ({ reason }) => endedBy(reason) === 'change' && (reason !== 'SetsFull' || Rebalancing.reason !== 'Moving'),
+  );
 }
 
 function findWork(input: ProgressInput, { parts, all }: { readonly parts: Parts; readonly all: readonly Finding[] }): Finding | undefined {
   if (input.findings.Reconciling !== undefined) return input.findings.Reconciling;
   if (parts.NodesEligible.status === false) return yes('NodesNotEligible', parts.NodesEligible.message);
-  const awaited = all.find(({ reason }) => AWAITED.includes(reason));
+  const awaited = all.find(({ reason }) => endedBy(reason) === 'waiting');
   if (!input.bootstrapped && !['ConfigPending', 'CertificateRequested'].includes(awaited?.reason ?? '')) {
     const starting = input.members.map(describeMember).filter((member) => member.state !== 'Serving');
     return yes('Progressing', starting.length === 0 ? 'waiting for every set to become Healthy' : describeStates(starting));

@@ -1,6 +1,6 @@
 /** Writes the outcome of a pass to the status of a bucket or user, if it changed, and records its Events. */
 import type { KubernetesObject } from '@kubernetes/client-node';
-import type { Reason } from '../api/reasons.ts';
+import { endedBy } from '../api/reasons.ts';
 import type { Condition } from '../api/status.ts';
 import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -15,8 +15,7 @@ const STEADY_MS = 300_000;
 /** Retry delay while a dependency is missing. */
 const WAITING_MS = 5_000;
 
-/** What these wait for may come with the same commit, or never. */
-const AWAITED: readonly Reason[] = ['ClusterNotFound', 'BucketsMissing', 'SettingHeld', 'RemoteUnavailable'];
+/** What a resource waits for may come with the same commit, or never. */
 const DEADLINE_MS = 900_000;
 
 export type TenantStatus = { readonly observedGeneration?: number | undefined; readonly conditions?: readonly Condition[] | undefined };
@@ -46,14 +45,15 @@ export async function reportOutcome<Status extends TenantStatus>(
   const { ready, stalledFor: reason = ready.reason } = outcome;
   const from = { previous: previous.conditions ?? [], generation, nowMs: nowMs() };
   const [was, wasStalled] = ['Ready', 'Stalled'].map((wanted) => from.previous.find(({ type }) => type === wanted));
-  const isWaiting = AWAITED.includes(ready.reason) && was?.reason === ready.reason && was.observedGeneration === generation;
+  const isAwaited = endedBy(ready.reason) === 'waiting';
+  const isWaiting = isAwaited && was?.reason === ready.reason && was.observedGeneration === generation;
   const isStalled = outcome.isStalled === true || (isWaiting && from.nowMs - Date.parse(was.lastTransitionTime) > DEADLINE_MS);
   for (const event of outcome.events ?? []) record(about, event);
   if (isStalled && (wasStalled?.reason !== reason || wasStalled.observedGeneration !== generation))
     record(about, { type: 'Warning', reason, message: ready.message });
   const stalled: Finding = isStalled ? { ...ready, reason, status: true } : no('NotStalled');
   // The deadline counts from this transition, so a new wait must not inherit the time of an earlier failure.
-  const beginsToWait = AWAITED.includes(ready.reason) && !isWaiting;
+  const beginsToWait = isAwaited && !isWaiting;
   const conditions = [
     writeCondition('Ready', ready, beginsToWait ? { ...from, previous: [] } : from),
     writeCondition('Stalled', stalled, from),

@@ -3,7 +3,7 @@
  * back and renders them, so no node ever sees an epoch that was not recorded.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { Reason } from '../../api/reasons.ts';
+import { endedBy, type Reason } from '../../api/reasons.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { listMembers } from '../health/member-names.ts';
@@ -14,8 +14,7 @@ import { chooseRdma } from '../members/rdma.ts';
 import { decidePools, type Hold, type PoolsDecision } from './decide-pools.ts';
 import { describePools, describeRebalance, isChanging, withRoundedUsage } from './states.ts';
 
-/** Holds that last until an administrator acts. */
-const LASTING: readonly Reason[] = ['NodesNotEligible', 'LayoutImpossible', 'InsufficientCapacity', 'LastPool', 'UpgradeRequired'];
+const isLasting = ({ reason }: Hold): boolean => endedBy(reason) === 'change';
 
 /** `resource` has all pools of the spec. Without `mayChange`, the step only reports. */
 export function changePools(
@@ -46,8 +45,7 @@ export function changePools(
   if (shortage !== undefined) findings.NodesEligible = no(shortage.reason, shortage.message);
   status.candidates = decision.rejected.map((candidate) => ({ ...candidate, reason: candidate.reason.slice(0, 1024) }));
   if (decision.hasChanged) record(draft, { resource, decision });
-  else if (layout.moves === undefined && holds.every(({ reason }) => !LASTING.includes(reason)))
-    draft.requeueAfterMs = Math.min(draft.requeueAfterMs, BUSY_MS);
+  else if (layout.moves === undefined && !holds.some(isLasting)) draft.requeueAfterMs = Math.min(draft.requeueAfterMs, BUSY_MS);
 }
 
 function record(draft: Draft, { resource, decision }: { readonly resource: OpenLakeCluster; readonly decision: PoolsDecision }): void {
@@ -82,7 +80,7 @@ function describeProgress({ status }: Draft, { holds, isBusy }: { readonly holds
       : [`pool ${name} is ${state}${message === undefined ? '' : `: ${message}`}`],
   );
   const message = [...(rebalance?.message === undefined ? [] : [rebalance.message]), ...lines].join('; ');
-  const hold = holds.find(({ reason }) => LASTING.includes(reason)) ?? holds[0];
+  const hold = holds.find(isLasting) ?? holds[0];
   const state = rebalance?.state as Reason | undefined;
   const reason = state !== undefined && state !== 'Purging' ? state : (hold?.reason ?? state);
   return reason === undefined && !isBusy ? no('Balanced') : yes(reason ?? 'WaitingForNodes', message);
