@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import { readLink } from '../client/link-requests.ts';
+import { releaseRequest } from '../client/managed-settings.ts';
 import { targetOf } from '../text/link-options.ts';
 import { readInteger } from '../text/number.ts';
 import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from '../text/option-values.ts';
@@ -26,7 +27,8 @@ Creates and resizes cache buckets, which keep one copy of each object and evict 
   --etag ALGORITHM   set the ETag algorithm of new objects: md5, or crc64, which takes less CPU. Existing objects keep theirs.
                      default is md5, but lets an upload ask for crc64, as direct uploads do
   --namespace NS     let resources in this Kubernetes namespace manage the bucket; '' for none. A bucket that leaves a
-                     namespace loses its policy and ACL, and the users of that namespace lose their permissions on it`;
+                     namespace loses its policy and ACL, and the users of that namespace lose their permissions on it
+  --release          allow changes to the settings that an OpenLakeBucket manages, until the operator's next pass reverts them`;
 
 const ETAG_QUERY = 'etagConfiguration';
 
@@ -122,6 +124,7 @@ type Invocation = {
   readonly etag: string | undefined;
   /** Empty: none any more. */
   readonly namespace: string | undefined;
+  readonly releases: boolean;
   readonly json: boolean;
 };
 
@@ -153,6 +156,7 @@ function parseArguments(words: readonly string[]): Invocation {
       'no-quota': { type: 'boolean', default: false },
       etag: { type: 'string' },
       namespace: { type: 'string' },
+      release: { type: 'boolean', default: false },
       ...ENDPOINT_OPTIONS,
     },
   });
@@ -164,6 +168,7 @@ function parseArguments(words: readonly string[]): Invocation {
   if (name === undefined && etag !== undefined) throw new Error('--etag requires a bucket name');
   if (etag !== undefined && !/^(?:md5|crc64|default)$/i.test(etag)) throw new Error(`--etag is '${etag}': expected md5, crc64 or default`);
   if (name === undefined && namespace !== undefined) throw new Error('--namespace requires a bucket name');
+  if (name === undefined && values.release) throw new Error('--release requires a bucket name');
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
   if (sets && removes) throw new Error('--no-quota cannot be combined with --max-bytes or --max-objects');
@@ -180,6 +185,7 @@ function parseArguments(words: readonly string[]): Invocation {
     cache,
     etag: etag?.toUpperCase(),
     namespace,
+    releases: values.release,
     json: values.json,
   };
 }
@@ -200,7 +206,15 @@ async function changeQuota(access: S3Access, name: string, change: Invocation['q
   await write(access, name, { query: 'quota', body: limits === '' ? '' : `<QuotaConfiguration>${limits}</QuotaConfiguration>` });
 }
 
-async function run({ access, name, quota, cache, etag, namespace, json }: Invocation): Promise<string> {
+async function release(access: S3Access, name: string): Promise<void> {
+  await send(access, releaseRequest(name)).catch((error: unknown) => {
+    // Older nodes refuse no change.
+    if (errorResponseOf(error)?.code !== 'MalformedXML') throw error;
+  });
+}
+
+async function run({ access, name, quota, cache, etag, namespace, releases, json }: Invocation): Promise<string> {
+  if (name !== undefined && releases) await release(access, name);
   if (name !== undefined && cache !== undefined)
     await changeCache(access, { name, head: await send(access, { method: 'HEAD', path: `/${name}` }) }, cache);
   if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(access, name, quota);

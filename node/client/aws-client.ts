@@ -22,12 +22,20 @@ export class AwsError extends Error {
   readonly status: number;
   /** Such as NoSuchBucket. The status, if the response has no error document. */
   readonly code: string;
+  /** An extension of the error document (error-reasons.ts). */
+  readonly reason: string | undefined;
 
-  constructor(response: { readonly status: number; readonly code: string; readonly message: string }) {
+  constructor(response: {
+    readonly status: number;
+    readonly code: string;
+    readonly message: string;
+    readonly reason?: string | undefined;
+  }) {
     super(response.message);
     this.name = 'AwsError';
     this.status = response.status;
     this.code = response.code;
+    this.reason = response.reason;
   }
 }
 
@@ -50,9 +58,9 @@ export async function sendSigned(
 function decodeError({ status, body }: HttpResponse): AwsError {
   try {
     const error = parseResponse(body);
-    const [code, message = '', detail] = ['Code', 'Message', 'Detail'].map((name) => error.texts(name)[0]);
+    const [code, message = '', detail, reason] = ['Code', 'Message', 'Detail', 'Reason'].map((name) => error.texts(name)[0]);
     if (code !== undefined)
-      return new AwsError({ status, code, message: `${code}: ${message}${detail === undefined ? '' : ` (${detail})`}` });
+      return new AwsError({ status, code, reason, message: `${code}: ${message}${detail === undefined ? '' : ` (${detail})`}` });
   } catch {
     // A proxy's error page need not be XML.
   }

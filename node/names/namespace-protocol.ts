@@ -1,4 +1,4 @@
-/** The tags, query parameters and messages by which the operator and the nodes identify what belongs to a Kubernetes namespace. */
+/** The tags and query parameters by which the operator and the nodes identify what belongs to a Kubernetes namespace. */
 
 /** The tag of a user whom an OpenLakeUser made. Its value is the namespace. */
 export const NAMESPACE_TAG = 'openlake.dev/namespace';
@@ -11,13 +11,12 @@ export const LOCKOUT_POLICY: string = `${RESOURCE_POLICY_PREFIX}closed`;
 
 /** Query parameter: the root user makes this request on behalf of the namespace that it names. Older nodes ignore it. */
 export const ON_BEHALF_OF = 'x-openlake-namespace';
-/** A second query parameter: the settings that the namespace's resource has applied before, separated by dots. */
+/** Query parameter that marks a change as the operator's: the settings that the resource has applied before, separated by dots. */
 export const APPLIED_SETTINGS = 'x-openlake-applied';
 /** Query parameter of PutBucketPolicy: a deleted principal stays valid if the bucket's current policy names it. Older nodes ignore it. */
 export const KEEP_DELETED_PRINCIPALS = 'x-openlake-keep-deleted-principals';
-
-/** The refusal of a change that would lift a restriction begins with this. */
-export const SET_BY_ADMINISTRATOR = 'An administrator has set the';
+/** Query parameter of PutBucketNamespace: the body has the settings that a resource manages, and the namespace stays. */
+export const MANAGED_SETTINGS = 'x-openlake-managed';
 
 /** The bucket, and all objects in it. */
 export function bucketArns(bucket: string): readonly string[] {

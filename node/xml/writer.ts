@@ -58,7 +58,8 @@ export function buildPostResponse(stored: { readonly location: string; readonly 
   return buildDocument('PostResponse', { Location: stored.location, Bucket: stored.bucket, Key: { '#elements': key }, ETag: '"{etag}"' });
 }
 
-function renderElement(name: string, value: XmlValue): string {
+/** `<name>...</name>`, without a declaration. */
+export function renderElement(name: string, value: XmlValue): string {
   if (value === undefined) return '';
   if (isList(value)) return value.map((one) => renderElement(name, one)).join('');
   if (typeof value !== 'object') return `<${name}>${escapeText(String(value))}</${name}>`;

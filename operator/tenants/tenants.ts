@@ -18,6 +18,7 @@ import { type Change, type Informer, startInformer } from '../kube/informer.ts';
 import { createQueue, type WorkResult } from '../kube/queue.ts';
 import { type Resource, resources } from '../kube/resources.ts';
 import { type BucketContext, bucketKind, bucketNameOf } from './bucket/bucket.ts';
+import { releaseManaged } from './bucket/managed-settings.ts';
 import { activeFields } from './bucket/omitted-settings.ts';
 import { reachCluster } from './find-cluster.ts';
 import { namesUser, policyText } from './policy-text.ts';
@@ -110,10 +111,12 @@ export function startTenants(options: TenantOptions): Tenants {
     [...users.values()]
       .flatMap((informer) => informer.list().filter(isAboutToExist))
       .some((user) => namesUser(policyText(spec.policy), userNameOf(placeOf(user))));
+  const record: BucketContext['record'] = ({ namespace, name, uid }, event) =>
+    options.record({ apiVersion: resources.buckets.apiVersion, kind: resources.buckets.kind, metadata: { namespace, name, uid } }, event);
   const bucketPass: PassOf<BucketSpec, BucketStatus> = {
     resource: resources.buckets,
     schema: BucketSchema,
-    kind: bucketKind({ findRival, revokeGrants, awaitsUser, nowMs: options.nowMs }),
+    kind: bucketKind({ findRival, revokeGrants, awaitsUser, record, nowMs: options.nowMs }),
   };
   const findBucket = (namespace: string, name: string): { readonly name: string; readonly spec: BucketSpec } | undefined => {
     const found = buckets.get(namespace)?.get(name);
@@ -165,7 +168,7 @@ export function startTenants(options: TenantOptions): Tenants {
         onError,
         onChange: (change) => {
           if (change.after !== undefined && !isLinkReport(change)) add(resources.buckets, change.after);
-          if (change.after === undefined && change.before !== undefined && isWorking) reportRetained(change.before, options);
+          if (change.after === undefined && change.before !== undefined && isWorking) retain(change.before, options);
           if (change.before !== undefined && isLive(change.before) && !isLive(change.after)) addRivals(change.before);
           // Users may name it.
           if (affectsUsers(change)) addUsers(namespace);
@@ -234,15 +237,21 @@ export function startTenants(options: TenantOptions): Tenants {
   };
 }
 
-/** A pruned resource leaves no status that could say what its bucket goes on doing. */
-function reportRetained(bucket: RawBucket, { record }: TenantOptions): void {
+/** A pruned resource gets no further pass, and leaves no status that could say what its bucket goes on doing. */
+function retain(bucket: RawBucket, options: TenantOptions): void {
   const { spec, status } = bucket;
+  const place = placeOf(bucket);
+  const lookup = reachCluster({ ...place, clusterRef: spec.clusterRef }, options);
+  if (lookup.kind === 'found')
+    releaseManaged({ bucket: place, name: bucketNameOf({ ...place, spec }), storage: lookup.cluster.storage }).catch((error: unknown) =>
+      options.onError(`${place.namespace}/${place.name}`, error),
+    );
   const fields = status?.bucketName === undefined || spec.deletionPolicy === 'Delete' ? [] : activeFields(spec, status);
   if (fields.length === 0) return;
   const remedy = 'apply the resource without them and with spec.omittedSettings: Remove, and then delete it';
   const message = `bucket ${status?.bucketName} is retained with these settings in effect: ${fields.join(', ')}. To remove them, ${remedy}`;
   const { apiVersion, kind } = resources.buckets;
-  record({ ...bucket, apiVersion, kind }, { type: 'Warning', reason: 'BucketRetained', message });
+  options.record({ ...bucket, apiVersion, kind }, { type: 'Warning', reason: 'BucketRetained', message });
 }
 
 /** A cluster that is not ready is swept when it becomes ready. While a set is down, the sweep deactivates keys, and then fails. */

@@ -1,5 +1,6 @@
 /** Links a bucket if the request satisfies the rules besides its own permission. The data plane checks the bucket's state and the remote. */
 
+import { HAS_OLDER_NODES, reasonElement } from '../../client/error-reasons.ts';
 import { splitEndpoint } from '../../config/check.ts';
 import { endpointOf, type RemoteConfig } from '../../config/remotes.ts';
 import { checkLink } from '../../remote/check-link.ts';
@@ -10,6 +11,9 @@ import type { BucketRequest } from '../operation.ts';
 import type { ClusterNetwork, S3Service } from '../service.ts';
 import { firstDenial, s3Arn } from './authorization.ts';
 import type { Target } from './link-claims.ts';
+
+/** The cluster version that added linked buckets. The data plane checks it too, but its error has no Reason. */
+const LINKS_VERSION = 4;
 
 /** A link acts on every object on the caller's behalf, so the caller needs these actions on all of them. Throws AccessDenied. */
 export function requireObjectActions({ bucket, principal, terms }: BucketRequest, actions: readonly string[]): void {
@@ -34,6 +38,8 @@ export async function linkIfAdmitted(
   requireObjectActions(request, [...(uploads(link) ? ['s3:GetObject'] : []), ...(imports(link) || isForced ? ['s3:PutObject'] : [])]);
   if (network !== undefined && isOwnEndpoint(new URL(endpointOf(checked.remote)), network))
     throw new S3Error('InvalidArgument', `The remote ${link.remote} is this cluster, expected another S3 service.`);
+  if ((await primitives.clusterVersion()) < LINKS_VERSION)
+    throw new S3Error('ServiceUnavailable', HAS_OLDER_NODES, reasonElement('OlderNodes'));
 
   const overlaps = (other: Target): boolean => shareKeys(link, other, remotes);
   const checkLinks = async (): Promise<void> => {

@@ -1,24 +1,29 @@
 /**
- * Keeps a Kubernetes namespace from lifting what an administrator has set on its bucket (docs/internals/decisions/0039).
+ * Keeps a Kubernetes namespace from lifting what an administrator has set on its bucket (docs/internals/decisions/0039), and everyone from
+ * making a change that the operator would undo.
  *
  * The operator writes a namespace's bucket policy with the root user's credentials, so that policy can allow anything. The check is therefore
  * made where operations write: they get primitives that refuse the change.
  */
 
+import { reasonElement, SET_BY_ADMINISTRATOR } from '../../client/error-reasons.ts';
 import { isAllowed } from '../../engine/access.ts';
+import type { RawCache } from '../../engine/addon.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
-import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../names/namespace-protocol.ts';
+import { APPLIED_SETTINGS, ON_BEHALF_OF } from '../../names/namespace-protocol.ts';
 import { escapedLines } from '../../text/lines.ts';
 import { type Link, optionsOf, withStoredGuard } from '../../text/link-options.ts';
 import { s3Arn } from '../access/authorization.ts';
 import { S3Error } from '../errors.ts';
+import { findCache } from '../settings/cache.ts';
 import { ENCRYPTION_SETTING } from '../settings/encryption.ts';
 import { LOGGING_SETTING } from '../settings/logging.ts';
 import { LOCK_ENABLED, LOCK_SETTING } from '../settings/object-lock.ts';
 import { ACCESS_SETTING, parseAccess } from '../settings/ownership.ts';
 import { PUBLIC_ACCESS_SETTING } from '../settings/public-access-block.ts';
 import { writeIfUnchanged } from '../settings/setting.ts';
+import { type Change, FIELDS, readManaged, refusalOf } from './managed-settings.ts';
 import {
   ATTEMPTS,
   type Author,
@@ -33,6 +38,7 @@ import {
 const VERSIONING = 'versioning';
 /** Not a stored setting either: the link is part of the bucket's record. */
 const LINK = 'remote';
+const CACHE = 'cache';
 type Protection = { readonly title: string; readonly restricts: (text: string) => boolean };
 const always = (): boolean => true;
 
@@ -59,7 +65,7 @@ type Caller = {
   readonly applied: readonly string[];
 };
 
-/** The primitives for a request. Those that would lift a restriction of an administrator throw AccessDenied. */
+/** The primitives for a request. Those that would lift a restriction of an administrator, or that the operator would undo, throw. */
 export function protectSettings(request: ControlRequest, primitives: Primitives): Primitives {
   const { bucket, key, method, principal, query } = request;
   if (bucket === undefined || key !== undefined || (method !== 'PUT' && method !== 'DELETE') || query.has('namespace')) return primitives;
@@ -73,7 +79,12 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
     if (onBehalfOf === undefined || onBehalfOf === namespace) return namespace !== undefined;
     throw new S3Error('AccessDenied', `The bucket does not belong to the namespace ${onBehalfOf}.`);
   };
+  const isOperator = principal === 'root' && (onBehalfOf !== undefined || query.has(APPLIED_SETTINGS));
+  const admitLasting = async (setting: string, to: string | undefined, field = FIELDS.get(setting)): Promise<void> => {
+    if (!isOperator && field !== undefined) await refuseIfUndone({ ...caller, isAdministrator }, { setting, field, to });
+  };
   const change = async (setting: string, text: string | undefined, write: () => Promise<void>): Promise<void> => {
+    if (setting !== LINK) await admitLasting(setting, text);
     if (isAdministrator) {
       const isRestriction = restricts(setting, text) && (await hasNamespace());
       return await (isRestriction ? writeAsAdministrator(bucket, primitives, { setting, write }) : write());
@@ -92,11 +103,13 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
       change(setting, text, () => primitives.writeBucketSettings(name, setting, text, ...rest)),
     writeVersioning: (name, status) => change(VERSIONING, status, () => primitives.writeVersioning(name, status)),
     writeObjectLock: (name, text) => change(LOCK_SETTING, text, () => primitives.writeObjectLock(name, text)),
-    resizeCache: (name, limits) => change('cache', undefined, () => primitives.resizeCache(name, limits)),
+    resizeCache: (name, limits) => change(CACHE, cacheText(limits), () => primitives.resizeCache(name, limits)),
     linkBucket: async (name, link, options) => {
       const write = (): Promise<void> => primitives.linkBucket(name, link, options);
       const stored = (await primitives.readLinks(name))[0]?.link;
       const text = linkText(withStoredGuard(link, stored));
+      const changesOnlyGuard = stored !== undefined && linkText({ ...link, guardsFetched: stored.guardsFetched }) === linkText(stored);
+      await admitLasting(LINK, text, changesOnlyGuard ? `${LINK}.guard` : LINK);
       if (!options.isForced) return await change(LINK, text, write);
       // Force with the same options is a remedy, which leaves the link to its author. For a namespace it counts as a change.
       if (isAdministrator && stored !== undefined && linkText(stored) === text) return await write();
@@ -104,6 +117,7 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
     },
     // Only an unlink is a DELETE. Each of its steps is checked, as a token does not prove who began the operation.
     linkStep: async (name, step) => {
+      await admitLasting(LINK, undefined);
       if (!isAdministrator && (await hasNamespace())) await admitChange(caller, LINK, undefined);
       return await primitives.linkStep(name, step);
     },
@@ -112,6 +126,23 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
       return await primitives.deleteBucket(name);
     },
   };
+}
+
+/** Throws InvalidBucketState. */
+async function refuseIfUndone(caller: Caller & { readonly isAdministrator: boolean }, change: Omit<Change, 'from'>): Promise<void> {
+  const { bucket, primitives, isAdministrator } = caller;
+  const { setting, to } = change;
+  const managed = await readManaged(bucket, primitives);
+  if (managed === undefined) return;
+  const from = await readSetting(caller, setting);
+  const isRestricted = restricts(setting, from) && authorOf(caller, await readAuthors(bucket, primitives), setting) === 'administrator';
+  // A change of the resource would not help, so `admitChange` refuses it.
+  if (isRestricted && !isAdministrator) return;
+  // An administrator sets or lifts a restriction on a tenant. A policy without a Deny is more than that.
+  const lifts = isRestricted && (setting !== 'policy' || to === undefined);
+  if (isAdministrator && !managed.isAdministrator && (restricts(setting, to) || lifts)) return;
+  const refusal = refusalOf(bucket, managed, { ...change, from });
+  if (refusal !== undefined) throw refusal;
 }
 
 /** Checks again after each concurrent change, such as the operator's write of the same setting. */
@@ -166,10 +197,7 @@ async function admitChange(caller: Caller, setting: string, text: string | undef
     // Versioning is the exception: `changeVersioning` needs the claim to notice an administrator's write.
     const claims = restricts(setting, text) || setting === VERSIONING;
     if (author === 'namespace' || text === current) return new Map(claims ? [[setting, author]] : []);
-    throw new S3Error(
-      'AccessDenied',
-      `${SET_BY_ADMINISTRATOR} ${protection.title} of this bucket, so only an administrator can change it.`,
-    );
+    throw setByAdministrator(protection.title, 'change it');
   });
 }
 
@@ -178,8 +206,13 @@ async function admitDeletion(caller: Caller): Promise<void> {
   const authors = await readAuthors(caller.bucket, caller.primitives);
   for (const [setting, { title }] of PROTECTED) {
     if (authorOf(caller, authors, setting) === 'namespace' || !restricts(setting, await readSetting(caller, setting))) continue;
-    throw new S3Error('AccessDenied', `${SET_BY_ADMINISTRATOR} ${title} of this bucket, so only an administrator can delete the bucket.`);
+    throw setByAdministrator(title, 'delete the bucket');
   }
+}
+
+function setByAdministrator(title: string, action: string): S3Error {
+  const message = `${SET_BY_ADMINISTRATOR} ${title} of this bucket, so only an administrator can ${action}.`;
+  return new S3Error('AccessDenied', message, reasonElement('SetByAdministrator'));
 }
 
 function authorOf({ applied }: Caller, authors: Authors, setting: string): Author {
@@ -192,10 +225,12 @@ function restricts(setting: string, text: string | undefined): boolean {
 
 async function readSetting({ bucket, primitives }: Caller, setting: string): Promise<string | undefined> {
   if (setting === LINK) return (await primitives.readLinks(bucket)).map(({ link }) => linkText(link))[0];
+  if (setting === CACHE) return cacheText((await findCache(bucket, primitives))?.limits);
   return setting === VERSIONING ? await primitives.readVersioning(bucket) : (await primitives.readBucketSettings(bucket, setting))?.text;
 }
 
 const linkText = (link: Link): string => JSON.stringify(optionsOf(link));
+const cacheText = (limits: RawCache | undefined): string | undefined => limits && `${limits.maxBytes} ${limits.maxAgeSeconds}`;
 
 function hasDeny(setting: string): boolean {
   const source = escapedLines.value(setting, 'source') ?? '{}';

@@ -3,7 +3,9 @@
  * extension of S3, and only the root user may call them, whatever a policy allows.
  */
 import type { RawCache } from '../../engine/addon.ts';
+import { MANAGED_SETTINGS } from '../../names/namespace-protocol.ts';
 import { invalidArgument, S3Error } from '../errors.ts';
+import { writeManaged } from '../namespace/managed-settings.ts';
 import { moveBucket } from '../namespace/move-bucket.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
 import { afterCreation, makeBucket } from '../operations/create-bucket.ts';
@@ -26,9 +28,13 @@ export const namespace = bucketSetting('namespace', {
   PUT: {
     name: 'PutBucketNamespace',
     action: undefined,
-    handler: async ({ bucket, body, principal }, service) => {
+    handler: async ({ bucket, body, principal, query }, service) => {
       requireRoot(principal);
       const { primitives } = service;
+      if (query.has(MANAGED_SETTINGS)) {
+        await writeManaged(bucket, primitives, body);
+        return emptyReply(200);
+      }
       const { name, isNew, cache } = readNamespace(body);
       // One request does both, which makes it unlikely that a failure leaves a bucket without its namespace.
       if (isNew && !(await makeBucket(bucket, primitives, { creator: `namespace ${name}`, cache }))) {

@@ -2,14 +2,16 @@
  * Reconciles the settings of a bucket with its resource.
  *
  * The cluster normalizes a setting, so the desired and the stored document cannot be compared directly. Instead, the status keeps a hash of
- * both as of the last write: if the hash is unchanged, there is nothing to do.
+ * both as of the last write: if the hash is unchanged, there is nothing to do. A hash of the stored document alone follows, which shows
+ * whether it is still the resource's after the spec has changed.
  */
 
 import { AwsError } from '../../../node/client/aws-client.ts';
+import { hasReason } from '../../../node/client/error-reasons.ts';
 import { KEEP_DELETED_PRINCIPALS } from '../../../node/names/namespace-protocol.ts';
 import { hashOf } from '../../desired/hash.ts';
 import type { StorageClient } from '../storage-client.ts';
-import type { WantedSetting } from './wanted-settings.ts';
+import { isEmpty, type WantedSetting } from './wanted-settings.ts';
 
 const DELETED_PRINCIPAL = 'The rest of the policy is in effect: restore the deleted principal, or remove it from the policy.';
 /** Records that the resource applied such a policy. It equals no hash, so the policy is written again. */
@@ -22,7 +24,8 @@ export type AppliedSettings = {
   readonly marks: Hashes;
   /** Fields that had drifted. */
   readonly restored: readonly string[];
-  readonly refused: readonly { readonly field: string; readonly message: string }[];
+  /** `isRestricted`: by an administrator. */
+  readonly refused: readonly { readonly field: string; readonly message: string; readonly isRestricted?: boolean }[];
   /** Changes that were not sent. */
   readonly held: AppliedSettings['refused'];
 };
@@ -30,24 +33,27 @@ export type AppliedSettings = {
 /** Why a changed setting must not be written yet, if so. `found` is the stored document. */
 export type Hold = (setting: WantedSetting, found: string) => Promise<string | undefined>;
 
+type Bucket = {
+  readonly name: string;
+  readonly wanted: readonly WantedSetting[];
+  readonly marks: Hashes;
+  /** For the removal of a setting that the resource never applied. Called at once, because the rest of the pass may fail. */
+  readonly onForeignRemoval?: ((field: string) => void) | undefined;
+};
+
 /** A rejected setting does not prevent the others from being written. */
-export async function applySettings(
-  storage: StorageClient,
-  bucket: { readonly name: string; readonly wanted: readonly WantedSetting[]; readonly marks: Hashes },
-  hold?: Hold,
-): Promise<AppliedSettings> {
+export async function applySettings(storage: StorageClient, bucket: Bucket, hold?: Hold): Promise<AppliedSettings> {
   const marks: Record<string, string> = {};
   const restored: string[] = [];
-  const refused: { field: string; message: string }[] = [];
+  const refused: AppliedSettings['refused'][number][] = [];
   const held: typeof refused = [];
   for (const setting of bucket.wanted) {
     const { field, parameter, document } = setting;
     const known = bucket.marks[field];
     try {
       const found = await readSetting(storage, bucket.name, parameter);
-      const mark = driftHash(document, found);
-      if (known === mark) {
-        marks[field] = mark;
+      if (isMarkOf(known, document, found)) {
+        marks[field] = markOf(document, found);
         continue;
       }
       const message = await hold?.(setting, found);
@@ -55,15 +61,16 @@ export async function applySettings(
         held.push({ field, message });
         continue;
       }
-      if (document !== '') await storage.s3({ method: 'PUT', path: `/${bucket.name}`, query: parameter, body: document });
-      else if (found !== '') await storage.s3({ method: 'DELETE', path: `/${bucket.name}`, query: parameter });
-      marks[field] = driftHash(document, await readSetting(storage, bucket.name, parameter));
-      if (known === marks[field]) restored.push(field);
+      if (document !== '' || found !== '') await writeSetting(storage, bucket, { ...setting, found });
+      const stored = await readSetting(storage, bucket.name, parameter);
+      marks[field] = markOf(document, stored);
+      if (isMarkOf(known, document, stored)) restored.push(field);
     } catch (error) {
       if (!isRefusal(error)) throw error;
       const isInEffect = error.code === 'MalformedPolicy' && (await applyWithDeletedPrincipals(storage, bucket.name, document));
       if (isInEffect) marks[field] = UNBOUND_MARK;
-      refused.push({ field, message: isInEffect ? `${error.message} ${DELETED_PRINCIPAL}` : error.message });
+      const message = isInEffect ? `${error.message} ${DELETED_PRINCIPAL}` : error.message;
+      refused.push({ field, message, isRestricted: hasReason(error, 'SetByAdministrator') });
     }
   }
   const hasNewPolicy = ![undefined, UNBOUND_MARK, bucket.marks['policy']].includes(marks['policy']);
@@ -77,6 +84,20 @@ export async function applySettings(
     refused: again.refused,
     held: [...held, ...again.held],
   };
+}
+
+async function writeSetting(storage: StorageClient, bucket: Bucket, setting: WantedSetting & { readonly found: string }): Promise<void> {
+  const { field, parameter, document, found } = setting;
+  const written = storage.s3({ method: document === '' ? 'DELETE' : 'PUT', path: `/${bucket.name}`, query: parameter, body: document });
+  const removesForeign = isEmpty(field, document) && !isEmpty(field, found) && !wasApplied(bucket.marks[field], found);
+  // A request that failed otherwise may have taken effect.
+  if (removesForeign && !(await written.then(() => false, isRefusal))) bucket.onForeignRemoval?.(field);
+  await written;
+}
+
+function wasApplied(mark: string | undefined, found: string): boolean {
+  // A mark of release 0.4.0 has no second hash.
+  return mark !== undefined && (mark.includes('.') ? mark.endsWith(driftHash('', found)) : !isRemoved(mark, ''));
 }
 
 function isRefusal(error: unknown): error is AwsError {
@@ -106,9 +127,17 @@ function driftHash(document: string, found: string): string {
   return hashOf([document, found]).slice(0, 16);
 }
 
+function markOf(document: string, found: string): string {
+  return `${driftHash(document, found)}.${driftHash('', found)}`;
+}
+
+function isMarkOf(mark: string | undefined, document: string, found: string): boolean {
+  return mark?.startsWith(driftHash(document, found)) === true;
+}
+
 /** Whether the mark is that of a deletion, and the setting has not changed since. */
 export function isRemoved(mark: string | undefined, found: string): boolean {
-  return mark === driftHash('', found);
+  return isMarkOf(mark, '', found);
 }
 
 /** Undefined if a bucket policy denies this read, as it can even to the root user. */

@@ -1,10 +1,10 @@
 /** The namespace that owns a bucket. It is stored in a bucket setting that only the root user can write (node/s3, bucket-namespace). */
 import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
+import { renderElement, type XmlContent } from '../../../node/xml/writer.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { requireCacheSupport } from './cache.ts';
 import { cacheLimits } from './wanted-settings.ts';
-import { type XmlContent, xmlElement } from './xml.ts';
 
 export type BucketOwner =
   | { readonly kind: 'absent' }
@@ -48,8 +48,8 @@ export async function adoptBucket(storage: StorageClient, bucket: { readonly nam
 async function writeOwner(
   storage: StorageClient,
   bucket: { readonly name: string; readonly namespace: string },
-  elements: Readonly<Record<string, XmlContent | undefined>>,
+  elements: XmlContent,
 ): Promise<void> {
-  const body = xmlElement('BucketNamespace', { Name: bucket.namespace, ...elements });
+  const body = renderElement('BucketNamespace', { Name: bucket.namespace, ...elements });
   await storage.s3({ method: 'PUT', path: `/${bucket.name}`, query: 'namespace', body });
 }

@@ -7,7 +7,7 @@
 
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { describeProblem } from '../../../node/config/check.ts';
-import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../../node/names/namespace-protocol.ts';
+import { APPLIED_SETTINGS, ON_BEHALF_OF } from '../../../node/names/namespace-protocol.ts';
 import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
 import { checkCache } from '../../api/bucket-rules.ts';
 import { GROUP } from '../../api/cluster.ts';
@@ -15,14 +15,15 @@ import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { FoundCluster } from '../find-cluster.ts';
 import { liftsDenial, policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
-import type { Outcome, Tenant, TenantKind } from '../tenant.ts';
+import type { Outcome, Tenant, TenantEvent, TenantKind } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
 import { type AppliedSettings, applySettings, type Hold, UNBOUND_MARK, unboundMarkOf } from './apply-settings.ts';
 import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
 import { isCacheBucket } from './cache.ts';
 import { holdUnderLink } from './hold-settings.ts';
 import { applyLink, type LinkPass, releaseLink } from './link.ts';
-import { completeSpec, describeRetained, findRetained } from './omitted-settings.ts';
+import { recordManaged, releaseManaged } from './managed-settings.ts';
+import { completeSpec, describeRetained, findRetained, removalWarning } from './omitted-settings.ts';
 import { restrictSettings } from './restrict-settings.ts';
 
 type Bucket = Tenant<BucketSpec, BucketStatus>;
@@ -41,6 +42,7 @@ export type BucketContext = {
   readonly revokeGrants?: () => Promise<void>;
   /** Whether its policy names a user who has a resource, but has yet to be created. */
   readonly awaitsUser?: (bucket: Bucket) => boolean;
+  readonly record?: (bucket: Bucket, event: TenantEvent) => void;
   readonly nowMs: () => number;
 };
 
@@ -53,6 +55,7 @@ export function bucketKind(context: BucketContext): TenantKind<BucketSpec, Bucke
     storage: storageFor(bucket, cluster),
     nowMs: nowMs(),
     tokens,
+    warnOfRemoval: (field, what) => context.record?.(bucket, removalWarning(field, what)),
   });
   return {
     finalizer: `${GROUP}/bucket`,
@@ -63,12 +66,14 @@ export function bucketKind(context: BucketContext): TenantKind<BucketSpec, Bucke
       const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
       return { ready: no('NameTaken', message), isStalled: true, status: recordOf(bucket) };
     },
+    close: (bucket, cluster) => releaseManaged(passOf(bucket, cluster)),
     remove: async (bucket, cluster) => {
       const pass = passOf(bucket, cluster);
       const { name, storage } = pass;
       const owner = await findOwner(storage, name);
       const isOurs = owner.kind === 'present' && owner.namespace === bucket.namespace && findRival(bucket) === undefined;
       if (!isOurs) return { waitsFor: undefined, events: [] };
+      await releaseManaged(pass);
       try {
         await storage.s3({ method: 'DELETE', path: `/${name}` });
       } catch (error) {
@@ -125,9 +130,13 @@ async function applyBucket(
     if (setting.field === 'policy' && liftsDenial(found, setting.document)) await revokeGrants?.();
     return await underLink(setting, found);
   };
-  const { marks, restored, held, ...applied } = await applySettings(asNamespace, { name, wanted, marks: settings }, hold);
+  const { marks, restored, held, ...applied } = await applySettings(
+    asNamespace,
+    { name, wanted, marks: settings, onForeignRemoval: pass.warnOfRemoval },
+    hold,
+  );
   // A namespace omits a setting in order to leave it to an administrator.
-  const enforced = applied.refused.filter(({ field, message }) => !(field in bucket.spec) && message.includes(SET_BY_ADMINISTRATOR));
+  const enforced = applied.refused.filter(({ field, isRestricted }) => !(field in bucket.spec) && isRestricted === true);
   const rejected = applied.refused.filter((refusal) => !enforced.includes(refusal));
   // Object Lock implies versioning.
   const excused = enforced.flatMap(({ field }) => (field === 'objectLock' ? [field, 'versioning'] : [field]));
@@ -136,8 +145,10 @@ async function applyBucket(
   const outdated = [...retained, ...[...denied, ...rejected, ...held].map(({ field }) => field)];
   const hasUnwantedRules = ('lifecycle' in settings || bucket.spec.lifecycle === undefined) && outdated.includes('lifecycle');
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
+  const restricted = applied.refused.filter(({ isRestricted }) => isRestricted === true).map(({ field }) => field);
+  await recordManaged(pass, [...Object.keys(marks), ...restricted, ...(link.isEnforced === true ? ['remote'] : [])], cluster.isHome);
   // What an administrator's own policy grants is their decision.
-  const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ message }) => !message.includes(SET_BY_ADMINISTRATOR));
+  const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ isRestricted }) => isRestricted !== true);
   const refused = [...denied, ...rejected, ...unrepaired];
   const unapplied = [...refused, ...held];
   // The status keeps recording that the resource applied a setting, even while a change of it is rejected or held back.
@@ -148,8 +159,8 @@ async function applyBucket(
   const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
   const ready = readiness(name, { refused, held, enforced, retained, waitsFor: link.waitsFor });
   return {
-    ready,
-    stalledFor: ready.status === true ? 'SettingRetained' : undefined,
+    ready: link.stalledBy === undefined ? ready : { ...ready, message: `${ready.message}; ${link.stalledBy.message}` },
+    stalledFor: ready.status === true ? (link.stalledBy?.reason ?? 'SettingRetained') : undefined,
     // Nodes refuse a link until they have loaded its remote, which the same commit may have added.
     isStalled: lasting.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
     requeueAfterMs: isOnlyHeld ? HELD_MS : link.requeueAfterMs,
@@ -224,15 +235,14 @@ async function claimBucket(
 
 /**
  * Requests for other namespaces name the namespace that they act for, and nodes reject those that would lift an administrator's restriction
- * (node/s3/namespace/protected-settings.ts).
+ * (node/s3/namespace/protected-settings.ts). All changes of settings are marked as the operator's, or nodes would refuse them as drift.
  */
 function storageFor({ namespace, status }: Bucket, { storage, isHome }: FoundCluster): StorageClient {
-  if (isHome) return storage;
   const applied = Object.keys(status.settings ?? {})
     .map((field) => (field === 'objectLock' ? 'object-lock' : field))
     .filter((setting) => /^[-a-z]+$/.test(setting));
-  const parameters = [`${ON_BEHALF_OF}=${namespace}`, `${APPLIED_SETTINGS}=${applied.join('.')}`];
+  const parameters = [...(isHome ? [] : [`${ON_BEHALF_OF}=${namespace}`]), `${APPLIED_SETTINGS}=${applied.join('.')}`];
   const s3: StorageClient['s3'] = ({ query, ...request }) =>
-    storage.s3({ ...request, query: [...(query === undefined ? [] : [query]), ...parameters].join('&') });
+    storage.s3(isHome && query === undefined ? request : { ...request, query: [query ?? [], parameters].flat().join('&') });
   return { ...storage, s3 };
 }

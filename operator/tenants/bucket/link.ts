@@ -7,6 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { AwsError } from '../../../node/client/aws-client.ts';
+import { hasReason } from '../../../node/client/error-reasons.ts';
 import {
   type LinkedBucket,
   type LinkOperation,
@@ -16,9 +17,7 @@ import {
   sendStep,
 } from '../../../node/client/link-requests.ts';
 import { describeProblem } from '../../../node/config/check.ts';
-import { SET_BY_ADMINISTRATOR } from '../../../node/names/namespace-protocol.ts';
 import { FORMER_UPLOAD_LAST, imports, type Link, optionsOf, targetOf, uploads, withStoredGuard } from '../../../node/text/link-options.ts';
-import { messageOf } from '../../../node/text/message-of.ts';
 import { formatTimestamp } from '../../../node/text/time.ts';
 import type { BucketSpec, BucketStatus, LinkSpec, LinkStatus } from '../../api/bucket.ts';
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
@@ -33,6 +32,8 @@ export type LinkPass = {
   readonly nowMs: number;
   /** The continuation tokens of operations in progress. After a restart of the operator they begin again. */
   readonly tokens: Map<string, string>;
+  /** Warns at once that the pass removes a setting or link that the resource never applied. */
+  readonly warnOfRemoval?: (field: string, what?: string) => void;
 };
 
 export type LinkOutcome = {
@@ -40,6 +41,10 @@ export type LinkOutcome = {
   /** Why the bucket is not ready. */
   readonly waitsFor?: Finding | undefined;
   readonly isStalled?: boolean;
+  /** Why a link that leaves the bucket ready needs a person. */
+  readonly stalledBy?: TenantEvent | undefined;
+  /** Whether the next pass would undo a change of the link. */
+  readonly isEnforced?: boolean;
   readonly events: readonly TenantEvent[];
   readonly requeueAfterMs?: number | undefined;
 };
@@ -61,13 +66,11 @@ const WARNINGS: Readonly<Record<string, TenantEvent['reason']>> = {
 /** These states take precedence over Diverged, and Denied includes a remote bucket that no longer exists. */
 const UNCONFIRMED: readonly string[] = ['Unavailable', 'Denied', 'Suspended'];
 /** Retries do not end these states. */
-const NEEDS_PERSON: readonly string[] = ['Stuck', 'Denied', 'Suspended'];
+const NEEDS_PERSON: readonly string[] = ['Stuck', 'Denied', 'Suspended', 'Diverged'];
 /** Older nodes take the request for a CreateBucket. */
 const TOO_OLD: readonly string[] = ['NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou'];
 /** How nodes of 0.3.0 and 0.4.0 refuse a newer option. */
 const UNKNOWN_OPTION = /RemoteConfiguration has an element/;
-/** In the 503 of a newer node, while the cluster has older ones (native/object/src/link/service/change.rs). */
-const HAS_OLDER_NODES = 'does not support linked buckets';
 
 /**
  * Links, changes or unlinks. A failure is part of the outcome, so that the bucket's other settings are still applied.
@@ -77,17 +80,18 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
   const { bucket, name } = pass;
   const { spec, status } = bucket;
   const problems = checkLinkSpec(spec).map(describeProblem).join('; ');
-  const removesAny = removesAnyLink(spec);
+  const removesAny = spec.remote === undefined && spec.omittedSettings === 'Remove' && spec.cache === undefined;
   if (spec.remote === undefined && status.remote === undefined && !removesAny) return { status: undefined, events: [] };
   let known = status.remote;
   try {
     let found = await readLink(sender(pass), name);
     const wanted = spec.remote === undefined || problems !== '' ? undefined : wantedLink(spec.remote, found);
     const target = found && targetOf(found.link);
-    const isManaged = removesAny || [status.remote?.target, wanted && targetOf(wanted)].includes(target);
+    // A link that the resource never applied enters the status only once its unlink has begun, or it would pass for the resource's.
+    const isManaged = [status.remote?.target, wanted && targetOf(wanted)].includes(target);
     known = found && isManaged ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true, events: [] };
-    if (wanted === undefined) return await unlinkUnlessKept(known, pass);
+    if (wanted === undefined) return await unlinkUnlessKept(found && removesAny ? describeLink(found, pass) : known, pass);
     // Linking again cancels an unlink that has begun.
     if (found !== undefined && isInEffect(wanted, found.link) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
     if (target !== undefined && target !== targetOf(wanted)) {
@@ -105,10 +109,6 @@ export async function applyLink(pass: LinkPass, hasUnwantedRules: boolean): Prom
   }
 }
 
-function removesAnyLink({ remote, omittedSettings, cache }: BucketSpec): boolean {
-  return remote === undefined && omittedSettings === 'Remove' && cache === undefined;
-}
-
 function howToUnlink({ bucket, name }: LinkPass, known: LinkStatus | undefined): string {
   if (known === undefined) return `ask an administrator to run 'openlake remote unlink ${name}'`;
   return `remove spec.remote first${bucket.spec.omittedSettings === 'Keep' ? ', with spec.omittedSettings set to Warn' : ''}`;
@@ -116,8 +116,7 @@ function howToUnlink({ bucket, name }: LinkPass, known: LinkStatus | undefined):
 
 function failureOf(error: unknown, { spec, known }: { readonly spec: BucketSpec; readonly known: LinkStatus | undefined }): LinkOutcome {
   // The link is an administrator's, or the nodes are too old to have one.
-  const isNoneOfOurs =
-    messageOf(error).includes(SET_BY_ADMINISTRATOR) || (error instanceof AwsError && TOO_OLD.includes(error.code) && !known);
+  const isNoneOfOurs = hasReason(error, 'SetByAdministrator') || (error instanceof AwsError && TOO_OLD.includes(error.code) && !known);
   if (spec.remote === undefined && isNoneOfOurs) return { status: undefined, events: [] };
   // A node that restarts is no reason to report a link that nothing has shown.
   if (spec.remote === undefined && known === undefined && !(error instanceof AwsError && error.status < 500)) throw error;
@@ -198,7 +197,11 @@ async function unlinkUnlessKept(status: LinkStatus | undefined, pass: LinkPass):
   const isKept = pass.bucket.spec.omittedSettings === 'Keep' && status?.state !== 'Unlinking';
   if (status === undefined || isKept) return { status: undefined, events: [] };
   const what = `the bucket ${pass.name} from ${status.target}`;
-  if (!(await step(pass, { operation: 'unlink' }))) return { status, waitsFor: no('Unlinking', `unlinking ${what}`), events: [] };
+  const unlinked = step(pass, { operation: 'unlink' });
+  const isRefusal = (error: unknown): boolean => error instanceof AwsError && error.status < 500;
+  if (status.target !== pass.bucket.status.remote?.target && !(await unlinked.then(() => false, isRefusal)))
+    pass.warnOfRemoval?.('remote', `link to ${status.target}`);
+  if (!(await unlinked)) return { status, waitsFor: no('Unlinking', `unlinking ${what}`), events: [] };
   return { status: undefined, events: [{ type: 'Normal', reason: 'BucketUnlinked', message: `unlinked ${what}` }] };
 }
 
@@ -217,11 +220,12 @@ function outcomeOf(found: LinkedBucket, pass: LinkPass): LinkOutcome {
   const { state, reason, imported } = found.status;
   const status = describeLink(found, pass);
   const message = `the link to ${status.target} is ${state}${reason === '' ? '' : `: ${reason}`}`;
-  const warning = pass.bucket.status.remote?.state === state ? undefined : WARNINGS[state];
-  const outcome = { status, events: warning === undefined ? [] : [{ type: 'Warning', reason: warning, message } as const] };
-  if (state === 'Suspended') return { ...outcome, waitsFor: no('LinkSuspended', message), isStalled: true, requeueAfterMs: REFUSED_MS };
-  if (imported || !imports(found.link)) return { ...outcome, requeueAfterMs: POLL_MS };
-  return { ...outcome, waitsFor: no('Importing', message), isStalled: state === 'Denied', requeueAfterMs: POLL_MS };
+  const warning = WARNINGS[state] && ({ type: 'Warning', reason: WARNINGS[state], message } as const);
+  const events = warning === undefined || pass.bucket.status.remote?.state === state ? [] : [warning];
+  const outcome = { status, events, isStalled: NEEDS_PERSON.includes(state), isEnforced: state !== 'Suspended' };
+  if (state === 'Suspended') return { ...outcome, waitsFor: no('LinkSuspended', message), requeueAfterMs: REFUSED_MS };
+  if (imported || !imports(found.link)) return { ...outcome, stalledBy: outcome.isStalled ? warning : undefined, requeueAfterMs: POLL_MS };
+  return { ...outcome, waitsFor: no('Importing', message), requeueAfterMs: POLL_MS };
 }
 
 function describeLink({ link, status }: LinkedBucket, { bucket, nowMs }: LinkPass): LinkStatus {
@@ -250,10 +254,10 @@ function describeLink({ link, status }: LinkedBucket, { bucket, nowMs }: LinkPas
 /** The condition Ready, and when to try again. Rethrows what is no failure of the cluster. */
 function explain(error: unknown, { remote }: BucketSpec): [Finding, number] {
   if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
-  if (remote === undefined) return [no('UnlinkRefused', `spec.remote was removed, but the bucket stays linked: ${error.message}`), POLL_MS];
+  if (remote === undefined) return [no('UnlinkRefused', `spec.remote is omitted, but the bucket stays linked: ${error.message}`), POLL_MS];
   if (error instanceof AwsError && error.code === 'MalformedXML' && UNKNOWN_OPTION.test(error.message))
     return [no('NodesTooOld', `spec.remote: not all nodes of the cluster support its options: ${error.message}`), POLL_MS];
-  if (error instanceof AwsError && (TOO_OLD.includes(error.code) || error.message.includes(HAS_OLDER_NODES)))
+  if (error instanceof AwsError && (TOO_OLD.includes(error.code) || hasReason(error, 'OlderNodes')))
     return [no('NodesTooOld', `spec.remote: not all nodes of the cluster support linked buckets: ${error.message}`), POLL_MS];
   if (error instanceof NoAnswer || error.status >= 500) return [no('RemoteUnavailable', `spec.remote: ${error.message}`), POLL_MS];
   return [no('SettingRefused', `spec.remote: ${error.message}`), REFUSED_MS];

@@ -2,6 +2,7 @@
 import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
 import { policyText } from '../policy-text.ts';
 import type { StorageClient } from '../storage-client.ts';
+import type { TenantEvent } from '../tenant.ts';
 import { isRemoved, readIfAllowed } from './apply-settings.ts';
 import { type CompleteSpec, PARAMETERS, wantedSettings } from './wanted-settings.ts';
 
@@ -54,6 +55,11 @@ export function describeRetained(fields: readonly string[]): readonly string[] {
     const remedy = REMEDIES[field] ?? 'the setting is still in effect: restore the field, or set spec.omittedSettings to Remove or Keep';
     return `spec.${field} is omitted, but ${remedy}`;
   });
+}
+
+export function removalWarning(field: string, what = `${field === 'objectLock' ? 'default retention' : field} setting`): TenantEvent {
+  const message = `removing the bucket's ${what}, which this resource never applied: declare it in spec.${field} to restore it`;
+  return { type: 'Warning', reason: 'SettingRemoved', message };
 }
 
 /** The fields of a deleted resource that go on exposing, deleting or transferring the objects of its retained bucket. */

@@ -5,9 +5,9 @@
  */
 import { readCacheAge, readCacheSize } from '../../../node/text/cache-limits.ts';
 import { readSize } from '../../../node/text/size.ts';
+import { renderElement, type XmlContent } from '../../../node/xml/writer.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { policyText } from '../policy-text.ts';
-import { type XmlContent, xmlElement } from './xml.ts';
 
 export type WantedSetting = {
   /** The field of the resource. */
@@ -42,27 +42,32 @@ export function wantedSettings(spec: CompleteSpec): readonly WantedSetting[] {
   const want = (field: keyof typeof PARAMETERS, document: string): void => {
     settings.push({ field, parameter: PARAMETERS[field], document });
   };
-  if (cache !== undefined) want('cache', xmlElement('CacheConfiguration', cacheLimits(cache)));
+  if (cache !== undefined) want('cache', renderElement('CacheConfiguration', cacheLimits(cache)));
   const status = versioning ?? (objectLock === undefined ? undefined : 'Enabled');
-  if (status !== undefined) want('versioning', xmlElement('VersioningConfiguration', { Status: status }));
+  if (status !== undefined) want('versioning', renderElement('VersioningConfiguration', { Status: status }));
   if (objectLock !== undefined) want('objectLock', lockDocument(objectLock));
   if (encryption !== undefined) want('encryption', encryptionDocument(encryption));
   if (quota !== undefined) {
     const { maxBytes, maxObjects } = quota;
     // The cluster reports an amount that is too large.
     const limits = { MaxBytes: maxBytes && (readSize(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
-    want('quota', maxBytes === undefined && maxObjects === undefined ? '' : xmlElement('QuotaConfiguration', limits));
+    want('quota', maxBytes === undefined && maxObjects === undefined ? '' : renderElement('QuotaConfiguration', limits));
   }
-  if (etag !== undefined) want('etag', etag === 'none' ? '' : xmlElement('ETagConfiguration', { Algorithm: etag.toUpperCase() }));
+  if (etag !== undefined) want('etag', etag === 'none' ? '' : renderElement('ETagConfiguration', { Algorithm: etag.toUpperCase() }));
   if (lifecycle !== undefined) want('lifecycle', rulesDocument('LifecycleConfiguration', 'Rule', lifecycle.map(lifecycleRule)));
   if (cors !== undefined) want('cors', rulesDocument('CORSConfiguration', 'CORSRule', cors.map(corsRule)));
   if (tags !== undefined) {
     const set = tagList(tags);
-    want('tags', set.length === 0 ? '' : xmlElement('Tagging', { TagSet: { Tag: set } }));
+    want('tags', set.length === 0 ? '' : renderElement('Tagging', { TagSet: { Tag: set } }));
   }
   // The last one, as it may forbid to change the others.
   if (policy !== undefined) want('policy', policyText(policy));
   return settings;
+}
+
+/** Whether a desired or stored document sets nothing. Object Lock cannot be disabled, and the default ETag algorithm is reported. */
+export function isEmpty(field: string, document: string): boolean {
+  return document === '' || (field === 'objectLock' && !document.includes('<Rule>')) || (field === 'etag' && document.includes('>MD5<'));
 }
 
 /** A value that is out of range is passed on, so that the cluster refuses it. */
@@ -76,17 +81,17 @@ export function cacheLimits({ maxBytes, maxAge }: NonNullable<BucketSpec['cache'
 function lockDocument({ mode, days, years }: NonNullable<BucketSpec['objectLock']>): string {
   // A period without a mode is sent too, so that the cluster refuses it.
   const rule = (mode ?? days ?? years) === undefined ? undefined : { DefaultRetention: { Mode: mode, Days: days, Years: years } };
-  return xmlElement('ObjectLockConfiguration', { ObjectLockEnabled: 'Enabled', Rule: rule });
+  return renderElement('ObjectLockConfiguration', { ObjectLockEnabled: 'Enabled', Rule: rule });
 }
 
 function encryptionDocument({ algorithm }: NonNullable<BucketSpec['encryption']>): string {
   if (algorithm === undefined) return '';
   const rule = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: algorithm } };
-  return xmlElement('ServerSideEncryptionConfiguration', { Rule: rule });
+  return renderElement('ServerSideEncryptionConfiguration', { Rule: rule });
 }
 
 function rulesDocument(root: string, element: string, rules: readonly XmlContent[]): string {
-  return rules.length === 0 ? '' : xmlElement(root, { [element]: rules });
+  return rules.length === 0 ? '' : renderElement(root, { [element]: rules });
 }
 
 type LifecycleRule = NonNullable<BucketSpec['lifecycle']>[number];

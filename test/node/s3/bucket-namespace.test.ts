@@ -2,6 +2,9 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { AwsError } from '../../../node/client/aws-client.ts';
+import { hasReason } from '../../../node/client/error-reasons.ts';
+import { manageRequest } from '../../../node/client/managed-settings.ts';
 import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
 import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
 
@@ -124,3 +127,40 @@ for (const [name, setting, restriction, rival] of [
     }
   });
 }
+
+test('what a resource manages is refused for 15 minutes after its last renewal', async (context) => {
+  context.mock.timers.enable({ apis: ['Date'] });
+  const { send } = memoryRouter();
+  await send(controlRequest('PUT', '/old?namespace', { body: documentFor('red', 'true') }));
+  const managed = { namespace: 'red', name: 'data', isAdministrator: true, declared: [], omitted: ['quota'] };
+  const { query, body = '' } = manageRequest('old', managed);
+  const putAfter = async (minutes: number): Promise<Record<string, unknown>> => {
+    context.mock.timers.tick(minutes * 60_000);
+    return documentOf(await send(controlRequest('PUT', '/old?quota', quota(1))));
+  };
+  for (let pass = 0; pass < 5; pass += 1) {
+    await send(controlRequest('PUT', `/old?${query}`, { body }));
+    assert.match(String((await putAfter(5))['Message']), /OpenLakeBucket red\/data omits spec\.quota .*'openlake bucket old --release'/);
+  }
+  assert.deepEqual(await putAfter(11), {});
+  // A node that ignores the parameter must change nothing.
+  assert.equal(documentOf(await send(controlRequest('PUT', '/old?namespace', { body })))['Code'], 'MalformedXML');
+});
+
+test("the refusal of an administrator's setting has a Reason, and the text that the operator of 0.4.0 looks for", async () => {
+  const { send } = memoryRouter();
+  await send(controlRequest('PUT', '/old?namespace', { body: documentFor('red', 'true') }));
+  await send(controlRequest('PUT', '/old?quota', quota(1)));
+  const { Reason, Message } = documentOf(await send(controlRequest('DELETE', '/old?quota&x-openlake-namespace=red')));
+  const message = String(Message);
+  assert.deepEqual([Reason, message.includes('An administrator has set the')], ['SetByAdministrator', true]);
+  const errors = [
+    { code: 'AccessDenied', message: 'other words', reason: String(Reason) },
+    { code: 'AccessDenied', message },
+    { code: 'MalformedPolicy', message },
+  ];
+  assert.deepEqual(
+    errors.map((error) => hasReason(new AwsError({ status: 403, ...error }), 'SetByAdministrator')),
+    [true, true, false],
+  );
+});

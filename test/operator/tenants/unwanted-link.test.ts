@@ -54,7 +54,7 @@ async function bucketWith(first: Partial<BucketSpec>) {
   const pass = async (spec: Partial<BucketSpec>) => {
     const outcome = await kind.apply({ ...identity, spec: { ...BASE, ...spec }, status }, cluster);
     status = outcome.status;
-    return { ...outcome.ready, isStalled: outcome.isStalled, marks: status.settings };
+    return { ...outcome.ready, isStalled: outcome.isStalled, stalledFor: outcome.stalledFor, marks: status.settings };
   };
   assert.equal((await pass(first)).reason, 'InForce');
   return {
@@ -185,4 +185,23 @@ test('a first import stalls while the remote denies it', async () => {
     Object.assign(link.status, { State, Imported: false });
     assert.partialDeepStrictEqual(await pass(linked('ReadOnly')), { reason: 'Importing', isStalled: State === 'Denied' });
   }
+});
+
+test('a link that needs a person stalls its bucket, which stays ready', async () => {
+  const { link, pass } = await bucketWith(linked('Backup'));
+  const reasons = { Denied: 'RemoteFailing', Unavailable: '', Stuck: 'RemoteFailing', Syncing: '', Diverged: 'LinkDiverged', Synced: '' };
+  for (const [State, reason] of Object.entries(reasons)) {
+    link.status.State = State;
+    const { status, isStalled, stalledFor, message } = await pass(linked('Backup'));
+    assert.deepEqual([status, isStalled === true ? stalledFor : '', message.includes(`is ${State}`)], [true, reason, reason !== '']);
+  }
+});
+
+test("a link that Remove could not end does not become the resource's", async () => {
+  const { link, pass } = await bucketWith({});
+  link.options = { remote: 'origin', bucket: 'corp', mode: 'Backup' };
+  link.behavior = 'refuses';
+  assert.equal((await pass({ omittedSettings: 'Remove' })).reason, 'UnlinkRefused');
+  link.behavior = 'obeys';
+  assert.deepEqual([(await pass({})).reason, link.options?.mode], ['InForce', 'Backup']);
 });
