@@ -102,7 +102,7 @@ test('a declared link accepts the remedies that the operator leaves alone', asyn
   await tenants.apply(bucket(HOME, 'linked'), { remote });
   assert.deepEqual([await unlink('linked'), await link('linked')], ['remote', 'remote']);
   assert.deepEqual([await link('linked', { mode }, true), await link('linked', { mode, guard: 'All' })], done(2));
-  await tenants.apply(bucket(HOME, 'linked'), { remote: { ...remote, guard: 'Written' } });
+  await tenants.apply(bucket(HOME, 'linked'), { remote: { ...remote, guard: 'Uploads' } });
   assert.equal(await link('linked', { mode, guard: 'All' }), 'remote.guard');
   await tenants.apply(bucket(HOME, 'linked'), REMOVE);
   assert.deepEqual(warned(), []);
