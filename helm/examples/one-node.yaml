@@ -26,3 +26,8 @@ spec:
   io:
     cores: 1
     memory: 512Mi
+  allowedNamespaces:
+    from: Selector
+    selector:
+      matchLabels:
+        openlake.dev/tenant: "true"

@@ -30,5 +30,6 @@ export function writeKubernetesFiles(workspace: Pick<Workspace, 'source' | 'file
   outputOf(workspace, 'helm', 'package', join(helm, 'operator'), cluster.path, '--destination', files);
   writeFileSync(join(files, 'install.yaml'), stringify(NAMESPACE) + readFileSync(join(helm, 'manifests/operator.yaml'), 'utf8'));
   for (const name of ['trial.yaml', 'one-node.yaml']) writeFileSync(join(files, name), withNodeImage(join(helm, 'examples', name)));
+  copyFileSync(join(helm, 'examples/trial-team.yaml'), join(files, 'trial-team.yaml'));
   for (const name of ['push.sh', 'README.md']) copyFileSync(join(helm, 'release', name), join(files, name));
 }

@@ -1,4 +1,4 @@
-/** `openlake kube`, also `kubectl openlake`: inspects clusters on Kubernetes, opens their console, benchmarks them, and replaces their nodes. */
+/** `openlake kube`, also `kubectl openlake`: inspects clusters on Kubernetes, opens their console, benchmarks them, enables teams, and replaces nodes. */
 import { BENCHMARK_HELP, BENCHMARK_OPTIONS, type BenchmarkOptions, readBenchmarkOptions } from '../../node/benchmark/options.ts';
 import { messageOf } from '../../node/text/message-of.ts';
 import { ApiError, ConnectionError } from '../kube/errors.ts';
@@ -17,6 +17,8 @@ const OPTIONS = {
   ...BENCHMARK_OPTIONS,
 } as const;
 
+const NAMESPACE_NAME = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
+
 /** The positional arguments of a command, and the options that only it has. */
 type Verb = { readonly positionals?: number; readonly optional?: number; readonly own: readonly (keyof typeof OPTIONS)[] };
 
@@ -26,6 +28,7 @@ const VERBS: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['bench', { optional: 1, own: Object.keys(BENCHMARK_OPTIONS) as (keyof typeof BENCHMARK_OPTIONS)[] }],
   ['plan', { own: ['file'] }],
   ['report', { positionals: 1, own: ['output'] }],
+  ['enable', { positionals: 1, optional: 1, own: ['dry-run'] }],
   ['replace', { positionals: 2, own: ['allow-zone-change', 'powered-off', 'dry-run'] }],
 ]);
 
@@ -37,9 +40,10 @@ export const kube: Command = {
        kubectl openlake bench [NAME] [OPTIONS]
        kubectl openlake plan --file FILE
        kubectl openlake report NAME [--output DIR]
+       kubectl openlake enable TEAM [NAME] [--dry-run]
        kubectl openlake replace OLD NEW [--allow-zone-change] [--powered-off] [--dry-run]
 
-Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but bench and replace are read-only.
+Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but bench, enable and replace are read-only.
 
   status   show problems, pools, members, erasure sets, healing, rebalancing, links, and the paths that data took in the last
            15 minutes. With --json, the resource's status; without NAME, a list. Exit code 1: a cluster is not Ready
@@ -51,6 +55,8 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
            code 1: it would be rejected, or a move would not begin
   report   write a support bundle: the resource, Events, pods, nodes, recent logs and metrics. It contains node names,
            addresses and log content, but no Secrets and no values of environment variables
+  enable   let the namespace TEAM have buckets and users: create it if necessary, make spec.allowedNamespaces admit it, and let
+           the operator write its Secrets. Prints the Namespace and the RoleBinding as YAML
   replace  move the member on node OLD to node NEW, whose drives must be blank, and fence OLD. Sets spec.replacement.members
            and prints the entry; does not wait for the backfill
 
@@ -62,7 +68,7 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
   -o, --output DIR      for report, the directory to create (default: openlake-report-NAME)
   --allow-zone-change   accept a node in another zone than OLD
   --powered-off         confirm that OLD is powered off and stays off; required if one of its sets has no write quorum
-  --dry-run             check NEW and print the entry, without changing the resource
+  --dry-run             print what enable or replace would apply, without changing anything
   --help                show this help
 
 Options of bench:
@@ -74,6 +80,8 @@ ${BENCHMARK_HELP}
     const { values, positionals } = parseArguments(verb, rest);
     const [name, newNode = ''] = positionals;
     const benchmark = verb === 'bench' ? benchmarkOptions(values) : undefined;
+    if (verb === 'enable' && !NAMESPACE_NAME.test(name ?? ''))
+      throw new UsageError(`TEAM is '${name}': expected the name of a namespace, with up to 63 lowercase letters, digits and hyphens`);
     requireKubernetesClient();
     // Loaded on demand: the other commands need no Kubernetes library.
     const { connect } = await import('./kube/access.ts');
@@ -90,6 +98,10 @@ ${BENCHMARK_HELP}
       if (benchmark !== undefined) return await (await import('./kube/bench.ts')).benchOnKubernetes(access, name, benchmark);
       if (verb === 'report')
         return await (await import('./kube/report.ts')).writeReport(access, { name: name ?? '', folder: values.output, print });
+      if (verb === 'enable') {
+        const options = { team: name ?? '', name: positionals[1], dryRun: values['dry-run'] === true, print };
+        return await (await import('./kube/enable.ts')).enableNamespace(access, options);
+      }
       if (verb === 'replace') {
         const flags = {
           allowZoneChange: values['allow-zone-change'] === true,
@@ -120,7 +132,7 @@ function parseArguments(verb: string | undefined, args: readonly string[]): Retu
   const expected = VERBS.get(verb ?? '');
   if (expected === undefined)
     throw new UsageError(
-      `${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, console, bench, plan, report or replace`,
+      `${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, console, bench, plan, report, enable or replace`,
     );
   const parsed = parseOptions(args, { ...expected, options: OPTIONS });
   const foreign = [...VERBS.values()].flatMap(({ own }) => own).filter((option) => !expected.own.includes(option));

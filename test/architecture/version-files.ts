@@ -17,7 +17,7 @@ const PLACES: readonly (readonly [files: RegExp, before: RegExp])[] = [
   [/^helm\/\w+\/Chart\.yaml$/, /^(?:version|appVersion): /],
   [/^Dockerfile\./, /^ARG VERSION=|openlake\/\w+:/],
   [/^helm\/manifests\/operator\.yaml$/, /kubernetes\.io\/version: "|chart: openlake-operator-|openlake\/operator:/],
-  [/^(helm\/examples\/[\w-]+|crds\/examples\/(?!team)[\w-]+)\.yaml$/, /^ {2}version: "/],
+  [/^(helm\/examples\/(?!trial-team)[\w-]+|crds\/examples\/(?!team)[\w-]+)\.yaml$/, /^ {2}version: "/],
   [/^helm\/examples\/(argocd\/application|repository\/(cluster|flux)\/\w+)\.yaml$/, /^ +(?:version|tag|targetRevision): "/],
 ];
 

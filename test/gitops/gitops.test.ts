@@ -18,6 +18,8 @@ const PUBLIC = {
   Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${Bucket}/*` }],
 };
 
+type Keys = { readonly accessKeyId: string; readonly secretAccessKey: string };
+
 const failures = (reports: readonly Report[]): readonly Report[] => reports.filter(({ health }) => health === 'Failed');
 
 for (const tool of [argoCd, flux]) {
@@ -31,6 +33,12 @@ for (const tool of [argoCd, flux]) {
   const lake = (): Promise<OpenLakeCluster> =>
     site.machines.plane.admin.must('GET', '/apis/openlake.dev/v1alpha1/namespaces/openlake/openlakeclusters/lake');
   const readAnonymously = async (): Promise<number> => (await fetch(`${proxy.url}/${Bucket}/page`)).status;
+  const keysOf = async (team: string): Promise<Keys> => {
+    const keys = decodeData((await site.machines.plane.admin.must<V1Secret>('GET', `/api/v1/namespaces/${team}/secrets/trainer`)).data);
+    return { accessKeyId: keys['AWS_ACCESS_KEY_ID'] ?? '', secretAccessKey: keys['AWS_SECRET_ACCESS_KEY'] ?? '' };
+  };
+  const clientWith = (credentials: Keys): S3Client =>
+    new S3Client({ endpoint: proxy.url, region: 'us-east-1', forcePathStyle: true, credentials });
 
   describe(tool.name, () => {
     before(async () => {
@@ -47,17 +55,36 @@ for (const tool of [argoCd, flux]) {
       for (const part of PARTS) await site.waitFor(part, 'Healthy');
       const { plane } = site.machines;
       await plane.kubectlMust('-n', 'openlake', 'get', 'deployment/openlake-operator');
-      const keys = decodeData((await plane.admin.must<V1Secret>('GET', '/api/v1/namespaces/vision/secrets/trainer')).data);
-      const { AWS_ACCESS_KEY_ID: accessKeyId = '', AWS_SECRET_ACCESS_KEY: secretAccessKey = '' } = keys;
+      const { accessKeyId, secretAccessKey } = await keysOf('vision');
       proxy = await proxyService(plane, { namespace: 'openlake', name: 'lake', port: 's3', nodeName: undefined });
-      client = new S3Client({
-        endpoint: proxy.url,
-        region: 'us-east-1',
-        forcePathStyle: true,
-        credentials: { accessKeyId, secretAccessKey },
-      });
+      client = clientWith({ accessKeyId, secretAccessKey });
       await client.send(new PutObjectCommand({ Bucket, Key: 'page', Body: 'text' }));
       load = createLoad(Bucket, { accessKey: accessKeyId, secretKey: secretAccessKey });
+    });
+
+    test('a team arrives with one commit and leaves with another, which restart no operator', async (context) => {
+      const { plane, runner } = site.machines;
+      const operators = (): readonly string[] =>
+        runner.pods().flatMap(({ labels, uid }) => (labels['app.kubernetes.io/name'] === 'openlake-operator' ? [uid] : []));
+      const running = operators();
+      for (const file of ['namespaces/vision.yaml', TEAM]) site.copy(file, { vision: 'speech', [Bucket]: 'recordings' });
+      site.git('add', '--all');
+      await commit('Add a team');
+      await site.waitFor('teams', 'Healthy');
+      const speech = clientWith(await keysOf('speech'));
+      context.after(() => speech.destroy());
+      await speech.send(new PutObjectCommand({ Bucket: 'recordings', Key: 'first', Body: 'sound' }));
+      await assert.rejects(speech.send(new ListObjectsV2Command({ Bucket })), { name: 'AccessDenied' });
+
+      await site.push('revert', '--no-edit', 'HEAD');
+      await waitUntil(
+        'the namespace to be gone',
+        async () => (await plane.admin.request('GET', '/api/v1/namespaces/speech')).status === 404,
+      );
+      await assert.rejects(speech.send(new ListObjectsV2Command({ Bucket: 'recordings' })), { name: 'InvalidAccessKeyId' });
+      for (const part of PARTS) await site.waitFor(part, 'Healthy');
+      await client.send(new ListObjectsV2Command({ Bucket }));
+      assert.deepEqual(operators(), running);
     });
 
     test('a rolling restart under load is in progress until it is complete, and never fails', async () => {

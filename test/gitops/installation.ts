@@ -21,6 +21,10 @@ export type Installation = AsyncDisposable & {
   readonly machines: KubeCluster;
   /** Changes the YAML documents of a file in the work tree. */
   readonly edit: (file: string, change: (documents: Document[]) => unknown) => void;
+  /** Copies a file of the work tree, with words replaced in its path and its text. */
+  readonly copy: (file: string, replaced: Readonly<Record<string, string>>) => void;
+  /** Runs Git without telling the tool. */
+  readonly git: (...words: readonly string[]) => string;
   /** Runs Git, and tells the tool of the new commit. */
   readonly push: (...words: readonly string[]) => Promise<void>;
   /** Waits until the tool reports this for the newest commit. Returns all that it has reported meanwhile. */
@@ -54,6 +58,11 @@ export async function install(tool: Tool): Promise<Installation> {
       change(documents);
       writeFileSync(join(tree, file), documents.join(''));
     },
+    copy: (file, replaced) => {
+      const replace = (text: string): string => Object.entries(replaced).reduce((done, [from, to]) => done.replaceAll(from, to), text);
+      writeFileSync(join(tree, replace(file)), replace(readFileSync(join(tree, file), 'utf8')));
+    },
+    git,
     push: async (...words) => {
       git(...words);
       await tool.notify(plane);

@@ -4,14 +4,18 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { writeKubernetesFiles } from '../../helm/release/kubernetes-files.ts';
+import { CertificateAuthority } from '../certificates.ts';
 import { runProgram } from '../cluster/cluster.ts';
+import { blocksOf } from '../cluster/users-page.ts';
 import { toolPath } from '../provision/kubernetes.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
-import { root } from './helm.ts';
+import { objectsOf, root } from './helm.ts';
 import { startKubeCluster } from './kube-cluster.ts';
+import { startJobRunner } from './kubelet/job-runner.ts';
 import { sharedControlPlane } from './shared.ts';
 
 const NAMESPACE = 'openlake';
+const SERVICE = `trial.${NAMESPACE}.svc`;
 /** Commands that need images, or that never end. */
 const LEFT_OUT = /push\.sh|--watch/;
 /** Without a container runtime, port-forward.ts takes the place of `kubectl port-forward`. */
@@ -34,7 +38,16 @@ function commandsOf(page: string, title: string): string[] {
     );
 }
 
-test('the commands of the page lead from nothing to an object, and back', async () => {
+test("the guide, the trial and the repository for GitOps enable a namespace alike, and the guide's Job is the trial's", () => {
+  const inGuide = (heading: string) => objectsOf(blocksOf(heading, 'docs/operating/resources.md', 'yaml').at(-1) ?? '');
+  const inExample = (file: string) => objectsOf(readFileSync(join(root, 'helm/examples', file), 'utf8'));
+  const trial = inExample('trial-team.yaml');
+  assert.deepEqual(inGuide('Enable a namespace'), trial.slice(0, 2));
+  assert.deepEqual(inExample('repository/namespaces/vision.yaml'), trial.slice(0, 2));
+  assert.deepEqual(inGuide('Give a team a bucket'), trial.slice(-1));
+});
+
+test('the commands of the page lead from nothing to a Job that reads a bucket, with and without TLS, and back', async () => {
   const plane = await sharedControlPlane();
   await using cluster = await startKubeCluster(plane, { nodes: [{}, {}, {}, {}] });
   // The control plane has the definitions already. They become part of the release as docs/operating/install.md describes.
@@ -45,6 +58,8 @@ test('the commands of the page lead from nothing to an object, and back', async 
   const there = commandsOf(page, 'On a Kubernetes cluster').filter((line) => !LEFT_OUT.test(line));
   const back = commandsOf(page, 'Clean up');
   assert.ok(there.length >= 12 && back.length >= 2, `${there.length} and ${back.length} commands`);
+  const toTheJob = there.findIndex((line) => line.includes('job/hello')) + 1;
+  assert.ok(toTheJob > 0 && toTheJob <= 6, there.join('\n'));
   const release = join(plane.folder, 'release');
   mkdirSync(release);
   writeKubernetesFiles({ source: root, files: release, env: { PATH: dirname(toolPath('helm')), HOME: plane.folder } });
@@ -68,9 +83,34 @@ test('the commands of the page lead from nothing to an object, and back', async 
         HOLDERS: holders,
       },
     });
-  const went = await run([...handOver, ...there]);
+  await using jobs = startJobRunner(plane, {
+    env: { PATH: `${join(pythonFolder, 'bin')}:${process.env['PATH']}`, HOME: plane.folder, AWS_EC2_METADATA_DISABLED: 'true' },
+    hosts: cluster.nodes.map(({ address }) => `${address} ${SERVICE}\n`).join(''),
+  });
+  const runJob = async (script: readonly string[], scheme: string): Promise<void> => {
+    const { code, stdout, stderr } = await run(script);
+    const last = jobs.outcomes.at(-1);
+    assert.equal(code, 0, `${stdout}\n${stderr}\n${last?.stderr}`);
+    assert.deepEqual([last?.stdout, last?.env['AWS_ENDPOINT_URL']], ['hello\n', `${scheme}://${SERVICE}:9000`]);
+  };
+  await runJob([...handOver, ...there.slice(0, toTheJob)], 'http');
+  const went = await run(there.slice(toTheJob));
   assert.equal(went.code, 0, `${went.stdout}\n${went.stderr}`);
   assert.equal(went.stdout.match(/^same$/gm)?.length, 2, went.stdout);
+
+  const authority = new CertificateAuthority(plane.folder, 'private');
+  const { certificate, key } = authority.issue({ names: `DNS:${SERVICE}` });
+  const stringData = { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': authority.pem };
+  await plane.apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'own-tls', namespace: NAMESPACE }, stringData });
+  const tls = { s3: { mode: 'Require', secretRef: { name: 'own-tls' } } };
+  await plane.kubectlMust('-n', NAMESPACE, 'patch', 'olc/trial', '--type=merge', '-p', JSON.stringify({ spec: { tls } }));
+  await cluster.waitUntil('the Secret to lead to TLS', async () => {
+    const endpoint = await plane.kubectlMust('-n', 'vision', 'get', 'secret/trainer', '-o', 'jsonpath={.data.AWS_ENDPOINT_URL}');
+    return Buffer.from(endpoint, 'base64').toString().startsWith('https:');
+  });
+  await runJob(['kubectl -n vision delete job/hello', ...there.slice(toTheJob - 2, toTheJob)], 'https');
+  await plane.kubectlMust('-n', NAMESPACE, 'delete', 'secret/own-tls');
+
   const came = await run(back);
   assert.equal(came.code, 0, `${came.stdout}\n${came.stderr}`);
   const left = (): Promise<string> =>

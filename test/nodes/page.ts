@@ -3,6 +3,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './real-nodes.ts';
 
+/** These nodes have neither the image of the start page's Job nor DNS for Services. test/kube/start-page.test.ts runs it. */
+const FOR_THE_JOB = /trial-team\.yaml|job\/hello/;
+
 /** The commands in the shell blocks of a section, and those in its text that begin with `kubectl`. */
 export function commandsOf(page: string, title: string): readonly string[] {
   const text = readFileSync(join(root, 'docs', page), 'utf8');
@@ -14,5 +17,6 @@ export function commandsOf(page: string, title: string): readonly string[] {
         .replaceAll(/\\\n\s*/g, ' ')
         .trim()
         .split('\n'),
-    );
+    )
+    .filter((line) => !FOR_THE_JOB.test(line));
 }

@@ -53,7 +53,7 @@ describe('two teams', () => {
     await lake.change({
       allowedNamespaces: {
         from: 'Selector',
-        selector: { matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values: [...TEAMS] }] },
+        selector: { matchLabels: null, matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values: [...TEAMS] }] },
       },
     });
   });

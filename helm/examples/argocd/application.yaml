@@ -17,9 +17,6 @@ spec:
     - repoURL: registry.example.com/openlake
       chart: openlake-operator
       targetRevision: "0.4.0"
-      helm:
-        valuesObject:
-          tenantNamespaces: [vision]
   destination:
     server: https://kubernetes.default.svc
     namespace: openlake

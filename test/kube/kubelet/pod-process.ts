@@ -74,6 +74,10 @@ function asUser(pod: V1Pod, container: V1Container, { file, args }: CommandLine)
   return { file: 'setpriv', args: [...words, '--', file, ...args] };
 }
 
+export function isOfJob(pod: V1Pod): boolean {
+  return pod.metadata?.ownerReferences?.some(({ kind }) => kind === 'Job') === true;
+}
+
 /** The only container of a pod. */
 export function onlyContainer(pod: V1Pod): V1Container {
   const [container, ...others] = pod.spec?.containers ?? [];

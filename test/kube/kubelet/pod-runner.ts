@@ -16,7 +16,7 @@ import type { ControlPlane } from '../control-plane.ts';
 import type { FakeNode } from '../fake-node.ts';
 import { makeVolumes, type PodFolders, VolumeNotReady, type VolumeSources } from './pod-mounts.ts';
 import type { PodNetwork } from './pod-network.ts';
-import { podProcess } from './pod-process.ts';
+import { isOfJob, podProcess } from './pod-process.ts';
 import { type ContainerView, podStatus } from './pod-status.ts';
 
 export type PodRunner = AsyncDisposable & {
@@ -223,7 +223,7 @@ export function startPodRunner(plane: ControlPlane, options: RunnerOptions): Pod
     for (const pod of objects.values()) {
       const uid = pod.metadata?.uid ?? '';
       const node = options.nodes.find((candidate) => candidate.name === pod.spec?.nodeName);
-      if (node === undefined) continue;
+      if (node === undefined || isOfJob(pod)) continue;
       uids.add(uid);
       let entry = entries.get(uid);
       if (entry === undefined) {

@@ -147,7 +147,8 @@ test('usage errors and a missing cluster are reported in one line', async () => 
   for (const [args, message] of [
     [['plan'], /--file is required/],
     [['report'], /0 arguments \(\): expected 1/],
-    [['describe'], /no command describe: expected status, console, bench, plan, report or replace/],
+    [['describe'], /no command describe: expected status, console, bench, plan, report, enable or replace/],
+    [['enable', 'Vision'], /TEAM is 'Vision': expected the name of a namespace/],
     [['replace', 'node-0'], /1 arguments \(node-0\): expected 2/],
     [['replace', 'node-0', 'node-4', '--file', 'x'], /--file: replace has no such option/],
     [['status', '--dry-run'], /--dry-run: status has no such option/],

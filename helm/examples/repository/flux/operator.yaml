@@ -24,10 +24,6 @@ spec:
   chartRef:
     kind: OCIRepository
     name: openlake-operator
-  # Such as after a commit that lists a tenant namespace before it exists.
+  # No remediation of upgrades: a rollback would put older CRDs back, which erases newer fields from all resources.
   install:
     remediation: { retries: 3 }
-  upgrade:
-    remediation: { retries: 3 }
-  values:
-    tenantNamespaces: [vision]

@@ -9,11 +9,3 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     kustomize.toolkit.fluxcd.io/prune: disabled
----
-# A team. List its namespace also in the chart's tenantNamespaces.
-apiVersion: v1
-kind: Namespace
-metadata:
-  name: vision
-  labels:
-    openlake.dev/tenant: "true"
