@@ -38,9 +38,10 @@ function commandsOf(page: string, title: string): string[] {
     );
 }
 
+const inGuide = (heading: string) => objectsOf(blocksOf(heading, 'docs/operating/resources.md', 'yaml').at(-1) ?? '');
+const inExample = (file: string) => objectsOf(readFileSync(join(root, 'helm/examples', file), 'utf8'));
+
 test("the guide, the trial and the repository for GitOps enable a namespace alike, and the guide's Job is the trial's", () => {
-  const inGuide = (heading: string) => objectsOf(blocksOf(heading, 'docs/operating/resources.md', 'yaml').at(-1) ?? '');
-  const inExample = (file: string) => objectsOf(readFileSync(join(root, 'helm/examples', file), 'utf8'));
   const trial = inExample('trial-team.yaml');
   assert.deepEqual(inGuide('Enable a namespace'), trial.slice(0, 2));
   assert.deepEqual(inExample('repository/namespaces/vision.yaml'), trial.slice(0, 2));
