@@ -5,7 +5,7 @@ export type ErrorReason = 'SetByAdministrator' | 'ManagedByResource' | 'OlderNod
 
 /** Nodes of 0.4.0 send only these texts, and their operator looks for them, so they must not change. */
 export const SET_BY_ADMINISTRATOR = 'An administrator has set the';
-export const HAS_OLDER_NODES = 'a node runs a release that does not support linked buckets, or has not been reached yet';
+const HAS_OLDER_NODES = 'does not support linked buckets';
 
 export function reasonElement(reason: ErrorReason): { readonly Reason: ErrorReason } {
   return { Reason: reason };

@@ -1,8 +1,9 @@
 /** Links a bucket if the request satisfies the rules besides its own permission. The data plane checks the bucket's state and the remote. */
 
-import { HAS_OLDER_NODES, reasonElement } from '../../client/error-reasons.ts';
+import { reasonElement } from '../../client/error-reasons.ts';
 import { splitEndpoint } from '../../config/check.ts';
 import { endpointOf, type RemoteConfig } from '../../config/remotes.ts';
+import { EngineError } from '../../engine/errors.ts';
 import { checkLink } from '../../remote/check-link.ts';
 import { imports, type Link, targetOf, uploads } from '../../text/link-options.ts';
 import { S3Error } from '../errors.ts';
@@ -12,7 +13,7 @@ import type { ClusterNetwork, S3Service } from '../service.ts';
 import { firstDenial, s3Arn } from './authorization.ts';
 import type { Target } from './link-claims.ts';
 
-/** The cluster version that added linked buckets. The data plane checks it too, but its error has no Reason. */
+/** The cluster version that added linked buckets. The data plane refuses a link below it, but its error has no Reason. */
 const LINKS_VERSION = 4;
 
 /** A link acts on every object on the caller's behalf, so the caller needs these actions on all of them. Throws AccessDenied. */
@@ -38,8 +39,6 @@ export async function linkIfAdmitted(
   requireObjectActions(request, [...(uploads(link) ? ['s3:GetObject'] : []), ...(imports(link) || isForced ? ['s3:PutObject'] : [])]);
   if (network !== undefined && isOwnEndpoint(new URL(endpointOf(checked.remote)), network))
     throw new S3Error('InvalidArgument', `The remote ${link.remote} is this cluster, expected another S3 service.`);
-  if ((await primitives.clusterVersion()) < LINKS_VERSION)
-    throw new S3Error('ServiceUnavailable', HAS_OLDER_NODES, reasonElement('OlderNodes'));
 
   const overlaps = (other: Target): boolean => shareKeys(link, other, remotes);
   const checkLinks = async (): Promise<void> => {
@@ -55,7 +54,12 @@ export async function linkIfAdmitted(
       namespace === undefined ? `The bucket ${rival.name} writes to ${targetOf(rival.link)}` : 'Another bucket writes to a prefix';
     throw new S3Error('InvalidBucketState', `${writer}, which overlaps ${targetOf(link)}. Only one link may write to a key.`);
   };
-  const write = (): Promise<void> => primitives.linkBucket(bucket, link, { isForced });
+  const write = (): Promise<void> =>
+    primitives.linkBucket(bucket, link, { isForced }).catch(async (error: unknown) => {
+      const isUnavailable = error instanceof EngineError && error.code === 'ServiceUnavailable';
+      if (!isUnavailable || (await primitives.clusterVersion()) >= LINKS_VERSION) throw error;
+      throw new S3Error(error.code, error.text, reasonElement('OlderNodes'));
+    });
   if (!uploads(link)) return await checkLinks().then(write);
   const target = { remote: link.remote, bucket: link.bucket, prefix: link.prefix };
   await linkClaims.hold({ requestId, name: bucket, target }, { overlaps, checkLinks }, write);

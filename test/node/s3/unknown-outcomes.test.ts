@@ -262,3 +262,9 @@ for (const operation of operations) {
     }
   });
 }
+
+test('a link that fails while the cluster has older nodes has that as its Reason', async () => {
+  const [request = assert.fail()] = requests.PutBucketRemote ?? [];
+  const call = (await run(request)).calls.indexOf('linkBucket');
+  assert.match((await run(request, { call, text: 'other words' })).reply.body, /other words.*<Reason>OlderNodes</s);
+});
