@@ -86,6 +86,7 @@ describe("a namespace's bucket", () => {
 
   test('lets the namespace change what it has set itself, and what the administrator has removed', async () => {
     await tenants.apply(bucket('team', 'own'), { policy: policyOf('own', { Principal }), quota: { maxObjects: 1 } });
+    await tenants.apply(bucket('team', 'own'), { omittedSettings: 'Keep' });
     for (const [setting, body] of [
       ['quota', quota(2)],
       ['publicAccessBlock', block(true)],
@@ -133,7 +134,7 @@ describe("a namespace's bucket", () => {
   });
 
   test("in the cluster's own namespace is kept as its resource specifies", async () => {
-    await tenants.apply(bucket(HOME, 'home'), { quota: { maxObjects: 100 } });
+    await tenants.apply(bucket(HOME, 'home'), {});
     await write(root, 'home?quota', quota(1));
     await tenants.apply(bucket(HOME, 'home'), { quota: { maxObjects: 200 } });
     assert.match(await read('home', 'quota'), />200</);
