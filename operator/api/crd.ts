@@ -7,6 +7,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
+import { admissionValidations, clusterAdmission, tenantAdmission, userAdmission } from './admission-rules.ts';
 import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_FOR_CACHES, ONLY_FOR_BACKUPS } from './bucket.ts';
 import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './cluster.ts';
 import { consoleRules, consoleSpecRules } from './console-rules.ts';
@@ -104,7 +105,10 @@ export function buildCrd(): Json {
     metadata: nameRule(),
     spec,
     status: structural(StatusSchema),
-    validations: resourceTransitions.map((rule) => ({ ...validationOf(rule), fieldPath: '.spec.pools' })),
+    validations: [
+      ...resourceTransitions.map((rule) => ({ ...validationOf(rule), fieldPath: '.spec.pools' })),
+      ...admissionValidations(clusterAdmission),
+    ],
   });
 }
 
@@ -146,6 +150,7 @@ function buildBucketCrd(): Json {
     metadata: { type: 'object' },
     spec,
     status: { ...structural(BucketStatusSchema), ...UNOBSERVED },
+    validations: admissionValidations(tenantAdmission),
   });
 }
 
@@ -164,6 +169,7 @@ function buildUserCrd(): Json {
     metadata: { type: 'object' },
     spec,
     status: { ...structural(UserStatusSchema), ...UNOBSERVED },
+    validations: admissionValidations([...tenantAdmission, ...userAdmission]),
   });
 }
 
@@ -192,7 +198,7 @@ function definition(of: {
   readonly metadata: Json;
   readonly spec: Json;
   readonly status: Json;
-  readonly validations?: readonly Json[];
+  readonly validations: readonly Json[];
 }): Json {
   const { kind, version, plural, shortName, columns, description, metadata, spec, status, validations } = of;
   return {
@@ -216,7 +222,7 @@ function definition(of: {
               description,
               required: ['spec'],
               properties: { apiVersion: { type: 'string' }, kind: { type: 'string' }, metadata, spec, status },
-              ...(validations === undefined ? {} : { 'x-kubernetes-validations': validations }),
+              'x-kubernetes-validations': validations,
             },
           },
         },

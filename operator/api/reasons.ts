@@ -157,7 +157,7 @@ const table = {
   RemotesUsable: { place: 'RemotesValid', impact: 'none' },
   RemoteUnusable: {
     place: 'RemotesValid',
-    endedBy: 'change',
+    endedBy: 'administrator',
     impact: 'nodes keep the previous settings of that remote, or lack it; its allow rules apply',
   },
   Guarded: { place: 'DrainProtected', impact: 'none' },
@@ -212,7 +212,7 @@ const table = {
   },
   ConsoleOidcDisabled: {
     place: 'Event',
-    endedBy: 'change',
+    endedBy: 'administrator',
     impact: 'OIDC sign-in to the console is disabled until the Secret is valid; S3 is not affected',
   },
   RolloutDone: { place: 'Event', impact: 'none' },

@@ -153,6 +153,9 @@ export const Condition = Type.Object({
   lastTransitionTime: Type.String({ maxLength: 40, format: 'date-time' }),
 });
 
+const Wait = (description: string) =>
+  Type.Object({ step: Type.String({ maxLength: 128 }), since: Type.String({ maxLength: 40, format: 'date-time' }) }, { description });
+
 export const StatusSchema = Type.Object(
   {
     observedGeneration: Type.Integer({ default: -1 }),
@@ -200,12 +203,8 @@ export const StatusSchema = Type.Object(
     ),
     transfers: Type.Optional(TransferStatus),
     rollout: Type.Optional(Rollout),
-    waiting: Type.Optional(
-      Type.Object(
-        { step: Type.String({ maxLength: 128 }), since: Type.String({ maxLength: 40, format: 'date-time' }) },
-        { description: 'The step that a change waits for, and when its progress deadline began.' },
-      ),
-    ),
+    waiting: Type.Optional(Wait('The step that a change waits for, and when its progress deadline began.')),
+    waitingForSecret: Type.Optional(Wait('The wait for a referenced Secret that does not exist, and when its progress deadline began.')),
     rdma: Type.Optional(
       Type.Array(Type.Object({ pool: Type.String({ maxLength: 20 }), resource: Type.String({ maxLength: 255 }) }), {
         maxItems: 256,

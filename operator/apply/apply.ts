@@ -1,7 +1,8 @@
 /**
  * Executes the actions of a pass on the API server, in order. It decides nothing.
  *
- * A child is written only if its desired-hash annotation differs. An object of the same name with another owner is never modified.
+ * A child is written only if its desired-hash annotation differs. An orphan is adopted (desired/ownership.ts). Any other
+ * object of the same name is never modified.
  */
 import type { KubernetesObject, V1PodDisruptionBudget } from '@kubernetes/client-node';
 import { messageOf } from '../../node/text/message-of.ts';
@@ -9,8 +10,10 @@ import { DESIRED_HASH, FINALIZER } from '../api/annotations.ts';
 import { KIND } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';
 import { MANAGER } from '../desired/names.ts';
+import { isControlledBy, isOrphanOf } from '../desired/ownership.ts';
 import type { KubeClient } from '../kube/client.ts';
 import {
+  ApiError,
   isConflict,
   isForbidden,
   isNotAdmitted,
@@ -26,6 +29,7 @@ import { type Resource, resourceOf, resources } from '../kube/resources.ts';
 import { encodeData } from '../kube/secret-data.ts';
 import type { Action, PlannedEvent } from '../plan/actions.ts';
 import type { ObservedCluster } from '../plan/snapshot.ts';
+import { adoptOrphan } from './adopt.ts';
 
 /** The object of a delete or patch may already be deleted, or recreated under the same name. */
 const GONE = [isNotFound, isConflict];
@@ -100,6 +104,9 @@ async function applyAction(action: Action, context: ApplyContext): Promise<strin
     case 'apply':
       await applyChild(action, context);
       return undefined;
+    case 'adopt':
+      await claim(action.object, context);
+      return undefined;
     case 'try-apply':
       await tryApply(action, context);
       return undefined;
@@ -131,15 +138,38 @@ async function removeFinalizer(context: ApplyContext): Promise<string | undefine
 
 async function applyChild(action: Extract<Action, { kind: 'apply' }>, context: ApplyContext): Promise<void> {
   const object = withHash(encodeSecret(action.object));
-  const { kind = '', metadata } = object;
-  const known = context.lookup(kind, metadata?.name ?? '') ?? (await find(object, context.client));
-  if (known !== undefined && !isOurs(known, { uid: context.cluster.uid, owned: action.owned })) {
-    const isLeft = known.metadata?.ownerReferences?.some((owner) => owner.kind === KIND && owner.name === context.cluster.name) === true;
-    throw isLeft ? new ChildLeaving(object) : new ChildNotOurs(object);
-  }
-  const hash = metadata?.annotations?.[DESIRED_HASH];
+  const known = action.owned ? await claim(object, context) : await findOwnSecret(object, context);
+  const hash = object.metadata?.annotations?.[DESIRED_HASH];
   if (!context.isFullPass && known?.metadata?.annotations?.[DESIRED_HASH] === hash && budgetOf(known) === budgetOf(object)) return;
   await applyObject(context.client, object);
+}
+
+/** The child as it is stored; undefined if there is none, or if it was adopted just now. Throws if the name belongs to another object. */
+async function claim(object: KubernetesObject, context: ApplyContext): Promise<KubernetesObject | undefined> {
+  const { client, cluster } = context;
+  const cached = context.lookup(object.kind ?? '', object.metadata?.name ?? '');
+  const known = cached === undefined || isOrphanOf(cached, cluster) ? await find(object, client) : cached;
+  if (known === undefined || isControlledBy(known, cluster)) return known;
+  if (!isOrphanOf(known, cluster)) {
+    const isLeft = known.metadata?.ownerReferences?.some((owner) => owner.kind === KIND && owner.name === cluster.name) === true;
+    throw isLeft ? new ChildLeaving(object) : new ChildNotOurs(object);
+  }
+  // If the resource was deleted with `--cascade=orphan` during this pass, adopting would hand the object to the garbage collector.
+  const current = await unless([isNotFound], getObject(client, resources.clusters, { namespace: cluster.namespace, name: cluster.name }));
+  if (current?.metadata?.resourceVersion !== cluster.resourceVersion) {
+    const action = `adopt ${object.kind} ${object.metadata?.name}`;
+    throw new ApiError({ status: 409, reason: 'Conflict', message: 'the resource has changed during the pass', action });
+  }
+  if (known.metadata?.deletionTimestamp !== undefined) throw new ChildLeaving(object);
+  await adoptOrphan(client, known, object);
+  return undefined;
+}
+
+/** Secrets that outlive the resource have no owner, and are recognized by the operator's label. */
+async function findOwnSecret(object: KubernetesObject, { client, lookup }: ApplyContext): Promise<KubernetesObject | undefined> {
+  const known = lookup(object.kind ?? '', object.metadata?.name ?? '') ?? (await find(object, client));
+  if (known !== undefined && known.metadata?.labels?.['app.kubernetes.io/managed-by'] !== MANAGER) throw new ChildNotOurs(object);
+  return known;
 }
 
 /** An edit keeps the hash. Other drift can wait for the next full pass, but a raised budget lets drains stop too many nodes. */
@@ -158,12 +188,6 @@ async function tryApply({ objects, reason }: Extract<Action, { kind: 'try-apply'
 async function find(object: KubernetesObject, client: KubeClient): Promise<KubernetesObject | undefined> {
   const place = { namespace: object.metadata?.namespace, name: object.metadata?.name ?? '' };
   return await unless([isNotFound], getObject(client, resourceOf(object), place));
-}
-
-/** Children are recognized by their owner, and Secrets that outlive the resource by the operator's label. */
-function isOurs(object: KubernetesObject, by: { readonly uid: string; readonly owned: boolean }): boolean {
-  if (!by.owned) return object.metadata?.labels?.['app.kubernetes.io/managed-by'] === MANAGER;
-  return object.metadata?.ownerReferences?.some((owner) => owner.controller === true && owner.uid === by.uid) === true;
 }
 
 function withHash(object: KubernetesObject): KubernetesObject {

@@ -10,7 +10,9 @@ export const CONFIG_MOUNT = '/etc/openlake';
 /** Where a node keeps state across container restarts. It is deleted with the pod. */
 export const STATE_MOUNT = '/run/openlake';
 
-export function configSecretName(cluster: { readonly metadata: { readonly name: string } }): string {
+type Named = { readonly metadata: { readonly name: string } };
+
+export function configSecretName(cluster: Named): string {
   return `${cluster.metadata.name}-config`;
 }
 
@@ -24,12 +26,12 @@ export function storageName(cluster: { readonly name: string }): string {
   return `${cluster.name}-storage`;
 }
 
-export function daemonSetName(cluster: OpenLakeCluster, pool: string): string {
+export function daemonSetName(cluster: Named, pool: string): string {
   return `${cluster.metadata.name}-${pool}`;
 }
 
 /** The Deployment and the PodDisruptionBudget of a drain guard. `group` distinguishes several guards of a cluster. */
-export function guardName(cluster: OpenLakeCluster, group?: string): string {
+export function guardName(cluster: Named, group?: string): string {
   return `${cluster.metadata.name}-guard${group === undefined ? '' : `-${group}`}`;
 }
 
@@ -63,7 +65,7 @@ export function serviceAccountName(cluster: OpenLakeCluster): string {
 }
 
 /** Selector labels of pods. They must never change, because selectors are immutable. */
-export function selectorLabels(cluster: { readonly metadata: { readonly name: string } }): Record<string, string> {
+export function selectorLabels(cluster: Named): Record<string, string> {
   return { 'app.kubernetes.io/name': 'openlake', 'app.kubernetes.io/instance': cluster.metadata.name };
 }
 

@@ -31,3 +31,8 @@ export function desiredS3Tls({ spec, metadata }: OpenLakeCluster, isDefault: boo
 export function s3SecretName(cluster: { readonly name: string }): string {
   return `${cluster.name}-s3-tls`;
 }
+
+/** The Certificate that requests it. */
+export function s3CertificateName(cluster: { readonly name: string }): string {
+  return `${cluster.name}-s3`;
+}

@@ -11,7 +11,8 @@ import { GROUP } from '../api/cluster.ts';
 import { type RemoteSpec, secretsOfRemotes } from '../api/remotes.ts';
 import type { ClusterStatus, MemberStatus } from '../api/status.ts';
 import { configSecretName, consoleName, identitySecretName, rootSecretName, storageName } from '../desired/names.ts';
-import { s3SecretName } from '../desired/s3-tls-mode.ts';
+import { isChildOf, isControlledBy, isOrphanOf } from '../desired/ownership.ts';
+import { s3CertificateName, s3SecretName } from '../desired/s3-tls-mode.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isNotFound, unless } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
@@ -64,7 +65,7 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
     informer.list().flatMap((pod) => (pod.metadata?.labels?.['app.kubernetes.io/instance'] === name ? [observePod(pod)] : []));
   const pods = await explainPods(options.client, namespace, podsIn(caches.pods));
   const secrets = observeSecrets(caches, cluster);
-  const children = observeChildren(caches, cluster.uid, await readUncached(options.client, { cluster, caches }));
+  const children = observeChildren(caches, cluster, await readUncached(options.client, { cluster, caches }));
   // Before a cluster takes a node, it must know exactly which nodes other clusters chose (plan/members/claims.ts).
   const { members = [], pools = [], observedGeneration } = cluster.status;
   const mayGrow = observedGeneration !== cluster.generation || pools.some(({ state }) => state === 'Pending');
@@ -82,6 +83,7 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
     guards: podsIn(caches.guards),
     secrets,
     children,
+    isRequestOrphaned: await isRequestOrphaned(options.client, cluster, secrets),
     refusals: await observeRefusals(options.client, { cluster, pods, caches }),
     answers,
     others,
@@ -155,8 +157,20 @@ function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): Obse
 async function observeConfigFiles(client: KubeClient, cluster: ObservedCluster): Promise<Readonly<Record<string, string>> | undefined> {
   const place = { namespace: cluster.namespace, name: configSecretName({ metadata: cluster }) };
   const secret: V1Secret | undefined = await unless([isNotFound], getObject(client, resources.secrets, place));
-  const isOurs = secret?.metadata?.ownerReferences?.some((owner) => owner.uid === cluster.uid) === true;
-  return isOurs ? decodeData(secret.data) : undefined;
+  if (secret === undefined || !(isControlledBy(secret, cluster) || isOrphanOf(secret, cluster))) return undefined;
+  const files = decodeData(secret.data);
+  // The keys in an orphan are only for the cluster that they belong to.
+  const clusterId = (cluster.spec as WrittenSpec | undefined)?.adopt ?? cluster.status.clusterId;
+  return isControlledBy(secret, cluster) || (clusterId !== undefined && readAppliedClusterId(files) === clusterId) ? files : undefined;
+}
+
+/** The Certificate is applied after the other objects of its request, so it is the last one to be adopted. */
+async function isRequestOrphaned(client: KubeClient, cluster: ObservedCluster, secrets: readonly ObservedSecret[]): Promise<boolean> {
+  if (!secrets.some(({ name }) => name === s3SecretName(cluster))) return false;
+  const place = { namespace: cluster.namespace, name: s3CertificateName(cluster) };
+  // A pass must not depend on cert-manager.
+  const certificate = await getObject(client, resources.certificates, place).catch(() => undefined);
+  return certificate !== undefined && isOrphanOf(certificate, cluster);
 }
 
 /** The console's Ingress and the storage network's EndpointSlice. An informer would never sync if the operator's Role lacks their kind. */
@@ -173,13 +187,13 @@ async function readUncached(
   return [ingress, slice].filter((object) => object !== undefined);
 }
 
-function observeChildren(caches: NamespaceCaches, uid: string, uncached: readonly KubernetesObject[]): ObservedChild[] {
+function observeChildren(caches: NamespaceCaches, cluster: ObservedCluster, uncached: readonly KubernetesObject[]): ObservedChild[] {
   const { daemonSets, deployments, disruptionBudgets, services, serviceAccounts, secrets } = caches;
   const objects: readonly KubernetesObject[] = [daemonSets, deployments, disruptionBudgets, services, serviceAccounts, secrets].flatMap(
     (informer): readonly KubernetesObject[] => informer.list(),
   );
   return [...objects, ...uncached]
-    .filter(({ metadata }) => metadata?.ownerReferences?.some((owner) => owner.uid === uid && owner.controller === true) === true)
+    .filter((object) => isChildOf(object, cluster))
     .map((child) => {
       const { kind = '', metadata } = child;
       const template = kind === 'DaemonSet' ? (child as V1DaemonSet).spec?.template : undefined;
@@ -187,7 +201,8 @@ function observeChildren(caches: NamespaceCaches, uid: string, uncached: readonl
       const image = template?.spec?.containers[0]?.image;
       const devices = template === undefined ? undefined : devicesOf(template.spec);
       const failure = kind === 'Deployment' ? failureOf(child as V1Deployment) : undefined;
-      return { kind, name: metadata?.name ?? '', uid: metadata?.uid ?? '', revision, restartFields, image, devices, failure };
+      const isOrphan = !isControlledBy(child, cluster);
+      return { kind, name: metadata?.name ?? '', uid: metadata?.uid ?? '', isOrphan, revision, restartFields, image, devices, failure };
     });
 }
 

@@ -12,6 +12,8 @@ export type Action =
   | { readonly kind: 'apply'; readonly object: KubernetesObject; readonly owned: boolean }
   /** Applies children that a cluster must not depend on. If that fails, the status reports `reason` and the pass continues. */
   | { readonly kind: 'try-apply'; readonly objects: readonly KubernetesObject[]; readonly reason: Reason }
+  /** Becomes the owner of an orphan whose spec must not change yet. Applying a child adopts it too. */
+  | { readonly kind: 'adopt'; readonly object: KubernetesObject }
   | { readonly kind: 'delete-child'; readonly childKind: string; readonly name: string; readonly uid: string }
   /** Changes annotations only, for which no pod restarts. */
   | { readonly kind: 'annotate-pod'; readonly name: string; readonly annotations: Readonly<Record<string, string>> }

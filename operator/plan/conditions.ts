@@ -10,7 +10,13 @@ import { CONDITION_TYPES, type ConditionType, type Reason } from '../api/reasons
 import type { Condition } from '../api/status.ts';
 
 /** A condition without generation and transition time. */
-export type Finding = { readonly status: boolean | 'Unknown'; readonly reason: Reason; readonly message: string };
+export type Finding = {
+  readonly status: boolean | 'Unknown';
+  readonly reason: Reason;
+  readonly message: string;
+  /** Its only cause is a Secret that does not exist yet, which is waited for whatever the reason. */
+  readonly isLate?: true;
+};
 
 /** The findings of a pass, by condition type. Absent conditions are derived from members and sets. */
 export type Findings = { readonly [Type in ConditionType]?: Finding };

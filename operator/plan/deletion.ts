@@ -20,11 +20,15 @@ export function livingPods({ pods, nowMs }: Pick<Snapshot, 'pods' | 'nowMs'>): O
 }
 
 export function planDeletion(snapshot: Snapshot): DeletionPlan {
+  const release: readonly Action[] = snapshot.cluster.finalizers.includes(FINALIZER) ? [{ kind: 'remove-finalizer' }] : [];
+  // With `--cascade=orphan` the children stay. The garbage collector removes their owner, and then this finalizer.
+  const owned = snapshot.children.filter(({ isOrphan }) => isOrphan !== true);
+  if (snapshot.cluster.finalizers.includes('orphan') || (owned.length === 0 && snapshot.children.length > 0))
+    return { actions: release, waitingFor: [], done: true };
   const alive = livingPods(snapshot);
-  const controllers = snapshot.children.filter((child) => child.kind === 'DaemonSet' || child.kind === 'Deployment');
+  const controllers = owned.filter((child) => child.kind === 'DaemonSet' || child.kind === 'Deployment');
   if (controllers.length > 0 || alive.length > 0) {
     return { actions: removeChildren(controllers), waitingFor: alive.map((pod) => pod.name), done: false };
   }
-  const release: readonly Action[] = snapshot.cluster.finalizers.includes(FINALIZER) ? [{ kind: 'remove-finalizer' }] : [];
-  return { actions: [...removeChildren(snapshot.children), ...release], waitingFor: [], done: true };
+  return { actions: [...removeChildren(owned), ...release], waitingFor: [], done: true };
 }

@@ -5,6 +5,7 @@
  * next, after they were read back. The operator may therefore be killed at any moment.
  */
 import { FINALIZER } from '../api/annotations.ts';
+import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ConditionType } from '../api/reasons.ts';
 import type { Pass } from './actions.ts';
 import { checkGuards } from './children/check-guards.ts';
@@ -64,11 +65,11 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   exposeStorageNetwork(draft, resource);
 
   const secrets = findSecrets(draft, resource);
-  if (secrets === undefined) return;
+  if (secrets === undefined) return checkCertificates(draft, resource);
   markChecked(draft, 'RemotesValid');
 
   const peerTls = changePeerTls(draft, resource);
-  if (peerTls === undefined) return;
+  if (peerTls === undefined) return checkCertificates(draft, resource);
   const s3Tls = changeS3Tls(draft, resource);
   if (s3Tls === undefined) return;
 
@@ -92,6 +93,16 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   // Last, because the children follow them in the next pass. No member moves while the children that fence its old node cannot be applied.
   if (!hasFailed) replaceMembers(draft, cluster);
   changePools(draft, cluster, { resource, mayChange: !hasFailed });
+}
+
+/** If the pass ends for a late Secret, a malformed certificate is reported nevertheless. What the steps decide is discarded. */
+function checkCertificates({ snapshot, findings }: Draft, resource: OpenLakeCluster): void {
+  if ((findings.CredentialsValid ?? findings.CertificatesValid)?.isLate !== true) return;
+  const trial = beginDraft(snapshot);
+  changePeerTls(trial, resource);
+  changeS3Tls(trial, resource);
+  const found = trial.findings.CertificatesValid;
+  if (found?.status === false && found.isLate !== true) findings.CertificatesValid = found;
 }
 
 function markChecked({ status }: Draft, ...types: readonly ConditionType[]): void {

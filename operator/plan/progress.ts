@@ -9,6 +9,7 @@ import type { ClusterStatus, RolloutStatus } from '../api/status.ts';
 import { type Finding, type Findings, no, yes } from './conditions.ts';
 import { describeStates } from './health/member-names.ts';
 import { describeMember, type ObservedMember } from './health/members.ts';
+import { gravest } from './secrets/missing-secret.ts';
 import type { ObservedCluster } from './snapshot.ts';
 
 /** The conditions that describe a part of the cluster. */
@@ -31,25 +32,51 @@ export type Progress = {
   readonly Stalled: Finding;
   /** Whether the cause of Stalled keeps the operator from applying changes. */
   readonly isBlocked: boolean;
-  readonly waiting?: NonNullable<ClusterStatus['waiting']>;
+  readonly waiting?: Wait;
+  readonly waitingForSecret?: Wait;
 };
 
+type Wait = NonNullable<ClusterStatus['waiting']>;
+
+/** A missing Secret. Once it is overdue, it counts as a malformed one does. */
+type Late = { readonly finding: Finding; readonly isOverdue: boolean };
+
 export function assessProgress(input: ProgressInput, parts: Parts): Progress {
+  const finding = [...Object.values(parts), ...input.unmet].find(({ isLate }) => isLate);
+  if (finding === undefined || input.spec === undefined) return assess(input, parts, undefined);
+  // It has a deadline of its own, which no other progress extends.
+  const waitingForSecret = continueWait(input, input.cluster.status.waitingForSecret, `${finding.reason}/${input.cluster.generation}`);
+  const isOverdue = input.nowMs - Date.parse(waitingForSecret.since) > input.spec.update.progressDeadlineSeconds * 1000;
+  return { ...assess(input, parts, { finding, isOverdue }), waitingForSecret };
+}
+
+function assess(input: ProgressInput, parts: Parts, late: Late | undefined): Progress {
   const { findings, spec } = input;
-  const blocker = findings.Stalled ?? findBlocker(findings);
+  const isDue = (finding: Finding | undefined): finding is Finding =>
+    finding !== undefined && (finding.isLate !== true || late?.isOverdue === true);
+  const obstacle = findBlocker(findings);
+  const blocker = [findings.Stalled, obstacle].find(isDue);
   if (spec?.paused === true) {
     const Reconciling = no('Paused', 'spec.paused is true: only the status is updated');
     return blocker === undefined ? settled(Reconciling) : { ...stalled(blocker), Reconciling, isBlocked: true };
   }
   if (blocker !== undefined) return { ...stalled(blocker), isBlocked: true };
   if (input.cluster.deleting) return settled(findings.Reconciling ?? yes('Deleting'));
-  const all = [...Object.values(parts), ...input.unmet];
   const refusal = findRefusal(input, parts);
   if (refusal !== undefined) return stalled(refusal);
-  const work = findWork(input, { parts, all });
+  // A pass that ends for lack of a Secret changes nothing.
+  const work = obstacle !== undefined && parts.SpecValid.reason === 'NotEvaluated' ? undefined : findWork(input, parts);
+  const problem = lastingProblems(input, parts)
+    .filter(isDue)
+    // Procedures wait for Reconciling to end, so these must not hide a rollout or a change of TLS that goes on.
+    .find(({ reason }) => work === undefined || (endedBy(reason) === 'administrator' && findings.Reconciling === undefined));
+  if (problem !== undefined) return stalled(problem);
   if (work !== undefined) return awaitWork(work, input, parts);
-  const lasting = findLasting(input, parts);
-  return lasting === undefined ? settled(no('UpToDate')) : stalled(lasting);
+  return settled(late === undefined ? no('UpToDate') : yes('Progressing', late.finding.message));
+}
+
+function continueWait({ nowMs }: ProgressInput, last: Wait | undefined, step: string): Wait {
+  return last?.step === step ? last : { step, since: formatTimestamp(nowMs) };
 }
 
 function settled(Reconciling: Finding): Progress {
@@ -62,10 +89,10 @@ function stalled({ reason, message }: Finding): Progress {
 
 function findBlocker({ SpecValid, CredentialsValid, CertificatesValid, ConfigApplied }: Findings): Finding | undefined {
   const refused = ConfigApplied?.reason === 'ConfigRefused' ? ConfigApplied : undefined;
-  return [SpecValid, CredentialsValid, CertificatesValid, refused].find((finding) => finding?.status === false);
+  return gravest([SpecValid, CredentialsValid, CertificatesValid, refused]);
 }
 
-function findRefusal({ rollout, findings, members, unmet, cluster }: ProgressInput, parts: Parts): Finding | undefined {
+function findRefusal({ rollout, findings, members, cluster }: ProgressInput, parts: Parts): Finding | undefined {
   const held = rollout?.blockedReason ?? '';
   if (findings.Reconciling?.reason === 'RollingRestart' && endedBy(held) === 'administrator')
     return held === 'LayoutCannotSpareNode' ? parts.UpgradeSafe : no(held as Reason, findings.Reconciling.message);
@@ -74,24 +101,22 @@ function findRefusal({ rollout, findings, members, unmet, cluster }: ProgressInp
   const refused = members.filter(
     ({ pod, node, refusal }) => pod === undefined && node?.ready === true && refusal?.startsWith('FailedCreate'),
   );
-  if (isSeen && refused.length > 0) return no('PodRefused', describeStates(refused.map(describeMember)));
-  // Procedures wait for Reconciling to end, so these must not hide a rollout or a change of TLS that goes on.
-  if (findings.Reconciling !== undefined) return undefined;
-  return [parts.DrainProtected, ...unmet].find(({ reason }) => endedBy(reason) === 'administrator');
+  return isSeen && refused.length > 0 ? no('PodRefused', describeStates(refused.map(describeMember))) : undefined;
 }
 
-/** The gravest problem that is left once no change is in progress. A move can still make room in a full set. */
-function findLasting({ unmet }: ProgressInput, parts: Parts): Finding | undefined {
-  const { Degraded, Ready, MembershipStable, Rebalancing, RemotesValid, ConfigApplied } = parts;
-  return [Degraded, Ready, MembershipStable, Rebalancing, RemotesValid, ...unmet, ConfigApplied].find(
-    ({ reason }) => endedBy(reason) === 'change' && (reason !== 'SetsFull' || Rebalancing.reason !== 'Moving'),
+/** What needs an administrator, at the latest once no change is in progress. The gravest first. A move can still make room in a full set. */
+function lastingProblems({ unmet }: ProgressInput, parts: Parts): Finding[] {
+  const { Degraded, Ready, MembershipStable, DrainProtected, Rebalancing, RemotesValid, ConfigApplied } = parts;
+  return [Degraded, Ready, MembershipStable, DrainProtected, Rebalancing, RemotesValid, ...unmet, ConfigApplied].filter(
+    ({ reason }) =>
+      endedBy(reason) === 'administrator' || (endedBy(reason) === 'change' && (reason !== 'SetsFull' || Rebalancing.reason !== 'Moving')),
   );
 }
 
-function findWork(input: ProgressInput, { parts, all }: { readonly parts: Parts; readonly all: readonly Finding[] }): Finding | undefined {
+function findWork(input: ProgressInput, parts: Parts): Finding | undefined {
   if (input.findings.Reconciling !== undefined) return input.findings.Reconciling;
   if (parts.NodesEligible.status === false) return yes('NodesNotEligible', parts.NodesEligible.message);
-  const awaited = all.find(({ reason }) => endedBy(reason) === 'waiting');
+  const awaited = [...Object.values(parts), ...input.unmet].find(({ reason }) => endedBy(reason) === 'waiting');
   if (!input.bootstrapped && !['ConfigPending', 'CertificateRequested'].includes(awaited?.reason ?? '')) {
     const starting = input.members.map(describeMember).filter((member) => member.state !== 'Serving');
     return yes('Progressing', starting.length === 0 ? 'waiting for every set to become Healthy' : describeStates(starting));
@@ -102,15 +127,15 @@ function findWork(input: ProgressInput, { parts, all }: { readonly parts: Parts;
 }
 
 /** As for a Deployment, a wait without progress ends at the deadline. Each change of the spec starts it again. */
-function awaitWork(work: Finding, { nowMs, cluster, spec, members, rollout }: ProgressInput, { Degraded }: Parts): Progress {
+function awaitWork(work: Finding, input: ProgressInput, { Degraded }: Parts): Progress {
+  const { nowMs, cluster, spec, members, rollout } = input;
   // Healing takes as long as its data needs. A restarted member has a deadline of its own (RolloutStuck).
   const isHealing = members.some(({ healing }) => healing.length > 0);
   const isRolling = work.reason === 'RollingRestart' && ['PreviousNotBack', undefined].includes(rollout?.blockedReason);
   if (spec === undefined || isRolling || (isHealing && (work.reason === 'RollingRestart' || Degraded.reason === 'NodesStarting')))
     return settled(work);
   const { progressDeadlineSeconds, minReadySeconds } = spec.update;
-  const step = `${work.reason}/${cluster.generation}/${rollout?.done ?? 0}`;
-  const waiting = cluster.status.waiting?.step === step ? cluster.status.waiting : { step, since: formatTimestamp(nowMs) };
+  const waiting = continueWait(input, cluster.status.waiting, `${work.reason}/${cluster.generation}/${rollout?.done ?? 0}`);
   const returns = members.flatMap(({ pod }) => (pod?.readySinceMs === undefined ? [] : [pod.readySinceMs + minReadySeconds * 1000]));
   if (nowMs - Math.max(Date.parse(waiting.since), ...returns) <= progressDeadlineSeconds * 1000) return { ...settled(work), waiting };
   return { ...stalled(no('ProgressDeadlineExceeded', `no progress for ${progressDeadlineSeconds} s: ${work.message}`)), waiting };

@@ -99,6 +99,8 @@ export type ObservedChild = {
   readonly kind: string;
   readonly name: string;
   readonly uid: string;
+  /** It has no owner yet (desired/ownership.ts). */
+  readonly isOrphan?: boolean;
   /** Revision, fields and image of the template that a DaemonSet makes pods from. */
   readonly revision?: string | undefined;
   readonly restartFields?: string | undefined;
@@ -165,6 +167,8 @@ export type Snapshot = {
   readonly guards?: readonly ObservedPod[];
   readonly secrets: readonly ObservedSecret[];
   readonly children: readonly ObservedChild[];
+  /** Whether the objects that request the S3 certificate from cert-manager have no owner yet. */
+  readonly isRequestOrphaned?: boolean;
   /** Why a pool lacks pods, by pool, if Kubernetes reported it. */
   readonly refusals?: ReadonlyMap<string, string>;
   /** Why the API server refused dry runs of the pods that would replace deleted ones, by pool. */
@@ -189,5 +193,5 @@ export type Snapshot = {
 
 /** Whether the cluster's pods were created, or are being created. From then on its nodes may hold data. */
 export function hasPods(observed: readonly ObservedChild[]): boolean {
-  return observed.some(({ kind }) => kind === 'DaemonSet');
+  return observed.some(({ kind, isOrphan }) => kind === 'DaemonSet' && isOrphan !== true);
 }

@@ -73,7 +73,7 @@ describe('odd orders', () => {
   test('the resource before its Secret, then a wrong Secret: status names it, and recovers once it is fixed', async () => {
     await cluster.apply(spec('openlake/no-such-image', '100Gi'));
     const missing = await cluster.waitFor('the missing Secret', (seen) => condition(seen, 'CredentialsValid').reason === 'SecretMissing');
-    assert.equal(condition(missing, 'Stalled').message, `Secret ${cluster.namespace}/root-keys does not exist`);
+    assert.equal(condition(missing, 'Reconciling').message, `Secret ${cluster.namespace}/root-keys does not exist`);
     await writeKeys('short');
     const wrong = await cluster.waitFor('the wrong Secret', (seen) => condition(seen, 'CredentialsValid').reason === 'SecretInvalid');
     assert.match(condition(wrong, 'Stalled').message, /root-keys: key secretKey is not 8 to 128 printable characters/);

@@ -3,9 +3,11 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { clusterAdmission, tenantAdmission, userAdmission } from '../../operator/api/admission-rules.ts';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
 import * as consoleRules from '../../operator/api/console-rules.ts';
 import * as rules from '../../operator/api/rules.ts';
+import { waitUntil } from '../support/wait.ts';
 import { createNamespace, sharedControlPlane } from './shared.ts';
 
 const collection = (namespace: string): string => `/apis/openlake.dev/v1alpha1/namespaces/${namespace}/openlakeclusters`;
@@ -153,4 +155,56 @@ describe('rules of the resource', () => {
       assert.ok(message.includes(`expected ${rule.expected}`), message);
     });
   }
+});
+
+describe('rules for what earlier releases admitted', () => {
+  const user = (spec: object): object => ({
+    apiVersion: 'openlake.dev/v1alpha2',
+    kind: 'OpenLakeUser',
+    metadata: { name: 'minimal' },
+    spec: { clusterRef: { name: 'lake' }, ...spec },
+  });
+  const mistakes: Readonly<Record<string, object>> = {
+    'service.loadBalancerClass': resource({ service: { loadBalancerClass: 'example.com/a' } }),
+    'allowedNamespaces.selector': resource({ allowedNamespaces: { from: 'Selector' } }),
+    'replacement.automatic': resource({ 'pools.0.nodes.names': ['a', 'b', 'c', 'd'], replacement: { automatic: {} } }),
+    'clusterRef.name': user({ clusterRef: { name: 'openlake/lake' } }),
+    'clusterRef.namespace': user({ clusterRef: { name: 'lake', namespace: 'OpenLake' } }),
+    secretName: user({ secretName: 'a..b' }),
+  };
+
+  test('each refuses a new resource, and names the field', async () => {
+    const plane = await sharedControlPlane();
+    const namespace = await createNamespace(plane);
+    const users = `/apis/openlake.dev/v1alpha2/namespaces/${namespace}/openlakeusers`;
+    await plane.admin.must('POST', `${users}?dryRun=All`, { body: user({ secretName: 'a.b' }) });
+    for (const rule of [...clusterAdmission, ...tenantAdmission, ...userAdmission]) {
+      const path = clusterAdmission.includes(rule) ? collection(namespace) : users;
+      const { status, message } = await plane.admin.request('POST', `${path}?dryRun=All`, { body: mistakes[rule.field] });
+      assert.equal(status, 422, rule.field);
+      assert.ok(message.includes(`spec.${rule.field}: `) && message.includes(`expected ${rule.expected}`), message);
+    }
+  });
+
+  test('a resource that has the mistake can be updated, and cannot get it again once it is corrected', async () => {
+    const plane = await sharedControlPlane();
+    const namespace = await createNamespace(plane);
+    const crd = 'crd/openlakeclusters.openlake.dev';
+    const current = JSON.parse(await plane.kubectlMust('get', crd, '-o', 'json')).spec.versions[0].schema.openAPIV3Schema;
+    const setRules = (value: unknown): Promise<string> => {
+      const path = '/spec/versions/0/schema/openAPIV3Schema/x-kubernetes-validations';
+      return plane.kubectlMust('patch', crd, '--type=json', '--patch', JSON.stringify([{ op: 'replace', path, value }]));
+    };
+    const body = mistakes['allowedNamespaces.selector'];
+    const create = async (path: string): Promise<number> => (await plane.admin.request('POST', path, { body })).status;
+    const patch = (spec: object): Promise<string> =>
+      plane.kubectlMust('-n', namespace, 'patch', 'openlakecluster/minimal', '--type=merge', '--patch', JSON.stringify({ spec }));
+    await setRules([]);
+    await waitUntil('the CRD without the rules', async () => (await create(collection(namespace))) === 201);
+    await setRules(current['x-kubernetes-validations']);
+    await waitUntil('the CRD with the rules', async () => (await create(`${collection(namespace)}?dryRun=All`)) === 422);
+    await patch({ version: '0.2.0' });
+    await patch({ allowedNamespaces: { from: 'Same' } });
+    await assert.rejects(patch({ allowedNamespaces: { from: 'Selector' } }), /expected a selector/);
+  });
 });

@@ -21,7 +21,7 @@ export function readRemotes(
   const applied = cluster.spec.remotes?.length ? appliedRemotes(paths) : [];
   const { remotes, problems } = planRemotes(cluster, { secrets, applied, isLocal: true });
   if (given === undefined || problems.length === 0) return { remotes, notes: problems.map(describeUnusable) };
-  const lines = problems.map(({ name, message }) => `Cannot use remote ${name}: ${message}`);
+  const lines = problems.map(({ name, finding }) => `Cannot use remote ${name}: ${finding.message}`);
   throw new LocalError(
     `${lines.join('\n')}\nOn this machine a Secret is a further document of the resource's file (kind: Secret, with stringData or data), ` +
       `or the directory ${paths.secret('NAME')} with one file for each key`,

@@ -32,9 +32,16 @@ export function childActions(children: Children, observed: readonly ObservedChil
   const wanted = new Set([...objects, ...children.console].map((object) => `${object.kind}/${object.metadata?.name}`));
   const surplus = observed.filter((child) => !wanted.has(`${child.kind}/${child.name}`));
   const written = objects.filter((object) => !held.has(object));
+  const orphans = new Set(observed.filter(({ isOrphan }) => isOrphan).map(({ kind, name }) => `${kind}/${name}`));
+  const adopted = [...held].filter((object) => orphans.has(`${object.kind}/${object.metadata?.name}`));
   const optional: Action[] =
     children.console.length === 0 ? [] : [{ kind: 'try-apply', objects: children.console, reason: 'ConsoleNotExposed' }];
-  return [...written.map((object): Action => ({ kind: 'apply', object, owned: true })), ...optional, ...removeChildren(surplus)];
+  return [
+    ...written.map((object): Action => ({ kind: 'apply', object, owned: true })),
+    ...adopted.map((object): Action => ({ kind: 'adopt', object })),
+    ...optional,
+    ...removeChildren(surplus),
+  ];
 }
 
 /**

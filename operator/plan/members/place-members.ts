@@ -26,7 +26,7 @@ import { whyAmbiguous } from './adoption.ts';
 import { checkPools, takenNodes } from './check-members.ts';
 import { settleClaims } from './claims.ts';
 import { type ClusterPlan, planCluster, whyTooLarge } from './plan-cluster.ts';
-import { chooseRdma, resourcesByPool } from './rdma.ts';
+import { chooseRdma, recordedRdma, resourcesByPool } from './rdma.ts';
 
 type ClusterInput = KnownSecrets & {
   readonly resource: OpenLakeCluster;
@@ -142,7 +142,7 @@ function isFree(
 function chooseDevices({ snapshot }: Draft, from: { readonly resource: OpenLakeCluster; readonly known: Recorded }): RdmaDevices {
   const { resource, known } = from;
   const { members } = known;
-  const chosen = chooseRdma(resource.spec, { members, nodes: snapshot.nodes, recorded: snapshot.cluster.status.rdma });
+  const chosen = chooseRdma(resource.spec, { members, nodes: snapshot.nodes, recorded: recordedRdma(resource.spec, members, snapshot) });
   return planDevices(resourcesByPool(chosen), { resource, members, snapshot });
 }
 
@@ -177,8 +177,8 @@ function reportChosen(
   chosen: { readonly resource: OpenLakeCluster; readonly identity: Identity; readonly plan: Extract<ClusterPlan, { kind: 'apply' }> },
 ): void {
   const { members, warnings } = chosen.plan;
-  const { nodes, cluster } = draft.snapshot;
-  draft.status.rdma = chooseRdma(chosen.resource.spec, { members, nodes, recorded: cluster.status.rdma });
+  const { spec } = chosen.resource;
+  draft.status.rdma = chooseRdma(spec, { members, nodes: draft.snapshot.nodes, recorded: recordedRdma(spec, members, draft.snapshot) });
   const names = listMembers(members);
   draft.events.push({ type: 'Normal', reason: 'MembersChosen', message: `members of cluster ${chosen.identity.clusterId} are ${names}` });
   for (const message of warnings) draft.events.push({ type: 'Warning', reason: 'LayoutWarning', message });

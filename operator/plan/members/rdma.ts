@@ -5,7 +5,8 @@
 import { type ClusterSpec, MAX_RAILS } from '../../api/cluster.ts';
 import type { ClusterStatus, MemberStatus } from '../../api/status.ts';
 import type { ResourcesByPool } from '../../desired/config.ts';
-import type { Candidate } from '../snapshot.ts';
+import { daemonSetName } from '../../desired/names.ts';
+import type { Candidate, Snapshot } from '../snapshot.ts';
 
 type Choices = NonNullable<ClusterStatus['rdma']>;
 
@@ -36,6 +37,20 @@ export function chooseRdma(
     const members = from.members.filter((member) => member.pool === pool.name);
     const offers = members.map(({ nodeName }) => from.nodes.find((node) => node.name === nodeName)?.resources ?? []);
     return entries(automaticChoice((offers[0] ?? []).filter((name) => offers.every((offer) => offer.includes(name)))));
+  });
+}
+
+/** The earlier choices. If the status was lost, the DaemonSets still show them, and another choice would restart their pods. */
+export function recordedRdma(spec: ClusterSpec, members: readonly MemberStatus[], snapshot: Snapshot): ClusterStatus['rdma'] {
+  const { cluster, children, nodes } = snapshot;
+  if (cluster.status.rdma !== undefined) return cluster.status.rdma;
+  const fresh = chooseRdma(spec, { members, nodes, recorded: undefined });
+  return spec.pools.flatMap(({ name: pool }) => {
+    const child = children.find(({ kind, name }) => kind === 'DaemonSet' && name === daemonSetName({ metadata: cluster }, pool));
+    const requested = (child?.devices ?? []).filter((name) => isRdmaResource(name) && spec.pod.resources?.limits?.[name] === undefined);
+    // A template omits its devices while a node does not advertise them.
+    const isShown = child?.restartFields !== undefined && (requested.length > 0 || !child.restartFields.includes('transport.rdma='));
+    return isShown ? requested.toSorted().map((resource) => ({ pool, resource })) : fresh.filter((choice) => choice.pool === pool);
   });
 }
 

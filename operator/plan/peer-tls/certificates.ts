@@ -17,6 +17,7 @@ import type { Reason } from '../../api/reasons.ts';
 import { defaultPeerName, type PeerTlsSettings } from '../../desired/peer-tls.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
+import { missingSecret, together } from '../secrets/missing-secret.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export type CertificatesPlan =
@@ -43,14 +44,17 @@ export function planCertificates(
     ca: caRef,
   };
   const missing = [...new Set([secretRef.name, caRef.name])].filter((wanted) => from.secrets.every((secret) => secret.name !== wanted));
-  if (missing.length > 0) return wrong('CertificateMissing', missing.map((one) => `Secret ${namespace}/${one} does not exist`).join('; '));
+  const absence = together(
+    missing.map((one) => missingSecret('CertificateMissing', { name: one, message: `Secret ${namespace}/${one} does not exist` })),
+  );
   const texts: Record<string, string> = {};
-  for (const [part, place] of Object.entries(places)) {
+  for (const [part, place] of Object.entries(places).filter(([, place]) => !missing.includes(place.name))) {
     const text = from.secrets.find((secret) => secret.name === place.name)?.data[place.key] ?? '';
     if (text === '')
       return wrong('CertificateInvalid', `Secret ${namespace}/${place.name}: key ${place.key} is missing${hint(place, caSecretRef)}`);
     texts[part] = text;
   }
+  if (absence !== undefined) return { kind: 'wrong', finding: absence };
   const parts = texts as PeerCertificates;
   const names = [...new Set([name, from.appliedName ?? name])].flatMap((pattern) => namesOf(pattern, from.memberIds));
   const titles = {

@@ -6,15 +6,18 @@
 import { describeProblem } from '../../../node/config/check.ts';
 import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts';
 import { validateCluster } from '../../api/validate.ts';
+import { identitySecretName } from '../../desired/names.ts';
 import { no, yes } from '../conditions.ts';
 import { livingPods } from '../deletion.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { isUsable } from '../health/sets.ts';
 import { checkPools } from '../members/check-members.ts';
+import { hasRecordedMembers } from '../secrets/identity.ts';
+import type { Snapshot } from '../snapshot.ts';
 
 /** The resource with defaults; undefined if it must wait or be corrected. */
 export function checkResource(draft: Draft): OpenLakeCluster | undefined {
-  const { cluster, applied } = draft.snapshot;
+  const { cluster } = draft.snapshot;
   const validation = validateCluster({
     apiVersion: `${GROUP}/${VERSION}`,
     kind: KIND,
@@ -25,19 +28,34 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
     draft.findings.SpecValid = no('Invalid', validation.problems.map(describeProblem).join('; '));
     return undefined;
   }
-  // Two generations of pods would contend for the same drives.
-  const earlier = cluster.status.members === undefined && applied === undefined ? livingPods(draft.snapshot) : [];
-  if (earlier.length > 0) {
-    const names = earlier.map((pod) => pod.name).join(', ');
-    draft.findings.Reconciling = yes('Progressing', `waiting for the pods of a previous resource of this name to terminate: ${names}`);
+  draft.status.spec = validation.cluster.spec;
+  const earlier = cluster.status.members === undefined ? whyEarlierPodsMustEnd(draft.snapshot, validation.cluster) : undefined;
+  if (earlier !== undefined) {
+    draft.findings.Reconciling = yes('Progressing', earlier);
     draft.requeueAfterMs = BUSY_MS;
     return undefined;
   }
-  draft.status.spec = validation.cluster.spec;
   const missing = checkPools(validation.cluster, cluster.status.layout);
   if (missing === undefined) return validation.cluster;
   draft.findings.SpecValid = missing;
   return undefined;
+}
+
+/**
+ * Two generations of pods would contend for the same drives. Those of orphans go on as the pods of this resource, if it is known which
+ * members they are: nodes that serve cannot report the layout of their drives. planIdentity then requires `spec.adopt`.
+ */
+function whyEarlierPodsMustEnd(snapshot: Snapshot, { spec }: OpenLakeCluster): string | undefined {
+  const orphans = snapshot.children.filter(({ isOrphan }) => isOrphan);
+  if (orphans.length > 0 ? hasRecordedMembers(snapshot) : snapshot.applied !== undefined) return undefined;
+  const pods = livingPods(snapshot).map(({ name }) => name);
+  const daemonSets = orphans.filter(({ kind }) => kind === 'DaemonSet').map(({ name }) => name);
+  if (daemonSets.length > 0 && (pods.length > 0 || spec.adopt !== undefined))
+    return (
+      `DaemonSet ${daemonSets.join(', ')} of a previous resource of this name cannot be adopted without its Secret ` +
+      `${identitySecretName(snapshot.cluster)}: restore the Secret, or delete the DaemonSet, which stops its nodes`
+    );
+  return pods.length === 0 ? undefined : `waiting for the pods of a previous resource of this name to terminate: ${pods.join(', ')}`;
 }
 
 /** Puts a new cluster into service without members that never start, if it has write quorum and the progress deadline has passed. */

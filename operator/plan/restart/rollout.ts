@@ -190,6 +190,10 @@ function whyOverdue(observed: ObservedMember, input: RolloutInput): string | und
   const since = Date.parse(input.recorded?.currentSince ?? '');
   const waitedMs = input.nowMs - since;
   if (!(waitedMs > input.update.progressDeadlineSeconds * 1000)) return undefined;
+  // A pod that became ready in time may still have to stay so for minReadySeconds, and twice as long as the canary.
+  const readySinceMs = observed.pod?.readySinceMs ?? Number.POSITIVE_INFINITY;
+  const wasInTime = readySinceMs - since <= input.update.progressDeadlineSeconds * 1000;
+  if (wasInTime && input.nowMs - readySinceMs < 2 * input.update.minReadySeconds * 1000) return undefined;
   const trouble = observed.pod?.trouble ?? '';
   return `${nameMember(observed.member)} is not ready ${Math.round(input.update.progressDeadlineSeconds)} s after its restart${trouble === '' ? '' : `: ${trouble}`}`;
 }

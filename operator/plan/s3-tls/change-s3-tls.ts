@@ -12,6 +12,7 @@ import { type Finding, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 import { nameMembers } from '../health/member-names.ts';
 import { usesNewest } from '../health/newest-config.ts';
+import { together } from '../secrets/missing-secret.ts';
 import { findS3Certificate, type S3CertificatePlan } from './find-certificate.ts';
 import { ignoresS3Tls } from './ignored.ts';
 import { decideSource, requestCertificate } from './request-certificate.ts';
@@ -103,6 +104,6 @@ function rank({ status, reason }: Finding): number {
 /** The more severe of the findings for the peer and the S3 certificate. */
 function worse(first: Finding | undefined, second: Finding): Finding {
   if (first === undefined) return second;
-  if (rank(first) === 3 && rank(second) === 3) return { ...first, message: `${first.message}; ${second.message}` };
+  if (rank(first) === 3 && rank(second) === 3) return together([first, second]) ?? first;
   return rank(second) > rank(first) ? second : first;
 }

@@ -9,6 +9,7 @@ import { rewriteServerCertificate, type ServerCertificate, validateServerCertifi
 import type { DesiredS3Tls } from '../../desired/s3-tls-mode.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
+import { missingSecret } from '../secrets/missing-secret.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export type S3CertificatePlan =
@@ -34,7 +35,11 @@ export function findS3Certificate(
   if (desired.kind === 'off') return { kind: 'off', finding: yes('CertificatesNotAsked') };
   const title = `Secret ${from.namespace}/${desired.secretName}`;
   const data = from.secrets.find((secret) => secret.name === desired.secretName)?.data;
-  if (data === undefined) return { kind: 'wrong', finding: no('CertificateMissing', `${title} does not exist`) };
+  if (data === undefined)
+    return {
+      kind: 'wrong',
+      finding: missingSecret('CertificateMissing', { name: desired.secretName, message: `${title} does not exist` }),
+    };
   const parts = { certificate: data[KEYS.certificate] ?? '', key: data[KEYS.key] ?? '' };
   const missing = (['certificate', 'key'] as const).filter((part) => parts[part] === '').map((part) => `key ${KEYS[part]} is missing`);
   const mistakes = validateServerCertificate(parts, KEYS.certificate).map(

@@ -57,10 +57,10 @@ export function requestCertificate(
   }
   const members = status.members.map(({ member }) => member);
   // Members are chosen in the first pass. Where nothing waits for the certificate, it is asked for once, with their names.
-  if (members.length > 0 || !desired.isDefault) {
+  if (members.length > 0 || (!desired.isDefault && found.kind !== 'known')) {
     const { hash, objects } = certificateRequest(resource, members);
     const isSettled = secret?.labels[REQUEST_LABEL] === hash && found.finding.reason === 'CertificatesFound';
-    if (!isSettled) actions.push({ kind: 'try-apply', objects, reason: 'CertificateNotRequested' });
+    if (!isSettled || snapshot.isRequestOrphaned === true) actions.push({ kind: 'try-apply', objects, reason: 'CertificateNotRequested' });
   }
   if (secret !== undefined) return found;
   const message = `waiting for cert-manager to issue ${title}: kubectl -n ${cluster.namespace} describe certificate ${cluster.name}-s3`;

@@ -2,6 +2,7 @@
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { no } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
+import { missingSecret } from './missing-secret.ts';
 
 /** An unusable Secret is only reported, because a console setting must not stop restarts and replacements. No message shows a value. */
 export function findConsoleSecret({ snapshot, events, status }: Draft, { spec, metadata }: OpenLakeCluster): string | undefined {
@@ -16,7 +17,8 @@ export function findConsoleSecret({ snapshot, events, status }: Draft, { spec, m
       ? `${place} does not exist, expected a client secret in its key ${reference.key}`
       : `${place}: key ${reference.key} is not a client secret of 1 to 4096 printable ASCII characters`;
   const message = `spec.console.oidc.clientSecretRef: ${problem}`;
-  events.push({ type: 'Warning', reason: 'ConsoleOidcDisabled', message });
-  status.unmet = [...status.unmet, no('ConsoleOidcDisabled', message)];
+  const reason = 'ConsoleOidcDisabled';
+  events.push({ type: 'Warning', reason, message });
+  status.unmet = [...status.unmet, found === undefined ? missingSecret(reason, { name: reference.name, message }) : no(reason, message)];
   return undefined;
 }

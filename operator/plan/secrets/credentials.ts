@@ -6,16 +6,17 @@
 
 import { ACCESS_KEY, SECRET_KEY } from '../../../node/config/schema.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { Reason } from '../../api/reasons.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
 import { rootSecretName } from '../../desired/names.ts';
+import { type Finding, no } from '../conditions.ts';
 import type { Snapshot } from '../snapshot.ts';
+import { gravest, missingSecret } from './missing-secret.ts';
 import { type OwnSecret, ownSecret } from './own-secret.ts';
 
 export type CredentialsPlan =
   | { readonly kind: 'known'; readonly credentials: ClusterSecrets['credentials'] }
   | { readonly kind: 'create'; readonly secret: RootSecret }
-  | { readonly kind: 'blocked'; readonly reason: Reason; readonly message: string };
+  | { readonly kind: 'blocked'; readonly finding: Finding };
 
 type RootSecret = OwnSecret<{ readonly accessKey: string; readonly secretKey: string }>;
 
@@ -25,24 +26,23 @@ export function planCredentials(cluster: OpenLakeCluster, snapshot: Snapshot): C
   const name = rootSecretName(snapshot.cluster);
   const references = cluster.spec.credentials.root ?? [{ secretRef: { name, accessKeyKey: 'accessKey', secretKeyKey: 'secretKey' } }];
   const credentials: { accessKey: string; secretKey: string }[] = [];
+  const problems: Finding[] = [];
   for (const { secretRef } of references) {
     const secret = snapshot.secrets.find((candidate) => candidate.name === secretRef.name);
     if (secret === undefined && cluster.spec.credentials.root === undefined) return { kind: 'create', secret: rootSecret(snapshot) };
-    if (secret === undefined)
-      return { kind: 'blocked', reason: 'SecretMissing', message: `Secret ${namespace}/${secretRef.name} does not exist` };
-    const accessKey = secret.data[secretRef.accessKeyKey];
-    const secretKey = secret.data[secretRef.secretKeyKey];
+    const place = `Secret ${namespace}/${secretRef.name}`;
+    const accessKey = secret?.data[secretRef.accessKeyKey];
+    const secretKey = secret?.data[secretRef.secretKeyKey];
     const problem = wrongKey(secretRef.accessKeyKey, accessKey, ACCESS_KEY) ?? wrongKey(secretRef.secretKeyKey, secretKey, SECRET_KEY);
-    if (problem !== undefined || accessKey === undefined || secretKey === undefined) {
-      return { kind: 'blocked', reason: 'SecretInvalid', message: `Secret ${namespace}/${secretRef.name}: ${problem}` };
-    }
-    if (credentials.some((other) => other.accessKey === accessKey)) {
-      const message = `Secret ${namespace}/${secretRef.name}: key ${secretRef.accessKeyKey} duplicates the access key of the other root Secret`;
-      return { kind: 'blocked', reason: 'SecretInvalid', message };
-    }
-    credentials.push({ accessKey, secretKey });
+    if (secret === undefined) problems.push(missingSecret('SecretMissing', { name: secretRef.name, message: `${place} does not exist` }));
+    else if (problem !== undefined || accessKey === undefined || secretKey === undefined)
+      problems.push(no('SecretInvalid', `${place}: ${problem}`));
+    else if (credentials.some((other) => other.accessKey === accessKey))
+      problems.push(no('SecretInvalid', `${place}: key ${secretRef.accessKeyKey} duplicates the access key of the other root Secret`));
+    else credentials.push({ accessKey, secretKey });
   }
-  return { kind: 'known', credentials };
+  const finding = gravest(problems);
+  return finding === undefined ? { kind: 'known', credentials } : { kind: 'blocked', finding };
 }
 
 /** A node rejects its entire configuration for one invalid key, so none may reach it. */

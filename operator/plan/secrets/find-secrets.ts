@@ -11,6 +11,7 @@ import { findConsoleSecret } from './console-secret.ts';
 import { planCredentials } from './credentials.ts';
 import { type Identity, identitySecret, planIdentity } from './identity.ts';
 import { planKms } from './kms.ts';
+import { gravest, together } from './missing-secret.ts';
 import { describeUnusable, planRemotes } from './remotes.ts';
 
 export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets, 'credentials' | 'kms' | 'remotes' | 'consoleSecret'>;
@@ -19,7 +20,8 @@ export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets
 export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecrets | undefined {
   const { snapshot, actions, findings } = draft;
   const { remotes, problems } = planRemotes(resource, { secrets: snapshot.secrets, applied: snapshot.applied?.remotes ?? [] });
-  if (problems.length > 0) findings.RemotesValid = no('RemoteUnusable', problems.map(describeUnusable).join('; '));
+  const unusable = together(problems.map((problem) => ({ ...problem.finding, message: describeUnusable(problem) })));
+  if (unusable !== undefined) findings.RemotesValid = unusable;
   const identity = planIdentity(snapshot, resource.spec.adopt);
   const credentials = planCredentials(resource, snapshot);
   if (identity.kind === 'blocked') {
@@ -28,10 +30,11 @@ export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecre
   }
   if (identity.kind === 'create') actions.push({ kind: 'create', object: identitySecret(snapshot.cluster, identity.identity) });
   if (credentials.kind === 'create') actions.push({ kind: 'create', object: credentials.secret });
-  if (credentials.kind === 'blocked') {
-    findings.CredentialsValid = no(credentials.reason, credentials.message);
-    return undefined;
-  }
+  const kms = planKms(resource, snapshot);
+  const consoleSecret = findConsoleSecret(draft, resource);
+  const problem = gravest([credentials, kms].map((plan) => (plan.kind === 'blocked' ? plan.finding : undefined)));
+  if (problem !== undefined) findings.CredentialsValid = problem;
+  if (credentials.kind === 'blocked') return undefined;
   if (identity.kind === 'create' || credentials.kind === 'create') {
     draft.events.push({
       type: 'Normal',
@@ -41,11 +44,6 @@ export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecre
     draft.requeueAfterMs = 0;
     return undefined;
   }
-  const kms = planKms(resource, snapshot);
-  if (kms.kind === 'blocked') {
-    findings.CredentialsValid = no(kms.reason, kms.message);
-    return undefined;
-  }
-  const consoleSecret = findConsoleSecret(draft, resource);
+  if (kms.kind === 'blocked') return undefined;
   return { identity: identity.identity, credentials: credentials.credentials, kms: kms.kms, remotes, consoleSecret };
 }

@@ -91,6 +91,12 @@ function checkOwn(
   return { kind: 'known', identity };
 }
 
+/** Whether the Secret says which node is which member, so that nodes that already run can go on as they are. */
+export function hasRecordedMembers({ cluster, secrets }: Snapshot): boolean {
+  const own = secrets.find((secret) => secret.name === identitySecretName(cluster));
+  return own !== undefined && readIdentity(own).recorded.members.length > 0;
+}
+
 function readIdentity(secret: ObservedSecret): Identity {
   const { clusterId = '', peerSecret = '', adminToken = '' } = secret.data;
   const text = secret.data['cluster.json'];

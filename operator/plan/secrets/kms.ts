@@ -1,12 +1,13 @@
 /** The KMS settings, with the token and CA bundle from the Secrets that the resource references. */
 import type { KmsConfig } from '../../../node/config/schema.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { Reason } from '../../api/reasons.ts';
+import { type Finding, no } from '../conditions.ts';
 import type { Snapshot } from '../snapshot.ts';
+import { gravest, missingSecret } from './missing-secret.ts';
 
 export type KmsPlan =
   | { readonly kind: 'known'; readonly kms: KmsConfig | undefined }
-  | { readonly kind: 'blocked'; readonly reason: Reason; readonly message: string };
+  | { readonly kind: 'blocked'; readonly finding: Finding };
 
 type Reference = { readonly name: string; readonly key: string };
 
@@ -15,16 +16,19 @@ export function planKms({ spec, metadata }: OpenLakeCluster, { secrets }: Pick<S
   if (spec.encryption.kms === undefined) return { kind: 'known', kms: undefined };
   const { tokenSecretRef, caSecretRef, kubernetesAuth, ...settings } = spec.encryption.kms;
   const read = ({ name, key }: Reference): string | undefined => secrets.find((secret) => secret.name === name)?.data[key]?.trim();
-  for (const reference of [tokenSecretRef, caSecretRef].filter((named) => named !== undefined)) {
-    const place = `Secret ${metadata.namespace}/${reference.name}`;
-    if (!secrets.some(({ name }) => name === reference.name))
-      return { kind: 'blocked', reason: 'SecretMissing', message: `${place} does not exist` };
-    const text = read(reference);
-    const form = reference === tokenSecretRef ? /^[!-~]{1,4096}$/ : /^-----BEGIN CERTIFICATE-----/;
-    const expected = reference === tokenSecretRef ? 'a Vault token' : 'a PEM certificate';
-    if (text === undefined || !form.test(text))
-      return { kind: 'blocked', reason: 'SecretInvalid', message: `${place}: key ${reference.key} is not ${expected}` };
-  }
+  const problemOf = (reference: Reference | undefined, form: RegExp, expected: string): Finding | undefined => {
+    if (reference === undefined) return undefined;
+    const { name, key } = reference;
+    const place = `Secret ${metadata.namespace}/${name}`;
+    if (!secrets.some((secret) => secret.name === name))
+      return missingSecret('SecretMissing', { name, message: `${place} does not exist` });
+    return form.test(read(reference) ?? '') ? undefined : no('SecretInvalid', `${place}: key ${key} is not ${expected}`);
+  };
+  const finding = gravest([
+    problemOf(tokenSecretRef, /^[!-~]{1,4096}$/, 'a Vault token'),
+    problemOf(caSecretRef, /^-----BEGIN CERTIFICATE-----/, 'a PEM certificate'),
+  ]);
+  if (finding !== undefined) return { kind: 'blocked', finding };
   const ca = caSecretRef === undefined ? undefined : read(caSecretRef);
   const credentials = tokenSecretRef === undefined ? loginKeys(kubernetesAuth) : { token: read(tokenSecretRef) ?? '' };
   return { kind: 'known', kms: { ...settings, ...credentials, ...(ca === undefined ? {} : { ca }) } };

@@ -18,12 +18,14 @@ import { rewriteChain } from '../../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { RemoteSpec } from '../../api/remotes.ts';
 import { tokenFileOf } from '../../desired/remote-tokens.ts';
+import { type Finding, no } from '../conditions.ts';
 import type { ObservedSecret } from '../snapshot.ts';
+import { gravest, missingSecret } from './missing-secret.ts';
 
 export type RemotesPlan = {
   readonly remotes: readonly RemoteConfig[];
   /** One for each unusable remote. None shows a value of a Secret. */
-  readonly problems: readonly { readonly name: string; readonly message: string; readonly isKept: boolean }[];
+  readonly problems: readonly { readonly name: string; readonly finding: Finding; readonly isKept: boolean }[];
 };
 
 type Sources = {
@@ -54,14 +56,15 @@ export function planRemotes({ spec }: OpenLakeCluster, sources: Sources): Remote
   const remotes = (spec.remotes ?? []).flatMap((remote): RemoteConfig[] => {
     const { name, allow = [] } = remote;
     const found = resolve(remote, sources);
-    const settings = typeof found === 'string' ? sources.applied.find((other) => other.name === name) : found;
-    if (typeof found === 'string') problems.push({ name, message: found, isKept: settings !== undefined });
+    const finding = gravest([typeof found === 'string' ? no('RemoteUnusable', found) : undefined, ...findMissing(remote, sources)]);
+    const settings = finding === undefined && typeof found !== 'string' ? found : sources.applied.find((other) => other.name === name);
+    if (finding !== undefined) problems.push({ name, finding, isKept: settings !== undefined });
     return settings === undefined ? [] : [{ ...settings, allow }];
   });
   return { remotes, problems };
 }
 
-export function describeUnusable({ name, message, isKept }: RemotesPlan['problems'][number]): string {
+export function describeUnusable({ name, finding: { message }, isKept }: RemotesPlan['problems'][number]): string {
   return `remote ${name} ${isKept ? 'keeps its previous settings' : 'is not available'}: ${message}`;
 }
 
@@ -93,7 +96,17 @@ export function publicSettings(remote: RemoteSpec): RemoteConfig {
   };
 }
 
-/** The settings without `allow`, or what is wrong. */
+function findMissing({ credentials, caSecretRef, proxy }: RemoteSpec, { secrets }: Sources): Finding[] {
+  return [credentials.secretRef, caSecretRef, proxy?.secretRef]
+    .flatMap((reference) => reference?.name ?? [])
+    .filter((name) => !secrets.some((secret) => secret.name === name))
+    .map((name) => missingSecret('RemoteUnusable', { name, message: `Secret ${name} does not exist` }));
+}
+
+/** Stands for the keys of a missing Secret, so that the other settings are checked while it is waited for. */
+const PLACEHOLDER = 'placeholder';
+
+/** The settings without `allow`, or what is wrong with them. They are usable only if no Secret is missing. */
 function resolve(remote: RemoteSpec, { secrets, isLocal = false }: Sources): RemoteConfig | string {
   const { caSecretRef, proxy } = remote;
   const { secretRef, webIdentity } = remote.credentials;
@@ -103,21 +116,18 @@ function resolve(remote: RemoteSpec, { secrets, isLocal = false }: Sources): Rem
   const config = publicSettings(remote);
   const dataOf = (reference: { readonly name: string }): ObservedSecret['data'] | undefined =>
     secrets.find((secret) => secret.name === reference.name)?.data;
-  const missing = [secretRef, caSecretRef, proxy?.secretRef].find(
-    (reference) => reference !== undefined && dataOf(reference) === undefined,
-  );
-  if (missing !== undefined) return `Secret ${missing.name} does not exist`;
   const wanted = [
     ...(secretRef === undefined ? [] : KEYS.map((key) => ({ ...key, name: secretRef.name }))),
     ...PROXY_KEYS.flatMap((key) => (proxy?.secretRef === undefined ? [] : [{ ...key, name: proxy.secretRef.name }])),
   ];
   for (const { name, from, to, form } of wanted) {
-    const value = dataOf({ name })?.[from]?.trim() ?? '';
+    const data = dataOf({ name });
+    const value = data === undefined ? PLACEHOLDER : (data[from]?.trim() ?? '');
     if (new RegExp(form.pattern).test(value)) config[to] = value;
     else if (value !== '') return `Secret ${name}: key ${from} is not ${form.expected}`;
     else if (to !== 'session_token') return `Secret ${name}: key ${from} is missing or empty`;
   }
-  if (caSecretRef !== undefined) {
+  if (caSecretRef !== undefined && dataOf(caSecretRef) !== undefined) {
     config.ca = readBundle(dataOf(caSecretRef)?.[caSecretRef.key] ?? '');
     if (config.ca === '') return `Secret ${caSecretRef.name}: key ${caSecretRef.key} is missing, or not certificates in PEM`;
   }

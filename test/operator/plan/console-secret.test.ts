@@ -25,12 +25,12 @@ const warnings = ({ events }: Pass): string[] =>
 const unusable = { 'is missing': undefined, 'lacks the key': { other: 'hidden' }, 'is malformed': { clientSecret: 'hidden\nvalue' } };
 
 for (const [how, data] of Object.entries(unusable)) {
-  test(`if the Secret ${how}, the pass is that of a cluster without OIDC, and is Stalled with a Warning`, () => {
+  test(`if the Secret ${how}, the pass is that of a cluster without OIDC, with a Warning`, () => {
     const [pass, without] = [passWith({ oidc }, data), passWith({})];
     assert.ok(kinds(pass).includes('apply Secret sample-config'));
     assert.deepEqual(
       [pass.actions, pass.status.phase, condition(pass.status, 'Stalled')],
-      [without.actions, 'Ready', 'True ConsoleOidcDisabled'],
+      [without.actions, 'Ready', data === undefined ? 'False NotStalled' : 'True ConsoleOidcDisabled'],
     );
     assert.equal(condition(pass.status, 'CredentialsValid'), 'True CredentialsFound');
     assert.match(warnings(pass).join('\n'), /^ConsoleOidcDisabled .*Secret ns\/sso.*key clientSecret.*$/m);

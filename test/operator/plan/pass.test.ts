@@ -165,7 +165,7 @@ test('a lost label moves nothing and is reported', () => {
 test('a rotated Secret changes the configuration only; a missing or bad one keeps the last', () => {
   const named = runningSnapshot(({ spec }) => Object.assign(spec, { credentials: { root: [{ secretRef: { name: 'keys' } }] } }));
   assert.equal(condition(planPass(named).status, 'CredentialsValid'), 'False SecretMissing');
-  assert.equal(condition(planPass(named).status, 'Stalled'), 'True SecretMissing');
+  assert.equal(condition(planPass(named).status, 'Reconciling'), 'True Progressing');
   const keys = (secretKey: string): Snapshot => ({
     ...named,
     secrets: [...named.secrets, { name: 'keys', labels: {}, data: { accessKey: 'AKIANEW', secretKey } }],

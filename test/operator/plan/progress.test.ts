@@ -84,7 +84,7 @@ test('what only an administrator can end is Stalled', () => {
 test('a pass that ends early claims nothing that it has not checked', () => {
   const { status } = planPass(withFields(runningSnapshot(), { credentials: { root: [{ secretRef: { name: 'absent' } }] } }));
   const claimed = status.conditions?.filter((one) => one.status === 'True').map(({ type }) => type);
-  assert.deepEqual([claimed, condition(status, 'ConfigApplied')], [['Ready', 'Stalled'], 'Unknown NotEvaluated']);
+  assert.deepEqual([claimed, condition(status, 'ConfigApplied')], [['Ready', 'Reconciling'], 'Unknown NotEvaluated']);
 });
 
 test('a node without a running guard shows, unless it is being drained', () => {

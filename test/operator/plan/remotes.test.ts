@@ -69,7 +69,8 @@ for (const [remote, secrets, message] of [
     const pass = passWith([remote, { name: 'public', provider: 'AWS', credentials: { anonymous: true } }], secrets);
     assert.deepEqual(remotesOf(pass), [{ name: 'public', provider: 'AWS', anonymous: true, allow: [] }]);
     assert.ok(conditionText(pass.status, 'RemotesValid').startsWith(`False RemoteUnusable: remote origin is not available: ${message}`));
-    assert.deepEqual([pass.status.phase, condition(pass.status, 'Stalled')], ['Ready', 'True RemoteUnusable']);
+    assert.equal(pass.status.phase, 'Ready');
+    assert.equal(condition(pass.status, 'Stalled') === 'True RemoteUnusable', !message.endsWith('does not exist'));
     assert.ok(pass.events.some(({ type, reason }) => type === 'Warning' && reason === 'RemoteUnusable'));
     assert.doesNotMatch(JSON.stringify([pass.status, pass.events]), /hidden/);
   });

@@ -2336,6 +2336,20 @@ spec:
                   required:
                     - step
                     - since
+                waitingForSecret:
+                  type: object
+                  properties:
+                    step:
+                      type: string
+                      maxLength: 128
+                    since:
+                      type: string
+                      maxLength: 40
+                      format: date-time
+                  description: The wait for a referenced Secret that does not exist, and when its progress deadline began.
+                  required:
+                    - step
+                    - since
                 rdma:
                   type: array
                   items:
@@ -2469,3 +2483,21 @@ spec:
             - rule: oldSelf.spec.pools.all(o, !(has(o.decommission) && o.decommission) || !(has(oldSelf.status) && has(oldSelf.status.pools) && oldSelf.status.pools.exists(s, s.name == o.name && s.state in ['Decommissioning', 'Decommissioned'])) || self.spec.pools.all(n, n.name != o.name || (has(n.decommission) && n.decommission)))
               message: "expected no change: a decommission that has begun cannot be canceled"
               fieldPath: .spec.pools
+            - rule: has(self.status) || (!has(self.spec.service.loadBalancerClass) || self.spec.service.type == 'LoadBalancer')
+              message: expected a loadBalancerClass only if service.type is LoadBalancer
+              fieldPath: .spec.service.loadBalancerClass
+            - rule: (!has(self.spec.service.loadBalancerClass) || self.spec.service.type == 'LoadBalancer') || !(!has(oldSelf.spec.service.loadBalancerClass) || oldSelf.spec.service.type == 'LoadBalancer')
+              message: expected a loadBalancerClass only if service.type is LoadBalancer
+              fieldPath: .spec.service.loadBalancerClass
+            - rule: has(self.status) || (self.spec.allowedNamespaces.from != 'Selector' || has(self.spec.allowedNamespaces.selector))
+              message: expected a selector if allowedNamespaces.from is Selector, or no namespace could match
+              fieldPath: .spec.allowedNamespaces.selector
+            - rule: (self.spec.allowedNamespaces.from != 'Selector' || has(self.spec.allowedNamespaces.selector)) || !(oldSelf.spec.allowedNamespaces.from != 'Selector' || has(oldSelf.spec.allowedNamespaces.selector))
+              message: expected a selector if allowedNamespaces.from is Selector, or no namespace could match
+              fieldPath: .spec.allowedNamespaces.selector
+            - rule: has(self.status) || (!has(self.spec.replacement) || !has(self.spec.replacement.automatic) || self.spec.pools.exists(p, p.drives.adoptBlank && (!has(p.nodes.names) || has(self.spec.replacement.automatic.spareSelector))))
+              message: "expected a pool whose nodes can be replaced automatically: with drives.adoptBlank, and with a spareSelector if it has nodes.names"
+              fieldPath: .spec.replacement.automatic
+            - rule: (!has(self.spec.replacement) || !has(self.spec.replacement.automatic) || self.spec.pools.exists(p, p.drives.adoptBlank && (!has(p.nodes.names) || has(self.spec.replacement.automatic.spareSelector)))) || !(!has(oldSelf.spec.replacement) || !has(oldSelf.spec.replacement.automatic) || oldSelf.spec.pools.exists(p, p.drives.adoptBlank && (!has(p.nodes.names) || has(oldSelf.spec.replacement.automatic.spareSelector))))
+              message: "expected a pool whose nodes can be replaced automatically: with drives.adoptBlank, and with a spareSelector if it has nodes.names"
+              fieldPath: .spec.replacement.automatic

@@ -209,3 +209,22 @@ spec:
                     - until
               default:
                 observedGeneration: -1
+          x-kubernetes-validations:
+            - rule: has(self.status) || (self.spec.clusterRef.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$'))
+              message: 'expected the name of an OpenLakeCluster, without its namespace: lowercase letters, digits and "-"'
+              fieldPath: .spec.clusterRef.name
+            - rule: (self.spec.clusterRef.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')) || !(oldSelf.spec.clusterRef.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$'))
+              message: 'expected the name of an OpenLakeCluster, without its namespace: lowercase letters, digits and "-"'
+              fieldPath: .spec.clusterRef.name
+            - rule: has(self.status) || (!has(self.spec.clusterRef.__namespace__) || self.spec.clusterRef.__namespace__.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'))
+              message: 'expected the name of a namespace: lowercase letters, digits and "-"'
+              fieldPath: .spec.clusterRef.namespace
+            - rule: (!has(self.spec.clusterRef.__namespace__) || self.spec.clusterRef.__namespace__.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')) || !(!has(oldSelf.spec.clusterRef.__namespace__) || oldSelf.spec.clusterRef.__namespace__.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'))
+              message: 'expected the name of a namespace: lowercase letters, digits and "-"'
+              fieldPath: .spec.clusterRef.namespace
+            - rule: has(self.status) || (!has(self.spec.secretName) || self.spec.secretName.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
+              message: expected the name of a Secret, with a letter or digit on both sides of each "."
+              fieldPath: .spec.secretName
+            - rule: (!has(self.spec.secretName) || self.spec.secretName.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')) || !(!has(oldSelf.spec.secretName) || oldSelf.spec.secretName.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
+              message: expected the name of a Secret, with a letter or digit on both sides of each "."
+              fieldPath: .spec.secretName

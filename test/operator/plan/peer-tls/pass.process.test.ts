@@ -96,7 +96,7 @@ test('a Secret that is removed, or holds something else, changes nothing on the 
   const missing = planPass({ ...snapshot, secrets: without });
   assert.deepEqual(filesOf(missing), before);
   assert.equal(conditionText(missing.status, 'CertificatesValid'), 'False CertificateMissing: Secret ns/lake-tls does not exist');
-  assert.equal(conditionText(missing.status, 'Stalled').split(':')[0], 'True CertificateMissing');
+  assert.equal(conditionText(missing.status, 'Stalled').split(':')[0], 'False NotStalled');
   assert.equal(conditionText(missing.status, 'Ready').split(':')[0], 'True Serving');
   assert.deepEqual(
     missing.events.map(({ type, reason }) => `${type} ${reason}`),
