@@ -156,7 +156,7 @@ function parseArguments(words: readonly string[]): Invocation {
       'no-quota': { type: 'boolean', default: false },
       etag: { type: 'string' },
       namespace: { type: 'string' },
-      release: { type: 'boolean', default: false },
+      release: { type: 'boolean' },
       ...ENDPOINT_OPTIONS,
     },
   });
@@ -165,10 +165,9 @@ function parseArguments(words: readonly string[]): Invocation {
   const { 'max-bytes': bytes, 'max-objects': objects, 'no-quota': removes, etag, namespace } = values;
   const sets = bytes !== undefined || objects !== undefined;
   if (name === undefined && (sets || removes)) throw new Error('changing a quota requires a bucket name');
-  if (name === undefined && etag !== undefined) throw new Error('--etag requires a bucket name');
+  const option = ['etag', 'namespace', 'release'].find((one) => one in values);
+  if (name === undefined && option !== undefined) throw new Error(`--${option} requires a bucket name`);
   if (etag !== undefined && !/^(?:md5|crc64|default)$/i.test(etag)) throw new Error(`--etag is '${etag}': expected md5, crc64 or default`);
-  if (name === undefined && namespace !== undefined) throw new Error('--namespace requires a bucket name');
-  if (name === undefined && values.release) throw new Error('--release requires a bucket name');
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
   if (sets && removes) throw new Error('--no-quota cannot be combined with --max-bytes or --max-objects');
@@ -185,7 +184,7 @@ function parseArguments(words: readonly string[]): Invocation {
     cache,
     etag: etag?.toUpperCase(),
     namespace,
-    releases: values.release,
+    releases: values.release === true,
     json: values.json,
   };
 }

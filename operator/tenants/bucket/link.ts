@@ -193,12 +193,14 @@ export async function releaseLink(pass: LinkPass): Promise<Removal | undefined> 
   }
 }
 
+/** After any other failure, the request may have taken effect. */
+const isRefusal = (error: unknown): boolean => error instanceof AwsError && error.status < 500;
+
 async function unlinkUnlessKept(status: LinkStatus | undefined, pass: LinkPass): Promise<LinkOutcome> {
   const isKept = pass.bucket.spec.omittedSettings === 'Keep' && status?.state !== 'Unlinking';
   if (status === undefined || isKept) return { status: undefined, events: [] };
   const what = `the bucket ${pass.name} from ${status.target}`;
   const unlinked = step(pass, { operation: 'unlink' });
-  const isRefusal = (error: unknown): boolean => error instanceof AwsError && error.status < 500;
   if (status.target !== pass.bucket.status.remote?.target && !(await unlinked.then(() => false, isRefusal)))
     pass.warnOfRemoval?.('remote', `link to ${status.target}`);
   if (!(await unlinked)) return { status, waitsFor: no('Unlinking', `unlinking ${what}`), events: [] };

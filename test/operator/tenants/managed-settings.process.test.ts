@@ -59,6 +59,7 @@ const link = (name: string, more: Partial<LinkOptions> = {}, isForced = false): 
     tenants.storage.s3(putLinkRequest(name, { remote: 'origin', bucket: 'corp', prefix: name, mode: 'Backup', ...more }, { isForced })),
   );
 const unlink = (name: string): Promise<string> => outcomeOf(tenants.storage.s3({ method: 'DELETE', path: `/${name}`, query: 'remote' }));
+const isFree = async (name: string): Promise<boolean> => (await write(name, { tags: { a: 'b' } }))[0] === 'done';
 const done = (count: number): string[] => Array.from({ length: count }, () => 'done');
 /** The fields in the warnings since the last call. */
 let seen = 0;
@@ -142,7 +143,6 @@ test('Remove warns once of each setting and link that the resource never applied
 });
 
 test('a bucket is free once its resource is gone or has lost it, or root releases it', async () => {
-  const isFree = async (name: string): Promise<boolean> => (await write(name, { tags: { a: 'b' } }))[0] === 'done';
   for (const name of ['pruned', 'moved', 'released']) await tenants.apply(bucket('team', name), REMOVE);
   await tenants.apply(bucket('team', 'rival'), { bucketName: 'released' }, 'NameTaken');
   for (const name of ['rival', 'pruned']) tenants.kube.store.remove(bucket('team', name));
