@@ -157,13 +157,14 @@ describe('rules of the resource', () => {
   }
 });
 
+const user = (spec: object): object => ({
+  apiVersion: 'openlake.dev/v1alpha2',
+  kind: 'OpenLakeUser',
+  metadata: { name: 'minimal' },
+  spec: { clusterRef: { name: 'lake' }, ...spec },
+});
+
 describe('rules for what earlier releases admitted', () => {
-  const user = (spec: object): object => ({
-    apiVersion: 'openlake.dev/v1alpha2',
-    kind: 'OpenLakeUser',
-    metadata: { name: 'minimal' },
-    spec: { clusterRef: { name: 'lake' }, ...spec },
-  });
   const mistakes: Readonly<Record<string, object>> = {
     'service.loadBalancerClass': resource({ service: { loadBalancerClass: 'example.com/a' } }),
     'allowedNamespaces.selector': resource({ allowedNamespaces: { from: 'Selector' } }),

@@ -48,7 +48,8 @@ export function planCertificates(
     missing.map((one) => missingSecret('CertificateMissing', { name: one, message: `Secret ${namespace}/${one} does not exist` })),
   );
   const texts: Record<string, string> = {};
-  for (const [part, place] of Object.entries(places).filter(([, place]) => !missing.includes(place.name))) {
+  for (const [part, place] of Object.entries(places)) {
+    if (missing.includes(place.name)) continue;
     const text = from.secrets.find((secret) => secret.name === place.name)?.data[place.key] ?? '';
     if (text === '')
       return wrong('CertificateInvalid', `Secret ${namespace}/${place.name}: key ${place.key} is missing${hint(place, caSecretRef)}`);
