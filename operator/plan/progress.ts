@@ -9,7 +9,7 @@ import type { ClusterStatus, RolloutStatus } from '../api/status.ts';
 import { type Finding, type Findings, no, yes } from './conditions.ts';
 import { describeStates } from './health/member-names.ts';
 import { describeMember, type ObservedMember } from './health/members.ts';
-import { gravest } from './secrets/missing-secret.ts';
+import { gravest } from './missing-secret.ts';
 import type { ObservedCluster } from './snapshot.ts';
 
 /** The conditions that describe a part of the cluster. */

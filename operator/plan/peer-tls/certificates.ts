@@ -17,7 +17,7 @@ import type { Reason } from '../../api/reasons.ts';
 import { defaultPeerName, type PeerTlsSettings } from '../../desired/peer-tls.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
-import { missingSecret, together } from '../secrets/missing-secret.ts';
+import { missingSecret, together } from '../missing-secret.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export type CertificatesPlan =

@@ -12,7 +12,7 @@ import { type Finding, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 import { nameMembers } from '../health/member-names.ts';
 import { usesNewest } from '../health/newest-config.ts';
-import { together } from '../secrets/missing-secret.ts';
+import { together } from '../missing-secret.ts';
 import { findS3Certificate, type S3CertificatePlan } from './find-certificate.ts';
 import { ignoresS3Tls } from './ignored.ts';
 import { decideSource, requestCertificate } from './request-certificate.ts';

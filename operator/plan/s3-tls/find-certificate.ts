@@ -9,7 +9,7 @@ import { rewriteServerCertificate, type ServerCertificate, validateServerCertifi
 import type { DesiredS3Tls } from '../../desired/s3-tls-mode.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
-import { missingSecret } from '../secrets/missing-secret.ts';
+import { missingSecret } from '../missing-secret.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export type S3CertificatePlan =

@@ -2,7 +2,7 @@
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { no } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
-import { missingSecret } from './missing-secret.ts';
+import { missingSecret } from '../missing-secret.ts';
 
 /** An unusable Secret is only reported, because a console setting must not stop restarts and replacements. No message shows a value. */
 export function findConsoleSecret({ snapshot, events, status }: Draft, { spec, metadata }: OpenLakeCluster): string | undefined {

@@ -9,8 +9,8 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
 import { rootSecretName } from '../../desired/names.ts';
 import { type Finding, no } from '../conditions.ts';
+import { gravest, missingSecret } from '../missing-secret.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { gravest, missingSecret } from './missing-secret.ts';
 import { type OwnSecret, ownSecret } from './own-secret.ts';
 
 export type CredentialsPlan =

@@ -7,11 +7,11 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
 import { no } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
+import { gravest, together } from '../missing-secret.ts';
 import { findConsoleSecret } from './console-secret.ts';
 import { planCredentials } from './credentials.ts';
 import { type Identity, identitySecret, planIdentity } from './identity.ts';
 import { planKms } from './kms.ts';
-import { gravest, together } from './missing-secret.ts';
 import { describeUnusable, planRemotes } from './remotes.ts';
 
 export type KnownSecrets = { readonly identity: Identity } & Pick<ClusterSecrets, 'credentials' | 'kms' | 'remotes' | 'consoleSecret'>;

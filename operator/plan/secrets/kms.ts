@@ -2,8 +2,8 @@
 import type { KmsConfig } from '../../../node/config/schema.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { type Finding, no } from '../conditions.ts';
+import { gravest, missingSecret } from '../missing-secret.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { gravest, missingSecret } from './missing-secret.ts';
 
 export type KmsPlan =
   | { readonly kind: 'known'; readonly kms: KmsConfig | undefined }

@@ -19,8 +19,8 @@ import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { RemoteSpec } from '../../api/remotes.ts';
 import { tokenFileOf } from '../../desired/remote-tokens.ts';
 import { type Finding, no } from '../conditions.ts';
+import { gravest, missingSecret } from '../missing-secret.ts';
 import type { ObservedSecret } from '../snapshot.ts';
-import { gravest, missingSecret } from './missing-secret.ts';
 
 export type RemotesPlan = {
   readonly remotes: readonly RemoteConfig[];

@@ -1,8 +1,8 @@
 /** A Secret that the resource references and that does not exist. Another controller may be about to create it, so it is waited for. */
 
-import { OBJECT_NAME } from '../../api/admission-rules.ts';
-import type { Reason } from '../../api/reasons.ts';
-import { type Finding, no } from '../conditions.ts';
+import { OBJECT_NAME } from '../api/admission-rules.ts';
+import type { Reason } from '../api/reasons.ts';
+import { type Finding, no } from './conditions.ts';
 
 /** A name that Kubernetes does not allow is a mistake, and nothing to wait for. */
 export function missingSecret(reason: Reason, { name, message }: { readonly name: string; readonly message: string }): Finding {
