@@ -627,6 +627,13 @@ spec:
                     - pendingDeletes
                     - pendingBytes
                     - lastUpdateTime
+                pendingPrincipals:
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 256
+                  maxItems: 100
+                  description: ARNs of the OpenLakeUsers that `policy` names and that do not exist yet.
                 settings:
                   type: object
                   additionalProperties:

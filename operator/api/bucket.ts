@@ -295,11 +295,19 @@ const LinkStatus = Type.Object(
 
 export type LinkStatus = Type.Static<typeof LinkStatus>;
 
+export const MAX_PENDING_PRINCIPALS = 100;
+
 export const BucketStatusSchema = Type.Object({
   ...tenantStatus,
   bucketName: Type.Optional(Type.String({ maxLength: 63 })),
   endpoint: Type.Optional(Type.String({ maxLength: 300, description: 'S3 endpoint of the cluster.' })),
   remote: Type.Optional(LinkStatus),
+  pendingPrincipals: Type.Optional(
+    Type.Array(Type.String({ maxLength: 256 }), {
+      maxItems: MAX_PENDING_PRINCIPALS,
+      description: 'ARNs of the OpenLakeUsers that `policy` names and that do not exist yet.',
+    }),
+  ),
   settings: Type.Optional(
     Type.Unsafe<Readonly<Record<string, string>>>({
       type: 'object',

@@ -37,6 +37,7 @@ export type Informer<T> = {
   /** Whether the first list is complete. */
   readonly hasSynced: () => boolean;
   readonly synced: Promise<void>;
+  /** Across all namespaces, the name is `namespace/name`. */
   readonly get: (name: string) => T | undefined;
   readonly list: () => readonly T[];
   readonly stop: () => Promise<void>;
@@ -52,6 +53,9 @@ export function startInformer<T extends KubernetesObject>(client: KubeClient, op
   const backOff = createBackOff({ firstMs: options.firstRetryMs ?? 500, maximumMs: 30_000 });
   const { promise: synced, resolve: markSynced } = Promise.withResolvers<void>();
   let isSynced = false;
+
+  const nameOf = ({ metadata }: T): string =>
+    options.namespace === undefined && options.resource.namespaced ? `${metadata?.namespace}/${metadata?.name}` : (metadata?.name ?? '');
 
   const note = (change: Change<T>): void => {
     try {
@@ -166,8 +170,4 @@ class WatchBroken extends Error {
 function asError(status: unknown, path: string): ApiError {
   const { code, reason, message } = status as { code?: number; reason?: string; message?: string };
   return new ApiError({ status: code ?? 500, reason: reason ?? '', message: message ?? '', action: `watch ${path}` });
-}
-
-function nameOf(object: KubernetesObject): string {
-  return object.metadata?.name ?? '';
 }

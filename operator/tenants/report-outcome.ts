@@ -6,7 +6,6 @@ import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isRefused } from '../kube/errors.ts';
 import { applyStatus, withoutEmptyMaps } from '../kube/patch.ts';
-import type { WorkResult } from '../kube/queue.ts';
 import { type Finding, no, writeCondition } from '../plan/conditions.ts';
 import type { Outcome, TenantEvent } from './tenant.ts';
 
@@ -37,11 +36,12 @@ export type Reported<Status> = {
   readonly status: Status;
 };
 
+/** Returns how long the resource can wait for its next pass. */
 export async function reportOutcome<Status extends TenantStatus>(
   { about, generation, status: previous }: Reported<Status>,
   outcome: Outcome<Status>,
   { client, nowMs, record }: ReportContext,
-): Promise<WorkResult> {
+): Promise<number> {
   const { ready, stalledFor: reason = ready.reason } = outcome;
   const from = { previous: previous.conditions ?? [], generation, nowMs: nowMs() };
   const [was, wasStalled] = ['Ready', 'Stalled'].map((wanted) => from.previous.find(({ type }) => type === wanted));
@@ -68,5 +68,5 @@ export async function reportOutcome<Status extends TenantStatus>(
     throw error;
   }
   const regularMs = ready.status === true || outcome.isStalled === true ? STEADY_MS : WAITING_MS;
-  return { kind: 'done', requeueAfterMs: Math.min(regularMs, outcome.requeueAfterMs ?? regularMs) };
+  return Math.min(regularMs, outcome.requeueAfterMs ?? regularMs);
 }

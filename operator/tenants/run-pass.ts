@@ -1,136 +1,107 @@
-/** One reconcile pass for a bucket or user: reads the resource, finds its cluster, and delegates to the reconciler of its kind. */
-import type { KubernetesObject } from '@kubernetes/client-node';
+/**
+ * One pass over the buckets and users of a cluster: checks their namespaces, applies them, and writes their finalizers and statuses.
+ *
+ * Access is planned for all resources. The other steps take only those that are due, and one that fails does not affect the others.
+ */
 import { AwsError } from '../../node/client/aws-client.ts';
-import { check, describeProblem } from '../../node/config/check.ts';
+import { hashOf } from '../desired/hash.ts';
 import { ApiError, isForbidden, isNotFound, isRefused, unless } from '../kube/errors.ts';
 import { getObject, mergeObject } from '../kube/patch.ts';
-import type { WorkResult } from '../kube/queue.ts';
-import type { Resource } from '../kube/resources.ts';
-import type { Caches } from '../observe/caches.ts';
 import { type Finding, no } from '../plan/conditions.ts';
-import { type ClusterLookup, findCluster } from './find-cluster.ts';
-import { type ReportContext, type Reported, reportOutcome, type TenantStatus } from './report-outcome.ts';
+import { applyMembers, findObstacle, type Pass, type PassContext, type Result } from './apply-members.ts';
+import { reachCluster } from './find-cluster.ts';
+import { type Member, type Members, readBucket, readUser } from './members.ts';
+import type { Memory } from './memory.ts';
+import { checkNamespace, ruleOf } from './namespaces.ts';
+import { reportOutcome } from './report-outcome.ts';
 import { NoAnswer } from './storage-client.ts';
-import type { Outcome, Removal, Tenant, TenantKind } from './tenant.ts';
 
-type TenantSpec = { readonly clusterRef: { readonly name: string; readonly namespace?: string | undefined } };
-type Place = { readonly namespace: string; readonly name: string };
-
-export type PassContext = ReportContext & { readonly caches: Caches; readonly onError: (what: string, error: unknown) => void };
-
-/** The retry delay of a deletion that waits, and of an incomplete pass in a namespace that the cluster does not allow. */
 const RETRY_MS = 5_000;
 /** Longer, because each attempt to write a Secret can create an access key. */
 const REFUSED_RETRY_MS = 30_000;
+/** How often the users of a cluster are read, to find those without a resource. */
+const SWEEP_MS = 120_000;
 
-export type PassOf<Spec, Status> = {
-  readonly resource: Resource;
-  readonly schema: object;
-  readonly kind: TenantKind<Spec, Status>;
-};
-
-type Seen<Spec, Status> = Reported<Status> & {
-  readonly tenant: Tenant<Spec, Status>;
-  readonly isDeleted: boolean;
-  /** What is wrong with the spec; empty if nothing is. */
-  readonly problems: string;
-};
-
-export async function runPass<Spec extends TenantSpec, Status extends TenantStatus>(
-  of: PassOf<Spec, Status>,
-  place: Place,
-  context: PassContext,
-): Promise<WorkResult> {
-  const seen = await readTenant(of, place, context);
-  if (seen === undefined || (seen.isDeleted && !seen.tenant.finalizers.includes(of.kind.finalizer))) return { kind: 'done' };
-  const outcome = await decide(of, seen, context);
-  return outcome === 'gone' ? { kind: 'done' } : await reportOutcome(seen, outcome, context);
-}
-
-/** `gone`: the resource was deleted, and no finalizer retains it. */
-async function decide<Spec extends TenantSpec, Status extends TenantStatus>(
-  of: PassOf<Spec, Status>,
-  seen: Seen<Spec, Status>,
-  context: PassContext,
-): Promise<Outcome<Status> | 'gone'> {
-  const { tenant, problems, isDeleted, status } = seen;
-  if (problems !== '' && !isDeleted) return unchanged(status, no('ResourceInvalid', problems), true);
-  const lookup = await findCluster({ namespace: tenant.namespace, clusterRef: tenant.spec.clusterRef }, context);
-  if (lookup.closed === undefined)
-    return await work(of, { ...seen, lookup }, context).catch((error: unknown) => ({
-      ...unchanged<Status>(status, ...explain(error)),
-      ...(error instanceof ApiError && { requeueAfterMs: REFUSED_RETRY_MS }),
-    }));
-  // Whatever happens, the namespace reads the same status.
-  const closed = unchanged(status, lookup.closed, true);
-  try {
-    if (lookup.kind === 'found') await of.kind.close?.(tenant, lookup.cluster);
-    if (!isDeleted) return closed;
-    if ((await work(of, { ...seen, lookup }, context)) === 'gone') return 'gone';
-  } catch (error) {
-    context.onError(`${of.resource.plural}/${tenant.namespace}/${tenant.name}`, error);
-  }
-  return { ...closed, requeueAfterMs: RETRY_MS };
-}
-
-/** Applies the resource, or removes what it created. */
-async function work<Spec extends TenantSpec, Status extends TenantStatus>(
-  of: PassOf<Spec, Status>,
-  { tenant, isDeleted, status, lookup }: Seen<Spec, Status> & { readonly lookup: ClusterLookup },
-  context: PassContext,
-): Promise<Outcome<Status> | 'gone'> {
-  const { namespace, spec } = tenant;
-  if (lookup.kind === 'unusable' && lookup.forRevocations !== undefined)
-    return {
-      ...unchanged(status, lookup.finding),
-      events: (await of.kind.revokeKeys?.(tenant, lookup.forRevocations, { isDeleted })) ?? [],
-    };
-  if (lookup.kind === 'unusable' && !(isDeleted && lookup.isGone)) return unchanged(status, lookup.finding);
-  if (!isDeleted && lookup.kind === 'found') {
-    // Before anything is made that would have to be removed.
-    await setFinalizer(of, tenant, { isWanted: of.kind.needsCleanup(spec), context });
-    return await of.kind.apply(tenant, lookup.cluster);
-  }
-  const removed: Removal =
-    lookup.kind === 'found' && of.kind.needsCleanup(spec)
-      ? await of.kind.remove(tenant, lookup.cluster)
-      : { waitsFor: undefined, events: lookup.kind === 'found' ? [] : of.kind.abandon(tenant) };
-  if (removed.waitsFor !== undefined) return { ...unchanged(status, removed.waitsFor, removed.isStalled), requeueAfterMs: RETRY_MS };
-  await setFinalizer(of, tenant, { isWanted: false, context });
-  const about = { apiVersion: of.resource.apiVersion, kind: of.resource.kind, metadata: { namespace, name: tenant.name, uid: tenant.uid } };
-  for (const event of removed.events) context.record(about, event);
-  return 'gone';
-}
-
-async function readTenant<Spec extends TenantSpec, Status extends TenantStatus>(
-  of: PassOf<Spec, Status>,
-  place: Place,
-  { client }: PassContext,
-): Promise<Seen<Spec, Status> | undefined> {
-  type Raw = KubernetesObject & { readonly spec?: unknown; readonly status?: Status };
-  const raw: Raw | undefined = await unless([isNotFound], getObject(client, of.resource, place));
-  if (raw === undefined) return undefined;
-  const { metadata } = raw;
-  const { apiVersion, kind } = of.resource;
-  const { value, problems } = check(of.schema, { apiVersion, kind, metadata: { name: place.name }, spec: raw.spec });
-  const { spec } = value as { readonly spec: Spec };
-  const uid = metadata?.uid ?? '';
-  const status = raw.status ?? ({} as Status);
-  const { resourceVersion = '', finalizers = [] } = metadata ?? {};
-  return {
-    tenant: { ...place, uid, resourceVersion, finalizers, spec, status },
-    about: { apiVersion, kind, metadata: { ...place, uid } },
-    generation: metadata?.generation ?? 0,
-    status,
-    isDeleted: metadata?.deletionTimestamp !== undefined,
-    problems: problems.map(describeProblem).join('; '),
+/** Returns when the next pass is due. */
+export async function runPass(clusterKey: string, members: Members, memory: Memory, context: PassContext): Promise<number> {
+  const all = [...members.buckets, ...members.users];
+  const [keys, nowMs] = [all.map(({ key }) => key), context.nowMs()];
+  const picked = memory.pick(keys, nowMs);
+  const lookup = reachCluster(clusterKey, context);
+  const previous = memory.namespaces;
+  const isClosed = async (namespace: string, isDue = false): Promise<boolean> => {
+    const [cluster, was] = [lookup.resource, previous.get(namespace)];
+    if (cluster === undefined) return false;
+    const isCurrent = !isDue && was?.rule === ruleOf(cluster) && was.nextCheckMs > nowMs;
+    const state = isCurrent ? was : await checkNamespace({ cluster, namespace, previous: was }, context);
+    memory.namespaces.set(namespace, state);
+    return state.isClosed;
   };
+  memory.namespaces = new Map();
+  for (const [namespace, inside] of Map.groupBy(all, (member) => member.namespace)) {
+    const waiting = inside.filter(({ key }) => !picked.has(key));
+    await isClosed(namespace, waiting.length < inside.length);
+    const [was, is] = [previous, memory.namespaces].map((states) => hashOf([states.get(namespace)?.lack, states.get(namespace)?.isClosed]));
+    if (was !== is) for (const { key } of waiting) memory.schedule.delete(key);
+  }
+  const pass = { ...context, memory, clusterKey, lookup, isClosed };
+  const isPicked = ({ key }: Member): boolean => picked.has(key);
+  const due = {
+    buckets: await prepare(
+      members.buckets.filter(isPicked),
+      { read: readBucket, needsFinalizer: ({ spec }) => spec.deletionPolicy === 'Delete' },
+      pass,
+    ),
+    users: await prepare(members.users.filter(isPicked), { read: readUser, needsFinalizer: () => true }, pass),
+  };
+  if (due.users.length > 0 || memory.sweepAtMs <= nowMs) [memory.seen.identities, memory.sweepAtMs] = [undefined, nowMs + SWEEP_MS];
+  const { rest, hasFailed } = await applyMembers(members, due, pass);
+  if (hasFailed) memory.sweepAtMs = context.nowMs() + RETRY_MS;
+  // Users come first, as a link can take long.
+  for (const member of [...due.users, ...due.buckets]) await conclude(member, rest.get(member.key) ?? nothingToRemove, pass);
+  return memory.nextPassMs(keys);
 }
 
-/** The outcome of a pass that left everything as it was. */
-function unchanged<Status extends TenantStatus>(status: Status, ready: Finding, isStalled = false): Outcome<Status> {
-  const { conditions: _conditions, observedGeneration: _generation, ...kept } = status;
-  return { ready, isStalled, status: kept };
+const nothingToRemove = async (): Promise<Result> => ({ waitsFor: undefined, events: [] });
+
+type Kind<One> = { readonly read: (raw: object) => One; readonly needsFinalizer: (member: One) => boolean };
+
+/** Reads the resources again, as the cache may lack their last status, and adds the finalizer before anything is created. */
+async function prepare<One extends Member>(members: readonly One[], { read, needsFinalizer }: Kind<One>, pass: Pass): Promise<One[]> {
+  const due: One[] = [];
+  for (const member of members)
+    try {
+      const raw = await unless([isNotFound], getObject(pass.client, member.resource, member));
+      const live = raw && read(raw);
+      // The change brings another pass.
+      if (live?.uid !== member.uid || live.generation !== member.generation || live.isDeleted !== member.isDeleted) continue;
+      if (!live.isDeleted && findObstacle(live, pass) === undefined) await setFinalizer(live, needsFinalizer(live), pass);
+      if (!live.isDeleted || live.finalizers.includes(live.finalizer)) due.push(live);
+    } catch (error) {
+      await conclude(member, () => Promise.reject(error), pass);
+    }
+  return due;
+}
+
+/** Writes the status, or ends a deletion, and schedules the resource. */
+async function conclude(member: Member, work: () => Promise<Result>, pass: Pass): Promise<void> {
+  const { conditions: _conditions, observedGeneration: _generation, ...status } = member.status;
+  const unchanged = (ready: Finding, isStalled = false, requeueAfterMs?: number) => ({ ready, isStalled, status, requeueAfterMs });
+  try {
+    const obstacle = findObstacle(member, pass);
+    const result = obstacle
+      ? unchanged(...obstacle)
+      : await work().catch((error: unknown) => unchanged(...explain(error), error instanceof ApiError ? REFUSED_RETRY_MS : undefined));
+    const outcome = 'ready' in result ? result : result.waitsFor && unchanged(result.waitsFor, result.isStalled, RETRY_MS);
+    if (outcome === undefined) {
+      await setFinalizer(member, false, pass);
+      for (const event of ('events' in result && result.events) || []) pass.record(member.about, event);
+    }
+    const afterMs = outcome === undefined ? SWEEP_MS : await reportOutcome(member, outcome, pass);
+    pass.memory.postpone(member.key, pass.nowMs() + afterMs);
+  } catch (error) {
+    pass.onError(member.key, error);
+  }
 }
 
 /** Classifies an error from the cluster, including whether it requires an administrator. Rethrows all other errors. */
@@ -143,13 +114,10 @@ function explain(error: unknown): [Finding, boolean] {
   return error.status >= 500 ? [no('StorageUnavailable', error.message), false] : [no('RequestRefused', error.message), true];
 }
 
-async function setFinalizer<Spec, Status>(
-  { resource, kind: { finalizer } }: PassOf<Spec, Status>,
-  { namespace, name, finalizers, resourceVersion }: Tenant<Spec, Status>,
-  { isWanted, context }: { readonly isWanted: boolean; readonly context: PassContext },
-): Promise<void> {
+async function setFinalizer(member: Member, isWanted: boolean, { client }: Pass): Promise<void> {
+  const { namespace, name, finalizer, finalizers, resourceVersion } = member;
   if (finalizers.includes(finalizer) === isWanted) return;
   const others = finalizers.filter((other) => other !== finalizer);
   const body = { metadata: { finalizers: isWanted ? [...others, finalizer] : others, resourceVersion } };
-  await mergeObject(context.client, resource, { namespace, name, body });
+  await mergeObject(client, member.resource, { namespace, name, body });
 }

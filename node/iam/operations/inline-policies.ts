@@ -19,7 +19,7 @@ const MAX_BYTES = {
 } as const;
 
 /**
- * The policies that the operator writes for an OpenLakeUser (operator/tenants/user), recognized by the user's tag and their names. A
+ * The policies that the operator writes for an OpenLakeUser (operator/tenants/access), recognized by the user's tag and their names. A
  * resource can exceed AWS's size limit, so they are counted separately. Each may be as large as a bucket policy.
  */
 const OF_RESOURCE = { tag: NAMESPACE_TAG, prefix: RESOURCE_POLICY_PREFIX, maximumBytes: 20_480, maximumPolicies: 16 } as const;

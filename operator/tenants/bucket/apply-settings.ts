@@ -8,14 +8,9 @@
 
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { hasReason } from '../../../node/client/error-reasons.ts';
-import { KEEP_DELETED_PRINCIPALS } from '../../../node/names/namespace-protocol.ts';
 import { hashOf } from '../../desired/hash.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { isEmpty, type WantedSetting } from './wanted-settings.ts';
-
-const DELETED_PRINCIPAL = 'The rest of the policy is in effect: restore the deleted principal, or remove it from the policy.';
-/** Records that the resource applied such a policy. It equals no hash, so the policy is written again. */
-export const UNBOUND_MARK = 'unbound';
 
 type Hashes = Readonly<Record<string, string>>;
 
@@ -67,23 +62,10 @@ export async function applySettings(storage: StorageClient, bucket: Bucket, hold
       if (isMarkOf(known, document, stored)) restored.push(field);
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      const isInEffect = error.code === 'MalformedPolicy' && (await applyWithDeletedPrincipals(storage, bucket.name, document));
-      if (isInEffect) marks[field] = UNBOUND_MARK;
-      const message = isInEffect ? `${error.message} ${DELETED_PRINCIPAL}` : error.message;
-      refused.push({ field, message, isRestricted: hasReason(error, 'SetByAdministrator') });
+      refused.push({ field, message: error.message, isRestricted: hasReason(error, 'SetByAdministrator') });
     }
   }
-  const hasNewPolicy = ![undefined, UNBOUND_MARK, bucket.marks['policy']].includes(marks['policy']);
-  if (!hasNewPolicy || refused.length === 0) return { marks, restored, refused, held };
-  // The previous policy may have denied them.
-  const wanted = bucket.wanted.filter(({ field }) => refused.some((one) => one.field === field));
-  const again = await applySettings(storage, { ...bucket, wanted }, hold);
-  return {
-    marks: { ...marks, ...again.marks },
-    restored: [...restored, ...again.restored],
-    refused: again.refused,
-    held: [...held, ...again.held],
-  };
+  return { marks, restored, refused, held };
 }
 
 async function writeSetting(storage: StorageClient, bucket: Bucket, setting: WantedSetting & { readonly found: string }): Promise<void> {
@@ -95,7 +77,7 @@ async function writeSetting(storage: StorageClient, bucket: Bucket, setting: Wan
   await written;
 }
 
-function wasApplied(mark: string | undefined, found: string): boolean {
+export function wasApplied(mark: string | undefined, found: string): boolean {
   // A mark of release 0.4.0 has no second hash.
   return mark !== undefined && (mark.includes('.') ? mark.endsWith(driftHash('', found)) : !isRemoved(mark, ''));
 }
@@ -104,34 +86,15 @@ function isRefusal(error: unknown): error is AwsError {
   return error instanceof AwsError && error.status !== 503 && error.code !== 'NoSuchBucket';
 }
 
-/**
- * A pruned user must not keep the previous policy in effect, which may be public. The setting still counts as refused, so that it is
- * written again once the user is restored.
- */
-async function applyWithDeletedPrincipals(storage: StorageClient, bucket: string, body: string): Promise<boolean> {
-  try {
-    await storage.s3({ method: 'PUT', path: `/${bucket}`, query: `policy&${KEEP_DELETED_PRINCIPALS}=true`, body });
-    return true;
-  } catch (error) {
-    if (isRefusal(error)) return false;
-    throw error;
-  }
-}
-
-/** UNBOUND_MARK in the status, which also says which `spec.policy` it is. */
-export function unboundMarkOf(policy: string): string {
-  return `${UNBOUND_MARK}-${driftHash(policy, '')}`;
-}
-
 function driftHash(document: string, found: string): string {
   return hashOf([document, found]).slice(0, 16);
 }
 
-function markOf(document: string, found: string): string {
+export function markOf(document: string, found: string): string {
   return `${driftHash(document, found)}.${driftHash('', found)}`;
 }
 
-function isMarkOf(mark: string | undefined, document: string, found: string): boolean {
+export function isMarkOf(mark: string | undefined, document: string, found: string): boolean {
   return mark?.startsWith(driftHash(document, found)) === true;
 }
 

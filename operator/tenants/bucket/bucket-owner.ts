@@ -1,5 +1,6 @@
 /** The namespace that owns a bucket. It is stored in a bucket setting that only the root user can write (node/s3, bucket-namespace). */
 import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
+import { APPLIED_SETTINGS, ON_BEHALF_OF } from '../../../node/names/namespace-protocol.ts';
 import { renderElement, type XmlContent } from '../../../node/xml/writer.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import type { StorageClient } from '../storage-client.ts';
@@ -52,4 +53,19 @@ async function writeOwner(
 ): Promise<void> {
   const body = renderElement('BucketNamespace', { Name: bucket.namespace, ...elements });
   await storage.s3({ method: 'PUT', path: `/${bucket.name}`, query: 'namespace', body });
+}
+
+/**
+ * Requests for other namespaces name the namespace that they act for, and nodes reject those that would lift an administrator's restriction
+ * (node/s3/namespace/protected-settings.ts). All changes of settings are marked as the operator's, or nodes would refuse them as drift.
+ */
+export function onBehalfOf(
+  storage: StorageClient,
+  { namespace, isHome, applied: fields }: { readonly namespace: string; readonly isHome: boolean; readonly applied: readonly string[] },
+): StorageClient {
+  const applied = fields.map((field) => (field === 'objectLock' ? 'object-lock' : field)).filter((setting) => /^[-a-z]+$/.test(setting));
+  const parameters = [...(isHome ? [] : [`${ON_BEHALF_OF}=${namespace}`]), `${APPLIED_SETTINGS}=${applied.join('.')}`];
+  const s3: StorageClient['s3'] = ({ query, ...request }) =>
+    storage.s3(isHome && query === undefined ? request : { ...request, query: [query ?? [], parameters].flat().join('&') });
+  return { ...storage, s3 };
 }

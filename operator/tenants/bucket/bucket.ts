@@ -7,24 +7,21 @@
 
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { describeProblem } from '../../../node/config/check.ts';
-import { APPLIED_SETTINGS, ON_BEHALF_OF } from '../../../node/names/namespace-protocol.ts';
-import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
+import { type BucketSpec, type BucketStatus, MAX_PENDING_PRINCIPALS } from '../../api/bucket.ts';
 import { checkCache } from '../../api/bucket-rules.ts';
-import { GROUP } from '../../api/cluster.ts';
 import { type Finding, no, yes } from '../../plan/conditions.ts';
 import type { FoundCluster } from '../find-cluster.ts';
-import { liftsDenial, policyText } from '../policy-text.ts';
-import type { StorageClient } from '../storage-client.ts';
-import type { Outcome, Tenant, TenantEvent, TenantKind } from '../tenant.ts';
+import type { Outcome, Removal, Tenant, TenantEvent } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
-import { type AppliedSettings, applySettings, type Hold, UNBOUND_MARK, unboundMarkOf } from './apply-settings.ts';
-import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
+import { type AppliedSettings, applySettings, readIfAllowed } from './apply-settings.ts';
+import { adoptBucket, type BucketOwner, createBucket, findOwner, onBehalfOf } from './bucket-owner.ts';
 import { isCacheBucket } from './cache.ts';
+import { COMPLIANCE_DENIED, isNewComplianceLock } from './compliance-lock.ts';
 import { holdUnderLink } from './hold-settings.ts';
-import { applyLink, type LinkPass, releaseLink } from './link.ts';
+import { applyLink, type LinkOutcome, type LinkPass, releaseLink } from './link.ts';
 import { recordManaged, releaseManaged } from './managed-settings.ts';
 import { completeSpec, describeRetained, findRetained, removalWarning } from './omitted-settings.ts';
-import { restrictSettings } from './restrict-settings.ts';
+import { PARAMETERS, wantedSettings } from './wanted-settings.ts';
 
 type Bucket = Tenant<BucketSpec, BucketStatus>;
 
@@ -38,34 +35,55 @@ export function bucketNameOf(bucket: { readonly name: string; readonly spec: Pic
 export type BucketContext = {
   /** The name of another resource in the namespace that manages the same bucket: the oldest that is not being deleted. */
   readonly findRival: (bucket: Bucket) => string | undefined;
-  /** Reconciles the users whose resources have changed. */
-  readonly revokeGrants?: () => Promise<void>;
-  /** Whether its policy names a user who has a resource, but has yet to be created. */
-  readonly awaitsUser?: (bucket: Bucket) => boolean;
   readonly record?: (bucket: Bucket, event: TenantEvent) => void;
   readonly nowMs: () => number;
+  /** For `LinkPass`. */
+  readonly tokens?: Map<string, string>;
 };
 
-export function bucketKind(context: BucketContext): TenantKind<BucketSpec, BucketStatus> {
-  const { findRival, nowMs } = context;
-  const tokens = new Map<string, string>();
+export type PlannedPolicy = AppliedSettings & {
+  readonly isWritten: boolean;
+  /** The principals that do not exist yet. */
+  readonly expected: readonly string[];
+  /** For a rejected policy, of which some statements were written. */
+  readonly partialMark?: string | undefined;
+};
+
+/** A bucket that has its settings, apart from the policy and a new link. */
+export type BegunBucket = {
+  readonly isClaimed: boolean;
+  /** Without `planned`, it writes the policy like any other setting. */
+  readonly finish: (planned?: () => PlannedPolicy) => Promise<Outcome<BucketStatus>>;
+};
+
+/** All calls may throw AwsError and NoAnswer. */
+type BucketKind = {
+  readonly begin: (bucket: Bucket, cluster: FoundCluster) => Promise<BegunBucket>;
+  /** For a cluster without OpenLakeUsers, which needs no access plan. */
+  readonly apply: (bucket: Bucket, cluster: FoundCluster) => Promise<Outcome<BucketStatus>>;
+  /** Its namespace is no longer enabled. */
+  readonly close: (bucket: Bucket, cluster: FoundCluster) => Promise<void>;
+  readonly remove: (bucket: Bucket, cluster: FoundCluster) => Promise<Removal>;
+};
+
+export function bucketKind(context: BucketContext): BucketKind {
+  const { findRival, nowMs, tokens = new Map<string, string>() } = context;
   const passOf = (bucket: Bucket, cluster: FoundCluster): LinkPass => ({
     bucket,
     name: bucketNameOf(bucket),
-    storage: storageFor(bucket, cluster),
+    storage: onBehalfOf(cluster.storage, { ...bucket, isHome: cluster.isHome, applied: Object.keys(bucket.status.settings ?? {}) }),
     nowMs: nowMs(),
     tokens,
     warnOfRemoval: (field, what) => context.record?.(bucket, removalWarning(field, what)),
   });
+  const begin: BucketKind['begin'] = async (bucket, cluster) => {
+    const rival = findRival(bucket);
+    if (rival === undefined) return await beginBucket(passOf(bucket, cluster), cluster);
+    return unclaimed(no('NameTaken', `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`), recordOf(bucket));
+  };
   return {
-    finalizer: `${GROUP}/bucket`,
-    needsCleanup: ({ deletionPolicy }) => deletionPolicy === 'Delete',
-    apply: async (bucket, cluster) => {
-      const rival = findRival(bucket);
-      if (rival === undefined) return await applyBucket(passOf(bucket, cluster), cluster, context);
-      const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
-      return { ready: no('NameTaken', message), isStalled: true, status: recordOf(bucket) };
-    },
+    begin,
+    apply: async (bucket, cluster) => (await begin(bucket, cluster)).finish(),
     close: (bucket, cluster) => releaseManaged(passOf(bucket, cluster)),
     remove: async (bucket, cluster) => {
       const pass = passOf(bucket, cluster);
@@ -93,7 +111,6 @@ export function bucketKind(context: BucketContext): TenantKind<BucketSpec, Bucke
       }
       return { waitsFor: undefined, events: [{ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` }] };
     },
-    abandon: () => [],
   };
 }
 
@@ -102,76 +119,94 @@ function recordOf({ status: { settings = {}, remote } }: Bucket): BucketStatus {
   return { settings, ...(remote && { remote }) };
 }
 
-async function applyBucket(
-  pass: LinkPass,
-  cluster: FoundCluster,
-  { revokeGrants, awaitsUser }: BucketContext,
-): Promise<Outcome<BucketStatus>> {
+function unclaimed(ready: Finding, status: BucketStatus): BegunBucket {
+  return { isClaimed: false, finish: async () => ({ ready, isStalled: true, status }) };
+}
+
+async function beginBucket(pass: LinkPass, cluster: FoundCluster): Promise<BegunBucket> {
   const { storage, endpoint } = cluster;
-  const { bucket, name, storage: asNamespace } = pass;
-  const { settings = {} } = bucket.status;
+  const { bucket, name } = pass;
   const owner = await findOwner(storage, name);
   // Other settings can be corrected after the creation, but the limits of a cache are part of it.
   const problems = owner.kind === 'absent' ? checkCache(bucket.spec) : [];
-  if (problems.length > 0)
-    return { ready: no('SettingRefused', problems.map(describeProblem).join('; ')), isStalled: true, status: { endpoint } };
+  if (problems.length > 0) return unclaimed(no('SettingRefused', problems.map(describeProblem).join('; ')), { endpoint });
   const conflict = await claimBucket(bucket, owner, cluster);
-  if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint, ...recordOf(bucket) } };
+  if (conflict !== undefined) return unclaimed(no('NameTaken', conflict), { endpoint, ...recordOf(bucket) });
 
   const spec = await completeSpec(storage, { name, spec: bucket.spec });
-  const { wanted, denied, repair } = await restrictSettings(storage, { name, spec }, cluster.deniesComplianceLock === true);
+  const isLockDenied =
+    cluster.deniesComplianceLock === true &&
+    spec.objectLock !== undefined &&
+    isNewComplianceLock(spec.objectLock, (await readIfAllowed(storage, name, PARAMETERS.objectLock)) ?? '');
+  const denied = isLockDenied ? [{ field: 'objectLock', message: COMPLIANCE_DENIED }] : [];
+  const write = (isMeant: (field: string) => boolean): Promise<AppliedSettings> => {
+    const wanted = wantedSettings(spec).filter(({ field }) => isMeant(field));
+    const marks = bucket.status.settings ?? {};
+    return applySettings(pass.storage, { name, wanted, marks, onForeignRemoval: pass.warnOfRemoval }, holdUnderLink(pass));
+  };
   // An unlink comes first, as the link may exclude versioning. A new link comes last, so that nothing is fetched before encryption is on.
   const unlinked = bucket.spec.remote === undefined ? await applyLink(pass, false) : undefined;
-  // First, as a new policy that is refused leaves the old one in place.
-  const repaired = await applySettings(asNamespace, { name, wanted: repair, marks: {} });
-  const underLink = holdUnderLink(pass);
-  const hold: Hold = async (setting, found) => {
-    // A commit can remove a grant together with the Deny that limited it.
-    if (setting.field === 'policy' && liftsDenial(found, setting.document)) await revokeGrants?.();
-    return await underLink(setting, found);
+  const first = await write((field) => field !== 'policy' && !(field === 'objectLock' && isLockDenied));
+  const finish: BegunBucket['finish'] = async (planned) => {
+    const policy = planned?.() ?? { ...(await write((field) => field === 'policy')), isWritten: true, expected: [] };
+    // The previous policy may have denied them.
+    const again = policy.isWritten ? await write((field) => first.refused.some((one) => one.field === field)) : undefined;
+    const parts = [first, again ?? [], policy].flat();
+    const applied = {
+      ...policy,
+      marks: Object.fromEntries(parts.flatMap(({ marks }) => Object.entries(marks))),
+      restored: parts.flatMap(({ restored }) => restored),
+      held: parts.flatMap(({ held }) => held),
+      refused: [...denied, ...(again ?? first).refused, ...policy.refused],
+    };
+    return await finishBucket(pass, cluster, { applied, unlinked, isCreated: owner.kind === 'absent' });
   };
-  const { marks, restored, held, ...applied } = await applySettings(
-    asNamespace,
-    { name, wanted, marks: settings, onForeignRemoval: pass.warnOfRemoval },
-    hold,
-  );
+  return { isClaimed: true, finish };
+}
+
+type Progress = { readonly applied: PlannedPolicy; readonly unlinked: LinkOutcome | undefined; readonly isCreated: boolean };
+
+async function finishBucket(
+  pass: LinkPass,
+  cluster: FoundCluster,
+  { applied, unlinked, isCreated }: Progress,
+): Promise<Outcome<BucketStatus>> {
+  const { storage, endpoint } = cluster;
+  const { bucket, name } = pass;
+  const { settings = {} } = bucket.status;
+  const { marks, restored, held, expected, partialMark } = applied;
   // A namespace omits a setting in order to leave it to an administrator.
   const enforced = applied.refused.filter(({ field, isRestricted }) => !(field in bucket.spec) && isRestricted === true);
-  const rejected = applied.refused.filter((refusal) => !enforced.includes(refusal));
+  const refused = applied.refused.filter((refusal) => !enforced.includes(refusal));
   // Object Lock implies versioning.
   const excused = enforced.flatMap(({ field }) => (field === 'objectLock' ? [field, 'versioning'] : [field]));
   const omitted = await findRetained(storage, { name, spec: bucket.spec, marks: settings });
   const retained = omitted.filter((field) => !excused.includes(field));
-  const outdated = [...retained, ...[...denied, ...rejected, ...held].map(({ field }) => field)];
+  const outdated = [...retained, ...[...refused, ...held].map(({ field }) => field)];
   const hasUnwantedRules = ('lifecycle' in settings || bucket.spec.lifecycle === undefined) && outdated.includes('lifecycle');
   const link = unlinked ?? (await applyLink(pass, hasUnwantedRules));
   const restricted = applied.refused.filter(({ isRestricted }) => isRestricted === true).map(({ field }) => field);
   await recordManaged(pass, [...Object.keys(marks), ...restricted, ...(link.isEnforced === true ? ['remote'] : [])], cluster.isHome);
-  // What an administrator's own policy grants is their decision.
-  const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ isRestricted }) => isRestricted !== true);
-  const refused = [...denied, ...rejected, ...unrepaired];
   const unapplied = [...refused, ...held];
   // The status keeps recording that the resource applied a setting, even while a change of it is rejected or held back.
   const kept = Object.entries(settings).filter(([field]) => retained.includes(field) || unapplied.some((one) => one.field === field));
-  const unbound = marks['policy'] === UNBOUND_MARK ? { policy: unboundMarkOf(policyText(bucket.spec.policy)) } : {};
-  // The pass that creates the user applies the policy again.
-  const lasting = refused.filter(({ field }) => field !== 'policy' || awaitsUser?.(bucket) !== true);
   const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
-  const ready = readiness(name, { refused, held, enforced, retained, waitsFor: link.waitsFor });
+  const ready = readiness(name, { refused, held, enforced, retained, expected, waitsFor: link.waitsFor });
   return {
     ready: link.stalledBy === undefined ? ready : { ...ready, message: `${ready.message}; ${link.stalledBy.message}` },
     stalledFor: ready.status === true ? (link.stalledBy?.reason ?? 'SettingRetained') : undefined,
     // Nodes refuse a link until they have loaded its remote, which the same commit may have added.
-    isStalled: lasting.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
+    isStalled: refused.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
     requeueAfterMs: isOnlyHeld ? HELD_MS : link.requeueAfterMs,
     status: {
       bucketName: name,
       endpoint,
-      settings: { ...Object.fromEntries(kept), ...marks, ...unbound },
+      settings: { ...Object.fromEntries(kept), ...marks, ...(partialMark !== undefined && { policy: partialMark }) },
+      ...(expected.length > 0 && { pendingPrincipals: expected.slice(0, MAX_PENDING_PRINCIPALS) }),
       ...(link.status && { remote: link.status }),
     },
     events: [
-      ...(owner.kind === 'absent' ? [{ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` } as const] : []),
+      ...(isCreated ? [{ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` } as const] : []),
       ...link.events,
       ...restored.map(
         (field) =>
@@ -187,21 +222,24 @@ async function applyBucket(
 
 type Shortfalls = Readonly<Record<'refused' | 'held' | 'enforced', AppliedSettings['refused']>> & {
   readonly retained: readonly string[];
+  readonly expected: readonly string[];
   readonly waitsFor: Finding | undefined;
 };
 
-function readiness(name: string, { refused, held, enforced, retained, waitsFor }: Shortfalls): Finding {
+function readiness(name: string, { refused, held, enforced, retained, expected, waitsFor }: Shortfalls): Finding {
+  const pending = expected.length === 0 ? [] : [`spec.policy names users who do not exist yet: ${expected.join(', ')}`];
   const message = [
     ...[...refused, ...held].map((one) => `spec.${one.field}: ${one.message}`),
     ...(waitsFor ? [waitsFor.message] : []),
     ...describeRetained(retained),
+    ...pending,
   ].join('; ');
   const reason = refused.length > 0 ? 'SettingRefused' : (waitsFor?.reason ?? (held.length > 0 ? 'SettingHeld' : undefined));
   if (reason !== undefined) return no(reason, message);
   // All that the spec says is applied, and programs wait for that.
   if (retained.length > 0) return yes('InForce', message);
   const exceptions = enforced.length === 0 ? '' : `, apart from an administrator's ${enforced.map(({ field }) => field).join(', ')}`;
-  return yes('InForce', `bucket ${name} matches the spec${exceptions}`);
+  return yes('InForce', [`bucket ${name} matches the spec${exceptions}`, ...pending].join('; '));
 }
 
 /** Creates or adopts the bucket for the namespace, unless it owns it already. Returns why that is impossible, if it is. */
@@ -231,18 +269,4 @@ async function claimBucket(
   }
   const command = `openlake bucket ${name} --namespace ${namespace}`;
   return `bucket ${name} already exists and does not belong to the namespace ${namespace}: ${advice}, or ask an administrator to run '${command}'`;
-}
-
-/**
- * Requests for other namespaces name the namespace that they act for, and nodes reject those that would lift an administrator's restriction
- * (node/s3/namespace/protected-settings.ts). All changes of settings are marked as the operator's, or nodes would refuse them as drift.
- */
-function storageFor({ namespace, status }: Bucket, { storage, isHome }: FoundCluster): StorageClient {
-  const applied = Object.keys(status.settings ?? {})
-    .map((field) => (field === 'objectLock' ? 'object-lock' : field))
-    .filter((setting) => /^[-a-z]+$/.test(setting));
-  const parameters = [...(isHome ? [] : [`${ON_BEHALF_OF}=${namespace}`]), `${APPLIED_SETTINGS}=${applied.join('.')}`];
-  const s3: StorageClient['s3'] = ({ query, ...request }) =>
-    storage.s3(isHome && query === undefined ? request : { ...request, query: [query ?? [], parameters].flat().join('&') });
-  return { ...storage, s3 };
 }

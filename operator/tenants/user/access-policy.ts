@@ -1,9 +1,8 @@
 /** Builds the IAM policy that grants a user access to buckets. Pure. */
-import { bucketArns, namesBucket } from '../../../node/names/namespace-protocol.ts';
+import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import type { ACCESS_LEVELS } from '../../api/user.ts';
-import { statementsOf } from '../policy-text.ts';
 
-export type Access = (typeof ACCESS_LEVELS)[number];
+type Access = (typeof ACCESS_LEVELS)[number];
 export type BucketAccess = { readonly name: string; readonly access: Access };
 
 // Older nodes accept the actions of linked buckets, like all that they do not know.
@@ -16,16 +15,6 @@ const ACTIONS: Readonly<Record<Access, readonly string[]>> = {
   WriteOnly: [...WRITE, 's3:ListMultipartUploadParts', 's3:GetBucketLocation', 's3:GetBucketRemote'],
   ReadWrite: [...READ, ...WRITE, 's3:DeleteObject', 's3:DeleteObjectTagging', 's3:EvictBucketRemote'],
 };
-
-/** These tell the levels apart, also in a policy of an earlier release, which has fewer actions. */
-const TELLING = ['s3:Get*', 's3:PutObject', 's3:DeleteObject'];
-
-/** Whether a document of `accessPolicy` grants at least this level. */
-export function grantsAccess(document: string, { name, access }: BucketAccess): boolean {
-  const statements = statementsOf(document);
-  const granted = new Set(statements.filter((one) => namesBucket(JSON.stringify(one), name)).flatMap((one) => one['Action']));
-  return TELLING.every((action) => granted.has(action) || !ACTIONS[access].includes(action));
-}
 
 /** Empty if there are no buckets. */
 export function accessPolicy(buckets: readonly BucketAccess[]): string {

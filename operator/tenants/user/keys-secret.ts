@@ -22,6 +22,7 @@ import { decodeData, encodeData } from '../../kube/secret-data.ts';
 /** Hash of the access key ID and secret key, to detect edits of the Secret. */
 const KEYS_HASH = `${GROUP}/keys-hash`;
 const ROTATION = `${GROUP}/keys-rotation`;
+const MANAGED_BY = 'app.kubernetes.io/managed-by';
 const CA_KEY = 'ca.crt';
 const CA_PATH_KEY = 'ca.path';
 
@@ -38,20 +39,29 @@ export type SecretSeen =
   /** `keys` is undefined if they were edited. */
   | {
       readonly kind: 'ours';
+      /** Whether it has no owner yet, as after a restore from a backup. */
+      readonly isAdopted: boolean;
       readonly keys: (KeyPair & { readonly rotation: string }) | undefined;
       readonly data: Readonly<Record<string, string>>;
     };
 
-export async function readKeysSecret(client: KubeClient, place: SecretPlace): Promise<SecretSeen> {
+/** `isForeign`: whether an access key is somebody else's. */
+export async function readKeysSecret(
+  client: KubeClient,
+  place: SecretPlace,
+  isForeign: (accessKeyId: string) => boolean,
+): Promise<SecretSeen> {
   const secret: V1Secret | undefined = await unless([isNotFound], getObject(client, resources.secrets, place));
   if (secret === undefined) return { kind: 'absent' };
-  const { metadata } = secret;
-  if (metadata?.ownerReferences?.some(({ uid }) => uid === place.owner.uid) !== true) return { kind: 'taken' };
+  const { ownerReferences = [], labels = {}, annotations = {} } = secret.metadata ?? {};
   const data = decodeData(secret.data);
   const { AWS_ACCESS_KEY_ID: accessKeyId = '', AWS_SECRET_ACCESS_KEY: secretKey = '' } = data;
-  const isIntact = metadata.annotations?.[KEYS_HASH] === hashOf([accessKeyId, secretKey]);
-  const rotation = metadata.annotations?.[ROTATION] ?? '';
-  return { kind: 'ours', keys: isIntact ? { accessKeyId, secretKey, rotation } : undefined, data };
+  // The cluster's own Secrets have the label too, but no such key.
+  const isAdopted = ownerReferences.length === 0 && labels[MANAGED_BY] === MANAGER && accessKeyId !== '' && !isForeign(accessKeyId);
+  if (!isAdopted && !ownerReferences.some(({ uid }) => uid === place.owner.uid)) return { kind: 'taken' };
+  const isIntact = annotations[KEYS_HASH] === hashOf([accessKeyId, secretKey]);
+  const rotation = annotations[ROTATION] ?? '';
+  return { kind: 'ours', isAdopted, keys: isIntact ? { accessKeyId, secretKey, rotation } : undefined, data };
 }
 
 export type SecretContent = KeyPair & {
@@ -81,7 +91,7 @@ export async function writeKeysSecret(
 ): Promise<void> {
   const { seen, content } = write;
   const data = dataOf(content);
-  const isThere = seen.kind === 'ours' && seen.keys?.rotation === content.rotation && hashOf(seen.data) === hashOf(data);
+  const isThere = seen.kind === 'ours' && !seen.isAdopted && seen.keys?.rotation === content.rotation && hashOf(seen.data) === hashOf(data);
   if (isThere) return;
   const owner = { apiVersion: `${GROUP}/${TENANT_VERSION}`, kind: USER_KIND, ...place.owner, controller: true, blockOwnerDeletion: true };
   const secret = {
@@ -90,7 +100,7 @@ export async function writeKeysSecret(
     metadata: {
       name: place.name,
       namespace: place.namespace,
-      labels: { 'app.kubernetes.io/managed-by': MANAGER },
+      labels: { [MANAGED_BY]: MANAGER },
       annotations: { [KEYS_HASH]: hashOf([content.accessKeyId, content.secretKey]), [ROTATION]: content.rotation },
       ownerReferences: [owner],
     },

@@ -1,6 +1,6 @@
 /** Polls for deleted and edited Secrets of users in tenant namespaces, where the operator has no permission to watch Secrets. */
 import type { KubeClient } from '../../kube/client.ts';
-import { isNotFound } from '../../kube/errors.ts';
+import { isForbidden, isNotFound } from '../../kube/errors.ts';
 import { getObject } from '../../kube/patch.ts';
 import { createQueue, type WorkQueue } from '../../kube/queue.ts';
 import { resources } from '../../kube/resources.ts';
@@ -27,13 +27,14 @@ export function pollSecrets(
     if (secret !== undefined) {
       const key = `${secret.namespace}/${secret.name}`;
       const found = await getObject(client, resources.secrets, secret).catch((error: unknown) => {
-        if (!isNotFound(error)) throw error;
+        // Without the permission, the user's pass finds that the namespace is no longer enabled.
+        if (!isNotFound(error) && !isForbidden(error)) throw error;
       });
       const version = found?.metadata?.resourceVersion;
       versions.set(key, version);
       if (version === undefined || (previous.has(key) && previous.get(key) !== version)) onChange(secret);
     }
-    return { kind: 'done', requeueAfterMs: Math.max(SHORTEST_PAUSE_MS, PERIOD_MS / Math.max(round.length, 1)) };
+    return { kind: 'done', requeueAfterMs: Math.max(SHORTEST_PAUSE_MS, PERIOD_MS / (round.length || 10)) };
   };
   const queue = createQueue({ work, workers: 1, firstRetryMs: SHORTEST_PAUSE_MS, longestRetryMs: PERIOD_MS });
   queue.add(KEY);

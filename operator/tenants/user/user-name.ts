@@ -17,7 +17,7 @@ export function userNameOf({ namespace, name }: { readonly namespace: string; re
 
 /** Whether this name could belong to a resource's user. With a long namespace, truncation removes the dot. */
 export function mayBeOfResource(userName: string): boolean {
-  return /[.+]/.test(userName);
+  return /^[a-z0-9][-a-z0-9]*\.[a-z0-9][-a-z0-9.]*$/.test(userName) || (userName.length === LONGEST && userName[KEPT_LENGTH] === '+');
 }
 
 /** Whether a resource of this namespace could have a user of this name. */

@@ -9,7 +9,7 @@ import http from 'node:http';
 import { KubeConfig } from '@kubernetes/client-node';
 import { definedSchema, OPENAPI_PATH } from '../../../operator/main/crd-check.ts';
 import { listen } from '../../node/listen.ts';
-import { type Place, Refused, Store, type Stored, type WatchEvent } from './store.ts';
+import { isPartOf, type Place, Refused, Store, type Stored, type WatchEvent } from './store.ts';
 
 type Fault = {
   readonly status: number;
@@ -48,6 +48,8 @@ export type FakeKube = AsyncDisposable & {
   /** Sends a bookmark with the newest version on all watches. */
   readonly bookmark: () => void;
   readonly watches: () => number;
+  /** The namespaces in which the operator may not use Secrets. */
+  readonly withoutSecrets: Set<string>;
 };
 
 type Watcher = { readonly collection: string; readonly selector: string; readonly response: http.ServerResponse; silent: boolean };
@@ -57,11 +59,13 @@ export async function startFakeKube(): Promise<FakeKube> {
   const requests: string[] = [];
   const faults: Fault[] = [];
   const watchers = new Set<Watcher>();
+  const withoutSecrets = new Set<string>();
   let writes = 0;
   let cutAt = Number.POSITIVE_INFINITY;
 
   store.onEvent((collection, event) => {
-    for (const watcher of watchers) if (watcher.collection === collection && fits(event.object, watcher.selector)) send(watcher, event);
+    for (const watcher of watchers)
+      if (isPartOf(collection, watcher.collection) && fits(event.object, watcher.selector)) send(watcher, event);
   });
 
   const server = http.createServer((request, response) => {
@@ -74,7 +78,7 @@ export async function startFakeKube(): Promise<FakeKube> {
         return;
       }
       requests.push(text);
-      if (request.method !== 'GET' && !/\/(leases|events)\b/.test(text)) writes += 1;
+      if (request.method !== 'GET' && !/\/(leases|events|selfsubjectaccessreviews)\b/.test(text)) writes += 1;
       try {
         const fault = faults.find((candidate) => candidate.times > 0 && candidate.matches(text));
         if (fault !== undefined) {
@@ -104,6 +108,12 @@ export async function startFakeKube(): Promise<FakeKube> {
     if (url.pathname === OPENAPI_PATH && definition !== undefined) return reply(response, 200, definition);
     if (url.pathname === '/version') return reply(response, 200, { major: '1', minor });
     const { collection, name, part } = parsePath(url.pathname);
+    if (collection.endsWith('/selfsubjectaccessreviews')) {
+      const { resourceAttributes } = (body?.spec ?? {}) as { readonly resourceAttributes: { readonly namespace: string } };
+      return reply(response, 201, { status: { allowed: !withoutSecrets.has(resourceAttributes.namespace) } });
+    }
+    if (collection.endsWith('/secrets') && withoutSecrets.has(namespaceOf(collection) ?? ''))
+      throw new Refused(403, 'Forbidden', NO_PERMISSION);
     if (method === 'GET' && name === undefined) {
       if (url.searchParams.get('watch') === 'true') return startWatch(collection, { url, response });
       return reply(response, 200, listPage(collection, url));
@@ -184,6 +194,7 @@ export async function startFakeKube(): Promise<FakeKube> {
     config,
     store,
     requests,
+    withoutSecrets,
     fail: (part, fault) => void faults.push({ ...fault, matches: (text) => text.includes(part) }),
     cutAfter: (more) => {
       cutAt = writes + more;

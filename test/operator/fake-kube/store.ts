@@ -18,6 +18,9 @@ export class Refused extends Error {
 /** An object's path: that of its collection, and its name. */
 export type Place = { readonly collection: string; readonly name: string };
 
+export const isPartOf = (path: string, collection: string): boolean =>
+  path === collection || path.replace(/\/namespaces\/[^/]+/, '') === collection;
+
 export class Store {
   readonly #objects = new Map<string, Map<string, Stored>>();
   readonly #history: (WatchEvent & { readonly collection: string })[] = [];
@@ -35,7 +38,7 @@ export class Store {
 
   /** The objects of a namespace, or of all if the path names none. */
   list(collection: string): Stored[] {
-    const found = [...this.#objects].filter(([path]) => path === collection || path.replace(/\/namespaces\/[^/]+/, '') === collection);
+    const found = [...this.#objects].filter(([path]) => isPartOf(path, collection));
     return found.flatMap(([, objects]) => [...objects.values()]);
   }
 
@@ -96,7 +99,7 @@ export class Store {
 
   /** All changes after `version`. */
   since(collection: string, version: number): WatchEvent[] {
-    return this.#history.filter((event) => event.collection === collection && event.version > version);
+    return this.#history.filter((event) => isPartOf(event.collection, collection) && event.version > version);
   }
 
   onEvent(listener: (collection: string, event: WatchEvent) => void): () => void {

@@ -1,9 +1,10 @@
 /** A Deny holds through changes, reverts and prunes of a user. On a real node. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { readSetting } from '../../../operator/tenants/bucket/apply-settings.ts';
+import { PutObjectCommand } from '@aws-sdk/client-s3';
+import type { BucketStatus } from '../../../operator/api/bucket.ts';
 import { eventually } from '../../support/wait.ts';
-import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
+import { bucket, HOME, mayList, type Resource, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
 const policyOf = (statement: object): object => ({ Version: '2012-10-17', Statement: [statement] });
 const DENIAL = { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::secret' };
@@ -46,13 +47,13 @@ describe('denials', { concurrency: true }, () => {
     assert.ok(await mayList(client, 'secret'));
   });
 
-  test("a Deny in a tenant's policies is rejected, and so leaves no access", async () => {
+  test("a Deny in a tenant's policies is rejected, but applies", async () => {
     const [job, buckets] = [user('team', 'limited'), [{ name: 'limited', access: 'ReadWrite' }]];
     await tenants.apply(bucket('team', 'limited'), {});
     const policies = [policyOf({ ...DENIAL, Resource: 'arn:aws:s3:::limited' })];
     const { conditions } = await tenants.apply(job, { buckets, policies }, 'PolicyRefused');
     assert.equal(await mayList(tenants.clientOf(job), 'limited'), false);
-    assert.match(conditions?.[0]?.message ?? '', /denied everything/);
+    assert.match(conditions?.[0]?.message ?? '', /allowed only in the namespace of the cluster/);
     await tenants.apply(job, { buckets, policies: [ALLOW] }, 'PolicyRefused');
     assert.deepEqual([await mayList(tenants.clientOf(job), 'limited'), await mayList(tenants.clientOf(job), 'open')], [true, false]);
   });
@@ -108,7 +109,7 @@ describe('denials', { concurrency: true }, () => {
     assert.deepEqual([await mayList(client, 'retained'), await mayList(client, 'open')], [false, true]);
   });
 
-  test('a pruned user does not keep a reverted Allow in effect, and a misspelled one lifts no Deny', async () => {
+  test('a pruned user does not keep a reverted Allow in effect, and is denied when restored', async () => {
     const [pruned, reader, reverted] = [user('team', 'pruned'), user('team', 'reader'), bucket('team', 'reverted')];
     const { arn = '' } = await tenants.apply(pruned, { secretName: 'first-pruned' });
     const Resource = 'arn:aws:s3:::reverted';
@@ -118,13 +119,9 @@ describe('denials', { concurrency: true }, () => {
     tenants.kube.store.remove(pruned);
     await eventually(() => tenants.kube.store.get(pruned) === undefined);
     assert.ok(await mayList(tenants.clientOf(reader), 'reverted'));
-    await tenants.apply(reverted, { policy: policyOf(deny(arn)) }, 'SettingRefused');
+    await tenants.apply(reverted, { policy: policyOf(deny(arn)) });
     assert.equal(await mayList(tenants.clientOf(reader), 'reverted'), false);
-
-    const stored = await readSetting(tenants.storage, 'reverted', 'policy');
-    await tenants.apply(reverted, { policy: policyOf(deny(`${arn}x`)) }, 'SettingRefused');
-    assert.equal(await readSetting(tenants.storage, 'reverted', 'policy'), stored);
-    await tenants.apply(pruned, { buckets: [{ name: 'reverted', access: 'ReadWrite' }] }, 'BucketsMissing');
+    await tenants.apply(pruned, { buckets: [{ name: 'reverted', access: 'ReadWrite' }] });
     assert.equal(await mayList(tenants.clientOf(pruned), 'reverted'), false);
   });
 
@@ -148,7 +145,7 @@ describe('denials', { concurrency: true }, () => {
       const first = { Effect: 'Deny', Principal: { AWS: arn }, Action: 's3:DeleteObject', Resource: `${Resource}/*` };
       await tenants.apply(limited, { policy: policyOf(first) });
       const denial = denialOf(arn, { Effect: 'Deny', Action: 's3:ListBucket', Resource });
-      const Statement = [first, denial, { ...first, Principal: { AWS: `${arn}-missing` } }];
+      const Statement = [first, denial, { ...first, Action: 's3:DeleteObjekt' }];
       await tenants.apply(limited, { policy: typeof denial === 'string' ? denial : { Statement } }, 'SettingRefused');
       const { conditions } = await tenants.apply(job, { buckets: [{ name, access: 'ReadWrite' }] }, 'NotStalled');
       assert.deepEqual([await mayList(tenants.clientOf(job), name), conditions?.[0]?.reason], [false, 'BucketsMissing']);
@@ -172,46 +169,76 @@ describe('denials', { concurrency: true }, () => {
     assert.ok(await mayList(tenants.clientOf(reader), 'spared'));
   });
 
-  test('nobody gains a bucket whose Deny names no one, and its users keep it', async () => {
-    const [former, next, guarded] = [user('team', 'former'), user('team', 'next'), bucket('team', 'misnamed')];
-    const buckets = [{ name: 'misnamed', access: 'ReadWrite' }];
-    const deny = denying('misnamed/private/*');
+  test('under an invalid policy users keep what they have, less a new Deny, and lose what is revoked', async () => {
+    const [kept, revoked, denied, next] = ['keeps', 'loses', 'is-denied', 'gains'].map((name) => user('team', name)) as [
+      Resource,
+      Resource,
+      Resource,
+      Resource,
+    ];
+    const [guarded, buckets] = [bucket('team', 'mistyped'), [{ name: 'mistyped', access: 'ReadWrite' }]];
     await tenants.apply(guarded, {});
-    await tenants.apply(former, { buckets });
-    const { arn = '' } = await tenants.apply(next, {});
-    await tenants.apply(guarded, { policy: deny(arn.replace('next', 'nxet')) }, 'SettingRefused');
-    await tenants.apply(next, { buckets }, 'BucketsMissing');
-    await tenants.apply(next, { buckets, keys: { gracePeriodSeconds: 1 } }, 'BucketsMissing');
-    await tenants.apply(former, { buckets, keys: { gracePeriodSeconds: 1 } });
-    assert.deepEqual(
-      [await mayList(tenants.clientOf(former), 'misnamed'), await mayList(tenants.clientOf(next), 'misnamed')],
-      [true, false],
+    for (const job of [kept, revoked]) await tenants.apply(job, { buckets });
+    const { arn: AWS } = await tenants.apply(denied, { buckets });
+    const denial = { ...DENIAL, Principal: { AWS }, Resource: 'arn:aws:s3:::mistyped' };
+    const { conditions } = await tenants.apply(
+      guarded,
+      { policy: { Statement: [denial, { ...denial, Action: 's3:Lisst' }] } },
+      'SettingRefused',
     );
-    await tenants.apply(guarded, { policy: deny(arn) });
+    assert.equal(conditions?.[1]?.status, 'True');
+    await tenants.apply(next, { buckets }, 'BucketsMissing');
+    await tenants.apply(revoked, {});
+    const access = (): Promise<boolean[]> =>
+      Promise.all([kept, revoked, denied, next].map((job) => mayList(tenants.clientOf(job), 'mistyped')));
+    assert.deepEqual(await access(), [true, false, false, false]);
+    await tenants.apply(guarded, { policy: {} });
     await tenants.waitFor(next, 'InForce');
-    assert.ok(await mayList(tenants.clientOf(next), 'misnamed'));
+    assert.deepEqual(await access(), [true, false, true, true]);
   });
 
-  test('a renamed user waits for a Deny that misspells the new name, but not for one that names a pruned user', async () => {
-    const [former, renamed, other] = [user('team', 'before'), user('team', 'after'), user('team', 'unrelated')];
-    const [guarded, buckets] = [bucket('team', 'renaming'), [{ name: 'renaming', access: 'ReadWrite' }]];
-    const deny = denying('renaming');
-    const { arn = '' } = await tenants.apply(former, {});
-    await tenants.apply(guarded, { policy: deny(arn) });
-    tenants.kube.store.remove(former);
-    await eventually(() => tenants.kube.store.get(former) === undefined);
-    await tenants.apply(other, { buckets });
-    assert.ok(await mayList(tenants.clientOf(other), 'renaming'));
-    await tenants.apply(guarded, { policy: deny(arn.replace('before', 'atfer')) }, 'SettingRefused');
-    await tenants.apply(renamed, { buckets }, 'NotStalled');
-    assert.equal(await mayList(tenants.clientOf(renamed), 'renaming'), false);
+  test('a policy may name users who do not exist yet, and only their resources get its Allow', async () => {
+    const [shared, Resource] = [bucket('team', 'awaiting'), 'arn:aws:s3:::awaiting'];
+    const { arn = '' } = await tenants.apply(user('team', 'sample'), {});
+    const [reader, barred, impostor] = ['guest', 'barred', 'impostor'].map((name) => arn.replace('sample', name));
+    const Statement = [
+      { Effect: 'Allow', Principal: { AWS: [reader, impostor] }, Action: 's3:ListBucket', Resource },
+      { ...DENIAL, Principal: { AWS: barred }, Resource },
+    ];
+    const pending = (): unknown => (tenants.kube.store.get(shared)?.status as BucketStatus | undefined)?.pendingPrincipals;
+    await tenants.apply(shared, { policy: { Statement } });
+    assert.deepEqual(pending(), [reader, impostor, barred]);
+    tenants.kube.store.put(user('team', 'impostor'), {
+      metadata: { namespace: 'team', name: 'impostor' },
+      spec: { clusterRef: { name: 'lake', namespace: HOME }, buckets: 1 },
+    });
+    await tenants.waitFor(user('team', 'impostor'), 'ResourceInvalid');
+    await tenants.storage.iam('CreateUser', { UserName: 'team.impostor' });
+    await tenants.apply(user('team', 'guest'), {});
+    await tenants.apply(user('team', 'barred'), { buckets: [{ name: 'awaiting', access: 'ReadOnly' }] });
+    const access = await Promise.all(['guest', 'barred'].map((name) => mayList(tenants.clientOf(user('team', name)), 'awaiting')));
+    assert.deepEqual(access, [true, false]);
+    await eventually(() => String(pending()) === impostor);
   });
 
-  test('nobody raises their access to a bucket whose Deny names no one', async () => {
+  test('the lockout of release 0.4.0 for a rejected policy ends, and its valid Deny applies', async () => {
+    const [job, guarded] = [user('team', 'upgraded'), bucket('team', 'upgraded')];
+    await tenants.apply(guarded, {});
+    await tenants.apply(job, { buckets: [{ name: 'upgraded', access: 'ReadWrite' }] });
+    const denial = { Effect: 'Deny', Principal: '*', Action: 's3:PutObject', Resource: 'arn:aws:s3:::upgraded/*' };
+    const PolicyDocument = JSON.stringify(policyOf({ ...DENIAL, Resource: ['arn:aws:s3:::upgraded', denial.Resource] }));
+    await tenants.storage.iam('PutUserPolicy', { UserName: 'team.upgraded', PolicyName: 'openlake.withheld-buckets', PolicyDocument });
+    await tenants.apply(guarded, { policy: { Statement: [denial, { ...denial, Action: 's3:PutObjekt' }] } }, 'SettingRefused');
+    const client = tenants.clientOf(job);
+    await eventually(() => mayList(client, 'upgraded'));
+    await assert.rejects(client.send(new PutObjectCommand({ Bucket: 'upgraded', Key: 'k', Body: 'x' })), { name: 'AccessDenied' });
+  });
+
+  test('nobody raises their access to a bucket whose policy is invalid', async () => {
     const [job, guarded] = [user('team', 'raised'), bucket('team', 'raised')];
     await tenants.apply(guarded, {});
     const { arn } = await tenants.apply(job, { buckets: [{ name: 'raised', access: 'WriteOnly' }] });
-    const policy = policyOf({ ...DENIAL, Principal: { AWS: `${arn}x` }, Resource: 'arn:aws:s3:::raised' });
+    const policy = policyOf({ ...DENIAL, Principal: { AWS: `${arn}/` }, Resource: 'arn:aws:s3:::raised' });
     await tenants.apply(guarded, { policy }, 'SettingRefused');
     await tenants.apply(job, { buckets: [{ name: 'raised', access: 'ReadWrite' }] }, 'NotStalled');
     assert.equal(await mayList(tenants.clientOf(job), 'raised'), false);
@@ -224,7 +251,7 @@ describe('denials', { concurrency: true }, () => {
     await tenants.apply(restored, { policy });
     for (const one of [restored, job]) tenants.kube.store.remove(one);
     await eventually(() => [restored, job].every((one) => tenants.kube.store.get(one) === undefined));
-    await tenants.apply(restored, { policy }, 'SettingRefused');
+    await tenants.apply(restored, { policy });
     const { conditions } = await tenants.apply(restored, {});
     assert.match(conditions?.[1]?.message ?? '', /^spec.policy is omitted/);
   });
@@ -237,7 +264,7 @@ describe('a commit that waits for the cluster', () => {
   });
   after(() => tenants?.[Symbol.asyncDispose]());
 
-  test('a policy does not stall for users of the same commit, but for one whom no resource creates', async () => {
+  test('a policy does not stall for users who do not exist yet, and names those who are still missing', async () => {
     const { arn = '' } = await tenants.apply(user('team', 'known'), {});
     const naming = (name: string, users: readonly string[]): object => {
       const AWS = users.map((one) => arn.replace('known', one));
@@ -251,11 +278,11 @@ describe('a commit that waits for the cluster', () => {
     await tenants.apply(mistaken, naming('mistaken', ['misspelled', 'first']), 'ClusterNotReady');
     tenants.allow('All');
     await tenants.waitFor(complete, 'InForce');
-    const warnings = (): readonly string[] => tenants.events.filter((event) => event.startsWith('SettingRefused'));
-    await eventually(() => warnings().some((event) => event.includes('team.misspelled')));
-    assert.ok(
-      warnings().every((event) => event.includes('team.misspelled')),
-      warnings().join('\n'),
+    const { conditions } = await tenants.waitFor(mistaken, 'InForce');
+    assert.match(conditions?.[0]?.message ?? '', /do not exist yet: \S+team.misspelled$/);
+    assert.deepEqual(
+      tenants.events.filter((event) => event.startsWith('SettingRefused')),
+      [],
     );
   });
 

@@ -99,18 +99,18 @@ describe('going back', { concurrency: true }, () => {
       assert.equal(await tenants.storage.s3({ method: 'GET', path: `/${bucketName}/object` }), 'content');
     });
 
-  test("a user's own policies do not open a bucket while its Deny is rejected", async () => {
+  test("a user's own policies open all buckets but the one whose policy is invalid", async () => {
     const [early, late, retained] = [user(HOME, 'early'), user(HOME, 'late'), bucket(HOME, 'retained')];
     const policies = [{ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:*', Resource: '*' }] }];
-    const { arn = '' } = await tenants.apply(early, { policies });
-    const AWS = [arn, arn.replace('early', 'late')];
-    const denial = { Effect: 'Deny', Principal: { AWS }, Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::retained/*' };
-    await tenants.apply(retained, { ...REMOVE, policy: policyOf(denial) }, 'SettingRefused');
-    await tenants.waitFor(early, 'BucketsMissing');
-    const client = tenants.clientOf(early);
+    await tenants.apply(early, { policies });
+    const denial = { Effect: 'Deny', Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::retained/*' };
+    await tenants.apply(retained, { policy: policyOf({ ...denial, Action: 's3:DeleteObjekt' }) }, 'SettingRefused');
+    await tenants.apply(late, { policies }, 'BucketsMissing');
+    const client = tenants.clientOf(late);
     assert.deepEqual([await mayList(client, 'retained'), await mayList(client, 'data')], [false, true]);
-    await tenants.apply(late, {});
-    await tenants.waitFor(early, 'InForce');
+    assert.ok(await mayList(tenants.clientOf(early), 'retained'));
+    await tenants.apply(retained, { policy: policyOf(denial) });
+    await tenants.waitFor(late, 'InForce');
     assert.ok(await mayList(client, 'retained'));
   });
 

@@ -1,16 +1,15 @@
 /** Users without a resource, and namespaces that a cluster does not allow, on a real node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
+import { LOCKOUT_POLICY, NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
+import { readIdentities } from '../../../operator/tenants/access/requests.ts';
 import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
-import { listNamespaceUsers } from '../../../operator/tenants/user/namespace-users.ts';
 import { revokeBucket } from '../../../operator/tenants/user/revoke-bucket.ts';
-import { createUser } from '../../../operator/tenants/user/user-owner.ts';
 import { eventually } from '../../support/wait.ts';
-import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
+import { bucket, createUser, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
 const lockedOut = async ({ storage }: RunningTenants): Promise<readonly string[]> =>
-  ((await listNamespaceUsers(storage)) ?? []).filter(({ isLockedOut }) => isLockedOut).map(({ name }) => name);
+  [...(await readIdentities(storage, '')).users].filter(([, { policies }]) => policies.has(LOCKOUT_POLICY)).map(([name]) => name);
 const waitForEvent = ({ events }: RunningTenants, start: string): Promise<void> =>
   eventually(() => events.some((event) => event.startsWith(start)));
 
@@ -65,10 +64,15 @@ for (const reason of ['SetsUnavailable', 'SetsUnknown'] as const) {
 test('users of namespaces that are not watched are locked out when these are deleted or closed', async () => {
   await using tenants = await runTenants([]);
   const { kube, storage } = tenants;
+  await tenants.restart(() => kube.fail('GET /apis/openlake.dev/v1alpha2/openlake', { status: 403, reason: 'Forbidden', times: 2 }));
+  await tenants.apply(user(HOME, 'watched'), {});
   // First, as a sweep may run at any time and locks out users without a resource.
   for (const name of ['open', 'closed']) {
     kube.store.put({ collection: '/api/v1/namespaces', name }, { metadata: { name, labels: { state: name } } });
-    kube.store.put(user(name, 'job'), { metadata: { name: 'job' }, spec: { clusterRef: { name: 'lake', namespace: HOME } } });
+    kube.store.put(user(name, 'job'), {
+      metadata: { namespace: name, name: 'job' },
+      spec: { clusterRef: { name: 'lake', namespace: HOME } },
+    });
   }
   for (const namespace of ['deleted', 'open', 'closed']) await createUser(storage, { name: `${namespace}.job`, namespace });
   tenants.allow('Selector', { selector: { matchLabels: { state: 'open' } } });
@@ -123,5 +127,5 @@ test('in a tenant namespace no Secret is listed and no cluster is looked for, ye
   store.remove(secret);
   await eventually(() => store.get(secret) !== undefined);
   const collections = requests.flatMap((request) => /^GET \S*\/namespaces\/team\/(\w+)(?:\?|$)/.exec(request)?.[1] ?? []);
-  assert.deepEqual(new Set(collections), new Set(['openlakebuckets', 'openlakeusers']));
+  assert.deepEqual(new Set(collections), new Set());
 });

@@ -1,16 +1,15 @@
 /** A bucket moves to another namespace between the two steps of a user's reconciliation: checking the owner, and writing the grant. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BucketSpec } from '../../../operator/api/bucket.ts';
-import type { UserSpec } from '../../../operator/api/user.ts';
-import { createClient } from '../../../operator/kube/client.ts';
+import { converge, Observations } from '../../../operator/tenants/access/converge.ts';
 import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
-import { userKind } from '../../../operator/tenants/user/user.ts';
-import { HOME, mayList, runTenants, user } from './running-tenants.ts';
+import { wantedBucket, wantedUser } from './access-model.ts';
+import { HOME, runTenants } from './running-tenants.ts';
 
 test('a grant that is written after the revocation is removed in the same reconciliation', async () => {
-  // The running operator does not watch the namespace `team`, so this test makes its only reconciliation.
-  await using tenants = await runTenants(['other']);
+  await using tenants = await runTenants([]);
+  // The running operator then does nothing, so this test makes the only pass.
+  await tenants.restart(() => tenants.allow('All', { notReady: 'starting' }));
   const root = tenants.storage;
   const assign = (name: string, fields: string): Promise<string> =>
     root.s3({ method: 'PUT', path: `/${name}`, query: 'namespace', body: `<BucketNamespace>${fields}</BucketNamespace>` });
@@ -25,22 +24,22 @@ test('a grant that is written after the revocation is removed in the same reconc
       return await root.iam(action, parameters);
     },
   };
-  const clusterRef = { name: 'lake', namespace: HOME };
-  const spec: UserSpec = { clusterRef, buckets: names.map((name) => ({ name, access: 'ReadOnly' })), keys: { gracePeriodSeconds: 0 } };
-  // Without a resource, the operator's sweep would lock the user out.
-  tenants.kube.store.put(user('team', 'job'), { metadata: { namespace: 'team', name: 'job' }, spec });
-  const { ready } = await userKind({
-    client: createClient(tenants.kube.config),
+  const users = [wantedUser('team.job', { buckets: names.map((name) => ({ name, access: 'ReadOnly' })) })];
+  const want = async () => ({ home: HOME, buckets: names.map((name) => wantedBucket(name, '', 'team')), users });
+  const { stored } = await converge({
+    storage,
+    accessKey: '',
+    seen: new Observations(),
     nowMs: Date.now,
-    findBucket: (_namespace, name) => ({ name, spec: { clusterRef } as BucketSpec }),
-    applyBuckets: async () => [],
-  }).apply(
-    { namespace: 'team', name: 'job', uid: 'uid', resourceVersion: '1', finalizers: [], spec, status: {} },
-    { storage, isHome: false, endpoint: `http://127.0.0.1:${tenants.port}`, region: tenants.region, caBundle: undefined },
-  );
+    want,
+    failures: new Map(),
+    done: [],
+  });
 
-  const client = tenants.clientOf(user('team', 'job'));
-  assert.deepEqual([await mayList(client, 'stays'), await mayList(client, 'moves')], [true, false]);
-  assert.equal(ready.reason, 'BucketsMissing');
-  assert.match(ready.message, /named moves$/);
+  assert.notEqual(move, undefined);
+  const granted = stored.users.get('team.job')?.policies.get('openlake.buckets') ?? '';
+  assert.deepEqual(
+    names.map((name) => granted.includes(name)),
+    [true, false],
+  );
 });

@@ -2,11 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { parseResponse } from '../../../node/client/aws-client.ts';
-import { accessPolicy } from '../../../operator/tenants/user/access-policy.ts';
-import { grantsOf, writeGrants } from '../../../operator/tenants/user/grants.ts';
-import { createUser } from '../../../operator/tenants/user/user-owner.ts';
-import { bucket, HOME, mayList, runTenants, user } from './running-tenants.ts';
+import { bucket, createUser, HOME, mayList, runTenants, user } from './running-tenants.ts';
 
 test('a user has no permissions on the next bucket of a name, however long their namespace is', async () => {
   const long = 'research-foundation-models-pretraining-eu';
@@ -66,26 +62,12 @@ test('a user gets all the buckets and policies that a resource can have', async 
   const client = tenants.clientOf(job);
   for (const [index, name] of names.entries()) assert.equal(await mayList(client, name), index > 0, name);
 
-  // A policy that is too long does not affect the other permissions.
+  // A policy that is too long leaves the previous one, and does not affect the others.
   const policies = [policyOf('other-0', 20_481), policyOf('other-1', 200)];
   const { conditions } = await tenants.apply(job, { buckets: MAX_BUCKETS, policies }, 'PolicyRefused');
   assert.match(conditions?.[0]?.message ?? '', /^spec\.policies\[0\]: LimitExceeded: Maximum policy size of 20480 bytes/);
-  const rights = await Promise.all([MAX_BUCKETS[31]?.name ?? '', 'other-0', 'other-1'].map((name) => mayList(client, name)));
-  assert.deepEqual(rights, [true, false, true]);
-});
-
-test('if the cluster has no room for more buckets, a user keeps the existing grants that are still allowed', async () => {
-  await using tenants = await runTenants([]);
-  const { storage } = tenants;
-  const buckets = MAX_BUCKETS.slice(2, 16).map(({ name }) => ({ name, access: 'ReadWrite' as const }));
-  // Without the tag of a namespace the user has AWS's limit, as every user has on older nodes.
-  const [name, PolicyName] = ['job', 'openlake.buckets'];
-  await storage.iam('CreateUser', { UserName: name });
-  assert.deepEqual(await writeGrants(storage, { name, grants: grantsOf(buckets.slice(0, 3), []) }), []);
-  const refused = await writeGrants(storage, { name, grants: grantsOf(buckets.slice(1), []) });
-  assert.match(refused.join(), /^spec\.buckets: LimitExceeded: Maximum policy size of 2048 bytes/);
-  const [document = ''] = parseResponse(await storage.iam('GetUserPolicy', { UserName: name, PolicyName })).texts('PolicyDocument');
-  assert.equal(decodeURIComponent(document), accessPolicy(buckets.slice(1, 3)));
+  const rights = await Promise.all([MAX_BUCKETS[31]?.name ?? '', 'other-0', 'other-1', 'other-2'].map((name) => mayList(client, name)));
+  assert.deepEqual(rights, [true, true, true, false]);
 });
 
 test("other policies of a resource's user have the room that AWS gives them", async () => {

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { after, before, describe, test } from 'node:test';
-import { BucketSchema, type BucketSpec, type BucketStatus } from '../../../operator/api/bucket.ts';
+import type { BucketStatus } from '../../../operator/api/bucket.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
-import { resources } from '../../../operator/kube/resources.ts';
 import type { Caches } from '../../../operator/observe/caches.ts';
-import { bucketKind } from '../../../operator/tenants/bucket/bucket.ts';
-import { type PassOf, runPass } from '../../../operator/tenants/run-pass.ts';
+import { readBucket } from '../../../operator/tenants/members.ts';
+import { Memory } from '../../../operator/tenants/memory.ts';
+import { runPass } from '../../../operator/tenants/run-pass.ts';
 import { listen } from '../../node/listen.ts';
 
 const CONFIG = `
@@ -19,12 +19,6 @@ admin_token = "token"
 access_key = "AKIAEXAMPLE"
 secret_key = "secret-secret-secret"
 `;
-
-const pass: PassOf<BucketSpec, BucketStatus> = {
-  resource: resources.buckets,
-  schema: BucketSchema,
-  kind: bucketKind({ findRival: () => undefined, nowMs: () => 0 }),
-};
 
 /** Runs a pass, and returns what it wrote to the API server. */
 async function run(from: {
@@ -56,11 +50,14 @@ async function run(from: {
   };
   const caches = { namespaces: new Map([['ml', inside]]) } as unknown as Caches;
   const client = { request } as KubeClient;
-  await runPass(
-    pass,
-    { namespace: 'ml', name: 'data' },
-    { client, caches, nowMs: () => from.nowMs ?? Date.now(), record: () => undefined, onError: () => undefined },
-  );
+  await runPass('ml/trial', { buckets: [readBucket(object)], users: [] }, new Memory(), {
+    isKeyOfAnother: () => false,
+    client,
+    caches,
+    nowMs: () => from.nowMs ?? Date.now(),
+    record: () => undefined,
+    onError: () => undefined,
+  });
   return written;
 }
 const readyOf = (written: readonly unknown[]): readonly string[] =>

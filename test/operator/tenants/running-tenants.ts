@@ -6,6 +6,7 @@ import type { Reason } from '../../../operator/api/reasons.ts';
 import type { UserStatus } from '../../../operator/api/user.ts';
 import { createClient } from '../../../operator/kube/client.ts';
 import { startCaches } from '../../../operator/observe/caches.ts';
+import { applyStep } from '../../../operator/tenants/access/requests.ts';
 import { createStorageClient, type StorageClient } from '../../../operator/tenants/storage-client.ts';
 import { startTenants, type Tenants } from '../../../operator/tenants/tenants.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder } from '../../node/engine/node-process.ts';
@@ -44,6 +45,9 @@ export type RunningTenants = AsyncDisposable & {
   readonly region: string;
   /** Each Event so far, as `reason: message`. */
   readonly events: readonly string[];
+  /** Moves the operator's clock. Nodes accept its requests for up to 15 minutes. */
+  readonly advance: (ms: number) => void;
+  readonly restart: (meanwhile: () => Promise<void> | void) => Promise<void>;
   /** Creates or changes a resource, and waits until one of its conditions has this reason. */
   readonly apply: (resource: Resource, spec: object, reason?: string) => Promise<UserStatus>;
   readonly waitFor: (resource: Resource, reason: string) => Promise<UserStatus>;
@@ -63,7 +67,10 @@ export async function runTenants(namespaces: readonly string[], remotes?: NodePr
   const allow = (from: string, more: ClusterChange = {}): void => putCluster(kube, node, { from, ...more });
   allow('All');
   const events: string[] = [];
-  started.defer(await startWork(kube, namespaces, events));
+  let aheadMs = 0;
+  const start = (): Promise<() => Promise<void>> => startWork(kube, namespaces, { events, nowMs: () => Date.now() + aheadMs });
+  let stop = await start();
+  started.defer(() => stop());
 
   const waitFor = async (resource: Resource, reason: string): Promise<UserStatus> => {
     const status = (): UserStatus => kube.store.get(resource)?.status ?? {};
@@ -85,6 +92,14 @@ export async function runTenants(namespaces: readonly string[], remotes?: NodePr
     port: portOf(node),
     region: signer.region,
     events,
+    advance: (ms) => {
+      aheadMs += ms;
+    },
+    restart: async (meanwhile) => {
+      await stop();
+      await meanwhile();
+      stop = await start();
+    },
     apply: (resource, spec, reason = 'InForce') => {
       const { kind, namespace, name } = resource;
       const fresh = { apiVersion: 'openlake.dev/v1alpha2', kind, metadata: { namespace, name } };
@@ -113,6 +128,14 @@ export async function mayList(client: S3Client, name: string): Promise<boolean> 
     if (error instanceof S3ServiceException && error.name === 'AccessDenied') return false;
     throw error;
   }
+}
+
+/** As the operator creates one. */
+export async function createUser(
+  storage: StorageClient,
+  { name, namespace }: Readonly<Record<'name' | 'namespace', string>>,
+): Promise<void> {
+  await applyStep(storage, { holder: `user/${name}`, name, namespace, phase: 'deny', kind: 'createUser' });
 }
 
 function portOf({ config }: NodeProcess): number {
@@ -153,11 +176,15 @@ function putCluster(
 const ignore = (): void => undefined;
 
 /** Returns what ends it. */
-async function startWork(kube: FakeKube, tenantNamespaces: readonly string[], events: string[]): Promise<() => Promise<void>> {
+async function startWork(
+  kube: FakeKube,
+  tenantNamespaces: readonly string[],
+  { events, nowMs }: { readonly events: string[]; readonly nowMs: () => number },
+): Promise<() => Promise<void>> {
   const namespaces = [HOME];
   const client = createClient(kube.config);
   const caches = startCaches(client, { namespaces, onKey: (key) => tenants.noteCluster(key), onError: ignore });
-  const options = { client, caches, namespaces, tenantNamespaces, nowMs: Date.now, isLeader: () => true, onError: ignore };
+  const options = { client, caches, namespaces, tenantNamespaces, nowMs, isLeader: () => true, onError: ignore };
   const tenants: Tenants = startTenants({ ...options, record: (_about, { reason, message }) => events.push(`${reason}: ${message}`) });
   await caches.synced;
   tenants.start();

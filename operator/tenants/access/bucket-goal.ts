@@ -1,0 +1,56 @@
+/** The policy that a bucket is to have. While that of its spec is invalid, it is the previous one with each new Deny that is valid. Pure. */
+import { hasReason } from '../../../node/client/error-reasons.ts';
+import { documentOf, isAllow, statementsOf, uncovered } from '../../../node/policy/json-statements.ts';
+import { bindPolicy, type Directory, principalsOf, storedStatementsOf } from '../../../node/policy/missing-principals.ts';
+import { withComplianceRule } from '../bucket/compliance-lock.ts';
+import { mayBeOfResource } from '../user/user-name.ts';
+import type { Stored, WantedBucket } from './state.ts';
+
+/** Each takes a round of the pass. */
+const MAX_SINGLE_TRIES = 4;
+
+export type BucketGoal = {
+  readonly document: string;
+  /** The ARNs of OpenLakeUsers who do not exist yet. */
+  readonly expected: readonly string[];
+  readonly problem?: string | undefined;
+  /** Whether the problem is an administrator's policy. */
+  readonly isRestricted?: boolean;
+};
+
+/** `taken`: the ARNs of users who have the name of an OpenLakeUser, but are not theirs. They must not get its Allow. */
+export function directoryOf({ account, principals }: Stored, policy: string, taken: readonly string[]): Directory {
+  const isBound = (arn: string): boolean => statementsOf(policy).some((one) => isAllow(one) && principalsOf(one).includes(arn));
+  return {
+    account,
+    find: (name, principal) => {
+      const exists = principals.has(name.kind === 'session' ? `role/${name.name}` : principal);
+      if (exists && (!taken.includes(principal) || isBound(principal))) return 'present';
+      return name.kind === 'user' && name.path === '/' && mayBeOfResource(name.name) ? 'expected' : undefined;
+    },
+  };
+}
+
+export function bucketGoal(bucket: WantedBucket, stored: Stored, directory: Directory): BucketGoal {
+  const { name, policy } = bucket;
+  const present = stored.buckets.get(name)?.policy ?? '';
+  const refusals = stored.refusals.get(`bucket/${name}`);
+  const withRule = (text: string): string => withComplianceRule(text, { bucket: name, isDenied: bucket.deniesComplianceLock }) ?? text;
+  const previous = storedStatementsOf(present, directory);
+  const unchanged = withRule(present) === present ? present : withRule(documentOf(previous));
+  const bound = policy === undefined ? { document: unchanged, expected: [] } : bindPolicy(policy, name, directory);
+  const document = withRule(bound.document);
+  const refusal = document === present ? undefined : refusals?.get(document);
+  const problem = bound.problem ?? refusal?.message;
+  if (problem === undefined) return { document, expected: bound.expected };
+
+  if (hasReason(refusal, 'SetByAdministrator'))
+    return { document: present, expected: [], ...(policy !== undefined && { problem, isRestricted: true }) };
+  const valid = statementsOf(policy ?? '').flatMap((one) => (isAllow(one) ? [] : [bindPolicy(documentOf([one]), name, directory)]));
+  const denials = valid.flatMap((one) => statementsOf(one.document));
+  const added = uncovered(denials, previous);
+  // Nodes may reject one of them, which must not hold up the others.
+  const choices = added.length === 0 ? [] : [added, ...added.slice(0, MAX_SINGLE_TRIES).map((one) => [one])];
+  const documents = [...choices.map((more) => withRule(documentOf([...previous, ...more]))), unchanged];
+  return { document: documents.find((one) => refusals?.has(one) !== true) ?? present, expected: [], problem };
+}

@@ -1,0 +1,121 @@
+/**
+ * Observes, plans and applies the access of a cluster until no step is left.
+ *
+ * What was observed is kept between passes, so that a pass reads only the buckets that are due. No step is applied before the users and its
+ * buckets were read again.
+ */
+import { AwsError } from '../../../node/client/aws-client.ts';
+import { readSetting } from '../bucket/apply-settings.ts';
+import { findOwner, onBehalfOf } from '../bucket/bucket-owner.ts';
+import { NoAnswer, type StorageClient } from '../storage-client.ts';
+import { type Plan, planAccess } from './plan.ts';
+import { applyStep, readIdentities } from './requests.ts';
+import type { Holder, Identities, Step, Stored, Wanted } from './state.ts';
+
+/** More than the longest chain of steps that wait for each other, with refusals in between. */
+const MAX_ROUNDS = 20;
+/** How long a pass may spend on failing requests. After the first, it skips the holders that have failed before. */
+const [RETRIES_MS, FAILURES_MS] = [10_000, 60_000];
+
+export class Observations {
+  identities: Identities | undefined;
+  readonly buckets = new Map<string, { readonly namespace: string | undefined; readonly policy: string }>();
+  readonly refusals = new Map<Holder, Map<string, AwsError>>();
+  /** When a holder's last step failed. */
+  readonly failedAtMs = new Map<Holder, number>();
+
+  forgetBucket(name: string): void {
+    this.buckets.delete(name);
+    this.refusals.delete(`bucket/${name}`);
+  }
+}
+
+export type Convergence = {
+  readonly storage: StorageClient;
+  readonly accessKey: string;
+  readonly seen: Observations;
+  readonly nowMs: () => number;
+  readonly want: (identities: Identities) => Promise<Wanted>;
+  /** These are filled during the pass. */
+  readonly failures: Map<Holder, unknown>;
+  readonly done: Step[];
+};
+
+export type Converged = { readonly plan: Plan; readonly stored: Stored };
+
+/** Applies the steps that `isMeant` selects. Throws if the users cannot be read, or no node responds. */
+export async function converge(pass: Convergence, isMeant: (step: Step) => boolean = () => true): Promise<Converged> {
+  const { storage, seen, failures, nowMs } = pass;
+  const fresh = new Set<Identities | string>();
+  let failingMs = 0;
+  const attempt = async (holder: Holder, work: () => Promise<unknown>): Promise<void> => {
+    const startedMs = nowMs();
+    if (failingMs > (seen.failedAtMs.has(holder) ? RETRIES_MS : FAILURES_MS)) {
+      failures.set(holder, new AwsError({ status: 503, code: 'SlowDown', message: 'postponed, because many other requests have failed' }));
+      return;
+    }
+    try {
+      await work();
+      seen.failedAtMs.delete(holder);
+    } catch (error) {
+      if (error instanceof NoAnswer) throw error;
+      failures.set(holder, error);
+      seen.failedAtMs.set(holder, startedMs);
+      failingMs += nowMs() - startedMs;
+    }
+  };
+  for (let round = 0; ; round += 1) {
+    if (seen.identities === undefined) fresh.add((seen.identities = await readIdentities(storage, pass.accessKey)));
+    const { identities } = seen;
+    const wanted = await pass.want(identities);
+    for (const { name } of wanted.buckets)
+      if (!seen.buckets.has(name) && !failures.has(`bucket/${name}`)) {
+        fresh.add(name);
+        await attempt(`bucket/${name}`, async () => seen.buckets.set(name, await readBucket(storage, name)));
+      }
+    const stored = { ...identities, buckets: new Map(seen.buckets), refusals: seen.refusals, failures };
+    const plan = planAccess(wanted, stored);
+    const steps = plan.steps.filter(isMeant);
+    if (steps.length === 0 || round === MAX_ROUNDS) return { plan, stored };
+
+    // Moving a bucket changes its namespace, and then revokes the grants. A write can land after that, so its buckets are read afterwards too.
+    const holders = new Set(steps.filter((step) => 'document' in step).map(({ holder }) => holder));
+    const ofUsers = wanted.users.filter(({ name }) => holders.has(`user/${name}`)).flatMap(({ buckets }) => buckets);
+    const involved = [...wanted.buckets.filter(({ name }) => holders.has(`bucket/${name}`)), ...ofUsers].map(({ name }) => name);
+    const stale = involved.filter((name) => !fresh.has(name) && seen.buckets.has(name));
+    const isCurrent = stale.length === 0 && fresh.has(identities);
+    for (const name of isCurrent ? involved : stale) seen.buckets.delete(name);
+    if (!fresh.has(identities) || (isCurrent && steps.some(({ kind }) => kind !== 'bucketPolicy'))) seen.identities = undefined;
+    const rankOf = ({ holder }: Step): number => seen.failedAtMs.get(holder) ?? 0;
+    for (const step of isCurrent ? steps.toSorted((left, right) => rankOf(left) - rankOf(right)) : []) {
+      const bucket = step.kind === 'bucketPolicy' ? wanted.buckets.find((one) => isOwnedBy(stored, step.name, one)) : undefined;
+      const client = bucket === undefined ? storage : onBehalfOf(storage, { ...bucket, isHome: bucket.namespace === wanted.home });
+      await attempt(step.holder, () => applyOrRefuse(client, step, pass));
+    }
+  }
+}
+
+const isOwnedBy = ({ buckets }: Stored, name: string, bucket: Wanted['buckets'][number]): boolean =>
+  bucket.name === name && bucket.namespace === buckets.get(name)?.namespace;
+
+async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }: Convergence): Promise<void> {
+  try {
+    await applyStep(storage, step);
+    done.push(step);
+  } catch (error) {
+    const isRefusal = error instanceof AwsError && (error.status < 500 || error.status === 501) && !TRANSIENT.includes(error.code);
+    if (!isRefusal || !('document' in step) || (step.kind === 'userPolicy' && step.document === '')) throw error;
+    seen.refusals.set(step.holder, (seen.refusals.get(step.holder) ?? new Map<string, AwsError>()).set(step.document, error));
+  }
+}
+
+const TRANSIENT = ['NoSuchBucket', 'OperationAborted', 'ConcurrentModification'];
+
+async function readBucket(
+  storage: StorageClient,
+  name: string,
+): Promise<{ readonly namespace: string | undefined; readonly policy: string }> {
+  const owner = await findOwner(storage, name);
+  const namespace = owner.kind === 'present' ? owner.namespace : undefined;
+  return { namespace, policy: namespace === undefined ? '' : await readSetting(storage, name, 'policy') };
+}

@@ -1,0 +1,76 @@
+/** The requests by which the access of a cluster is observed, and the steps of a plan are applied. */
+import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
+import { NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
+import type { XmlElement } from '../../../node/xml/reader.ts';
+import { unless } from '../../kube/errors.ts';
+import type { StorageClient } from '../storage-client.ts';
+import type { Identities, Step, StoredUser } from './state.ts';
+
+/** Takes a request for every few hundred users. `accessKey` is that of `storage`. */
+export async function readIdentities(storage: StorageClient, accessKey: string): Promise<Identities> {
+  const [account = ''] = parseResponse(await storage.iam('GetUser')).texts('UserId');
+  const filter = { 'Filter.member.1': 'User', 'Filter.member.2': 'Role' };
+  const users = new Map<string, StoredUser>();
+  const principals = new Set([accessKey]);
+  for (const entity of await listMembers(storage.iam, 'GetAccountAuthorizationDetails', filter)) {
+    const [name, arn = ''] = [entity.text('UserName'), entity.text('Arn')];
+    principals.add(arn).add(entity.text('UserId') ?? entity.text('RoleId') ?? '');
+    if (name === undefined) principals.add(`role/${entity.text('RoleName')}`);
+    else users.set(name, readUser(entity, arn));
+  }
+  return { account, users, principals };
+}
+
+function readUser(user: XmlElement, arn: string): StoredUser {
+  const list = (name: string, key: string, value: string): (readonly [string, string])[] =>
+    user.all(name).flatMap(({ children }) => children.map((member) => [member.text(key) ?? '', member.text(value) ?? ''] as const));
+  const policies = list('UserPolicyList', 'PolicyName', 'PolicyDocument').filter(([name]) => name.startsWith(RESOURCE_POLICY_PREFIX));
+  return {
+    arn,
+    // It is a tag, because the user name may be truncated.
+    namespace: new Map(list('Tags', 'Key', 'Value')).get(NAMESPACE_TAG),
+    policies: new Map(policies.map(([name, document]) => [name, decodeURIComponent(document)])),
+    keys: list('AccessKeyMetadata', 'AccessKeyId', 'Status').map(([id, status]) => ({ id, isActive: status === 'Active' })),
+  };
+}
+
+export async function applyStep(storage: StorageClient, step: Step): Promise<unknown> {
+  const UserName = step.name;
+  const change = (action: string, more: Readonly<Record<string, string>> = {}): Promise<unknown> =>
+    unlessMissing(storage.iam(action, { UserName, ...more }));
+  switch (step.kind) {
+    case 'bucketPolicy':
+      return await storage.s3({
+        method: step.document === '' ? 'DELETE' : 'PUT',
+        path: `/${step.name}`,
+        query: 'policy',
+        body: step.document,
+      });
+    case 'userPolicy':
+      if (step.document === '') return await change('DeleteUserPolicy', { PolicyName: step.policyName });
+      return await change('PutUserPolicy', { PolicyName: step.policyName, PolicyDocument: step.document });
+    case 'createUser':
+      return await change('CreateUser', { 'Tags.member.1.Key': NAMESPACE_TAG, 'Tags.member.1.Value': step.namespace });
+    case 'deleteKeys':
+      for (const AccessKeyId of step.keys) await change('DeleteAccessKey', { AccessKeyId });
+      return undefined;
+    case 'deactivateKeys':
+      for (const AccessKeyId of step.keys) await change('UpdateAccessKey', { AccessKeyId, Status: 'Inactive' });
+      return undefined;
+    case 'deleteUser':
+      for (const [list, removal, parameter] of DEPENDENTS)
+        for (const member of await listMembers(storage.iam, list, { UserName }))
+          await change(removal, { [parameter]: member.text(parameter) ?? member.ownText() });
+      return await change('DeleteUser');
+  }
+}
+
+const DEPENDENTS = [
+  ['ListGroupsForUser', 'RemoveUserFromGroup', 'GroupName'],
+  ['ListAttachedUserPolicies', 'DetachUserPolicy', 'PolicyArn'],
+  ['ListUserPolicies', 'DeleteUserPolicy', 'PolicyName'],
+] as const;
+
+export function unlessMissing<Result>(request: Promise<Result>): Promise<Result | undefined> {
+  return unless([(error) => error instanceof AwsError && error.code === 'NoSuchEntity'], request);
+}

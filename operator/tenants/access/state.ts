@@ -1,0 +1,66 @@
+/** What the plan of a cluster's access is made from, and the steps that it consists of. */
+import type { AwsError } from '../../../node/client/aws-client.ts';
+import type { BucketAccess } from '../user/access-policy.ts';
+
+export type WantedBucket = {
+  readonly name: string;
+  readonly namespace: string;
+  /** Undefined leaves the stored policy, and an empty one deletes it. */
+  readonly policy: string | undefined;
+  /** Whether the spec omits the policy, as a namespace does to leave it to an administrator. */
+  readonly isOmitted: boolean;
+  /** Whether the resource cannot be applied. Its bucket is then left as it is, and no grant to it grows. */
+  readonly isPaused: boolean;
+  readonly deniesComplianceLock: boolean;
+  /** The settings that the resource has applied. */
+  readonly applied: readonly string[];
+};
+
+export type WantedUser = {
+  readonly name: string;
+  readonly namespace: string;
+  /** `paused` users gain nothing. `closed` ones are locked out. `orphan` ones have no resource. `unknown` ones are left as they are. */
+  readonly standing: 'active' | 'paused' | 'closed' | 'deleted' | 'orphan' | 'unknown';
+  readonly buckets: readonly BucketAccess[];
+  readonly policies: readonly string[];
+  /** The previous access key, once its grace period is over. */
+  readonly expiredKey?: string | undefined;
+};
+
+/** `home`: the namespace of the cluster. */
+export type Wanted = { readonly home: string; readonly buckets: readonly WantedBucket[]; readonly users: readonly WantedUser[] };
+
+export type StoredUser = {
+  readonly arn: string;
+  /** Undefined for a user whom no resource has created. */
+  readonly namespace: string | undefined;
+  /** The inline policies that the operator writes, by name. */
+  readonly policies: ReadonlyMap<string, string>;
+  readonly keys: readonly { readonly id: string; readonly isActive: boolean }[];
+};
+
+export type Identities = {
+  readonly account: string;
+  readonly users: ReadonlyMap<string, StoredUser>;
+  /** ARNs and unique IDs of users and roles, the names of roles after `role/`, and the operator's access key. */
+  readonly principals: ReadonlySet<string>;
+};
+
+/** The holder of a policy. */
+export type Holder = `${'bucket' | 'user'}/${string}`;
+
+export type Stored = Identities & {
+  /** A bucket that could not be read is missing. `namespace` is undefined if it has none, or does not exist. */
+  readonly buckets: ReadonlyMap<string, { readonly namespace: string | undefined; readonly policy: string }>;
+  /** The documents that nodes have rejected, for reasons that validation cannot see, such as Block Public Access. */
+  readonly refusals: ReadonlyMap<Holder, ReadonlyMap<string, AwsError>>;
+  /** The errors of this pass. These holders get no more steps in it. */
+  readonly failures: ReadonlyMap<Holder, unknown>;
+};
+
+export type Step = { readonly holder: Holder; readonly name: string; readonly phase: 'revoke' | 'deny' | 'allow' } & (
+  | { readonly kind: 'deleteKeys' | 'deactivateKeys'; readonly keys: readonly string[] }
+  | { readonly kind: 'createUser' | 'deleteUser'; readonly namespace: string }
+  /** An empty document deletes the policy. */
+  | { readonly kind: 'userPolicy' | 'bucketPolicy'; readonly policyName: string; readonly document: string; readonly previous?: string }
+);

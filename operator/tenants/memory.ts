@@ -1,0 +1,52 @@
+/** What the passes of a cluster remember, above all when each resource is due. All of it can be lost. */
+import { Observations } from './access/converge.ts';
+import type { NamespaceState } from './namespaces.ts';
+
+const [FIRST_BACKOFF_MS, LONGEST_BACKOFF_MS] = [200, 60_000];
+/** Resources whose time has come, as opposed to changed ones. The limit keeps a revocation from waiting for them all. */
+const ROUTINE_PER_PASS = 100;
+
+export class Memory {
+  /** A resource without an entry is due now. */
+  readonly schedule = new Map<string, { readonly atMs: number; readonly backOffMs: number }>();
+  namespaces = new Map<string, NamespaceState>();
+  seen = new Observations();
+  readonly tokens = new Map<string, string>();
+  /** When the users are read again, even if no resource is due. */
+  sweepAtMs = 0;
+  #verdicts: ReadonlyMap<string, string> = new Map();
+
+  /** After a change of the cluster. */
+  reset(): void {
+    this.schedule.clear();
+    this.seen = new Observations();
+  }
+
+  /** The due ones among `keys`. They are scheduled as if they failed, so that a change during the pass, which deletes the entry, shows. */
+  pick(keys: readonly string[], nowMs: number): ReadonlySet<string> {
+    const timeOf = (key: string): number => this.schedule.get(key)?.atMs ?? Number.POSITIVE_INFINITY;
+    const routine = keys.filter((key) => timeOf(key) <= nowMs).toSorted((left, right) => timeOf(left) - timeOf(right));
+    const picked = new Set([...keys.filter((key) => !this.schedule.has(key)), ...routine.slice(0, ROUTINE_PER_PASS)]);
+    for (const key of picked) {
+      const backOffMs = Math.min(LONGEST_BACKOFF_MS, 2 * (this.schedule.get(key)?.backOffMs ?? 0) || FIRST_BACKOFF_MS);
+      this.schedule.set(key, { atMs: nowMs + backOffMs, backOffMs });
+    }
+    return picked;
+  }
+
+  postpone(key: string, atMs: number): void {
+    if (this.schedule.has(key)) this.schedule.set(key, { atMs, backOffMs: 0 });
+  }
+
+  /** A resource about which the plan says something new is due, as its status may change. */
+  noteVerdicts(verdicts: ReadonlyMap<string, string>, handled: ReadonlySet<string>): void {
+    for (const [key, verdict] of verdicts) if (!handled.has(key) && this.#verdicts.get(key) !== verdict) this.schedule.delete(key);
+    this.#verdicts = verdicts;
+  }
+
+  /** Zero if a resource has changed. */
+  nextPassMs(keys: readonly string[]): number {
+    const times = [...keys.map((key) => this.schedule.get(key)?.atMs ?? 0), ...[...this.namespaces.values()].map((one) => one.nextCheckMs)];
+    return times.reduce((left, right) => Math.min(left, right), this.sweepAtMs);
+  }
+}

@@ -1,0 +1,138 @@
+/** The access plan with invalid user policies, failing resources and many resources. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { AwsError } from '../../../node/client/aws-client.ts';
+import { converge, Observations } from '../../../operator/tenants/access/converge.ts';
+import { planAccess } from '../../../operator/tenants/access/plan.ts';
+import type { Step, Wanted, WantedUser } from '../../../operator/tenants/access/state.ts';
+import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
+import { accessPolicy } from '../../../operator/tenants/user/access-policy.ts';
+import { AccessModel, arnOf, policyOf, wantedBucket, wantedUser } from './access-model.ts';
+
+const NAMES = ['a', 'b', 'c'];
+const reading = (bucket: string, more: object = {}): object => ({
+  Effect: 'Allow',
+  Action: 's3:GetObject',
+  Resource: `arn:aws:s3:::${bucket}/*`,
+  ...more,
+});
+const readOnly = (...names: readonly string[]): WantedUser['buckets'] => names.map((name) => ({ name, access: 'ReadOnly' }));
+
+function cluster() {
+  const model = new AccessModel();
+  for (const name of NAMES) model.addBucket(name);
+  const wanted = (users: readonly WantedUser[], policies: Readonly<Record<string, string>> = {}): Wanted => ({
+    home: 'home',
+    buckets: NAMES.map((name) => wantedBucket(name, policies[name] ?? '')),
+    users,
+  });
+  const readable = (user = 'home.job'): string =>
+    NAMES.filter((bucket) => model.judge()({ user, bucket, action: 's3:GetObject', key: 'k' })).join('');
+  const apply = (spec: Partial<WantedUser>): string => {
+    model.run(wanted([wantedUser('home.job', spec)]));
+    return readable();
+  };
+  return { model, wanted, readable, apply };
+}
+
+test("a mistake in a user's Allow leaves the previous one, also in another position, and holds up nothing else", () => {
+  const { apply } = cluster();
+  const mistyped = policyOf(reading('a', { Action: 'GetObject' }));
+  assert.equal(apply({ buckets: readOnly('b'), policies: [policyOf(reading('a'))] }), 'ab');
+  assert.equal(apply({ policies: [mistyped] }), 'a');
+  assert.equal(apply({ policies: [policyOf(reading('c')), mistyped] }), 'ac');
+  assert.equal(apply({ policies: [policyOf(reading('b')), '{"Statement'] }), 'a');
+  assert.equal(apply({}), '');
+});
+
+test("under a mistake in a user's Deny, valid ones apply and revocations proceed, but nothing grows", () => {
+  const { apply } = cluster();
+  const [denial, mistyped] = [reading('a', { Effect: 'Deny' }), reading('c', { Effect: 'Denny' })];
+  assert.equal(apply({ buckets: readOnly('a', 'b') }), 'ab');
+  assert.equal(apply({ buckets: readOnly('a', 'b', 'c'), policies: [policyOf(denial, mistyped)] }), 'b');
+  assert.equal(apply({ buckets: readOnly('a', 'c'), policies: [policyOf(mistyped)] }), '');
+  assert.equal(apply({ buckets: readOnly('a', 'c') }), 'ac');
+});
+
+test('a bucket whose policy cannot be written holds up only new access to it', () => {
+  const { model, wanted, readable } = cluster();
+  const [job, leaving] = [wantedUser('home.job'), wantedUser('home.leaving')];
+  model.run(wanted([job, { ...leaving, buckets: readOnly('a') }]));
+  const Principal = { AWS: [arnOf(leaving.name)] };
+  const policies = { a: policyOf(reading('a', { Principal }), reading('a/secret', { Principal, Effect: 'Deny' })) };
+  const plan = model.run(wanted([{ ...job, buckets: readOnly('a', 'b') }, leaving], policies), undefined, ['bucket/a']);
+  assert.deepEqual([readable(), readable(leaving.name), plan?.users.get(job.name)?.isWaiting], ['b', '', true]);
+});
+
+test('steps come in the order revoke, deny, allow', () => {
+  const { model, wanted } = cluster();
+  const [gaining, losing] = [wantedUser('home.gaining'), wantedUser('home.losing')];
+  model.run(wanted([gaining, { ...losing, buckets: readOnly('a') }]));
+  const steps: (Step | undefined)[] = [];
+  const policies = { b: policyOf(reading('b', { Principal: '*', Effect: 'Deny' })) };
+  model.run(wanted([{ ...gaining, buckets: readOnly('c') }, losing], policies), (step) => steps.push(step) > 0);
+  assert.deepEqual(
+    steps.flatMap((step) => step?.name ?? []),
+    ['home.losing', 'b', 'home.gaining'],
+  );
+});
+
+test('users who keep failing do not block the lockout of others', () => {
+  const { model, wanted, readable } = cluster();
+  const users = Array.from({ length: 253 }, (_, index) => wantedUser(`home.job-${index}`, { buckets: readOnly('a') }));
+  model.run(wanted(users));
+  const failing = users.slice(0, 250).map(({ name }) => `user/${name}` as const);
+  model.run(wanted(users.map((user) => ({ ...user, standing: 'orphan' }))), undefined, failing);
+  assert.deepEqual(
+    users.slice(249).map(({ name }) => readable(name)),
+    ['a', '', '', ''],
+  );
+});
+
+test('if the cluster has no room for more buckets, a user keeps the existing grants that are still allowed', () => {
+  const policies = new Map([['openlake.buckets', accessPolicy(readOnly('a', 'b'))]]);
+  const refusal = new AwsError({ status: 409, code: 'LimitExceeded', message: 'too large' });
+  const { steps, users } = planAccess(cluster().wanted([wantedUser('home.job', { buckets: readOnly('b', 'c') })]), {
+    ...{ account: '', principals: new Set(), failures: new Map() },
+    users: new Map([['home.job', { arn: '', namespace: 'home', keys: [], policies }]]),
+    buckets: new Map(NAMES.map((name) => [name, { namespace: 'home', policy: '' }])),
+    refusals: new Map([['user/home.job', new Map([[accessPolicy(readOnly('b', 'c')), refusal]])]]),
+  });
+  assert.deepEqual(
+    steps.map((step) => 'document' in step && step.document),
+    [accessPolicy(readOnly('b'))],
+  );
+  assert.deepEqual(users.get('home.job')?.problems, ['spec.buckets: too large']);
+});
+
+test('1,000 users and buckets take one write for each policy, and a pass without changes takes no request', async (context) => {
+  const names = Array.from({ length: 1000 }, (_, index) => `team-${index}`);
+  const model = new AccessModel();
+  for (const name of names) model.addBucket(name, name);
+  const policy = (name: string): string => policyOf(reading(`${name}/final`, { Effect: 'Deny', Principal: { AWS: arnOf(`${name}.job`) } }));
+  const wanted: Wanted = {
+    home: 'home',
+    buckets: names.map((name) => wantedBucket(name, policy(name), name)),
+    users: names.map((name) => wantedUser(`${name}.job`, { buckets: readOnly(name) })),
+  };
+  let steps = 0;
+  const startedMs = performance.now();
+  model.run(wanted, (step) => (steps += Number(step !== undefined)) > 0);
+  assert.equal(steps, 3000);
+
+  const { buckets, ...identities } = model.observe();
+  const seen = Object.assign(new Observations(), { identities, buckets });
+  const storage: StorageClient = { s3: () => assert.fail('a request'), iam: () => assert.fail('a request') };
+  const createdMs = performance.now();
+  const { plan } = await converge({
+    storage,
+    accessKey: '',
+    seen,
+    nowMs: () => 0,
+    want: async () => wanted,
+    failures: new Map(),
+    done: [],
+  });
+  assert.deepEqual([plan.steps, plan.users.size], [[], 1000]);
+  context.diagnostic(`creation: ${Math.round(createdMs - startedMs)} ms, idle pass: ${Math.round(performance.now() - createdMs)} ms`);
+});
