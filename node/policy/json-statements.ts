@@ -11,6 +11,7 @@ export type JsonStatement = Readonly<Record<string, unknown>>;
 type Dimension = 'Action' | 'Resource';
 
 const VERSION = '2012-10-17';
+const keys = new WeakMap<JsonStatement, string>();
 
 /** The statements, which need not be valid, as they are written in the current version of the language. None if the text has no such list. */
 export function statementsOf(document: string): readonly JsonStatement[] {
@@ -46,14 +47,18 @@ export function isAllow({ Effect }: JsonStatement): boolean {
 }
 
 /** Equal for statements that differ only in their Sid, or in whether a single value is in a list. */
-export function keyOf({ Sid: _sid, ...statement }: JsonStatement): string {
-  return canonicalJson(Object.fromEntries(Object.entries(statement).map(([field, value]) => [field, [value].flat()])));
+export function keyOf(statement: JsonStatement): string {
+  const fields = (): object =>
+    Object.fromEntries(Object.entries(statement).flatMap(([field, value]) => (field === 'Sid' ? [] : [[field, [value].flat()]])));
+  const key = keys.get(statement) ?? canonicalJson(fields());
+  keys.set(statement, key);
+  return key;
 }
 
 /** Those that are not among `others`. */
 export function except(statements: readonly JsonStatement[], others: readonly JsonStatement[]): readonly JsonStatement[] {
-  const keys = new Set(statements.length === 0 ? [] : others.map(keyOf));
-  return statements.filter((statement) => !keys.has(keyOf(statement)));
+  const known = new Set(statements.length === 0 ? [] : others.map(keyOf));
+  return statements.filter((statement) => !known.has(keyOf(statement)));
 }
 
 /** Those whose effect `others` do not have already. */

@@ -50,7 +50,15 @@ function reader<Of extends Spec, Status>(
     const { namespace = '', name = '', uid = '', resourceVersion = '', finalizers = [], generation = 0, ...times } = raw.metadata ?? {};
     const { value, problems } = check(schema, { apiVersion, kind, metadata: { name }, spec });
     const member = {
-      ...{ namespace, name, uid, resourceVersion, finalizers, generation, status, resource, finalizer },
+      namespace,
+      name,
+      uid,
+      resourceVersion,
+      finalizers,
+      generation,
+      status,
+      resource,
+      finalizer,
       spec: (value as { readonly spec: Of }).spec,
       about: { apiVersion, kind, metadata: { namespace, name, uid } },
       key: `${resource.plural}/${namespace}/${name}`,

@@ -34,7 +34,10 @@ export async function checkNamespace(check: Check, { client, nowMs, onError }: S
   const { cluster, namespace, previous } = check;
   const [rule, now] = [ruleOf(cluster), nowMs()];
   const ask = (question: Promise<boolean>): Promise<boolean | undefined> =>
-    question.catch((error: unknown) => void onError(`namespace ${namespace}`, error));
+    question.catch((error: unknown) => {
+      onError(`namespace ${namespace}`, error);
+      return undefined;
+    });
   const isHome = namespace === cluster.metadata.namespace;
   const [isAllowed, hasSecrets] = isHome
     ? [true, true]

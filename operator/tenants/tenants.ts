@@ -115,7 +115,6 @@ export function startTenants(options: TenantOptions): Tenants {
   };
   const queue = createQueue({ work, workers: WORKERS, firstRetryMs: 100, longestRetryMs: 60_000 });
 
-  const secretOf = ({ namespace, name, spec }: User): Place => ({ namespace, name: spec.secretName ?? name });
   const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) =>
     users
       .list()
@@ -154,6 +153,8 @@ export function startTenants(options: TenantOptions): Tenants {
     },
   };
 }
+
+const secretOf = ({ namespace, name, spec }: User): Place => ({ namespace, name: spec.secretName ?? name });
 
 /** What a pass depends on. Of the status that is only the keys, as the next step of a rotation waits until it names them. */
 function inputsOf({ uid, generation, isDeleted, status }: Member): unknown {

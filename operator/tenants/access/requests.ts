@@ -51,18 +51,19 @@ export async function applyStep(storage: StorageClient, step: Step): Promise<unk
       return await change('PutUserPolicy', { PolicyName: step.policyName, PolicyDocument: step.document });
     case 'createUser':
       return await change('CreateUser', { 'Tags.member.1.Key': NAMESPACE_TAG, 'Tags.member.1.Value': step.namespace });
-    case 'deleteKeys':
-      for (const AccessKeyId of step.keys) await change('DeleteAccessKey', { AccessKeyId });
-      return undefined;
-    case 'deactivateKeys':
-      for (const AccessKeyId of step.keys) await change('UpdateAccessKey', { AccessKeyId, Status: 'Inactive' });
-      return undefined;
     case 'deleteUser':
       for (const [list, removal, parameter] of DEPENDENTS)
         for (const member of await listMembers(storage.iam, list, { UserName }))
           await change(removal, { [parameter]: member.text(parameter) ?? member.ownText() });
       return await change('DeleteUser');
+    case 'deleteKeys':
+    case 'deactivateKeys':
+      for (const AccessKeyId of step.keys)
+        await (step.kind === 'deleteKeys'
+          ? change('DeleteAccessKey', { AccessKeyId })
+          : change('UpdateAccessKey', { AccessKeyId, Status: 'Inactive' }));
   }
+  return undefined;
 }
 
 const DEPENDENTS = [

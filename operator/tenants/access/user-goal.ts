@@ -112,14 +112,15 @@ export function userGoal(user: WantedUser, { stored, home, frozen }: Context): U
 function salvage(statements: Statements, from: Readonly<Record<'previous' | 'allowed' | 'valid', Statements>> | undefined): Statements {
   const denials = statements.filter((one) => !json.isAllow(one) && isValid(one));
   if (from === undefined) return denials;
-  const mistakes = (stored: json.JsonStatement, one: json.JsonStatement): number =>
-    Object.keys(stored).filter((field) => json.keyOf({ value: stored[field] }) !== json.keyOf({ value: one[field] ?? null })).length;
   const meant = statements.flatMap((one) => {
     if (!isValid(one)) return json.except(from.allowed, from.valid).filter((stored) => mistakes(stored, one) <= 1);
     return json.isAllow(one) ? from.allowed.flatMap((stored) => json.intersect(stored, one)) : [];
   });
   return [...json.except(from.previous.filter(json.isAllow), from.valid), ...meant, ...denials];
 }
+
+const mistakes = (stored: json.JsonStatement, one: json.JsonStatement): number =>
+  Object.keys(stored).filter((field) => json.keyOf({ value: stored[field] }) !== json.keyOf({ value: one[field] ?? null })).length;
 
 const isValid = (one: json.JsonStatement): boolean => checkPolicy(json.documentOf([one])) === undefined;
 

@@ -16,11 +16,20 @@ export const policyOf = (...Statement: readonly object[]): string =>
   Statement.length === 0 ? '' : JSON.stringify({ Version: '2012-10-17', Statement });
 
 export const wantedBucket = (name: string, policy: string, namespace = 'home'): WantedBucket => ({
-  ...{ name, namespace, policy },
-  ...{ isOmitted: false, isPaused: false, deniesComplianceLock: false, applied: [] },
+  name,
+  namespace,
+  policy,
+  isOmitted: false,
+  isPaused: false,
+  deniesComplianceLock: false,
+  applied: [],
 });
 export const wantedUser = (name: string, more: Partial<WantedUser> = {}): WantedUser => ({
-  ...{ name, namespace: name.split('.')[0] ?? '', standing: 'active', buckets: [], policies: [] },
+  name,
+  namespace: name.split('.')[0] ?? '',
+  standing: 'active',
+  buckets: [],
+  policies: [],
   ...more,
 });
 
@@ -40,6 +49,8 @@ export function compile(document: string, bucket?: string): readonly Statement[]
   return statements;
 }
 
+const matches = ({ isNot, values }: Choice, text: string): boolean => values.some((value) => fits(value, text)) !== isNot;
+
 const verdicts = new WeakMap<Statement, Map<Request, boolean>>();
 
 function applies(statement: Statement, request: Request): boolean {
@@ -47,7 +58,6 @@ function applies(statement: Statement, request: Request): boolean {
   const verdict = known.get(request);
   if (verdict !== undefined) return verdict;
   const [{ who, actions, resources, conditions }, { user, bucket, action, key }] = [statement, request];
-  const matches = ({ isNot, values }: Choice, text: string): boolean => values.some((value) => fits(value, text)) !== isNot;
   const isMet =
     (who === undefined || matches(who, `user ${user}`)) &&
     matches(resources, `arn:aws:s3:::${bucket}/${key}`) &&

@@ -18,21 +18,22 @@ const reading = (bucket: string, more: object = {}): object => ({
 });
 const readOnly = (...names: readonly string[]): WantedUser['buckets'] => names.map((name) => ({ name, access: 'ReadOnly' }));
 
+const wanted = (users: readonly WantedUser[], policies: Readonly<Record<string, string>> = {}): Wanted => ({
+  home: 'home',
+  buckets: NAMES.map((name) => wantedBucket(name, policies[name] ?? '')),
+  users,
+});
+
 function cluster() {
   const model = new AccessModel();
   for (const name of NAMES) model.addBucket(name);
-  const wanted = (users: readonly WantedUser[], policies: Readonly<Record<string, string>> = {}): Wanted => ({
-    home: 'home',
-    buckets: NAMES.map((name) => wantedBucket(name, policies[name] ?? '')),
-    users,
-  });
   const readable = (user = 'home.job'): string =>
     NAMES.filter((bucket) => model.judge()({ user, bucket, action: 's3:GetObject', key: 'k' })).join('');
   const apply = (spec: Partial<WantedUser>): string => {
     model.run(wanted([wantedUser('home.job', spec)]));
     return readable();
   };
-  return { model, wanted, readable, apply };
+  return { model, readable, apply };
 }
 
 test("a mistake in a user's Allow leaves the previous one, also in another position, and holds up nothing else", () => {
@@ -55,7 +56,7 @@ test("under a mistake in a user's Deny, valid ones apply and revocations proceed
 });
 
 test('a bucket whose policy cannot be written holds up only new access to it', () => {
-  const { model, wanted, readable } = cluster();
+  const { model, readable } = cluster();
   const [job, leaving] = [wantedUser('home.job'), wantedUser('home.leaving')];
   model.run(wanted([job, { ...leaving, buckets: readOnly('a') }]));
   const Principal = { AWS: [arnOf(leaving.name)] };
@@ -65,7 +66,7 @@ test('a bucket whose policy cannot be written holds up only new access to it', (
 });
 
 test('steps come in the order revoke, deny, allow', () => {
-  const { model, wanted } = cluster();
+  const { model } = cluster();
   const [gaining, losing] = [wantedUser('home.gaining'), wantedUser('home.losing')];
   model.run(wanted([gaining, { ...losing, buckets: readOnly('a') }]));
   const steps: (Step | undefined)[] = [];
@@ -78,7 +79,7 @@ test('steps come in the order revoke, deny, allow', () => {
 });
 
 test('users who keep failing do not block the lockout of others', () => {
-  const { model, wanted, readable } = cluster();
+  const { model, readable } = cluster();
   const users = Array.from({ length: 253 }, (_, index) => wantedUser(`home.job-${index}`, { buckets: readOnly('a') }));
   model.run(wanted(users));
   const failing = users.slice(0, 250).map(({ name }) => `user/${name}` as const);
@@ -92,8 +93,10 @@ test('users who keep failing do not block the lockout of others', () => {
 test('if the cluster has no room for more buckets, a user keeps the existing grants that are still allowed', () => {
   const policies = new Map([['openlake.buckets', accessPolicy(readOnly('a', 'b'))]]);
   const refusal = new AwsError({ status: 409, code: 'LimitExceeded', message: 'too large' });
-  const { steps, users } = planAccess(cluster().wanted([wantedUser('home.job', { buckets: readOnly('b', 'c') })]), {
-    ...{ account: '', principals: new Set(), failures: new Map() },
+  const { steps, users } = planAccess(wanted([wantedUser('home.job', { buckets: readOnly('b', 'c') })]), {
+    account: '',
+    principals: new Set(),
+    failures: new Map(),
     users: new Map([['home.job', { arn: '', namespace: 'home', keys: [], policies }]]),
     buckets: new Map(NAMES.map((name) => [name, { namespace: 'home', policy: '' }])),
     refusals: new Map([['user/home.job', new Map([[accessPolicy(readOnly('b', 'c')), refusal]])]]),
@@ -105,19 +108,20 @@ test('if the cluster has no room for more buckets, a user keeps the existing gra
   assert.deepEqual(users.get('home.job')?.problems, ['spec.buckets: too large']);
 });
 
+const policy = (name: string): string => policyOf(reading(`${name}/final`, { Effect: 'Deny', Principal: { AWS: arnOf(`${name}.job`) } }));
+
 test('1,000 users and buckets take one write for each policy, and a pass without changes takes no request', async (context) => {
   const names = Array.from({ length: 1000 }, (_, index) => `team-${index}`);
   const model = new AccessModel();
   for (const name of names) model.addBucket(name, name);
-  const policy = (name: string): string => policyOf(reading(`${name}/final`, { Effect: 'Deny', Principal: { AWS: arnOf(`${name}.job`) } }));
-  const wanted: Wanted = {
+  const all: Wanted = {
     home: 'home',
     buckets: names.map((name) => wantedBucket(name, policy(name), name)),
     users: names.map((name) => wantedUser(`${name}.job`, { buckets: readOnly(name) })),
   };
   let steps = 0;
   const startedMs = performance.now();
-  model.run(wanted, (step) => (steps += Number(step !== undefined)) > 0);
+  model.run(all, (step) => (steps += Number(step !== undefined)) > 0);
   assert.equal(steps, 3000);
 
   const { buckets, ...identities } = model.observe();
@@ -129,7 +133,7 @@ test('1,000 users and buckets take one write for each policy, and a pass without
     accessKey: '',
     seen,
     nowMs: () => 0,
-    want: async () => wanted,
+    want: async () => all,
     failures: new Map(),
     done: [],
   });

@@ -10,10 +10,6 @@ const policyOf = (statement: object): object => ({ Version: '2012-10-17', Statem
 const DENIAL = { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::secret' };
 const ALLOW = policyOf({ Effect: 'Allow', Action: 's3:*', Resource: '*' });
 const DENY = policyOf(DENIAL);
-const denying =
-  (path: string) =>
-  (AWS: string): object =>
-    policyOf({ ...DENIAL, Principal: { AWS }, Resource: `arn:aws:s3:::${path}` });
 
 async function answersDuring<Answer>(change: () => Promise<void>, ask: () => Promise<Answer>): Promise<readonly Answer[]> {
   const answers = new Set<Answer>();

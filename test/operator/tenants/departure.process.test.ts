@@ -10,6 +10,11 @@ import { bucket, mayList, type Resource, type RunningTenants, runTenants, user }
 const secretOf = ({ namespace, name }: Resource) => ({ collection: `/api/v1/namespaces/${namespace}/secrets`, name });
 const readerOf = (name: string, more: object = {}): object => ({ buckets: [{ name, access: 'ReadOnly' }], ...more });
 
+const ownerless = (object: Stored | undefined, name: string): Stored => {
+  const { status: _status, metadata: { uid: _uid, ownerReferences: _owners, ...metadata } = {}, ...rest } = object ?? {};
+  return { ...rest, metadata: { ...metadata, name } };
+};
+
 describe('a team', () => {
   let tenants: RunningTenants;
   before(async () => {
@@ -65,10 +70,6 @@ describe('a team', () => {
     await tenants.apply(data, { quota: { maxObjects: 1 } });
     const { accessKeyId } = await tenants.apply(job, readerOf('back'));
     await tenants.apply(other, {});
-    const ownerless = (object: Stored | undefined, name: string): Stored => {
-      const { status: _status, metadata: { uid: _uid, ownerReferences: _owners, ...metadata } = {}, ...rest } = object ?? {};
-      return { ...rest, metadata: { ...metadata, name } };
-    };
     await tenants.restart(() => {
       const backup = [data, job, secretOf(job)].map((place) => [place, ownerless(store.get(place), place.name)] as const);
       for (const one of [data, job]) {
