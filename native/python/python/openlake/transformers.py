@@ -15,7 +15,7 @@ import torch.distributed as dist
 from . import _pretrained_hooks
 from ._client import Client, client_or_default
 from ._errors import not_found
-from ._invalidation import is_invalidated
+from ._invalidation import invalid_content, is_invalidated
 from ._model_files import CONFIG_NAME, model_prefix, parse_config, read_local
 from ._object_info import is_url
 from ._pretrained_folder import ADAPTER_CONFIG_NAME, PretrainedFolder, cached_file, cached_folder
@@ -23,7 +23,7 @@ from ._pretrained_weights import save_keeping_weights
 from ._publish.layout import Parts, new_save_id
 from ._weight_names import SAVE_ID_KEY, SHARD
 from .torch._group import Ranks, joined
-from .torch._header import serialize
+from .torch._header import SafetensorsError, serialize
 from .torch._process import warn
 from .torch._shards import if_visible
 from .torch._store import store_files
@@ -166,6 +166,8 @@ def _load_in_folder(
         elif model is not own:
             hold_adapter(own)
         if model is not None:
+            if read_local(model.path, CONFIG_NAME) == invalid_content(CONFIG_NAME):
+                raise SafetensorsError(f"{model.prefix} has no whole model: a save is replacing it, or was interrupted")
             model.download_side_weights(weights := model.model_files())
             held.enter_context(model.holding(weights, ranks))
         loaded = load(own.path)

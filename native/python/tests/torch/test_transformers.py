@@ -1,5 +1,6 @@
 """A real model from and to a bucket, compared with a local folder, and tensors one by one."""
 
+import itertools
 import re
 import tempfile
 import weakref
@@ -89,9 +90,11 @@ def test_shards_and_variants_equal_local_ones_and_replace_the_previous_model(cli
 
 
 def test_an_interrupted_overwrite_loads_the_previous_model_or_fails(observed, prefix, mixtral):
-    def interrupt_at(name):
+    def interrupt_at(name, passing=0):
+        writes = itertools.count()
+
         def interrupt(method, url=None, *_):
-            if method == "put_from" and name in url:
+            if method == "put_from" and name in url and next(writes) >= passing:
                 raise KeyboardInterrupt
 
         observed.before = interrupt
@@ -102,7 +105,10 @@ def test_an_interrupted_overwrite_loads_the_previous_model_or_fails(observed, pr
     mixtral.config.step = 2
     interrupt_at("-00002-of-")
     assert not hasattr(from_pretrained(AutoModelForCausalLM, prefix).config, "step")
+    # The first write invalidates it.
     interrupt_at("/config.json")
+    assert not hasattr(from_pretrained(AutoModelForCausalLM, prefix).config, "step")
+    interrupt_at("/config.json", passing=1)
     with pytest.raises(SafetensorsError, match="interrupted"):
         from_pretrained(AutoModelForCausalLM, prefix)
     with pytest.raises(FileNotFoundError, match="has no objects"):
