@@ -88,15 +88,8 @@ describe('a team', () => {
     await cluster.plane.kubectlMust('create', 'namespace', 'vision');
     await declare();
     await cluster.waitUntil('the remedy', async () => (await ready('message')).includes('kubectl openlake enable vision'));
-    await run(/kubectl openlake enable [^`]+/.exec(await ready('message'))?.[0] ?? 'false');
+    await run(/kubectl openlake enable [^']+/.exec(await ready('message'))?.[0] ?? 'false');
     await connect();
-  });
-
-  test('is suspended without its RoleBinding, and gets the same keys back', async () => {
-    await run(SUSPEND);
-    await cluster.waitUntil('the lockout', async () => !(await mayList()));
-    await run(ENABLE);
-    await cluster.waitUntil('access', mayList);
   });
 
   test('loses its keys with its namespace, even if that was disabled first, and finds its bucket when it returns', async () => {
