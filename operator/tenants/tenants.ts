@@ -83,7 +83,7 @@ export function startTenants(options: TenantOptions): Tenants {
     // Another resource may take over its bucket.
     buckets
       .list()
-      .filter((other) => claimOf(other) === claimOf(bucket))
+      .filter((other) => claimOf(other) === claimOf(bucket) && reasonOf(bucket) !== 'NameTaken')
       .forEach(add);
     if (after === undefined) retain(bucket, options);
   });

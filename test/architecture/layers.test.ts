@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { IMPORT_TABLE, importTable, readSource, repositoryImports, sourceFiles } from './sources.ts';
 
 /** What the operator may take from the node. */
-const operatorMayTake = [/^node\/(layout|text|names|runtime|xml|tls|client|config|benchmark)\//, /^node\/admin\/schemas\.ts$/];
+const operatorMayTake = [/^node\/(layout|text|names|runtime|xml|tls|client|config|policy|benchmark)\//, /^node\/admin\/schemas\.ts$/];
 
 /** The layer of a file: its folder within the tree, or `main` for the tree's entry. */
 function layerOf(path: string): string {

@@ -45,7 +45,7 @@ export type SecretSeen =
       readonly data: Readonly<Record<string, string>>;
     };
 
-/** `isForeign`: whether an access key is somebody else's. */
+/** `isForeign`: whether an access key belongs to another user. */
 export async function readKeysSecret(
   client: KubeClient,
   place: SecretPlace,
