@@ -140,7 +140,7 @@ async function files(settings: Settings): Promise<readonly Comparison[]> {
   ];
 }
 
-async function downloads(settings: Settings): Promise<readonly Comparison[]> {
+async function cpDownloads(settings: Settings): Promise<readonly Comparison[]> {
   const { modelMib, samples } = settings;
   const shapes = new Map([
     [`4 files of ${modelMib} MiB`, `4x${modelMib * MIB}`],
@@ -178,6 +178,6 @@ export const WORKLOADS: ReadonlyMap<string, (settings: Settings) => Promise<read
   ['checkpoint', checkpoint],
   ['samples', dataset],
   ['files', files],
-  ['download', downloads],
+  ['download', cpDownloads],
   ['get', largeGet],
 ]);
