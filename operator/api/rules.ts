@@ -143,10 +143,10 @@ export const networkRules: readonly Rule<ClusterSpec['network']>[] = [
       new Set(value.map((cidr) => cidr.includes(':'))).size > 1 ? { field: 'storageNetworks', value } : undefined,
   },
   {
-    cel: '!self.rdmaClientNetworksTrusted || has(self.rdmaClientNetworks)',
+    cel: '!has(self.rdmaClientNetworksTrusted) || !self.rdmaClientNetworksTrusted || has(self.rdmaClientNetworks)',
     expected: 'rdmaClientNetworks with the CIDR ranges to trust if rdmaClientNetworksTrusted is true',
     broken: ({ rdmaClientNetworksTrusted: isTrusted, rdmaClientNetworks: networks }) =>
-      isTrusted && networks === undefined ? { field: 'rdmaClientNetworks', value: undefined } : undefined,
+      isTrusted === true && networks === undefined ? { field: 'rdmaClientNetworks', value: undefined } : undefined,
   },
   {
     cel: `!has(self.receiveWindow) || [${celQuantity('self.receiveWindow')}].all(window, window.compareTo(quantity('1M')) >= 0 && window.compareTo(quantity('1Ti')) <= 0)`,

@@ -54,13 +54,14 @@ export const Network = Type.Object(
         description: 'CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.',
       }),
     ),
-    rdmaClientNetworksTrusted: Type.Boolean({
-      default: false,
-      nodeKey: 'network.rdma_client_networks_trusted',
-      description:
-        'Whether clients of an HTTPS endpoint use RDMA by default from `rdmaClientNetworks`, which must be set. Their object data ' +
-        'then crosses these networks unencrypted. Policies that require TLS still apply.',
-    }),
+    rdmaClientNetworksTrusted: Type.Optional(
+      Type.Boolean({
+        nodeKey: 'network.rdma_client_networks_trusted',
+        description:
+          'Whether clients of an HTTPS endpoint use RDMA by default from `rdmaClientNetworks`, which must be set. Their object data ' +
+          'then crosses these networks unencrypted. Policies that require TLS still apply. Defaults to `false`.',
+      }),
+    ),
     rdmaTrafficClass: Type.Optional(
       Type.Integer({
         minimum: 0,

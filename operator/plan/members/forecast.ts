@@ -131,7 +131,7 @@ function rdmaClients(
   { hasDefaultTls }: { readonly hasDefaultTls: boolean },
   rdma: (name: string) => string,
 ): Path {
-  const { rdmaClientNetworks: networks, rdmaClientNetworksTrusted: isTrusted } = cluster.spec.network;
+  const { rdmaClientNetworks: networks, rdmaClientNetworksTrusted: isTrusted = false } = cluster.spec.network;
   const fast = rdma(networks === undefined ? 'RDMA' : `RDMA from ${networks.join(', ')}`);
   const tls = desiredS3Tls(cluster, hasDefaultTls);
   if (tls.kind === 'off') return { path: fast };

@@ -1,7 +1,7 @@
 /** The way back to the previous release's chart, by the commands of docs/operating/upgrading.md, on a real API server. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { runProgram } from '../../cluster/cluster.ts';
@@ -29,6 +29,26 @@ const BUCKET = {
 };
 
 const newerFields = ([cluster, bucket]: readonly Json[]): readonly unknown[] => [cluster?.['io'].discard, bucket?.['remote'].guard];
+
+/** The fields that the API server fills in by `schema`, and that `previous` lacks. */
+function newDefaults(schema: Json, previous: Json, path: string): string[] {
+  const fields = Object.entries((schema['properties'] ?? {}) as Record<string, Json>).flatMap(([name, field]) => {
+    const known: Json | undefined = previous['properties']?.[name];
+    if (known === undefined) return 'default' in field ? [`${path}.${name}`] : [];
+    return newDefaults(field, known, `${path}.${name}`);
+  });
+  return schema['items'] === undefined ? fields : newDefaults(schema['items'], previous['items'], `${path}[]`);
+}
+
+const specOf = (crd: string): Json => objectsOf(crd)[0]?.['spec'].versions[0].schema.openAPIV3Schema.properties.spec;
+
+test('no new field has a default, for which the previous operator would reject every resource', () => {
+  for (const plural of ['openlakeclusters', 'openlakebuckets', 'openlakeusers']) {
+    const file = `crds/openlake.dev_${plural}.yaml`;
+    const previous = execFileSync('git', ['show', `${PREVIOUS_RELEASE}:${file}`], { cwd: root, encoding: 'utf8' });
+    assert.deepEqual(newDefaults(specOf(readFileSync(join(root, file), 'utf8')), specOf(previous), 'spec'), [], file);
+  }
+});
 
 test('the way back erases no field and keeps every team, whereas helm rollback erases fields', async () => {
   await using plane = await startControlPlane();

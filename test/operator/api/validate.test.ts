@@ -24,7 +24,6 @@ test('defaults are filled in', () => {
     peerPort: 9001,
     adminPort: 9002,
     rdma: 'Auto',
-    rdmaClientNetworksTrusted: false,
     rdmaLinks: 'Auto',
   });
   assert.deepEqual(spec.io, { engine: 'Auto', cores: 'Auto', memory: '8Gi' });
