@@ -1228,8 +1228,7 @@ spec:
                       description: CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.
                     rdmaClientNetworksTrusted:
                       type: boolean
-                      default: false
-                      description: Whether clients of an HTTPS endpoint use RDMA by default from `rdmaClientNetworks`, which must be set. Their object data then crosses these networks unencrypted. Policies that require TLS still apply.
+                      description: Whether clients of an HTTPS endpoint use RDMA by default from `rdmaClientNetworks`, which must be set. Their object data then crosses these networks unencrypted. Policies that require TLS still apply. Defaults to `false`.
                     rdmaTrafficClass:
                       type: integer
                       minimum: 0
@@ -1254,7 +1253,6 @@ spec:
                     peerPort: 9001
                     adminPort: 9002
                     rdma: Auto
-                    rdmaClientNetworksTrusted: false
                     rdmaLinks: Auto
                   x-kubernetes-validations:
                     - rule: self.host
@@ -1263,7 +1261,7 @@ spec:
                       message: expected three different ports
                     - rule: "!has(self.storageNetworks) || self.storageNetworks.all(entry, entry.contains(':') == self.storageNetworks[0].contains(':'))"
                       message: expected storageNetworks that are all IPv4 or all IPv6
-                    - rule: "!self.rdmaClientNetworksTrusted || has(self.rdmaClientNetworks)"
+                    - rule: "!has(self.rdmaClientNetworksTrusted) || !self.rdmaClientNetworksTrusted || has(self.rdmaClientNetworks)"
                       message: expected rdmaClientNetworks with the CIDR ranges to trust if rdmaClientNetworksTrusted is true
                     - rule: "!has(self.receiveWindow) || [quantity(self.receiveWindow.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i'))].all(window, window.compareTo(quantity('1M')) >= 0 && window.compareTo(quantity('1Ti')) <= 0)"
                       message: expected a receiveWindow from 1M to 1024Gi
