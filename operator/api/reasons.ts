@@ -253,6 +253,7 @@ const table = {
   RemoteFailing: { place: 'Bucket', impact: 'some or all writes stay pending; reads of objects that are not stored may fail' },
   SettingRestored: { place: 'Event', impact: 'none: the setting matches the spec again' },
   SettingRemoved: { place: 'Event', impact: 'the setting or link no longer protects the bucket' },
+  PrincipalNotFound: { place: 'Event', impact: 'the statement allows and denies nothing to that name until the user exists' },
   UserLeft: { place: 'Event', impact: "the user and their access keys remain on the deleted cluster's drives" },
   UserLockedOut: { place: 'Event', impact: 'the user has no permissions, and their access keys are inactive' },
   KeysMade: { place: 'Event', impact: 'pods that start from now on get the new access key' },

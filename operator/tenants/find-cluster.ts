@@ -28,6 +28,8 @@ export type FoundCluster = {
   readonly deniesComplianceLock?: boolean;
   /** Whether its nodes are about to get a newer configuration. */
   readonly isApplyingConfig?: boolean;
+  /** Why its nodes may not have this remote yet, while the cluster waits for a Secret. */
+  readonly explainLateRemote?: (name: string) => string | undefined;
 };
 
 export type ClusterLookup = {
@@ -72,6 +74,7 @@ export function reachCluster(key: string, from: { readonly caches: Caches; reado
     accessLogBucket: service?.accessLogBucket?.split('/')[0],
     deniesComplianceLock: home !== namespace && allowedNamespaces?.complianceLock === 'Deny',
     isApplyingConfig: isApplyingConfig(resource),
+    explainLateRemote: (remote) => explainLateRemote(resource, remote),
   });
   return { resource, access, clusterFor };
 }
@@ -83,6 +86,14 @@ function isOutage(ready: Condition | undefined): boolean {
 function isApplyingConfig({ metadata, status }: OpenLakeCluster): boolean {
   const { observedGeneration = metadata.generation, conditions = [] } = status ?? {};
   return observedGeneration !== metadata.generation || conditions.some(({ reason }) => reason === 'ConfigPending');
+}
+
+/** The cluster stalls if the Secret is malformed or overdue, and its buckets then do too. */
+function explainLateRemote({ spec, status }: OpenLakeCluster, remote: string): string | undefined {
+  const [valid, stalled] = ['RemotesValid', 'Stalled'].map((wanted) => status?.conditions?.find(({ type }) => type === wanted));
+  const isWaiting = stalled?.status !== 'True' || (status?.waitingForSecret !== undefined && stalled.reason !== valid?.reason);
+  const isDeclared = (spec as Partial<OpenLakeCluster['spec']>).remotes?.some(({ name }) => name === remote) === true;
+  return valid?.status === 'False' && isWaiting && isDeclared ? `the cluster waits for a Secret: ${valid.message}` : undefined;
 }
 
 type Applied = ReturnType<typeof readAppliedSecrets>;

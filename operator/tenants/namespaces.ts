@@ -1,5 +1,6 @@
 /** Whether a namespace is enabled for a cluster: the cluster allows it, and the operator may use its Secrets. */
 import type { OpenLakeCluster } from '../api/cluster.ts';
+import type { Condition } from '../api/status.ts';
 import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isNotFound, unless } from '../kube/errors.ts';
@@ -24,7 +25,13 @@ export type NamespaceState = {
   readonly nextCheckMs: number;
 };
 
-type Check = { readonly cluster: OpenLakeCluster; readonly namespace: string; readonly previous: NamespaceState | undefined };
+type Check = {
+  readonly cluster: OpenLakeCluster;
+  readonly namespace: string;
+  readonly previous: NamespaceState | undefined;
+  /** Those of the namespace's resources. */
+  readonly conditions: readonly Condition[];
+};
 type Sources = { readonly client: KubeClient; readonly nowMs: () => number; readonly onError: (what: string, error: unknown) => void };
 
 export const ruleOf = ({ spec }: OpenLakeCluster): string => hashOf([spec.allowedNamespaces]);
@@ -52,9 +59,10 @@ export async function checkNamespace(check: Check, { client, nowMs, onError }: S
   const unknown = no('NamespaceNotEnabled', `the API server has yet to tell whether the namespace ${namespace} is enabled`);
   if (causes.length === 0) return { ...(previous ?? { lack: unknown, isClosed: false, rule }), nextCheckMs };
   const message = `${causes.join(', and ')}: an administrator enables it with 'kubectl openlake enable ${namespace} ${name} -n ${home}'`;
-  const { lackingSinceMs = now } = previous ?? {};
+  const before = previous ?? recallLapse(check, now);
+  const { lackingSinceMs = now } = before ?? {};
   // A change of the cluster's spec is no lapse.
-  const isClosed = previous?.isClosed === true || now - lackingSinceMs >= GRACE_MS || (isAllowed === false && previous?.rule !== rule);
+  const isClosed = previous?.isClosed === true || now - lackingSinceMs >= GRACE_MS || (isAllowed === false && before?.rule !== rule);
   return {
     lack: no(isAllowed === false ? 'NamespaceNotAllowed' : 'NamespaceNotEnabled', message),
     isClosed,
@@ -62,6 +70,14 @@ export async function checkNamespace(check: Check, { client, nowMs, onError }: S
     rule,
     nextCheckMs,
   };
+}
+
+/** After a restart, the statuses tell since when a label is missing, so that it neither skips the grace period nor extends it. */
+function recallLapse({ cluster, conditions }: Check, nowMs: number): Pick<NamespaceState, 'rule' | 'lackingSinceMs'> | undefined {
+  const refusals = conditions.filter(({ reason }) => reason === 'NamespaceNotAllowed');
+  const isByLabel = (cluster.spec as Partial<OpenLakeCluster['spec']>).allowedNamespaces?.from === 'Selector';
+  if (!isByLabel || conditions.length === 0 || refusals.some(({ type }) => type === 'Stalled')) return undefined;
+  return { rule: ruleOf(cluster), lackingSinceMs: Math.min(nowMs, ...refusals.map((one) => Date.parse(one.lastTransitionTime))) };
 }
 
 async function allows({ cluster, namespace }: Check, client: KubeClient): Promise<boolean> {

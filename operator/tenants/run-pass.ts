@@ -29,16 +29,18 @@ export async function runPass(clusterKey: string, members: Members, memory: Memo
   const picked = memory.pick(keys, nowMs);
   const lookup = reachCluster(clusterKey, context);
   const previous = memory.namespaces;
+  const byNamespace = Map.groupBy(all, (member) => member.namespace);
   const isClosed = async (namespace: string, isDue = false): Promise<boolean> => {
     const [cluster, was] = [lookup.resource, previous.get(namespace)];
     if (cluster === undefined) return false;
     const isCurrent = !isDue && was?.rule === ruleOf(cluster) && was.nextCheckMs > nowMs;
-    const state = isCurrent ? was : await checkNamespace({ cluster, namespace, previous: was }, context);
+    const conditions = (byNamespace.get(namespace) ?? []).flatMap(({ status }) => status.conditions ?? []);
+    const state = isCurrent ? was : await checkNamespace({ cluster, namespace, previous: was, conditions }, context);
     memory.namespaces.set(namespace, state);
     return state.isClosed;
   };
   memory.namespaces = new Map();
-  for (const [namespace, inside] of Map.groupBy(all, (member) => member.namespace)) {
+  for (const [namespace, inside] of byNamespace) {
     const waiting = inside.filter(({ key }) => !picked.has(key));
     await isClosed(namespace, waiting.length < inside.length);
     const [was, is] = [previous, memory.namespaces].map((states) => hashOf([states.get(namespace)?.lack, states.get(namespace)?.isClosed]));

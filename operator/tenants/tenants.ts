@@ -88,6 +88,12 @@ export function startTenants(options: TenantOptions): Tenants {
     if (after === undefined) retain(bucket, options);
   });
   const all = (): readonly Member[] => [...buckets.list(), ...users.list()];
+  // With only one of the lists, users would lose buckets that are merely not known yet.
+  const isCovered = (namespace: string): boolean => buckets.covers(namespace) && users.covers(namespace);
+  const addClusters = (): void => {
+    if (state === 'working') new Set([...all().map(({ clusterKey }) => clusterKey), ...caches.keys()]).forEach(queue.add);
+  };
+  for (const { complete } of [buckets, users]) void complete.then(addClusters);
 
   const context: PassContext = {
     ...options,
@@ -98,7 +104,8 @@ export function startTenants(options: TenantOptions): Tenants {
     if (!options.isLeader()) return { kind: 'done' };
     try {
       const isForeign = await isOfAnotherOperator(clusterKey, options);
-      const isMeant = (member: Member): boolean => member.clusterKey === clusterKey && (!isForeign || listed.includes(member.namespace));
+      const isMeant = ({ namespace, clusterKey: own }: Member): boolean =>
+        own === clusterKey && isCovered(namespace) && (!isForeign || listed.includes(namespace));
       const members = { buckets: buckets.list().filter(isMeant), users: users.list().filter(isMeant) };
       const memory = memories.get(clusterKey) ?? new Memory();
       memories.set(clusterKey, memory);
@@ -126,11 +133,10 @@ export function startTenants(options: TenantOptions): Tenants {
   };
   return {
     start: () => {
-      // Without the complete lists, users would lose buckets that are merely not known yet.
       void Promise.all([buckets.synced, users.synced]).then(() => {
         if (state === 'stopped') return;
         state = 'working';
-        new Set([...all().map(({ clusterKey }) => clusterKey), ...caches.keys()]).forEach(queue.add);
+        addClusters();
         polling = pollSecrets(client, { list: () => users.list().filter(isPolled).map(secretOf), onChange: noteSecret });
       });
     },

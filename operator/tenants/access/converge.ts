@@ -102,6 +102,9 @@ async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }:
   try {
     await applyStep(storage, step);
     done.push(step);
+    // A policy that named an earlier user of this name reads differently since they were deleted, and does not apply to the new one.
+    if (step.kind === 'createUser')
+      for (const [name, { policy }] of seen.buckets) if (policy.includes(step.name)) seen.buckets.delete(name);
   } catch (error) {
     const isRefusal = error instanceof AwsError && (error.status < 500 || error.status === 501) && !TRANSIENT.includes(error.code);
     if (!isRefusal || !('document' in step) || (step.kind === 'userPolicy' && step.document === '')) throw error;

@@ -192,22 +192,24 @@ async function finishBucket(
   const kept = Object.entries(settings).filter(([field]) => retained.includes(field) || unapplied.some((one) => one.field === field));
   const isOnlyHeld = held.length > 0 && link.waitsFor === undefined;
   const ready = readiness(name, { refused, held, enforced, retained, expected, waitsFor: link.waitsFor });
+  const { cause, isStalled } = assessLink(link, bucket, cluster);
+  const pending = expected.slice(0, MAX_PENDING_PRINCIPALS);
   return {
-    ready: link.stalledBy === undefined ? ready : { ...ready, message: `${ready.message}; ${link.stalledBy.message}` },
+    ready: cause === undefined ? ready : { ...ready, message: `${ready.message}; ${cause}` },
     stalledFor: ready.status === true ? (link.stalledBy?.reason ?? 'SettingRetained') : undefined,
-    // Nodes refuse a link until they have loaded its remote, which the same commit may have added.
-    isStalled: refused.length + retained.length > 0 || (link.isStalled === true && cluster.isApplyingConfig !== true),
+    isStalled: refused.length + retained.length > 0 || isStalled,
     requeueAfterMs: isOnlyHeld ? HELD_MS : link.requeueAfterMs,
     status: {
       bucketName: name,
       endpoint,
       settings: { ...Object.fromEntries(kept), ...marks, ...(partialMark !== undefined && { policy: partialMark }) },
-      ...(expected.length > 0 && { pendingPrincipals: expected.slice(0, MAX_PENDING_PRINCIPALS) }),
+      ...(pending.length > 0 && { pendingPrincipals: pending }),
       ...(link.status && { remote: link.status }),
     },
     events: [
       ...(isCreated ? [{ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` } as const] : []),
       ...link.events,
+      ...pendingWarnings(bucket, pending),
       ...restored.map(
         (field) =>
           ({
@@ -218,6 +220,21 @@ async function finishBucket(
       ),
     ],
   };
+}
+
+/** Nodes refuse a link until they have loaded its remote, which the same commit may have added, and whose Secret may come later. */
+function assessLink(link: LinkOutcome, { spec }: Bucket, cluster: FoundCluster): { cause: string | undefined; isStalled: boolean } {
+  const lacksRemote = link.waitsFor?.reason === 'SettingRefused' || link.waitsFor?.reason === 'LinkSuspended';
+  const late = lacksRemote ? cluster.explainLateRemote?.(spec.remote?.name ?? '') : undefined;
+  if (late !== undefined) return { cause: late, isStalled: false };
+  return { cause: link.stalledBy?.message, isStalled: link.isStalled === true && cluster.isApplyingConfig !== true };
+}
+
+/** A misspelled name lifts a Deny or ends an Allow, and leaves the bucket ready. */
+function pendingWarnings({ status }: Bucket, pending: readonly string[]): readonly TenantEvent[] {
+  const added = pending.filter((arn) => status.pendingPrincipals?.includes(arn) !== true);
+  const message = `spec.policy names users who do not exist: ${added.join(', ')}. Create their OpenLakeUsers, or correct the names`;
+  return added.length === 0 ? [] : [{ type: 'Warning', reason: 'PrincipalNotFound', message }];
 }
 
 type Shortfalls = Readonly<Record<'refused' | 'held' | 'enforced', AppliedSettings['refused']>> & {

@@ -8,6 +8,8 @@
 export type KeysSeen = {
   /** Access keys that the cluster knows. */
   readonly known: readonly string[];
+  /** Those of them that are inactive, and so get no grace period. */
+  readonly inactive?: readonly string[];
   /** The access key in the Secret, if the Secret is as it was written, and what `keys.rotation` was then. */
   readonly held: { readonly accessKeyId: string; readonly rotation: string } | undefined;
   /** From the status. */
@@ -33,9 +35,10 @@ export type KeysPlan = {
 export function planKeys(seen: KeysSeen): KeysPlan {
   const { known, nowMs } = seen;
   const held = seen.held !== undefined && known.includes(seen.held.accessKeyId) ? seen.held : undefined;
+  const others = known.filter((key) => key !== held?.accessKeyId && seen.inactive?.includes(key) !== true);
   // A resource that was recreated over drives that have the user has no status yet.
-  const last = seen.last ?? known.findLast((key) => key !== held?.accessKeyId);
-  const isOther = (key: string | undefined): key is string => key !== undefined && key !== held?.accessKeyId && known.includes(key);
+  const last = seen.last ?? others.at(-1);
+  const isOther = (key: string | undefined): key is string => key !== undefined && others.includes(key);
   const ending = isOther(seen.old?.accessKeyId) && (seen.old?.untilMs ?? 0) > nowMs ? seen.old : undefined;
   // It was in the Secret until just now, or the Secret was lost.
   const replaced = isOther(last) && last !== seen.old?.accessKeyId ? { accessKeyId: last, untilMs: nowMs + seen.gracePeriodMs } : undefined;

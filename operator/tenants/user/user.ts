@@ -100,8 +100,10 @@ async function applyKeys(user: User, context: UserContext): Promise<KeysResult> 
     const secret = await readKeysSecret(client, place, isForeign);
     const known = await listMembers(storage.iam, 'ListAccessKeys', { UserName });
     const isActive = (id = ''): boolean => known.some((key) => key.text('AccessKeyId') === id && key.text('Status') === 'Active');
+    const ids = known.flatMap((key) => key.texts('AccessKeyId'));
     const plan = planKeys({
-      known: known.flatMap((key) => key.texts('AccessKeyId')),
+      known: ids,
+      inactive: ids.filter((id) => !isActive(id)),
       // The keys of a user who was without a resource stay inactive.
       held: secret.kind === 'ours' && (!secret.isAdopted || isActive(secret.keys?.accessKeyId)) ? secret.keys : undefined,
       last,

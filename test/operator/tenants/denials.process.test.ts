@@ -215,6 +215,19 @@ describe('denials', { concurrency: true }, () => {
     const access = await Promise.all(['guest', 'barred'].map((name) => mayList(tenants.clientOf(user('team', name)), 'awaiting')));
     assert.deepEqual(access, [true, false]);
     await eventually(() => String(pending()) === impostor);
+    const warnings = tenants.events.filter((event) => event.startsWith('PrincipalNotFound') && event.includes('team.impostor'));
+    assert.equal(warnings.length, 1, warnings.join('\n'));
+  });
+
+  test('a user whom the root user deleted gets the Allow of a bucket again when they are recreated', async () => {
+    const job = user('team', 'recreated');
+    const { arn, accessKeyId = '' } = await tenants.apply(job, {});
+    const statement = { Effect: 'Allow', Principal: { AWS: arn }, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::naming' };
+    await tenants.apply(bucket('other', 'naming'), { policy: policyOf(statement) });
+    await tenants.storage.iam('DeleteAccessKey', { UserName: 'team.recreated', AccessKeyId: accessKeyId });
+    await tenants.storage.iam('DeleteUser', { UserName: 'team.recreated' });
+    await tenants.apply(job, { keys: { rotation: 'next' } });
+    assert.equal(await mayList(tenants.clientOf(job), 'naming'), true);
   });
 
   test('the lockout of release 0.4.0 for a rejected policy ends, and its valid Deny applies', async () => {

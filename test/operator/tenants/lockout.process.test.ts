@@ -64,7 +64,7 @@ for (const reason of ['SetsUnavailable', 'SetsUnknown'] as const) {
 test('users of namespaces that are not watched are locked out when these are deleted or closed', async () => {
   await using tenants = await runTenants([]);
   const { kube, storage } = tenants;
-  await tenants.restart(() => kube.fail('GET /apis/openlake.dev/v1alpha2/openlake', { status: 403, reason: 'Forbidden', times: 2 }));
+  await tenants.restart(() => kube.fail('GET /apis/openlake.dev/v1alpha2/openlake', { status: 403, reason: 'Forbidden', times: 1e6 }));
   await tenants.apply(user(HOME, 'watched'), {});
   // First, as a sweep may run at any time and locks out users without a resource.
   for (const name of ['open', 'closed']) {
@@ -80,6 +80,39 @@ test('users of namespaces that are not watched are locked out when these are del
   // The Event may be from a sweep before the selector was set.
   await eventually(async () => (await lockedOut(tenants)).includes('closed.job'));
   assert.deepEqual(await lockedOut(tenants), ['closed.job', 'deleted.job']);
+});
+
+test('a namespace keeps its access while one kind cannot be listed everywhere, and is served once it can', async () => {
+  await using tenants = await runTenants([]);
+  const job = user('team', 'job');
+  await tenants.apply(bucket('team', 'data'), {});
+  await tenants.apply(job, { buckets: [{ name: 'data', access: 'ReadOnly' }] });
+  for (const kind of ['buckets', 'users']) {
+    await tenants.restart(() => {
+      tenants.kube.recover();
+      tenants.kube.fail(`GET /apis/openlake.dev/v1alpha2/openlake${kind}`, { status: 403, reason: 'Forbidden', times: 1e6 });
+    });
+    await tenants.apply(user(HOME, kind), {});
+    assert.equal(await mayList(tenants.clientOf(job), 'data'), true, kind);
+  }
+  tenants.kube.recover();
+  await tenants.apply(job, {});
+  assert.equal(await mayList(tenants.clientOf(job), 'data'), false);
+});
+
+test('a restart neither skips nor extends the grace period for a missing label', async () => {
+  await using tenants = await runTenants([]);
+  const job = user('team', 'job');
+  const label = (labels: Record<string, string>): void =>
+    void tenants.kube.store.put({ collection: '/api/v1/namespaces', name: 'team' }, { metadata: { name: 'team', labels } });
+  label({ state: 'open' });
+  tenants.allow('Selector', { selector: { matchLabels: { state: 'open' } } });
+  await tenants.apply(job, {});
+  await tenants.restart(() => label({}));
+  await tenants.waitFor(job, 'NamespaceNotAllowed');
+  assert.deepEqual(await lockedOut(tenants), []);
+  await tenants.restart(() => tenants.advance(61_000));
+  await eventually(async () => (await lockedOut(tenants)).includes('team.job'));
 });
 
 test('the requests before a new bucket do not grow with the users', async () => {

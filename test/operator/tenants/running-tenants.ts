@@ -32,7 +32,15 @@ export const bucket: (namespace: string, name: string) => Resource = resourceOf(
 export const user: (namespace: string, name: string) => Resource = resourceOf('OpenLakeUser');
 
 /** Further fields of `allowedNamespaces`, and why the cluster is not ready. */
-type ClusterChange = { readonly complianceLock?: string; readonly selector?: object; readonly notReady?: string; readonly reason?: Reason };
+type ClusterChange = {
+  readonly complianceLock?: string;
+  readonly selector?: object;
+  readonly notReady?: string;
+  readonly reason?: Reason;
+  readonly remotes?: readonly object[];
+  /** Besides Ready. */
+  readonly conditions?: readonly object[];
+};
 
 export type RunningTenants = AsyncDisposable & {
   readonly kube: FakeKube;
@@ -146,7 +154,7 @@ function portOf({ config }: NodeProcess): number {
 function putCluster(
   { store }: FakeKube,
   node: NodeProcess,
-  { notReady, reason, ...allowedNamespaces }: ClusterChange & { readonly from: string },
+  { notReady, reason, remotes, conditions = [], ...allowedNamespaces }: ClusterChange & { readonly from: string },
 ): void {
   const ready = { type: 'Ready', status: notReady === undefined ? 'True' : 'False', reason, message: notReady ?? '' };
   const { metadata } = store.put(
@@ -157,9 +165,10 @@ function putCluster(
         region: node.config.cluster.region,
         network: { s3Port: portOf(node) },
         allowedNamespaces,
+        remotes,
         service: { accessLogBucket: 'audit/all/' },
       },
-      status: { members: [{ address: '127.0.0.1', state: 'Serving' }], conditions: [ready] },
+      status: { members: [{ address: '127.0.0.1', state: 'Serving' }], conditions: [ready, ...conditions] },
     },
   );
   const owner = { apiVersion: 'openlake.dev/v1alpha1', kind: 'OpenLakeCluster', name: 'lake', uid: metadata?.uid ?? '' };
