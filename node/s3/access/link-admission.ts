@@ -54,15 +54,15 @@ export async function linkIfAdmitted(
       namespace === undefined ? `The bucket ${rival.name} writes to ${targetOf(rival.link)}` : 'Another bucket writes to a prefix';
     throw new S3Error('InvalidBucketState', `${writer}, which overlaps ${targetOf(link)}. Only one link may write to a key.`);
   };
-  const write = (): Promise<void> =>
-    primitives.linkBucket(bucket, link, { isForced }).catch(async (error: unknown) => {
-      const isUnavailable = error instanceof EngineError && error.code === 'ServiceUnavailable';
-      if (!isUnavailable || (await primitives.clusterVersion()) >= LINKS_VERSION) throw error;
-      throw new S3Error(error.code, error.text, reasonElement('OlderNodes'));
-    });
-  if (!uploads(link)) return await checkLinks().then(write);
+  const write = (): Promise<void> => primitives.linkBucket(bucket, link, { isForced });
+  const explain = async (error: unknown): Promise<never> => {
+    const isUnavailable = error instanceof EngineError && error.code === 'ServiceUnavailable';
+    if (!isUnavailable || (await primitives.clusterVersion()) >= LINKS_VERSION) throw error;
+    throw new S3Error(error.code, error.text, reasonElement('OlderNodes'));
+  };
+  if (!uploads(link)) return await checkLinks().then(write).catch(explain);
   const target = { remote: link.remote, bucket: link.bucket, prefix: link.prefix };
-  await linkClaims.hold({ requestId, name: bucket, target }, { overlaps, checkLinks }, write);
+  await linkClaims.hold({ requestId, name: bucket, target }, { overlaps, checkLinks }, write).catch(explain);
 }
 
 /** Two remotes can name the same service, with different credentials. */
