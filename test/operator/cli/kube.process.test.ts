@@ -89,7 +89,7 @@ test('plan of a change names the fields and the pods that it restarts', async ()
     (await run('plan', '--file', resourceFile(change))).output;
   assert.match(
     await plan(),
-    /^cluster ns\/sample: nothing changes\ndata paths:\n {2}between nodes: TCP, because the pods request no RDMA device\n/,
+    /^cluster ns\/sample: nothing changes\nfor a drain deadline .*\ndata paths:\n {2}between nodes: TCP, because the pods request no RDMA device\n/,
   );
   const live = await plan(({ spec }) => Object.assign(spec, { service: { domains: ['s3.example.com'] } }));
   assert.match(live, /spec\.service\.domains: .* -> \["s3\.example\.com"\]\nno pod is restarted/);
