@@ -43,7 +43,7 @@ export const CLUSTER_SAMPLES: readonly object[] = [
       receiveWindow: '16Mi',
       rdmaLinks: 'Off',
     },
-    disruption: { guard: false },
+    disruption: { guard: false, acknowledgedPlatforms: ['GKE'] },
     pod: {
       resources,
       tolerations: [{ key: 'a', operator: 'Equal', value: 'b', effect: 'NoExecute', tolerationSeconds: 1 }],
