@@ -84,16 +84,30 @@ test('every message of the wire protocol appears in the diagram of its codec, wi
   }
 });
 
-test('every test that docs/concepts/consistency.md names exists', () => {
+test('every test that docs/internals/verification.md names for a guarantee exists', () => {
   const tests = sourceFiles(/^native\/.*\.rs$|\.test\.ts$/)
     .map(readSource)
     .join('\n');
-  const rows = readSource('docs/concepts/consistency.md').matchAll(/^\|.*\| (`[^|]+`) \|$/gm);
+  const rows = sectionOf('docs/internals/verification.md', 'Consistency guarantees').matchAll(/^\|.*\| (`[^|]+`) \|$/gm);
   const named = [...rows].flatMap(([, cell]) => (cell as string).split(/, (?=`)/).map((name) => name.replaceAll('`', '')));
   assert.ok(named.length > 30, 'no promises were found');
   const missing = named.filter((name) => !tests.includes(`fn ${name}(`) && !tests.includes(`test('${name}'`));
   assert.deepEqual(missing, []);
 });
+
+test('each guarantee of docs/concepts/consistency.md has a row of tests, and each row a guarantee', () => {
+  const unwrapped = sectionOf('docs/concepts/consistency.md', 'Guarantees').replaceAll('\n  ', ' ');
+  const promised = [...unwrapped.matchAll(/^- (.+)$/gm)].map(([, text]) => text);
+  const rows = sectionOf('docs/internals/verification.md', 'Consistency guarantees').matchAll(/^\| (.+) \| `[^|]+` \|$/gm);
+  const tested = [...rows].map(([, text]) => text);
+  assert.deepEqual(promised, tested);
+});
+
+/** The text below a heading of the second level, with its subsections. */
+function sectionOf(page: string, heading: string): string {
+  const sections = readSource(page).split(/^## /m);
+  return sections.find((section) => section.startsWith(`${heading}\n`)) ?? '';
+}
 
 test('every relative link in a document leads to a file', () => {
   const documents = sourceFiles(/\.md$/);
