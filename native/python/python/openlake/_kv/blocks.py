@@ -6,7 +6,8 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, NoReturn
 
@@ -76,6 +77,8 @@ class _ProcessState:
         # Held during an outage, by the thread that waits for its end.
         self.outage = threading.Lock()
         self.closed = threading.Event()
+        self.errors: Counter[str] = Counter()
+        self.errors_lock = threading.Lock()
 
 
 class BlockStore:
@@ -138,7 +141,7 @@ class BlockStore:
             keys: The names of the blocks below `url`.
         """
         urls = [self._prefix + key for key in _checked(keys)]
-        if not self._is_available():
+        if not self.is_available():
             return [False] * len(keys)
         try:
             found = self.client.exists(urls)
@@ -158,16 +161,17 @@ class BlockStore:
         """
         return self._parallel(self._state().readers, self._load, zip(_checked(keys), blocks, strict=True))
 
-    def store(self, keys: Sequence[str], blocks: Sequence[Sequence[Buffer]]) -> list[bool]:
+    def store(self, keys: Sequence[str], blocks: Sequence[Sequence[Buffer]], *, missing: Collection[str] = ()) -> list[bool]:
         """Uploads in parallel those blocks that the bucket lacks. Engines that share a prompt would otherwise each write it.
 
         Args:
             keys: The names of the blocks below `url`.
             blocks: For each key, the buffers to store.
+            missing: Keys that a lookup in another process has just missed, which are uploaded without a second one.
         """
         pairs = list(zip(_checked(keys), blocks, strict=True))
         # The bucket counts each lookup, so repeating the engine's would double the misses in its hit ratio.
-        unknown = [key for key in keys if key not in self._missed]
+        unknown = [key for key in keys if key not in self._missed and key not in missing]
         found = {key for key, is_hit in zip(unknown, self.exists(unknown), strict=True) if is_hit}
         stored = iter(self._parallel(self._state().writers, self._store, (pair for pair in pairs if pair[0] not in found)))
         return [key in found or next(stored) for key in keys]
@@ -187,6 +191,16 @@ class BlockStore:
             prefix: Relative to `url`.
         """
         return [info.url[len(self._prefix) :] for info in self.client.list(self._prefix + prefix)]
+
+    def is_available(self) -> bool:
+        """False while the bucket is unreachable, and after `close`. All blocks then miss at once."""
+        return not (self._is_closed or self._state().outage.locked())
+
+    def errors(self) -> dict[str, int]:
+        """The failed requests of this process by error code, other than those for a missing block."""
+        state = self._state()
+        with state.errors_lock:
+            return dict(state.errors)
 
     def _load(self, key: str, block: Sequence[Buffer]) -> bool:
         ranges, size = [], 0
@@ -220,7 +234,7 @@ class BlockStore:
     def _parallel(self, pool: ThreadPoolExecutor, operation: Callable[..., bool], calls: Iterable[tuple[object, ...]]) -> list[bool]:
         def attempt(arguments: tuple[object, ...]) -> bool:
             try:
-                return self._is_available() and operation(*arguments)
+                return self.is_available() and operation(*arguments)
             except Exception as error:
                 self._report(error)
                 return False
@@ -234,14 +248,14 @@ class BlockStore:
                 futures.append(None)
         return [future is not None and future.result() for future in futures]
 
-    def _is_available(self) -> bool:
-        return not (self._is_closed or self._state().outage.locked())
-
     def _report(self, error: Exception) -> None:
         if (code := getattr(error, "code", None)) == "NoSuchKey":
             return
+        state = self._state()
+        with state.errors_lock:
+            state.errors[code or type(error).__name__] += 1
         if code in _OUTAGE_CODES:
-            if self._state().outage.acquire(blocking=False):
+            if state.outage.acquire(blocking=False):
                 _log.warning("%s is unreachable, so all blocks miss until it responds: %s", self._prefix, error)
                 threading.Thread(target=self._wait_for_recovery, name="openlake-probe", daemon=True).start()
             return

@@ -1,0 +1,56 @@
+"""What the scheduler and the workers tell each other. A chunk is a fixed number of consecutive blocks, and one object for each rank."""
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from vllm.distributed.kv_transfer.kv_connector.v1.base import KVConnectorHandshakeMetadata, KVConnectorMetadata, KVConnectorWorkerMetadata
+
+
+class Load(NamedTuple):
+    """Consecutive blocks of a request. They begin `skipped_blocks` into the first chunk."""
+
+    request_id: str
+    keys: list[str]
+    skipped_blocks: int
+    block_ids: list[int]
+    # False if the request lacks earlier blocks, which a sliding window would need in order to continue from the middle.
+    is_useful_in_part: bool
+
+
+class Save(NamedTuple):
+    """One chunk."""
+
+    key: str
+    block_ids: list[int]
+    # Otherwise the worker asks the bucket first.
+    is_missing: bool
+
+
+@dataclass
+class Rank(KVConnectorHandshakeMetadata):
+    """From each worker at the start. Only a worker knows the attention backend and the layout that the engine chose."""
+
+    prefix: str
+    chunk_blocks: int
+
+    def object_name(self, key: str) -> str:
+        return f"{self.prefix}/{key}"
+
+
+@dataclass
+class Step(KVConnectorMetadata):
+    """To all workers. Cancellations come first, because a new request may have the ID of one that has ended."""
+
+    cancelled_ids: list[str] = field(default_factory=list)
+    loads: list[Load] = field(default_factory=list)
+    saves: list[Save] = field(default_factory=list)
+
+
+@dataclass
+class EndedSaves(KVConnectorWorkerMetadata):
+    """From the workers: how many chunks they have stored or given up."""
+
+    count: int
+
+    def aggregate(self, other: "EndedSaves") -> "EndedSaves":
+        return EndedSaves(self.count + other.count)

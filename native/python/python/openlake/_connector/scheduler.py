@@ -1,0 +1,184 @@
+"""The connector in vLLM's scheduler: looks up each prompt in the background, and tells the workers what to load and save."""
+
+import logging
+import time
+import uuid
+from collections.abc import Collection, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any
+
+from .._kv.blocks import BlockStore
+from .._kv.lora import LoraAdapters
+from . import plan, refusals
+from .messages import Rank, Save, Step
+from .metrics import Recorder
+from .options import Options
+
+_log = logging.getLogger("openlake")
+
+_LOOKUP_THREADS = 8
+# 16 M tokens with the default chunks, which is more than the waiting requests of an engine have.
+_MAX_REMEMBERED_SAVES = 65536
+
+
+@dataclass
+class _Lookup:
+    keys: list[str]
+    reply: "Future[list[bool]]"
+    started_at: float
+    present: list[plan.Presence] | None = None
+    # The chunks before this one are saved, or need not be.
+    next_chunk: int = 0
+    # Once the request has run, a preemption needs a new lookup.
+    is_used: bool = False
+
+
+@dataclass
+class _Tracked:
+    request: Any
+    adapter: str
+    lookup: _Lookup | None = None
+    local_tokens: int = 0
+    # Where its load ends, from the start of the load until the request runs.
+    promised_tokens: int = 0
+
+
+class SchedulerSide:
+    """No method waits for the network."""
+
+    def __init__(self, config: Any, options: Options, store: BlockStore, recorder: Recorder) -> None:
+        self._config, self._options, self._store, self._recorder = config, options, store, recorder
+        self._may_load, self._may_save = config.kv_transfer_config.is_kv_consumer, config.kv_transfer_config.is_kv_producer
+        self._adapters = LoraAdapters(config)
+        self._lookups = ThreadPoolExecutor(_LOOKUP_THREADS, "openlake-lookup")
+        self._requests: dict[str, _Tracked] = {}
+        self._step = Step()
+        self._saved_at: dict[str, float] = {}
+        self._generation = ""
+        self.pending_saves = 0
+        self._identifies_media = refusals.identifies_media(config)
+        if not self._identifies_media:
+            _log.warning("requests with images, audio or video share no KV cache: enable prefix caching or the multimodal processor cache")
+
+    def bind(self, manager: Any) -> None:
+        refusals.check_cache(self._config, manager)
+        self._manager = manager
+
+    def set_ranks(self, ranks: Collection[Rank]) -> None:
+        refusals.check_ranks(self._config, ranks)
+        self._ranks, pool = list(ranks), self._manager.block_pool
+        self._geometry = plan.Geometry(pool.hash_block_size, self._ranks[0].chunk_blocks, pool.null_block.block_id)
+
+    def add(self, request: Any) -> None:
+        if request.mm_features and not self._identifies_media:
+            return
+        adapter = "" if request.lora_request is None else self._adapters.digest(request.lora_request)
+        tracked = self._requests[request.request_id] = _Tracked(request, adapter)
+        # Now, so that the reply is usually there when the request has its turn.
+        tracked.lookup = self._start_lookup(tracked)
+
+    def match(self, request: Any, local_tokens: int) -> int | None:
+        """The tokens to load, or None while the lookup is in flight."""
+        tracked = self._requests.get(request.request_id)
+        # With a promise, its load has just failed. Another attempt could fail in the same way, forever.
+        if tracked is None or tracked.promised_tokens:
+            return 0
+        if tracked.lookup is None or tracked.lookup.is_used:
+            tracked.lookup = self._start_lookup(tracked)
+        if not plan.loadable_tokens(self._geometry, [True] * len(tracked.lookup.keys), local_tokens, request.num_tokens):
+            return 0
+        if (present := self._poll(tracked.lookup)) is None:
+            return None
+        tracked.local_tokens = local_tokens
+        return plan.loadable_tokens(self._geometry, present, local_tokens, request.num_tokens) if self._may_load else 0
+
+    def allocated(self, request: Any, table: list[int], external_tokens: int) -> None:
+        """vLLM calls this before a load, and again with no external tokens when the request begins to run."""
+        if (tracked := self._requests.get(request.request_id)) is None:
+            return
+        promised_tokens, tracked.promised_tokens = tracked.promised_tokens, 0
+        if (lookup := tracked.lookup) is None:
+            return
+        if external_tokens:
+            tokens = range(tracked.local_tokens, tracked.local_tokens + external_tokens)
+            self._step.loads.append(plan.plan_load(self._geometry, request.request_id, lookup.keys, table, tokens))
+            tracked.promised_tokens = tokens.stop
+            return
+        lookup.is_used = True
+        if lookup.present is not None and request.num_computed_tokens < promised_tokens:
+            # The load has failed, so these may be evicted or unreadable.
+            first = request.num_computed_tokens // self._geometry.chunk_tokens
+            lookup.present[first:] = [None if each else each for each in lookup.present[first:]]
+
+    def finish_step(self, scheduled_tokens: Mapping[str, int]) -> Step:
+        for request_id, count in scheduled_tokens.items() if self._may_save else ():
+            if (tracked := self._requests.get(request_id)) is not None and tracked.lookup is not None:
+                self._step.saves += self._saves(request_id, tracked.lookup, tracked.request.num_computed_tokens + count)
+        step, self._step = self._step, Step()
+        if step.saves:
+            self.pending_saves += len(step.saves) * len(self._ranks)
+        return step
+
+    def remove(self, request_id: str) -> None:
+        if (tracked := self._requests.pop(request_id, None)) is None:
+            return
+        if tracked.lookup is not None:
+            tracked.lookup.reply.cancel()
+        if tracked.promised_tokens:
+            self._step.cancelled_ids.append(request_id)
+
+    def reset(self) -> None:
+        """vLLM resets its caches when the weights may change, and does not say to what. Other replicas still need the bucket's chunks."""
+        _log.warning("the KV cache was reset, so this engine shares no chunks with others until it restarts")
+        self._generation = uuid.uuid4().hex
+        for tracked in self._requests.values():
+            tracked.lookup = None
+
+    def close(self) -> None:
+        self._lookups.shutdown(cancel_futures=True)
+
+    def _start_lookup(self, tracked: _Tracked) -> _Lookup:
+        request = tracked.request
+        keys = plan.chunk_keys(self._geometry, f"{self._generation}/{tracked.adapter}", request.block_hashes, request.num_prompt_tokens)
+        if not keys:
+            return _Lookup(keys, Future(), time.monotonic(), present=[])
+        return _Lookup(keys, self._lookups.submit(self._exist_for_all_ranks, keys), time.monotonic())
+
+    def _exist_for_all_ranks(self, keys: list[str]) -> list[bool]:
+        """Runs in another thread. Empty if the bucket is unreachable."""
+        flags, count = self._store.exists([rank.object_name(key) for key in keys for rank in self._ranks]), len(self._ranks)
+        return [all(flags[start : start + count]) for start in range(0, len(flags), count)] if self._store.is_available() else []
+
+    def _poll(self, lookup: _Lookup) -> list[plan.Presence] | None:
+        if lookup.present is not None:
+            return lookup.present
+        is_done = lookup.reply.done()
+        if is_done and (flags := lookup.reply.result()):
+            lookup.present = list(flags)
+            self._recorder.add(flags.count(True), "chunks", "lookup", "hit")
+            self._recorder.add(flags.count(False), "chunks", "lookup", "miss")
+        elif is_done or time.monotonic() - lookup.started_at >= self._options.lookup_timeout_seconds:
+            lookup.reply.cancel()
+            lookup.present = [None] * len(lookup.keys)
+            self._recorder.add(len(lookup.keys), "chunks", "lookup", "failed" if is_done else "timeout")
+        return lookup.present
+
+    def _saves(self, request_id: str, lookup: _Lookup, computed_tokens: int) -> list[Save]:
+        """The chunks that are complete after this step and that the bucket lacks, including those from the engine's own cache."""
+        end = min(computed_tokens // self._geometry.chunk_tokens, len(lookup.keys))
+        if end <= lookup.next_chunk or (present := self._poll(lookup)) is None:
+            return []
+        # Requests that arrive together with the same prefix all miss it, and one save is enough.
+        chunks = [index for index in range(lookup.next_chunk, end) if not present[index] and not self._is_saved_since(lookup, index)]
+        lookup.next_chunk = end
+        if not chunks:
+            return []
+        saves = plan.plan_saves(self._geometry, lookup.keys, present, self._manager.get_block_ids(request_id)[0], chunks)
+        if len(self._saved_at) >= _MAX_REMEMBERED_SAVES:
+            self._saved_at.clear()
+        self._saved_at.update(dict.fromkeys((save.key for save in saves), time.monotonic()))
+        return saves
+
+    def _is_saved_since(self, lookup: _Lookup, chunk: int) -> bool:
+        return (saved_at := self._saved_at.get(lookup.keys[chunk])) is not None and saved_at >= lookup.started_at

@@ -1,0 +1,209 @@
+"""The connector in each of vLLM's workers: moves the chunks of its rank between the bucket and the paged cache, through staging buffers."""
+
+import logging
+import time
+from collections import deque
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+import torch
+
+from .._kv.blocks import BlockStore, leading_hits
+from .._kv.fingerprint import fields_of, fingerprint
+from .._kv.vllm_settings import describe_worker
+from . import plan
+from .messages import Load, Rank, Save, Step
+from .metrics import Recorder
+from .options import Options
+from .paged_cache import PagedCache, describe_layout
+
+_log = logging.getLogger("openlake")
+
+# Of the keys and the objects. Engines with different formats share nothing.
+_FORMAT = 1
+# A GPU needs this much free memory during a copy, or that of one chunk. It is far less than the activations of a step.
+_MAX_BATCH_BYTES = 128 << 20
+# In each direction. They only wait for the threads of BlockStore.
+_PARALLEL_BATCHES = 16
+
+
+class _Transfer(NamedTuple):
+    keys: list[str]
+    flags: "Future[list[bool]]"
+
+
+@dataclass
+class _Loading:
+    load: Load
+    deadline: float
+    waiting: deque[plan.Batch]
+    started: deque[tuple[plan.Batch, torch.Tensor, _Transfer]] = field(default_factory=deque)
+    loaded_blocks: int = 0
+    loaded_chunks: int = 0
+
+
+@dataclass
+class EndedLoads:
+    request_ids: set[str] = field(default_factory=set)
+    # Those that must start over. The others continue from their first invalid block, if they have one.
+    failed_ids: set[str] = field(default_factory=set)
+    invalid_block_ids: set[int] = field(default_factory=set)
+
+
+def _describe_backend(layer: Any) -> dict[str, object]:
+    """On a CPU, `isa` selects how one backend packs the same shape."""
+    kinds = [layer.get_attn_backend(), type(getattr(layer, "impl", None))]
+    return {"kinds": [f"{kind.__module__}.{kind.__qualname__}" for kind in kinds], **fields_of(layer, ("isa", "kv_cache_dtype"))}
+
+
+class WorkerSide:
+    """Only the engine's thread calls it. Other threads get staging buffers, and never learn a block ID."""
+
+    def __init__(self, config: Any, options: Options, store: BlockStore, recorder: Recorder) -> None:
+        self._config, self._options, self._store, self._recorder = config, options, store, recorder
+        self._chunk_blocks = -(-options.chunk_tokens // config.cache_config.block_size)
+        self._downloads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-load")
+        self._uploads = ThreadPoolExecutor(_PARALLEL_BATCHES, "openlake-save")
+        self._loading: dict[str, _Loading] = {}
+        # Downloads of loads that have ended. Their buffers count until the network has let go of them.
+        self._abandoned: list[_Transfer] = []
+        self._saving: list[_Transfer] = []
+        self._ended_loads = EndedLoads()
+        self._ended_saves = 0
+
+    def register(self, layers: Mapping[str, torch.Tensor], block_count: int) -> None:
+        self._cache = PagedCache(layers, block_count)
+        self._layouts = {name: describe_layout(layer, block_count) for name, layer in layers.items()}
+        self._chunk_bytes = self._chunk_blocks * self._cache.block_bytes
+        limits = {name: getattr(self._options, name) for name in ("max_pending_load_bytes", "max_pending_save_bytes")}
+        for name, limit in limits.items():
+            if limit < self._chunk_bytes:
+                raise ValueError(f"{name} is {limit}, expected at least the {self._chunk_bytes} bytes of a chunk")
+        self._max_load_chunks, self._max_save_chunks = (limit // self._chunk_bytes for limit in limits.values())
+        self._batch_chunks = max(min(_MAX_BATCH_BYTES // self._chunk_bytes, self._max_load_chunks), 1)
+
+    def identify(self) -> Rank:
+        """vLLM asks after the warm-up, when every backend has made its choices."""
+        modules = self._config.compilation_config.static_forward_context
+        backends = {name: _describe_backend(modules[name]) for name in self._layouts if name in modules}
+        rank = self._config.parallel_config.rank
+        prefix = fingerprint([_FORMAT, describe_worker(self._config), rank, self._chunk_blocks, self._layouts, backends])
+        self._rank = Rank(prefix, self._chunk_blocks)
+        return self._rank
+
+    def start_loads(self, step: Step) -> None:
+        for request_id in step.cancelled_ids:
+            if request_id in self._loading:
+                self._end_load(self._loading[request_id], "cancelled")
+        for load in step.loads:
+            batches = deque(plan.split_load(load, self._chunk_blocks, self._batch_chunks))
+            self._loading[load.request_id] = _Loading(load, time.monotonic() + self._options.load_timeout_seconds, batches)
+
+    def advance_loads(self) -> EndedLoads:
+        """Each load ends exactly once, and nothing writes to its blocks afterwards."""
+        for loading in list(self._loading.values()):
+            if (result := self._receive(loading)) is not None:
+                self._end_load(loading, result)
+        self._abandoned = [transfer for transfer in self._abandoned if not transfer.flags.done()]
+        self._start_downloads()
+        ended, self._ended_loads = self._ended_loads, EndedLoads()
+        return ended
+
+    def start_saves(self, step: Step) -> None:
+        """After the step's forward pass. What exceeds the limit is dropped, and a later request with that prefix saves it."""
+        self._collect_saves()
+        if not step.saves:
+            return
+        pending = {key for transfer in self._saving for key in transfer.keys}
+        wanted = [save for save in step.saves if save.key not in pending]
+        room = self._max_save_chunks - sum(len(transfer.keys) for transfer in self._saving) if self._store.is_available() else 0
+        admitted, started = wanted[:room], 0
+        try:
+            for first in range(0, len(admitted), self._batch_chunks):
+                started += self._start_upload(admitted[first : first + self._batch_chunks])
+        except torch.OutOfMemoryError as error:
+            _log.warning("no memory to save a part of the KV cache: %s", error)
+        self._recorder.add(len(wanted) - started, "chunks", "save", "dropped")
+        self._ended_saves += len(step.saves) - started
+
+    def take_ended_saves(self) -> int:
+        count, self._ended_saves = self._ended_saves, 0
+        return count
+
+    def close(self) -> None:
+        self._downloads.shutdown(cancel_futures=True)
+        self._uploads.shutdown()
+
+    def _receive(self, loading: _Loading) -> str | None:
+        """Writes the batches that have arrived, in order. Returns the result of the load, or None if it continues."""
+        while loading.started and loading.started[0][2].flags.done():
+            batch, staging, transfer = loading.started.popleft()
+            flags = transfer.flags.result()
+            if block_ids := plan.received_blocks(batch, self._chunk_blocks, flags):
+                try:
+                    self._cache.scatter(staging[batch.skipped_blocks : batch.skipped_blocks + len(block_ids)], block_ids)
+                except torch.OutOfMemoryError as error:
+                    _log.warning("no memory to load a part of the KV cache: %s", error)
+                    return "failed"
+            loading.loaded_blocks += len(block_ids)
+            loading.loaded_chunks += leading_hits(flags)
+            if not all(flags):
+                return "failed"
+        if not (loading.started or loading.waiting):
+            return "ok"
+        return "timeout" if time.monotonic() >= loading.deadline else None
+
+    def _end_load(self, loading: _Loading, result: str) -> None:
+        load, ended = loading.load, self._ended_loads
+        del self._loading[load.request_id]
+        self._abandoned += [transfer for _, _, transfer in loading.started if not transfer.flags.cancel()]
+        ended.request_ids.add(load.request_id)
+        if load.is_useful_in_part:
+            ended.invalid_block_ids.update(load.block_ids[loading.loaded_blocks :])
+        elif result != "ok":
+            ended.failed_ids.add(load.request_id)
+        self._record("load", loading.loaded_chunks, len(load.keys), result)
+
+    def _start_downloads(self) -> None:
+        started = [transfer for loading in self._loading.values() for _, _, transfer in loading.started]
+        room = self._max_load_chunks - sum(len(transfer.keys) for transfer in (*started, *self._abandoned))
+        for loading in self._loading.values():
+            while loading.waiting:
+                if (room := room - len(loading.waiting[0].keys)) < 0:
+                    return
+                batch = loading.waiting.popleft()
+                staging = self._cache.new_staging(len(batch.keys) * self._chunk_blocks)
+                flags = self._downloads.submit(self._store.load, self._names(batch.keys), self._chunks(staging))
+                loading.started.append((batch, staging, _Transfer(batch.keys, flags)))
+
+    def _start_upload(self, saves: list[Save]) -> int:
+        keys, missing = [save.key for save in saves], self._names([save.key for save in saves if save.is_missing])
+        staging, wait_for_copy = self._cache.gather([block_id for save in saves for block_id in save.block_ids])
+        flags = self._uploads.submit(self._upload, self._names(keys), self._chunks(staging), missing, wait_for_copy)
+        self._saving.append(_Transfer(keys, flags))
+        return len(keys)
+
+    def _upload(self, names: list[str], chunks: list[list[Any]], missing: list[str], wait_for_copy: Callable[[], None]) -> list[bool]:
+        """Runs in another thread."""
+        wait_for_copy()
+        return self._store.store(names, chunks, missing=missing)
+
+    def _collect_saves(self) -> None:
+        for transfer in [transfer for transfer in self._saving if transfer.flags.done()]:
+            self._saving.remove(transfer)
+            self._ended_saves += len(transfer.keys)
+            self._record("save", sum(transfer.flags.result()), len(transfer.keys), "failed")
+
+    def _record(self, operation: str, moved_chunks: int, all_chunks: int, result_of_rest: str) -> None:
+        self._recorder.add(moved_chunks, "chunks", operation, "ok")
+        self._recorder.add(moved_chunks * self._chunk_bytes, "bytes", operation)
+        self._recorder.add(all_chunks - moved_chunks, "chunks", operation, result_of_rest)
+
+    def _names(self, keys: list[str]) -> list[str]:
+        return [self._rank.object_name(key) for key in keys]
+
+    def _chunks(self, staging: torch.Tensor) -> list[list[Any]]:
+        """Each keeps the staging buffer alive."""
+        return [[chunk] for chunk in staging.view(-1, self._chunk_bytes).numpy()]
