@@ -1,5 +1,5 @@
 /** Reads and writes of single objects: server-side apply, merge patches, create, get, delete and evict. */
-import type { KubernetesObject } from '@kubernetes/client-node';
+import type { KubernetesListObject, KubernetesObject } from '@kubernetes/client-node';
 import { isObject } from '../../node/text/json.ts';
 import type { KubeClient } from './client.ts';
 import { type Resource, resourceOf, resourcePath, resources } from './resources.ts';
@@ -57,6 +57,15 @@ export async function createObject(client: KubeClient, object: KubernetesObject,
 /** Reads one object; 404 if there is none. */
 export async function getObject(client: KubeClient, resource: Resource, place: ObjectName): Promise<KubernetesObject> {
   return (await client.request({ method: 'GET', path: resourcePath(resource, place) })) as KubernetesObject;
+}
+
+/** Reads the objects of a namespace in one request. */
+export async function listObjects(
+  client: KubeClient,
+  resource: Resource,
+  place: Pick<ObjectName, 'namespace'>,
+): Promise<KubernetesObject[]> {
+  return ((await client.request({ method: 'GET', path: resourcePath(resource, place) })) as KubernetesListObject<KubernetesObject>).items;
 }
 
 /** Deletes the object with this UID. Fails with 409 if it was recreated under the same name. */

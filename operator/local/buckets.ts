@@ -8,7 +8,8 @@ import { messageOf } from '../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { AdminTls } from '../observe/pinned-connection.ts';
-import { bucketKind, bucketNameOf } from '../tenants/bucket/bucket.ts';
+import { beginBucket } from '../tenants/bucket/bucket.ts';
+import { bucketNameOf } from '../tenants/members.ts';
 import { createStorageClient } from '../tenants/storage-client.ts';
 import { BUCKET_NAMESPACE, type LocalBucket } from './resource/other-documents.ts';
 
@@ -23,25 +24,25 @@ export async function makeBuckets(
     readonly secrets: ClusterSecrets;
     readonly nodes: readonly string[];
     readonly port: number;
-    readonly endpoint: string;
     readonly tls: AdminTls | undefined;
     readonly stop: AbortSignal;
     readonly print: (line: string) => void;
   },
 ): Promise<void> {
-  const { cluster, secrets, nodes, port, endpoint, tls, stop, print } = place;
+  const { cluster, secrets, nodes, port, tls, stop, print } = place;
   const { region } = cluster.spec;
   const [keys] = secrets.credentials;
   if (keys === undefined) return;
   const storage = createStorageClient({ nodes, port, signer: { ...keys, region }, tls, nowMs: Date.now });
-  const kind = bucketKind({ findRival: () => undefined, nowMs: Date.now });
+  const shared = { storage, isHome: true, tokens: new Map<string, string>(), record: () => undefined };
   const apply = async ({ metadata, spec }: LocalBucket): Promise<{ readonly message: string; readonly isFinal: boolean }> => {
+    const name = bucketNameOf({ name: metadata.name, spec });
     // Nodes deliver the access log into no bucket of another namespace than the cluster's.
-    const isLogTarget = bucketNameOf({ name: metadata.name, spec }) === cluster.spec.service.accessLogBucket?.split('/')[0];
+    const isLogTarget = name === cluster.spec.service.accessLogBucket?.split('/')[0];
     const namespace = isLogTarget ? cluster.metadata.namespace : BUCKET_NAMESPACE;
-    const bucket = { namespace, name: metadata.name, uid: '', resourceVersion: '', finalizers: [], spec, status: {} };
+    const bucket = { namespace, name: metadata.name, uid: '', spec, status: {} };
     try {
-      const { ready } = await kind.apply(bucket, { storage, isHome: true, endpoint, region, caBundle: undefined });
+      const { ready } = await (await beginBucket({ ...shared, bucket, name, nowMs: Date.now() })).finish();
       const isFinal = ready.reason !== 'RemoteUnavailable';
       const prefix = ready.status === true ? '' : `bucket ${metadata.name}: `;
       return { message: `${prefix}${ready.message}${isFinal ? '' : '\nthe link is retried in the background'}`, isFinal };

@@ -1,134 +1,100 @@
-/** The buckets and users of a cluster, and the access that they ask for. Pure. */
+/** The buckets and users of a cluster as a pass sees them, and its outcome for each. Pure. */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { check, describeProblem } from '../../node/config/check.ts';
 import { BucketSchema, type BucketSpec, type BucketStatus } from '../api/bucket.ts';
 import { GROUP } from '../api/cluster.ts';
+import type { ConditionType, Reason } from '../api/reasons.ts';
+import type { Condition } from '../api/status.ts';
 import { UserSchema, type UserSpec, type UserStatus } from '../api/user.ts';
 import { type Resource, resources } from '../kube/resources.ts';
-import type { Wanted, WantedBucket, WantedUser } from './access/state.ts';
-import { bucketNameOf } from './bucket/bucket.ts';
-import type { NamespaceState } from './namespaces.ts';
-import { policyText } from './policy-text.ts';
-import type { Reported, TenantStatus } from './report-outcome.ts';
-import type { Tenant } from './tenant.ts';
+import type { Finding } from '../plan/conditions.ts';
 import { userNameOf } from './user/user-name.ts';
 
-type Spec = Pick<UserSpec, 'clusterRef'>;
+type Common = {
+  readonly resource: Resource;
+  /** The resource without spec and status. */
+  readonly about: KubernetesObject;
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  readonly generation: number;
+  /** Unique among buckets and users. */
+  readonly key: string;
+  /** Of its cluster, as `namespace/name`. */
+  readonly clusterKey: string;
+  /** Of its bucket or IAM user. */
+  readonly storedName: string;
+  readonly finalizer: string;
+  readonly hasFinalizer: boolean;
+  readonly isDeleted: boolean;
+  /** What is wrong with the spec; empty if nothing is. */
+  readonly problems: string;
+};
+export type Bucket = Common & { readonly kind: 'bucket'; readonly spec: BucketSpec; readonly status: BucketStatus };
+export type User = Common & { readonly kind: 'user'; readonly spec: UserSpec; readonly status: UserStatus };
+export type Member = Bucket | User;
 
-export type Member<Of = Spec, Status = TenantStatus> = Tenant<Of, Status> &
-  Reported<Status> & {
-    readonly resource: Resource;
-    /** Unique among buckets and users. */
-    readonly key: string;
-    /** Of its cluster, as `namespace/name`. */
-    readonly clusterKey: string;
-    readonly finalizer: string;
-    readonly isDeleted: boolean;
-    readonly createdMs: number;
-    /** What is wrong with the spec; empty if nothing is. */
-    readonly problems: string;
-  };
-export type Bucket = Member<BucketSpec, BucketStatus>;
-export type User = Member<UserSpec, UserStatus>;
-export type Members = { readonly buckets: readonly Bucket[]; readonly users: readonly User[] };
-
-export const readBucket = reader<BucketSpec, BucketStatus>(resources.buckets, BucketSchema, `${GROUP}/bucket`);
-export const readUser = reader<UserSpec, UserStatus>(resources.users, UserSchema, `${GROUP}/user`);
+export type Outcome<Status = BucketStatus | UserStatus> = {
+  /** The condition Ready: whether the spec is applied. */
+  readonly ready: Finding;
+  /** Whether an administrator must intervene. */
+  readonly isStalled?: boolean | undefined;
+  /** The reason of Stalled, if it is not that of Ready. */
+  readonly stalledFor?: Reason | undefined;
+  /** Without one, the previous fields stay. */
+  readonly status?: { readonly [Field in keyof Status]?: Status[Field] | undefined };
+  /** Sooner than the next regular pass. */
+  readonly requeueAfterMs?: number | undefined;
+};
 
 /** Every pass reads all resources of its cluster, so each version is validated only once. */
-function reader<Of extends Spec, Status>(
-  resource: Resource,
-  schema: object,
-  finalizer: string,
-): (raw: KubernetesObject) => Member<Of, Status> {
-  const known = new WeakMap<object, Member<Of, Status>>();
-  const { apiVersion, kind } = resource;
-  return (raw) => {
-    const found = known.get(raw);
-    if (found !== undefined) return found;
-    const { spec, status = {} as Status } = raw as { readonly spec: Of; readonly status?: Status };
-    const { namespace = '', name = '', uid = '', resourceVersion = '', finalizers = [], generation = 0, ...times } = raw.metadata ?? {};
-    const { value, problems } = check(schema, { apiVersion, kind, metadata: { name }, spec });
-    const member = {
+const known = new WeakMap<KubernetesObject, Member>();
+
+export function readMember(kind: Member['kind'], raw: KubernetesObject): Member {
+  return known.getOrInsertComputed(raw, () => {
+    const { metadata = {}, spec: written, status = {} } = raw as KubernetesObject & Pick<Member, 'spec' | 'status'>;
+    const { namespace = '', name = '', uid = '', generation = 0, finalizers = [] } = metadata;
+    const [resource, finalizer] = [resources[`${kind}s`], `${GROUP}/${kind}`];
+    const about = { apiVersion: resource.apiVersion, kind: resource.kind, metadata };
+    const { value, problems } = check(kind === 'bucket' ? BucketSchema : UserSchema, { ...about, metadata: { name }, spec: written });
+    const { spec } = value as Bucket;
+    const common: Common = {
+      resource,
+      about,
       namespace,
       name,
       uid,
-      resourceVersion,
-      finalizers,
       generation,
-      status,
-      resource,
+      key: keyOf(kind, { namespace, name }),
+      clusterKey: `${written.clusterRef.namespace ?? namespace}/${written.clusterRef.name}`,
+      storedName: kind === 'bucket' ? bucketNameOf({ name, spec }) : userNameOf({ namespace, name }),
       finalizer,
-      spec: (value as { readonly spec: Of }).spec,
-      about: { apiVersion, kind, metadata: { namespace, name, uid } },
-      key: `${resource.plural}/${namespace}/${name}`,
-      clusterKey: `${spec.clusterRef.namespace ?? namespace}/${spec.clusterRef.name}`,
-      isDeleted: times.deletionTimestamp !== undefined,
-      createdMs: new Date(times.creationTimestamp ?? 0).getTime(),
+      hasFinalizer: finalizers.includes(finalizer),
+      isDeleted: metadata.deletionTimestamp !== undefined,
       problems: problems.map(describeProblem).join('; '),
     };
-    known.set(raw, member);
-    return member;
-  };
+    return { ...common, kind, spec, status } as Member;
+  });
 }
 
-export const reasonOf = ({ status }: Member): string | undefined => status.conditions?.find(({ type }) => type === 'Ready')?.reason;
-export const claimOf = (bucket: Tenant<BucketSpec, unknown>): string => `${bucket.namespace}/${bucketNameOf(bucket)}`;
-
-/** By claim, the resource that manages the bucket: the oldest. Deleted ones come last, to leave it to one that still declares it. */
-export function managersOf(buckets: readonly Bucket[]): ReadonlyMap<string, Bucket> {
-  const ranked = buckets.toSorted(
-    (a, b) => Number(a.isDeleted) - Number(b.isDeleted) || a.createdMs - b.createdMs || a.uid.localeCompare(b.uid),
-  );
-  return new Map(ranked.toReversed().map((bucket) => [claimOf(bucket), bucket]));
+export function keyOf(kind: Member['kind'], { namespace, name }: Pick<Member, 'namespace' | 'name'>): string {
+  return `${resources[`${kind}s`].plural}/${namespace}/${name}`;
 }
 
-type Circumstances = {
-  readonly home: string;
-  readonly deniesComplianceLock: boolean;
-  readonly namespaces: ReadonlyMap<string, NamespaceState>;
-  /** Whether the bucket's resource has failed to claim it, or the user's lacks its finalizer. Nothing is then granted or created. */
-  readonly isUnclaimed: (member: Member) => boolean;
-  readonly nowMs: number;
-};
+export function bucketNameOf({ name, spec }: Pick<Bucket, 'name' | 'spec'>): string {
+  return spec.bucketName ?? name;
+}
 
-export function wantedAccess({ buckets, users }: Members, from: Circumstances): Wanted {
-  const { home, namespaces, isUnclaimed } = from;
-  const lacks = ({ namespace }: Member): boolean => namespaces.get(namespace)?.lack !== undefined;
-  // One that is being deleted counts, as it may wait for users to empty the bucket.
-  const names = new Map(buckets.map((bucket) => [`${bucket.namespace}/${bucket.name}`, bucketNameOf(bucket)]));
-  const wantedBucket = (bucket: Bucket): WantedBucket => {
-    const { namespace, spec, status, isDeleted, problems } = bucket;
-    const isLeft = isDeleted || (spec.policy === undefined && spec.omittedSettings !== 'Remove');
-    return {
-      name: bucketNameOf(bucket),
-      namespace,
-      policy: isLeft ? undefined : policyText(spec.policy),
-      isOmitted: isDeleted || spec.policy === undefined,
-      isPaused: lacks(bucket) || (!isLeft && (problems !== '' || isUnclaimed(bucket))),
-      deniesComplianceLock: from.deniesComplianceLock && namespace !== home,
-      applied: Object.keys(status.settings ?? {}),
-    };
-  };
-  const standingOf = (user: User): WantedUser['standing'] => {
-    if (user.isDeleted) return 'deleted';
-    if (namespaces.get(user.namespace)?.isClosed === true) return 'closed';
-    if (user.problems !== '') return 'unknown';
-    return lacks(user) || isUnclaimed(user) ? 'paused' : 'active';
-  };
-  const wantedUser = (user: User): WantedUser => {
-    const { namespace, spec, status, problems } = user;
-    const { buckets: entries = [], policies = [] } = problems === '' ? spec : {};
-    return {
-      name: userNameOf(user),
-      namespace,
-      standing: standingOf(user),
-      buckets: entries.flatMap(({ name, access }) =>
-        [names.get(`${namespace}/${name}`) ?? []].flat().map((own) => ({ name: own, access })),
-      ),
-      policies: policies.map(policyText),
-      expiredKey: Date.parse(status.oldKey?.until ?? '') <= from.nowMs ? status.oldKey?.accessKeyId : undefined,
-    };
-  };
-  return { home, buckets: [...managersOf(buckets).values()].map(wantedBucket), users: users.map(wantedUser) };
+export function conditionOf(status: Pick<UserStatus, 'conditions'> | undefined, type: ConditionType): Condition | undefined {
+  return status?.conditions?.find((one) => one.type === type);
+}
+
+/** By the key of a resource, the one that manages its bucket: the oldest. Deleted ones come last, to leave it to one that still declares it. */
+export function managersOf(members: readonly Member[]): ReadonlyMap<string, Bucket> {
+  const createdMs = ({ about }: Bucket): number => new Date(about.metadata?.creationTimestamp ?? 0).getTime();
+  const ranked = members
+    .filter((member) => member.kind === 'bucket')
+    .toSorted((a, b) => Number(a.isDeleted) - Number(b.isDeleted) || createdMs(a) - createdMs(b) || a.uid.localeCompare(b.uid));
+  const claims = Map.groupBy(ranked, ({ namespace, storedName }) => `${namespace}/${storedName}`);
+  return new Map([...claims.values()].flatMap((rivals) => rivals.map((bucket) => [bucket.key, rivals[0] ?? bucket] as const)));
 }

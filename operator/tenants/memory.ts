@@ -38,7 +38,7 @@ export class Memory {
     if (this.schedule.has(key)) this.schedule.set(key, { atMs, backOffMs: 0 });
   }
 
-  /** A resource about which the plan says something new is due, as its status may change. */
+  /** A resource whose verdict is new is due, as its status may change. */
   noteVerdicts(verdicts: ReadonlyMap<string, string>, handled: ReadonlySet<string>): void {
     for (const [key, verdict] of verdicts) if (!handled.has(key) && this.#verdicts.get(key) !== verdict) this.schedule.delete(key);
     this.#verdicts = verdicts;

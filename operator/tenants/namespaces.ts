@@ -1,6 +1,5 @@
 /** Whether a namespace is enabled for a cluster: the cluster allows it, and the operator may use its Secrets. */
 import type { OpenLakeCluster } from '../api/cluster.ts';
-import type { Condition } from '../api/status.ts';
 import { hashOf } from '../desired/hash.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isNotFound, unless } from '../kube/errors.ts';
@@ -8,6 +7,9 @@ import { getObject } from '../kube/patch.ts';
 import { resources } from '../kube/resources.ts';
 import { type Finding, no } from '../plan/conditions.ts';
 import { describeMismatch } from '../plan/match-labels.ts';
+import { specOf } from './find-cluster.ts';
+import type { Member } from './members.ts';
+import type { PassContext } from './pass.ts';
 
 /** A label or a RoleBinding can be missing for seconds, as during an upgrade of a chart. */
 const GRACE_MS = 60_000;
@@ -29,28 +31,23 @@ type Check = {
   readonly cluster: OpenLakeCluster;
   readonly namespace: string;
   readonly previous: NamespaceState | undefined;
-  /** Those of the namespace's resources. */
-  readonly conditions: readonly Condition[];
+  /** Those in the namespace, and whether one of them is due. */
+  readonly members: readonly Member[];
+  readonly isDue: boolean;
 };
-type Sources = { readonly client: KubeClient; readonly nowMs: () => number; readonly onError: (what: string, error: unknown) => void };
 
-export const ruleOf = ({ spec }: OpenLakeCluster): string => hashOf([spec.allowedNamespaces]);
+const ruleOf = ({ spec }: OpenLakeCluster): string => hashOf([spec.allowedNamespaces]);
 
 /** A request that fails changes nothing: it enables no namespace, and locks nobody out. */
-export async function checkNamespace(check: Check, { client, nowMs, onError }: Sources): Promise<NamespaceState> {
+export async function checkNamespace(check: Check, { client, nowMs, onError }: PassContext): Promise<NamespaceState> {
   const { cluster, namespace, previous } = check;
   const [rule, now] = [ruleOf(cluster), nowMs()];
-  const ask = (question: Promise<boolean>): Promise<boolean | undefined> =>
-    question.catch((error: unknown) => {
-      onError(`namespace ${namespace}`, error);
-      return undefined;
-    });
-  const isHome = namespace === cluster.metadata.namespace;
-  const [isAllowed, hasSecrets] = isHome
-    ? [true, true]
-    : await Promise.all([ask(allows(check, client)), ask(mayUseSecrets(namespace, client))]);
-  if (isAllowed === true && hasSecrets === true) return { isClosed: false, rule, nextCheckMs: now + ENABLED_MS };
+  if (!check.isDue && previous?.rule === rule && previous.nextCheckMs > now) return previous;
+  const ask = (question: Promise<boolean>) => question.catch((error: unknown) => onError(`namespace ${namespace}`, error));
   const { name, namespace: home } = cluster.metadata;
+  const [isAllowed, hasSecrets] =
+    namespace === home ? [true, true] : await Promise.all([ask(allows(check, client)), ask(mayUseSecrets(namespace, client))]);
+  if (isAllowed === true && hasSecrets === true) return { isClosed: false, rule, nextCheckMs: now + ENABLED_MS };
   const causes = [
     ...(isAllowed === false ? [`spec.allowedNamespaces of OpenLakeCluster ${home}/${name} does not allow the namespace ${namespace}`] : []),
     ...(hasSecrets === false ? [`no RoleBinding lets the operator use the Secrets of the namespace ${namespace}`] : []),
@@ -63,26 +60,21 @@ export async function checkNamespace(check: Check, { client, nowMs, onError }: S
   const { lackingSinceMs = now } = before ?? {};
   // A change of the cluster's spec is no lapse.
   const isClosed = previous?.isClosed === true || now - lackingSinceMs >= GRACE_MS || (isAllowed === false && before?.rule !== rule);
-  return {
-    lack: no(isAllowed === false ? 'NamespaceNotAllowed' : 'NamespaceNotEnabled', message),
-    isClosed,
-    lackingSinceMs,
-    rule,
-    nextCheckMs,
-  };
+  const lack = no(isAllowed === false ? 'NamespaceNotAllowed' : 'NamespaceNotEnabled', message);
+  return { lack, isClosed, lackingSinceMs, rule, nextCheckMs };
 }
 
 /** After a restart, the statuses tell since when a label is missing, so that it neither skips the grace period nor extends it. */
-function recallLapse({ cluster, conditions }: Check, nowMs: number): Pick<NamespaceState, 'rule' | 'lackingSinceMs'> | undefined {
+function recallLapse({ cluster, members }: Check, nowMs: number): Pick<NamespaceState, 'rule' | 'lackingSinceMs'> | undefined {
+  const conditions = members.flatMap(({ status }) => status.conditions ?? []);
   const refusals = conditions.filter(({ reason }) => reason === 'NamespaceNotAllowed');
-  const isByLabel = (cluster.spec as Partial<OpenLakeCluster['spec']>).allowedNamespaces?.from === 'Selector';
+  const isByLabel = specOf(cluster).allowedNamespaces?.from === 'Selector';
   if (!isByLabel || conditions.length === 0 || refusals.some(({ type }) => type === 'Stalled')) return undefined;
   return { rule: ruleOf(cluster), lackingSinceMs: Math.min(nowMs, ...refusals.map((one) => Date.parse(one.lastTransitionTime))) };
 }
 
 async function allows({ cluster, namespace }: Check, client: KubeClient): Promise<boolean> {
-  // A resource from before this field has none.
-  const { from = 'Same', selector } = (cluster.spec as Partial<OpenLakeCluster['spec']>).allowedNamespaces ?? {};
+  const { from = 'Same', selector } = specOf(cluster).allowedNamespaces ?? {};
   if (from === 'All') return true;
   // Without a selector nothing is selected, or a forgotten line would open the cluster to all.
   if (from === 'Same' || selector === undefined) return false;
@@ -93,11 +85,8 @@ async function allows({ cluster, namespace }: Check, client: KubeClient): Promis
 /** Asks about `create`, because a Role can limit the other verbs to the names of the users' Secrets. */
 async function mayUseSecrets(namespace: string, client: KubeClient): Promise<boolean> {
   const apiVersion = 'authorization.k8s.io/v1';
-  const body = {
-    apiVersion,
-    kind: 'SelfSubjectAccessReview',
-    spec: { resourceAttributes: { namespace, verb: 'create', resource: 'secrets' } },
-  };
+  const spec = { resourceAttributes: { namespace, verb: 'create', resource: 'secrets' } };
+  const body = { apiVersion, kind: 'SelfSubjectAccessReview', spec };
   const review = await client.request({ method: 'POST', path: `/apis/${apiVersion}/selfsubjectaccessreviews`, body });
   return (review as { readonly status: { readonly allowed: boolean } }).status.allowed;
 }

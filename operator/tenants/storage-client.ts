@@ -33,6 +33,11 @@ export class NoAnswer extends Error {
   }
 }
 
+/** A test for an error response with one of these codes. */
+export function hasCode(...codes: readonly string[]): (error: unknown) => boolean {
+  return (error) => error instanceof AwsError && codes.includes(error.code);
+}
+
 /** Longer than a node's own timeout for drives. */
 const TIMEOUT_MS = 20_000;
 /** How many nodes are tried. More than one is rarely down at a time. */

@@ -2,39 +2,35 @@
  * The controller for buckets and users: informer caches, and a work queue of clusters. The queue is separate from that of the clusters'
  * own passes, so that neither delays the other.
  */
-import type { KubernetesListObject, KubernetesObject } from '@kubernetes/client-node';
-import type { OpenLakeCluster } from '../api/cluster.ts';
+import type { KubernetesObject } from '@kubernetes/client-node';
 import { hashOf } from '../desired/hash.ts';
-import { configSecretName } from '../desired/names.ts';
-import { S3_CA_FILE } from '../desired/s3-tls.ts';
 import type { Change } from '../kube/informer.ts';
 import { watchEverywhere } from '../kube/namespaces-informer.ts';
+import { listObjects } from '../kube/patch.ts';
 import { createQueue, type WorkResult } from '../kube/queue.ts';
-import { type Resource, resourcePath, resources } from '../kube/resources.ts';
-import type { PassContext } from './apply-members.ts';
-import { bucketNameOf } from './bucket/bucket.ts';
+import { resources } from '../kube/resources.ts';
 import { releaseManaged } from './bucket/managed-settings.ts';
-import { activeFields } from './bucket/omitted-settings.ts';
-import { reachCluster } from './find-cluster.ts';
-import { type Bucket, claimOf, type Member, readBucket, readUser, reasonOf, type User } from './members.ts';
+import { retentionWarnings } from './bucket/omitted-settings.ts';
+import { digestOf, findCluster } from './find-cluster.ts';
+import { type Bucket, conditionOf, type Member, readMember, type User } from './members.ts';
 import { Memory } from './memory.ts';
+import type { PassContext } from './pass.ts';
 import { runPass } from './run-pass.ts';
+import { type SecretPlace, secretOf } from './user/keys-secret.ts';
 import { pollSecrets } from './user/poll-secrets.ts';
-
-type Place = { readonly namespace: string; readonly name: string };
 
 export type Tenants = {
   /** Starts the workers. */
   readonly start: () => void;
   /** A cluster may have changed, as `namespace/name`. */
   readonly noteCluster: (key: string) => void;
-  readonly noteSecret: (secret: Place) => void;
+  readonly noteSecret: (secret: SecretPlace) => void;
   /** Each resource, with the reason of its condition Ready. */
   readonly states: () => readonly { readonly kind: string; readonly reason: string }[];
   readonly stop: () => Promise<void>;
 };
 
-export type TenantOptions = Omit<PassContext, 'isKeyOfAnother'> & {
+export type TenantOptions = Omit<PassContext, 'allUsers'> & {
   readonly namespaces: readonly string[];
   /** They are watched too if the operator may not watch all namespaces. */
   readonly tenantNamespaces?: readonly string[] | undefined;
@@ -47,160 +43,107 @@ const WORKERS = 4;
 const SHORTEST_PAUSE_MS = 500;
 
 export function startTenants(options: TenantOptions): Tenants {
-  const { client, caches, namespaces, tenantNamespaces = [] } = options;
+  const { client, caches, namespaces, tenantNamespaces = [], onError } = options;
   const listed = [...namespaces, ...tenantNamespaces];
   const memories = new Map<string, Memory>();
   const digests = new Map<string, string>();
-  let state: 'syncing' | 'working' | 'stopped' = 'syncing';
-  let polling: ReturnType<typeof pollSecrets> | undefined;
+  const stopped = new AbortController();
+  let isWorking = false;
 
+  const addCluster = (key: string): void => (isWorking ? queue.add(key) : undefined);
   const add = ({ key, clusterKey }: Member): void => {
     memories.get(clusterKey)?.schedule.delete(key);
-    if (state === 'working') queue.add(clusterKey);
+    addCluster(clusterKey);
   };
-  const watch = <One extends Member>(
-    resource: Resource,
-    read: (raw: KubernetesObject) => One,
-    onEnd?: (before: One, after?: One) => void,
-  ) => {
+  const informers = (['bucket', 'user'] as const).map((kind) => {
     const onChange = (change: Change<KubernetesObject>): void => {
-      const [before, after] = [change.before && read(change.before), change.after && read(change.after)];
-      // A change of annotations asks for a pass.
-      const [was, is] = [change.before, change.after].map((raw) => raw && hashOf([inputsOf(read(raw)), raw.metadata?.annotations]));
-      if (was !== is) for (const member of [before ?? [], after ?? []].flat()) add(member);
-      if (before !== undefined && was !== is && after?.isDeleted !== false && state === 'working') onEnd?.(before, after);
+      const [before, after] = [change.before, change.after].map((raw) => raw && readMember(kind, raw));
+      if (inputsOf(before) !== inputsOf(after)) for (const member of [before ?? [], after ?? []].flat()) add(member);
+      if (before?.kind === 'bucket' && after === undefined && isWorking) retain(before, options);
     };
-    const informer = watchEverywhere(client, {
-      resource,
-      otherwise: listed,
-      onChange,
-      onError: (error) => options.onError('watch', error),
-    });
-    return { ...informer, list: (): readonly One[] => informer.list().map(read) };
-  };
-  const users = watch(resources.users, readUser);
-  const buckets = watch(resources.buckets, readBucket, (bucket, after) => {
-    // Another resource may take over its bucket.
-    buckets
-      .list()
-      .filter((other) => claimOf(other) === claimOf(bucket) && reasonOf(bucket) !== 'NameTaken')
-      .forEach(add);
-    if (after === undefined) retain(bucket, options);
+    const resource = resources[`${kind}s`];
+    const informer = watchEverywhere(client, { resource, otherwise: listed, onChange, onError: (error) => onError('watch', error) });
+    return { ...informer, list: () => informer.list().map((raw) => readMember(kind, raw)) };
   });
-  const all = (): readonly Member[] => [...buckets.list(), ...users.list()];
-  // With only one of the lists, users would lose buckets that are merely not known yet.
-  const isCovered = (namespace: string): boolean => buckets.covers(namespace) && users.covers(namespace);
-  const addClusters = (): void => {
-    if (state === 'working') new Set([...all().map(({ clusterKey }) => clusterKey), ...caches.keys()]).forEach(queue.add);
-  };
-  for (const { complete } of [buckets, users]) void complete.then(addClusters);
+  const all = (): readonly Member[] => informers.flatMap(({ list }) => list());
+  const allUsers = (): readonly User[] => all().filter((member) => member.kind === 'user');
+  const addClusters = (): void => new Set([...all().map(({ clusterKey }) => clusterKey), ...caches.keys()]).forEach(addCluster);
+  for (const { complete } of informers) void complete.then(addClusters);
 
-  const context: PassContext = {
-    ...options,
-    isKeyOfAnother: (id, uid) =>
-      users.list().some((user) => user.uid !== uid && [user.status.accessKeyId, user.status.oldKey?.accessKeyId].includes(id)),
-  };
   const work = async (clusterKey: string): Promise<WorkResult> => {
     if (!options.isLeader()) return { kind: 'done' };
     try {
       const isForeign = await isOfAnotherOperator(clusterKey, options);
-      const isMeant = ({ namespace, clusterKey: own }: Member): boolean =>
-        own === clusterKey && isCovered(namespace) && (!isForeign || listed.includes(namespace));
-      const members = { buckets: buckets.list().filter(isMeant), users: users.list().filter(isMeant) };
-      const memory = memories.get(clusterKey) ?? new Memory();
-      memories.set(clusterKey, memory);
-      if (members.buckets.length + members.users.length === 0 && !caches.keys().includes(clusterKey)) {
+      // With only one of the lists, users would lose buckets that are merely not known yet.
+      const isServed = (namespace: string): boolean =>
+        informers.every(({ covers }) => covers(namespace)) && (!isForeign || listed.includes(namespace));
+      const members = all().filter((member) => member.clusterKey === clusterKey && isServed(member.namespace));
+      if (members.length === 0 && !caches.keys().includes(clusterKey)) {
         memories.delete(clusterKey);
         return { kind: 'done' };
       }
-      const atMs = await runPass(clusterKey, members, memory, context);
+      const atMs = await runPass(clusterKey, members, memories.getOrInsert(clusterKey, new Memory()), { ...options, allUsers });
       return { kind: 'done', requeueAfterMs: atMs === 0 ? 0 : Math.max(SHORTEST_PAUSE_MS, atMs - options.nowMs()) };
     } catch (error) {
-      options.onError(clusterKey, error);
+      onError(clusterKey, error);
       return { kind: 'failed' };
     }
   };
   const queue = createQueue({ work, workers: WORKERS, firstRetryMs: 100, longestRetryMs: 60_000 });
 
-  const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) =>
-    users
-      .list()
-      .filter((user) => user.namespace === namespace && secretOf(user).name === name)
-      .forEach(add);
+  const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) => {
+    for (const user of allUsers()) if (user.namespace === namespace && secretOf(user).name === name) add(user);
+  };
   const isPolled = ({ namespace, clusterKey, status }: User): boolean => {
     const found = memories.get(clusterKey)?.namespaces.get(namespace);
     return status.secretName !== undefined && !namespaces.includes(namespace) && found !== undefined && found.lack === undefined;
   };
   return {
     start: () => {
-      void Promise.all([buckets.synced, users.synced]).then(() => {
-        if (state === 'stopped') return;
-        state = 'working';
+      void Promise.all(informers.map(({ synced }) => synced)).then(() => {
+        isWorking = !stopped.signal.aborted;
         addClusters();
-        polling = pollSecrets(client, { list: () => users.list().filter(isPolled).map(secretOf), onChange: noteSecret });
+        return pollSecrets(client, { list: () => allUsers().filter(isPolled).map(secretOf), onChange: noteSecret }, stopped.signal);
       });
     },
     noteCluster: (key) => {
-      const digest = digestOf(key, options);
+      const digest = digestOf(findCluster(key, options));
       if (digests.get(key) === digest) return;
       digests.set(key, digest);
       memories.get(key)?.reset();
-      if (state === 'working') queue.add(key);
+      addCluster(key);
     },
     noteSecret,
     states: () =>
       all()
         .filter(({ namespace, clusterKey }) => listed.includes(namespace) || memories.has(clusterKey) || caches.keys().includes(clusterKey))
-        .map((member) => ({ kind: member.resource.kind, reason: reasonOf(member) ?? 'Unknown' })),
+        .map(({ resource, status }) => ({ kind: resource.kind, reason: conditionOf(status, 'Ready')?.reason ?? 'Unknown' })),
     stop: async () => {
-      state = 'stopped';
-      await Promise.all([queue.stop(), polling?.stop()]);
-      await Promise.all([buckets.stop(), users.stop()]);
+      isWorking = false;
+      stopped.abort();
+      await queue.stop();
+      await Promise.all(informers.map(({ stop }) => stop()));
     },
   };
 }
 
-const secretOf = ({ namespace, name, spec }: User): Place => ({ namespace, name: spec.secretName ?? name });
-
-/** What a pass depends on. Of the status that is only the keys, as the next step of a rotation waits until it names them. */
-function inputsOf({ uid, generation, isDeleted, status }: Member): unknown {
-  const { accessKeyId, oldKey } = status as User['status'];
-  return [uid, generation, isDeleted, accessKeyId, oldKey];
+/** What a pass depends on. A change of annotations asks for one, and the next step of a rotation waits until the status names the keys. */
+function inputsOf(member: Member | undefined): string {
+  const { accessKeyId, oldKey } = member?.kind === 'user' ? member.status : {};
+  return hashOf([member?.uid, member?.generation, member?.isDeleted, member?.about.metadata?.annotations, accessKeyId, oldKey]);
 }
 
 /** Whether the cluster exists in a namespace that this operator does not watch. It must not touch the resources of that one. */
 async function isOfAnotherOperator(clusterKey: string, { client, caches }: TenantOptions): Promise<boolean> {
   const [namespace = '', name] = clusterKey.split('/');
   if (caches.namespaces.has(namespace)) return false;
-  const list = client.request({ method: 'GET', path: resourcePath(resources.clusters, { namespace }) });
-  const found = (await list.catch(() => undefined)) as KubernetesListObject<KubernetesObject> | undefined;
-  return found?.items.some(({ metadata }) => metadata?.name === name) ?? true;
+  const clusters = await listObjects(client, resources.clusters, { namespace }).catch(() => undefined);
+  return clusters?.some(({ metadata }) => metadata?.name === name) ?? true;
 }
 
 /** A pruned resource gets no further pass, and leaves no status that could say what its bucket goes on doing. */
 function retain(bucket: Bucket, options: TenantOptions): void {
-  const { spec, status } = bucket;
-  const { resource, access } = reachCluster(bucket.clusterKey, options);
-  if (access !== undefined)
-    releaseManaged({ bucket, name: bucketNameOf(bucket), storage: access.storage }).catch((error: unknown) =>
-      options.onError(bucket.key, error),
-    );
-  const fields =
-    resource === undefined || status.bucketName === undefined || spec.deletionPolicy === 'Delete' ? [] : activeFields(spec, status);
-  if (fields.length === 0) return;
-  const remedy = 'apply the resource without them and with spec.omittedSettings: Remove, and then delete it';
-  const message = `bucket ${status.bucketName} is retained with these settings in effect: ${fields.join(', ')}. To remove them, ${remedy}`;
-  options.record(bucket.about, { type: 'Warning', reason: 'BucketRetained', message });
-}
-
-/** A hash of the cluster's properties that affect buckets and users. */
-function digestOf(clusterKey: string, { caches }: TenantOptions): string {
-  const [namespace = '', name = ''] = clusterKey.split('/');
-  const inside = caches.namespaces.get(namespace);
-  const cluster = inside?.clusters.get(name) as OpenLakeCluster | undefined;
-  const { metadata, spec, status } = cluster ?? {};
-  const caBundle = cluster && inside?.secrets.get(configSecretName(cluster))?.data?.[S3_CA_FILE];
-  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
-  const settings = [spec?.allowedNamespaces, spec?.network.s3Port, spec?.tls];
-  return hashOf([metadata?.uid, settings, ready?.status, ready?.reason, status?.endpoints, status?.config?.hash, caBundle]);
+  const { cluster, connection } = findCluster(bucket.clusterKey, options);
+  if (connection !== undefined) releaseManaged(connection.storage, bucket).catch((error: unknown) => options.onError(bucket.key, error));
+  if (cluster !== undefined) for (const event of retentionWarnings(bucket)) options.record(bucket.about, event);
 }

@@ -2,6 +2,7 @@
 import { hasReason } from '../../../node/client/error-reasons.ts';
 import { documentOf, isAllow, statementsOf, uncovered } from '../../../node/policy/json-statements.ts';
 import { bindPolicy, type Directory, principalsOf, storedStatementsOf } from '../../../node/policy/missing-principals.ts';
+import { parseName, replacePrincipals } from '../../../node/policy/principals.ts';
 import { withComplianceRule } from '../bucket/compliance-lock.ts';
 import { mayBeOfResource } from '../user/user-name.ts';
 import type { Stored, WantedBucket } from './state.ts';
@@ -11,7 +12,7 @@ const MAX_SINGLE_TRIES = 4;
 
 export type BucketGoal = {
   readonly document: string;
-  /** The ARNs of OpenLakeUsers who do not exist yet. */
+  /** The ARNs of OpenLakeUsers who do not exist yet, and of other principals that were deleted. */
   readonly expected: readonly string[];
   readonly problem?: string | undefined;
   /** Whether the problem is an administrator's policy. */
@@ -35,14 +36,21 @@ export function bucketGoal(bucket: WantedBucket, stored: Stored, directory: Dire
   const { name, policy } = bucket;
   const present = stored.buckets.get(name)?.policy ?? '';
   const refusals = stored.refusals.get(`bucket/${name}`);
-  const withRule = (text: string): string => withComplianceRule(text, { bucket: name, isDenied: bucket.deniesComplianceLock }) ?? text;
+  const withRule = (text: string): string => withComplianceRule(text, bucket);
   const previous = storedStatementsOf(present, directory);
   const unchanged = withRule(present) === present ? present : withRule(documentOf(previous));
-  const bound = policy === undefined ? { document: unchanged, expected: [] } : bindPolicy(policy, name, directory);
-  const document = withRule(bound.document);
+  // Nodes keep a deleted principal valid if the stored policy names it, but show only its ID. So they decide which ARNs these are.
+  const isGone = (principal: string): boolean => isMissing(principal, directory);
+  const hasDeleted = statementsOf(present).flatMap(principalsOf).some(isGone);
+  const find: Directory['find'] = (who, arn) => directory.find(who, arn) ?? (hasDeleted && who.kind !== 'id' ? 'present' : undefined);
+  const bound = policy === undefined ? { document: unchanged, expected: [] } : bindPolicy(policy, name, { ...directory, find });
+  const withoutNames = (text: string): string => text && replacePrincipals(text, (principal) => (isGone(principal) ? '' : principal));
+  const written = withRule(bound.document);
+  const document = hasDeleted && withoutNames(written) === withoutNames(present) ? present : written;
   const refusal = document === present ? undefined : refusals?.get(document);
   const problem = bound.problem ?? refusal?.message;
-  if (problem === undefined) return { document, expected: bound.expected };
+  const deleted = hasDeleted && policy !== undefined ? statementsOf(written).flatMap(principalsOf).filter(isGone) : [];
+  if (problem === undefined) return { document, expected: [...new Set([...bound.expected, ...deleted])] };
 
   if (hasReason(refusal, 'SetByAdministrator'))
     return { document: present, expected: [], ...(policy !== undefined && { problem, isRestricted: true }) };
@@ -53,4 +61,10 @@ export function bucketGoal(bucket: WantedBucket, stored: Stored, directory: Dire
   const choices = added.length === 0 ? [] : [added, ...added.slice(0, MAX_SINGLE_TRIES).map((one) => [one])];
   const documents = [...choices.map((more) => withRule(documentOf([...previous, ...more]))), unchanged];
   return { document: documents.find((one) => refusals?.has(one) !== true) ?? present, expected: [], problem };
+}
+
+/** Whether it is the ARN or unique ID of a user or role who does not exist, and cannot be an OpenLakeUser's. */
+function isMissing(principal: string, { account, find }: Directory): boolean {
+  const name = parseName(principal, account);
+  return name !== undefined && /^(arn:|AIDA|AROA)/.test(principal) && find(name, principal) === undefined;
 }

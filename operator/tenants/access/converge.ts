@@ -6,11 +6,11 @@
  */
 import { AwsError } from '../../../node/client/aws-client.ts';
 import { readSetting } from '../bucket/apply-settings.ts';
-import { findOwner, onBehalfOf } from '../bucket/bucket-owner.ts';
+import { findOwner } from '../bucket/claim-bucket.ts';
 import { NoAnswer, type StorageClient } from '../storage-client.ts';
 import { type Plan, planAccess } from './plan.ts';
 import { applyStep, readIdentities } from './requests.ts';
-import type { Holder, Identities, Step, Stored, Wanted } from './state.ts';
+import type { Holder, Identities, Step, Stored, StoredBucket, Wanted } from './state.ts';
 
 /** More than the longest chain of steps that wait for each other, with refusals in between. */
 const MAX_ROUNDS = 20;
@@ -19,14 +19,14 @@ const [RETRIES_MS, FAILURES_MS] = [10_000, 60_000];
 
 export class Observations {
   identities: Identities | undefined;
-  readonly buckets = new Map<string, { readonly namespace: string | undefined; readonly policy: string }>();
+  readonly buckets = new Map<string, StoredBucket>();
   readonly refusals = new Map<Holder, Map<string, AwsError>>();
   /** When a holder's last step failed. */
   readonly failedAtMs = new Map<Holder, number>();
 
-  forgetBucket(name: string): void {
-    this.buckets.delete(name);
-    this.refusals.delete(`bucket/${name}`);
+  forget(kind: 'bucket' | 'user', name: string): void {
+    if (kind === 'bucket') this.buckets.delete(name);
+    this.refusals.delete(`${kind}/${name}`);
   }
 }
 
@@ -36,12 +36,14 @@ export type Convergence = {
   readonly seen: Observations;
   readonly nowMs: () => number;
   readonly want: (identities: Identities) => Promise<Wanted>;
+  /** The client that acts for the resource of this bucket. */
+  readonly clientOf: (name: string, namespace: string | undefined) => StorageClient;
   /** These are filled during the pass. */
   readonly failures: Map<Holder, unknown>;
   readonly done: Step[];
 };
 
-export type Converged = { readonly plan: Plan; readonly stored: Stored };
+export type Converged = { readonly plan: Plan; readonly stored: Stored; readonly done: readonly Step[] };
 
 /** Applies the steps that `isMeant` selects. Throws if the users cannot be read, or no node responds. */
 export async function converge(pass: Convergence, isMeant: (step: Step) => boolean = () => true): Promise<Converged> {
@@ -76,7 +78,7 @@ export async function converge(pass: Convergence, isMeant: (step: Step) => boole
     const stored = { ...identities, buckets: new Map(seen.buckets), refusals: seen.refusals, failures };
     const plan = planAccess(wanted, stored);
     const steps = plan.steps.filter(isMeant);
-    if (steps.length === 0 || round === MAX_ROUNDS) return { plan, stored };
+    if (steps.length === 0 || round === MAX_ROUNDS) return { plan, stored, done: pass.done };
 
     // Moving a bucket changes its namespace, and then revokes the grants. A write can land after that, so its buckets are read afterwards too.
     const holders = new Set(steps.filter((step) => 'document' in step).map(({ holder }) => holder));
@@ -88,15 +90,11 @@ export async function converge(pass: Convergence, isMeant: (step: Step) => boole
     if (!fresh.has(identities) || (isCurrent && steps.some(({ kind }) => kind !== 'bucketPolicy'))) seen.identities = undefined;
     const rankOf = ({ holder }: Step): number => seen.failedAtMs.get(holder) ?? 0;
     for (const step of isCurrent ? steps.toSorted((left, right) => rankOf(left) - rankOf(right)) : []) {
-      const bucket = step.kind === 'bucketPolicy' ? wanted.buckets.find((one) => isOwnedBy(stored, step.name, one)) : undefined;
-      const client = bucket === undefined ? storage : onBehalfOf(storage, { ...bucket, isHome: bucket.namespace === wanted.home });
+      const client = step.kind === 'bucketPolicy' ? pass.clientOf(step.name, stored.buckets.get(step.name)?.namespace) : storage;
       await attempt(step.holder, () => applyOrRefuse(client, step, pass));
     }
   }
 }
-
-const isOwnedBy = ({ buckets }: Stored, name: string, bucket: Wanted['buckets'][number]): boolean =>
-  bucket.name === name && bucket.namespace === buckets.get(name)?.namespace;
 
 async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }: Convergence): Promise<void> {
   try {
@@ -108,17 +106,13 @@ async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }:
   } catch (error) {
     const isRefusal = error instanceof AwsError && (error.status < 500 || error.status === 501) && !TRANSIENT.includes(error.code);
     if (!isRefusal || !('document' in step) || (step.kind === 'userPolicy' && step.document === '')) throw error;
-    seen.refusals.set(step.holder, (seen.refusals.get(step.holder) ?? new Map<string, AwsError>()).set(step.document, error));
+    seen.refusals.getOrInsert(step.holder, new Map()).set(step.document, error);
   }
 }
 
 const TRANSIENT = ['NoSuchBucket', 'OperationAborted', 'ConcurrentModification'];
 
-async function readBucket(
-  storage: StorageClient,
-  name: string,
-): Promise<{ readonly namespace: string | undefined; readonly policy: string }> {
-  const owner = await findOwner(storage, name);
-  const namespace = owner.kind === 'present' ? owner.namespace : undefined;
+async function readBucket(storage: StorageClient, name: string): Promise<StoredBucket> {
+  const namespace = (await findOwner(storage, name))?.namespace;
   return { namespace, policy: namespace === undefined ? '' : await readSetting(storage, name, 'policy') };
 }

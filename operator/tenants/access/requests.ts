@@ -1,9 +1,9 @@
 /** The requests by which the access of a cluster is observed, and the steps of a plan are applied. */
-import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
-import { NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
+import { type IamParameters, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
+import { KEEP_DELETED_PRINCIPALS, NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
 import type { XmlElement } from '../../../node/xml/reader.ts';
 import { unless } from '../../kube/errors.ts';
-import type { StorageClient } from '../storage-client.ts';
+import { hasCode, type StorageClient } from '../storage-client.ts';
 import type { Identities, Step, StoredUser } from './state.ts';
 
 /** Takes a request for every few hundred users. `accessKey` is that of `storage`. */
@@ -36,14 +36,14 @@ function readUser(user: XmlElement, arn: string): StoredUser {
 
 export async function applyStep(storage: StorageClient, step: Step): Promise<unknown> {
   const UserName = step.name;
-  const change = (action: string, more: Readonly<Record<string, string>> = {}): Promise<unknown> =>
-    unlessMissing(storage.iam(action, { UserName, ...more }));
+  const change = (action: string, more: IamParameters = {}): Promise<unknown> => changeUser(storage, action, { UserName, ...more });
   switch (step.kind) {
     case 'bucketPolicy':
+      if (step.document === '') return await storage.s3({ method: 'DELETE', path: `/${step.name}`, query: 'policy' });
       return await storage.s3({
-        method: step.document === '' ? 'DELETE' : 'PUT',
+        method: 'PUT',
         path: `/${step.name}`,
-        query: 'policy',
+        query: `policy&${KEEP_DELETED_PRINCIPALS}=true`,
         body: step.document,
       });
     case 'userPolicy':
@@ -57,11 +57,10 @@ export async function applyStep(storage: StorageClient, step: Step): Promise<unk
           await change(removal, { [parameter]: member.text(parameter) ?? member.ownText() });
       return await change('DeleteUser');
     case 'deleteKeys':
+      for (const AccessKeyId of step.keys) await change('DeleteAccessKey', { AccessKeyId });
+      break;
     case 'deactivateKeys':
-      for (const AccessKeyId of step.keys)
-        await (step.kind === 'deleteKeys'
-          ? change('DeleteAccessKey', { AccessKeyId })
-          : change('UpdateAccessKey', { AccessKeyId, Status: 'Inactive' }));
+      for (const AccessKeyId of step.keys) await change('UpdateAccessKey', { AccessKeyId, Status: 'Inactive' });
   }
   return undefined;
 }
@@ -72,6 +71,7 @@ const DEPENDENTS = [
   ['ListUserPolicies', 'DeleteUserPolicy', 'PolicyName'],
 ] as const;
 
-export function unlessMissing<Result>(request: Promise<Result>): Promise<Result | undefined> {
-  return unless([(error) => error instanceof AwsError && error.code === 'NoSuchEntity'], request);
+/** What is gone already needs no change. */
+export function changeUser({ iam }: StorageClient, action: string, parameters: IamParameters): Promise<unknown> {
+  return unless([hasCode('NoSuchEntity')], iam(action, parameters));
 }

@@ -12,8 +12,6 @@ export type WantedBucket = {
   /** Whether the resource cannot be applied. Its bucket is then left as it is, and no grant to it grows. */
   readonly isPaused: boolean;
   readonly deniesComplianceLock: boolean;
-  /** The settings that the resource has applied. */
-  readonly applied: readonly string[];
 };
 
 export type WantedUser = {
@@ -46,12 +44,15 @@ export type Identities = {
   readonly principals: ReadonlySet<string>;
 };
 
+/** `namespace` is undefined if it has none, or does not exist. */
+export type StoredBucket = { readonly namespace: string | undefined; readonly policy: string };
+
 /** The holder of a policy. */
 export type Holder = `${'bucket' | 'user'}/${string}`;
 
 export type Stored = Identities & {
-  /** A bucket that could not be read is missing. `namespace` is undefined if it has none, or does not exist. */
-  readonly buckets: ReadonlyMap<string, { readonly namespace: string | undefined; readonly policy: string }>;
+  /** A bucket that could not be read is missing. */
+  readonly buckets: ReadonlyMap<string, StoredBucket>;
   /** The documents that nodes have rejected, for reasons that validation cannot see, such as Block Public Access. */
   readonly refusals: ReadonlyMap<Holder, ReadonlyMap<string, AwsError>>;
   /** The errors of this pass. These holders get no more steps in it. */

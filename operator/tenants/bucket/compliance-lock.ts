@@ -8,26 +8,31 @@
 import { parseResponse } from '../../../node/client/aws-client.ts';
 import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import { isObject, parseJson } from '../../../node/text/json.ts';
-import type { BucketSpec } from '../../api/bucket.ts';
+import type { OpenLakeCluster } from '../../api/cluster.ts';
+import type { WantedBucket } from '../access/state.ts';
+import { specOf } from '../find-cluster.ts';
+import type { BucketPass } from './bucket-pass.ts';
 
 const SID = 'OpenLakeComplianceLockDenied';
 
-export const COMPLIANCE_DENIED = "COMPLIANCE is denied by the cluster's spec.allowedNamespaces.complianceLock, expected GOVERNANCE";
-
-/** Whether the resource asks for a COMPLIANCE retention other than the one in `found`, the bucket's Object Lock configuration. */
-export function isNewComplianceLock({ mode, days, years }: BucketSpec['objectLock'] = {}, found: string): boolean {
-  const elements = Object.entries({ Mode: mode, Days: days, Years: years });
-  return mode === 'COMPLIANCE' && elements.some(([name, value]) => parseResponse(found).texts(name)[0] !== value?.toString());
+export function deniesComplianceLock(cluster: OpenLakeCluster | undefined, namespace: string): boolean {
+  return namespace !== cluster?.metadata.namespace && specOf(cluster).allowedNamespaces?.complianceLock === 'Deny';
 }
 
-/** The policy with or without the statement that denies the permissions. Undefined if it is no JSON object. */
-export function withComplianceRule(
-  policy: string,
-  { bucket, isDenied }: { readonly bucket: string; readonly isDenied: boolean },
-): string | undefined {
+/** Refuses a COMPLIANCE retention other than the one in `found`, the bucket's Object Lock configuration. */
+export function complianceProblem({ bucket, cluster }: BucketPass, found: string): string | undefined {
+  const { mode, days, years } = bucket.spec.objectLock ?? {};
+  if (mode !== 'COMPLIANCE' || !deniesComplianceLock(cluster, bucket.namespace)) return undefined;
+  const elements = Object.entries({ Mode: mode, Days: days, Years: years });
+  if (elements.every(([name, value]) => parseResponse(found).texts(name)[0] === value?.toString())) return undefined;
+  return "COMPLIANCE is denied by the cluster's spec.allowedNamespaces.complianceLock, expected GOVERNANCE";
+}
+
+/** The policy with or without the statement that denies the permissions. Unchanged if it is no JSON object. */
+export function withComplianceRule(policy: string, { name, deniesComplianceLock: isDenied }: WantedBucket): string {
   if (policy === '' || (!isDenied && !policy.includes(SID))) return policy;
   const document = parseJson(policy.trim());
-  if (!isObject(document)) return undefined;
+  if (!isObject(document)) return policy;
   const statements = 'Statement' in document ? ([document['Statement']].flat() as ({ readonly Sid?: unknown } | null)[]) : [];
   const others = statements.filter((statement) => statement?.Sid !== SID);
   const rule = {
@@ -36,7 +41,7 @@ export function withComplianceRule(
     Principal: '*',
     // An upload with a retention requires s3:PutObjectRetention too.
     Action: ['s3:PutObjectRetention', 's3:PutBucketObjectLockConfiguration', 's3:PutBucketPolicy'],
-    Resource: bucketArns(bucket),
+    Resource: bucketArns(name),
     Condition: { StringNotEquals: { 'aws:PrincipalType': 'Account' } },
   };
   if (!isDenied && others.length === 0) return '';

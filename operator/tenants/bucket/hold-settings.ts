@@ -9,43 +9,25 @@ import { imports, type Link, targetOf } from '../../../node/text/link-options.ts
 import type { BucketSpec } from '../../api/bucket.ts';
 import { checkLinkSpec, linkOf } from '../../api/bucket-rules.ts';
 import { NoAnswer } from '../storage-client.ts';
-import type { Hold } from './apply-settings.ts';
-import { type LinkPass, sender } from './link.ts';
+import type { BucketPass } from './bucket-pass.ts';
+import { deletesMore, sender } from './link.ts';
+import type { WantedSetting } from './wanted-settings.ts';
 
-type Hazard = {
-  readonly effect: string;
-  /** `wanted` is undefined unless the spec has a valid link to the same target. */
-  readonly arises: (link: Link, wanted: Link | undefined) => boolean;
-};
-
-const EXPIRATION: Hazard = {
-  effect: 'an expiration would delete objects',
-  // Only WriteBack also expires objects that others wrote to the remote. Nodes check a change to it against the installed rules.
-  arises: (link, wanted) => link.mirrorsDeletes && !(wanted?.mirrorsDeletes === true && (imports(wanted) || !imports(link))),
-};
-const EVICTION: Hazard = {
-  effect: 'a lower quota would evict objects, leaving their only copies',
-  arises: (link, wanted) => imports(link) && !(wanted !== undefined && imports(wanted)),
-};
-
-export function holdUnderLink(pass: LinkPass): Hold {
+/** Why a changed setting must not be written yet, if so. `found` is the stored document. */
+export async function whyHeld(pass: BucketPass, { field, document }: WantedSetting, found: string): Promise<string | undefined> {
   const { spec, status } = pass.bucket;
-  return async ({ field, document }, found) => {
-    if (field === 'lifecycle' && expiresObjects(spec)) return await whyHeld(EXPIRATION, pass);
-    // An eviction loses no data, so it may go on under a link that only an administrator manages. A higher quota makes room for a warm-up.
-    if (field === 'quota' && (spec.remote ?? status.remote) !== undefined && lowersQuota(document, found))
-      return await whyHeld(EVICTION, pass);
-    return undefined;
-  };
-}
-
-async function whyHeld({ effect, arises }: Hazard, pass: LinkPass): Promise<string | undefined> {
-  const { spec } = pass.bucket;
+  const expires = field === 'lifecycle' && expiresObjects(spec);
+  // An eviction loses no data, so it may go on under a link that only an administrator manages. A higher quota makes room for a warm-up.
+  const evicts = field === 'quota' && (spec.remote ?? status.remote) !== undefined && lowersQuota(document, found);
+  if (!expires && !evicts) return undefined;
+  const effect = expires ? 'an expiration would delete objects' : 'a lower quota would evict objects, leaving their only copies';
   try {
     const link = (await readLink(sender(pass), pass.name))?.link;
     if (link === undefined) return undefined;
-    const wanted = spec.remote === undefined || checkLinkSpec(spec).length > 0 ? undefined : linkOf(spec.remote);
-    if (!arises(link, wanted && targetOf(wanted) === targetOf(link) ? wanted : undefined)) return undefined;
+    const declared = spec.remote === undefined || checkLinkSpec(spec).length > 0 ? undefined : linkOf(spec.remote);
+    const wanted = declared && targetOf(declared) === targetOf(link) ? declared : undefined;
+    // Nodes check a change to WriteBack against the installed rules.
+    if (!(expires ? deletesMore : evictsMore)(link, wanted)) return undefined;
     return `held back until the bucket's ${link.mode} link matches spec.remote, because ${effect} at ${targetOf(link)}`;
   } catch (error) {
     if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
@@ -53,15 +35,14 @@ async function whyHeld({ effect, arises }: Hazard, pass: LinkPass): Promise<stri
   }
 }
 
+const evictsMore = (link: Link, other: Link | undefined): boolean => imports(link) && !(other !== undefined && imports(other));
+
 /** The other actions of a rule remove nothing that a remote has. */
 function expiresObjects({ lifecycle = [] }: BucketSpec): boolean {
   return lifecycle.some(({ status, expiration }) => status !== 'Disabled' && (expiration?.days ?? expiration?.date) !== undefined);
 }
 
 function lowersQuota(wanted: string, found: string): boolean {
+  const limitIn = (quota: string, name: string): number => numberIn(parseResponse(quota), name) || Number.POSITIVE_INFINITY;
   return ['MaxBytes', 'MaxObjects'].some((name) => limitIn(wanted, name) < limitIn(found, name));
-}
-
-function limitIn(quota: string, name: string): number {
-  return (quota !== '' && numberIn(parseResponse(quota), name)) || Number.POSITIVE_INFINITY;
 }

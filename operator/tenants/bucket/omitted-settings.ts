@@ -1,12 +1,11 @@
-/** What becomes of the settings that a bucket's spec omits, by `spec.omittedSettings`. */
-import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
+/** What becomes of the settings that a bucket's spec omits, by `spec.omittedSettings`, and of all of them when its resource is deleted. */
+import type { PlannedEvent } from '../../plan/actions.ts';
+import type { Step } from '../access/state.ts';
+import type { Bucket } from '../members.ts';
 import { policyText } from '../policy-text.ts';
-import type { StorageClient } from '../storage-client.ts';
-import type { TenantEvent } from '../tenant.ts';
-import { isRemoved, readIfAllowed } from './apply-settings.ts';
+import { isMarkOf, readIfAllowed, wasApplied } from './apply-settings.ts';
+import { type BucketPass, removalWarning } from './bucket-pass.ts';
 import { type CompleteSpec, PARAMETERS, wantedSettings } from './wanted-settings.ts';
-
-type Bucket = { readonly name: string; readonly spec: BucketSpec };
 
 /** S3 cannot disable these again. */
 const REMEDIES: Readonly<Record<string, string>> = {
@@ -15,20 +14,20 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 /** With `Remove`, an omitted setting is the same as an empty one. */
-export async function completeSpec(storage: StorageClient, { name, spec }: Bucket): Promise<CompleteSpec> {
+export async function completeSpec(pass: BucketPass): Promise<CompleteSpec> {
+  const { spec } = pass.bucket;
   if (spec.omittedSettings !== 'Remove') return spec;
   const common = { encryption: {}, cors: [], tags: {}, policy: {} };
   if (spec.cache !== undefined) return { ...common, ...spec };
   // An empty value would enable Object Lock. Where it is enabled, that removes the default retention.
-  const isLocked = spec.objectLock === undefined && Boolean(await readIfAllowed(storage, name, PARAMETERS.objectLock));
+  const isLocked = spec.objectLock === undefined && Boolean(await readIfAllowed(pass, PARAMETERS.objectLock));
   return { ...common, quota: {}, lifecycle: [], etag: 'none', ...(isLocked && { objectLock: {} }), ...spec };
 }
 
 /** The omitted fields whose settings are still in effect, although the resource does not ask to keep them. */
-export async function findRetained(
-  storage: StorageClient,
-  { name, spec, marks }: Bucket & { readonly marks: Readonly<Record<string, string>> },
-): Promise<readonly string[]> {
+export async function findRetained(pass: BucketPass): Promise<readonly string[]> {
+  const { spec, status } = pass.bucket;
+  const marks = status.settings ?? {};
   if (spec.omittedSettings === 'Keep') return [];
   const declared = wantedSettings(spec).map(({ field }) => field);
   const irreversible = spec.cache === undefined ? Object.keys(REMEDIES) : [];
@@ -36,16 +35,12 @@ export async function findRetained(
   const retained: string[] = [];
   for (const [field, parameter] of Object.entries(PARAMETERS)) {
     if (declared.includes(field) || !suspects.includes(field)) continue;
-    const found = await readIfAllowed(storage, name, parameter);
-    if (found === undefined ? field in marks : isInEffect(field, { found, mark: marks[field] })) retained.push(field);
+    const found = await readIfAllowed(pass, parameter);
+    // A bucket without an ETag setting reports the default one.
+    const isSet = (text: string): boolean => (field === 'versioning' ? text.includes('<Status>') : !isMarkOf(marks[field], '', text));
+    if (found === undefined ? field in marks : found !== '' && isSet(found)) retained.push(field);
   }
   return retained;
-}
-
-function isInEffect(field: string, { found, mark }: { readonly found: string; readonly mark: string | undefined }): boolean {
-  if (field === 'versioning') return found.includes('<Status>');
-  // A bucket without an ETag setting reports the default one.
-  return found !== '' && !isRemoved(mark, found);
 }
 
 export function describeRetained(fields: readonly string[]): readonly string[] {
@@ -57,19 +52,24 @@ export function describeRetained(fields: readonly string[]): readonly string[] {
   });
 }
 
-export function removalWarning(field: string, what = `${field === 'objectLock' ? 'default retention' : field} setting`): TenantEvent {
-  const message = `removing the bucket's ${what}, which this resource never applied: declare it in spec.${field} to restore it`;
-  return { type: 'Warning', reason: 'SettingRemoved', message };
+/** `steps`: those of the access plan that were applied to its bucket. */
+export function policyWarnings({ spec, status }: Bucket, steps: readonly Step[]): readonly PlannedEvent[] {
+  const writes = steps.filter((step) => 'document' in step);
+  const isRemoved = writes.at(-1)?.document === '' && policyText(spec.policy) === '';
+  return isRemoved && !wasApplied(status.settings?.['policy'], writes[0]?.previous ?? '') ? [removalWarning('policy')] : [];
 }
 
-/** The fields of a deleted resource that go on exposing, deleting or transferring the objects of its retained bucket. */
-export function activeFields({ lifecycle = [], policy = {}, remote }: BucketSpec, status: BucketStatus): readonly string[] {
+/** Names the fields of a deleted resource that go on exposing, deleting or transferring the objects of its retained bucket. */
+export function retentionWarnings({ spec, status }: Bucket): readonly PlannedEvent[] {
   // The status also has settings that left the spec, but not the bucket.
-  const isApplied = (field: string): boolean => status.settings?.[field] !== undefined && !isRemoved(status.settings[field], '');
-  const active = {
-    lifecycle: lifecycle.length > 0 || isApplied('lifecycle'),
-    policy: policyText(policy) !== '' || isApplied('policy'),
-    remote: (remote ?? status.remote) !== undefined,
-  };
-  return Object.entries(active).flatMap(([field, isActive]) => (isActive ? [field] : []));
+  const isApplied = (field: string): boolean => status.settings?.[field] !== undefined && !isMarkOf(status.settings[field], '', '');
+  const fields = [
+    ((spec.lifecycle ?? []).length > 0 || isApplied('lifecycle')) && 'lifecycle',
+    (policyText(spec.policy) !== '' || isApplied('policy')) && 'policy',
+    (spec.remote ?? status.remote) !== undefined && 'remote',
+  ].filter((field) => field !== false);
+  if (fields.length === 0 || status.bucketName === undefined || spec.deletionPolicy === 'Delete') return [];
+  const remedy = 'apply the resource without them and with spec.omittedSettings: Remove, and then delete it';
+  const message = `bucket ${status.bucketName} is retained with these settings in effect: ${fields.join(', ')}. To remove them, ${remedy}`;
+  return [{ type: 'Warning', reason: 'BucketRetained', message }];
 }

@@ -18,7 +18,7 @@ export type WantedSetting = {
   readonly document: string;
 };
 
-/** The subresource of each field. */
+/** The subresource of each field, in the order of their writes. The policy is the last, as it may forbid to change the others. */
 export const PARAMETERS = {
   cache: 'cache',
   versioning: 'versioning',
@@ -35,34 +35,23 @@ export const PARAMETERS = {
 /** With an empty value for `etag`, which a resource cannot have. */
 export type CompleteSpec = Omit<BucketSpec, 'etag'> & { readonly etag?: BucketSpec['etag'] | 'none' };
 
-/** In the order in which they are to be written. */
 export function wantedSettings(spec: CompleteSpec): readonly WantedSetting[] {
   const { cache, versioning, objectLock, encryption, quota, etag, lifecycle, cors, tags, policy } = spec;
-  const settings: WantedSetting[] = [];
-  const want = (field: keyof typeof PARAMETERS, document: string): void => {
-    settings.push({ field, parameter: PARAMETERS[field], document });
+  const status = versioning ?? (objectLock && 'Enabled');
+  const documents: Readonly<Record<string, string | undefined>> = {
+    cache: cache && renderElement('CacheConfiguration', cacheLimits(cache)),
+    versioning: status && renderElement('VersioningConfiguration', { Status: status }),
+    objectLock: objectLock && lockDocument(objectLock),
+    encryption: encryption && encryptionDocument(encryption),
+    quota: quota && quotaDocument(quota),
+    etag: etag && (etag === 'none' ? '' : renderElement('ETagConfiguration', { Algorithm: etag.toUpperCase() })),
+    lifecycle: lifecycle && rulesDocument('LifecycleConfiguration', 'Rule', lifecycle.map(lifecycleRule)),
+    cors: cors && rulesDocument('CORSConfiguration', 'CORSRule', cors.map(corsRule)),
+    tags: tags && (tagList(tags).length === 0 ? '' : renderElement('Tagging', { TagSet: { Tag: tagList(tags) } })),
+    policy: policy === undefined ? undefined : policyText(policy),
   };
-  if (cache !== undefined) want('cache', renderElement('CacheConfiguration', cacheLimits(cache)));
-  const status = versioning ?? (objectLock === undefined ? undefined : 'Enabled');
-  if (status !== undefined) want('versioning', renderElement('VersioningConfiguration', { Status: status }));
-  if (objectLock !== undefined) want('objectLock', lockDocument(objectLock));
-  if (encryption !== undefined) want('encryption', encryptionDocument(encryption));
-  if (quota !== undefined) {
-    const { maxBytes, maxObjects } = quota;
-    // The cluster reports an amount that is too large.
-    const limits = { MaxBytes: maxBytes && (readSize(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
-    want('quota', maxBytes === undefined && maxObjects === undefined ? '' : renderElement('QuotaConfiguration', limits));
-  }
-  if (etag !== undefined) want('etag', etag === 'none' ? '' : renderElement('ETagConfiguration', { Algorithm: etag.toUpperCase() }));
-  if (lifecycle !== undefined) want('lifecycle', rulesDocument('LifecycleConfiguration', 'Rule', lifecycle.map(lifecycleRule)));
-  if (cors !== undefined) want('cors', rulesDocument('CORSConfiguration', 'CORSRule', cors.map(corsRule)));
-  if (tags !== undefined) {
-    const set = tagList(tags);
-    want('tags', set.length === 0 ? '' : renderElement('Tagging', { TagSet: { Tag: set } }));
-  }
-  // The last one, as it may forbid to change the others.
-  if (policy !== undefined) want('policy', policyText(policy));
-  return settings;
+  const settings = Object.entries(PARAMETERS).map(([field, parameter]) => ({ field, parameter, document: documents[field] }));
+  return settings.filter((setting): setting is typeof setting & WantedSetting => setting.document !== undefined);
 }
 
 /** Whether a desired or stored document sets nothing. Object Lock cannot be disabled, and the default ETag algorithm is reported. */
@@ -71,11 +60,14 @@ export function isEmpty(field: string, document: string): boolean {
 }
 
 /** A value that is out of range is passed on, so that the cluster refuses it. */
-export function cacheLimits({ maxBytes, maxAge }: NonNullable<BucketSpec['cache']>): {
-  readonly MaxBytes: string | number;
-  readonly MaxAgeSeconds: string | number | undefined;
-} {
+export function cacheLimits({ maxBytes, maxAge }: NonNullable<BucketSpec['cache']>): XmlContent {
   return { MaxBytes: readCacheSize(maxBytes) ?? maxBytes, MaxAgeSeconds: maxAge && (readCacheAge(maxAge) ?? maxAge) };
+}
+
+function quotaDocument({ maxBytes, maxObjects }: NonNullable<BucketSpec['quota']>): string {
+  // The cluster reports an amount that is too large.
+  const limits = { MaxBytes: maxBytes && (readSize(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
+  return (maxBytes ?? maxObjects) === undefined ? '' : renderElement('QuotaConfiguration', limits);
 }
 
 function lockDocument({ mode, days, years }: NonNullable<BucketSpec['objectLock']>): string {

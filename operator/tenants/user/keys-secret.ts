@@ -9,8 +9,6 @@
  */
 import type { V1Secret } from '@kubernetes/client-node';
 import { GROUP } from '../../api/cluster.ts';
-import { TENANT_VERSION } from '../../api/tenant.ts';
-import { USER_KIND } from '../../api/user.ts';
 import { hashOf } from '../../desired/hash.ts';
 import { MANAGER } from '../../desired/names.ts';
 import type { KubeClient } from '../../kube/client.ts';
@@ -18,6 +16,7 @@ import { isNotFound, unless } from '../../kube/errors.ts';
 import { applyObject, createObject, getObject, mergeObject } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
 import { decodeData, encodeData } from '../../kube/secret-data.ts';
+import type { User } from '../members.ts';
 
 /** Hash of the access key ID and secret key, to detect edits of the Secret. */
 const KEYS_HASH = `${GROUP}/keys-hash`;
@@ -26,50 +25,37 @@ const MANAGED_BY = 'app.kubernetes.io/managed-by';
 const CA_KEY = 'ca.crt';
 const CA_PATH_KEY = 'ca.path';
 
-export type KeyPair = { readonly accessKeyId: string; readonly secretKey: string };
-export type SecretPlace = {
-  readonly namespace: string;
-  readonly name: string;
-  readonly owner: { readonly name: string; readonly uid: string };
-};
+export type SecretPlace = { readonly namespace: string; readonly name: string };
+/** `rotation`: what `keys.rotation` was when the key was created. */
+type Keys = { readonly accessKeyId: string; readonly secretKey: string; readonly rotation: string };
+type SecretContent = Keys & { readonly endpoint: string; readonly region: string; readonly caBundle: string | undefined };
 
-export type SecretSeen =
-  | { readonly kind: 'absent' }
-  | { readonly kind: 'taken' }
-  /** `keys` is undefined if they were edited. */
-  | {
-      readonly kind: 'ours';
-      /** Whether it has no owner yet, as after a restore from a backup. */
-      readonly isAdopted: boolean;
-      readonly keys: (KeyPair & { readonly rotation: string }) | undefined;
-      readonly data: Readonly<Record<string, string>>;
-    };
+type SecretSeen = {
+  /** Whether it has no owner yet, as after a restore from a backup. */
+  readonly isAdopted: boolean;
+  /** Undefined if they were edited. */
+  readonly keys: Keys | undefined;
+  readonly data: Readonly<Record<string, string>>;
+};
+/** Undefined if there is none. */
+type Lookup = SecretSeen | 'taken' | undefined;
+
+export const secretOf = ({ namespace, name, spec }: User): SecretPlace => ({ namespace, name: spec.secretName ?? name });
 
 /** `isForeign`: whether an access key belongs to another user. */
-export async function readKeysSecret(
-  client: KubeClient,
-  place: SecretPlace,
-  isForeign: (accessKeyId: string) => boolean,
-): Promise<SecretSeen> {
-  const secret: V1Secret | undefined = await unless([isNotFound], getObject(client, resources.secrets, place));
-  if (secret === undefined) return { kind: 'absent' };
+export async function readKeysSecret(client: KubeClient, user: User, isForeign: (id: string) => boolean): Promise<Lookup> {
+  const secret: V1Secret | undefined = await unless([isNotFound], getObject(client, resources.secrets, secretOf(user)));
+  if (secret === undefined) return undefined;
   const { ownerReferences = [], labels = {}, annotations = {} } = secret.metadata ?? {};
   const data = decodeData(secret.data);
   const { AWS_ACCESS_KEY_ID: accessKeyId = '', AWS_SECRET_ACCESS_KEY: secretKey = '' } = data;
   // The cluster's own Secrets have the label too, but no such key.
   const isAdopted = ownerReferences.length === 0 && labels[MANAGED_BY] === MANAGER && accessKeyId !== '' && !isForeign(accessKeyId);
-  if (!isAdopted && !ownerReferences.some(({ uid }) => uid === place.owner.uid)) return { kind: 'taken' };
+  if (!isAdopted && !ownerReferences.some(({ uid }) => uid === user.uid)) return 'taken';
   const isIntact = annotations[KEYS_HASH] === hashOf([accessKeyId, secretKey]);
   const rotation = annotations[ROTATION] ?? '';
-  return { kind: 'ours', isAdopted, keys: isIntact ? { accessKeyId, secretKey, rotation } : undefined, data };
+  return { isAdopted, keys: isIntact ? { accessKeyId, secretKey, rotation } : undefined, data };
 }
-
-export type SecretContent = KeyPair & {
-  readonly rotation: string;
-  readonly endpoint: string;
-  readonly region: string;
-  readonly caBundle: string | undefined;
-};
 
 /** By key. boto3 reads the region only from the second variable. */
 function dataOf({ accessKeyId, secretKey, endpoint, region, caBundle }: SecretContent): Readonly<Record<string, string>> {
@@ -86,29 +72,21 @@ function dataOf({ accessKeyId, secretKey, endpoint, region, caBundle }: SecretCo
 /** Writes the Secret unless it already has this content. Throws a conflict (409) if it was created concurrently. */
 export async function writeKeysSecret(
   client: KubeClient,
-  place: SecretPlace,
-  write: { readonly seen: SecretSeen; readonly content: SecretContent },
+  user: User,
+  { seen, content }: { readonly seen: SecretSeen | undefined; readonly content: SecretContent },
 ): Promise<void> {
-  const { seen, content } = write;
-  const data = dataOf(content);
-  const isThere = seen.kind === 'ours' && !seen.isAdopted && seen.keys?.rotation === content.rotation && hashOf(seen.data) === hashOf(data);
-  if (isThere) return;
-  const owner = { apiVersion: `${GROUP}/${TENANT_VERSION}`, kind: USER_KIND, ...place.owner, controller: true, blockOwnerDeletion: true };
-  const secret = {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: {
-      name: place.name,
-      namespace: place.namespace,
-      labels: { [MANAGED_BY]: MANAGER },
-      annotations: { [KEYS_HASH]: hashOf([content.accessKeyId, content.secretKey]), [ROTATION]: content.rotation },
-      ownerReferences: [owner],
-    },
-    type: 'Opaque',
-    data: encodeData(data),
+  const [place, data] = [secretOf(user), dataOf(content)];
+  if (seen?.isAdopted === false && seen.keys?.rotation === content.rotation && hashOf(seen.data) === hashOf(data)) return;
+  const { apiVersion, kind } = user.resource;
+  const metadata = {
+    ...place,
+    labels: { [MANAGED_BY]: MANAGER },
+    annotations: { [KEYS_HASH]: hashOf([content.accessKeyId, content.secretKey]), [ROTATION]: content.rotation },
+    ownerReferences: [{ apiVersion, kind, name: user.name, uid: user.uid, controller: true, blockOwnerDeletion: true }],
   };
-  await (seen.kind === 'absent' ? createObject(client, secret) : applyObject(client, secret));
+  const secret = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data: encodeData(data) };
+  await (seen === undefined ? createObject(client, secret) : applyObject(client, secret));
   // What was there when the Secret was created is not taken back by leaving it out.
-  const isOutdated = seen.kind === 'ours' && CA_KEY in seen.data && !(CA_KEY in data);
+  const isOutdated = seen !== undefined && CA_KEY in seen.data && !(CA_KEY in data);
   if (isOutdated) await mergeObject(client, resources.secrets, { ...place, body: { data: { [CA_KEY]: null, [CA_PATH_KEY]: null } } });
 }

@@ -22,7 +22,6 @@ export const wantedBucket = (name: string, policy: string, namespace = 'home'): 
   isOmitted: false,
   isPaused: false,
   deniesComplianceLock: false,
-  applied: [],
 });
 export const wantedUser = (name: string, more: Partial<WantedUser> = {}): WantedUser => ({
   name,

@@ -134,6 +134,7 @@ test('1,000 users and buckets take one write for each policy, and a pass without
     seen,
     nowMs: () => 0,
     want: async () => all,
+    clientOf: () => storage,
     failures: new Map(),
     done: [],
   });

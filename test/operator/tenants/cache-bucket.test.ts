@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AwsError } from '../../../node/client/aws-client.ts';
-import type { BucketSpec, BucketStatus } from '../../../operator/api/bucket.ts';
+import type { BucketSpec } from '../../../operator/api/bucket.ts';
 import { checkBucketRules } from '../../../operator/api/bucket-rules.ts';
-import { bucketKind } from '../../../operator/tenants/bucket/bucket.ts';
 import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
 import { emptyBucket, type MemoryBucket } from '../../node/s3/memory-primitives.ts';
 import { clusterRouter, controlRequest, documentOf } from '../../node/s3/s3-fixture.ts';
+import { bucketPasses } from './bucket-passes.ts';
 
 const GIB = 2 ** 30;
 const BASE: BucketSpec = { clusterRef: { name: 'lake' }, deletionPolicy: 'Retain' };
@@ -26,15 +26,7 @@ function operatorOver(buckets: Map<string, MemoryBucket>, { version = 3, isHome 
     // The cluster has no users.
     iam: () => Promise.resolve(''),
   };
-  let status: BucketStatus = {};
-  const pass = async (spec: Partial<BucketSpec>) => {
-    const bucket = { namespace: 'team', name: 'blocks', uid: '', resourceVersion: '', finalizers: [], spec: { ...BASE, ...spec }, status };
-    const cluster = { storage, isHome, endpoint: 'http://lake', region: 'us-east-1', caBundle: undefined };
-    const outcome = await bucketKind({ findRival: () => undefined, nowMs: () => 0 }).apply(bucket, cluster);
-    status = outcome.status;
-    return { ...outcome.ready, events: outcome.events?.map(({ reason }) => reason) };
-  };
-  return { pass, writes };
+  return { ...bucketPasses('blocks', storage, { isHome }), writes };
 }
 
 test('a cache bucket is created, resized and restored, and its usage is no drift', async () => {

@@ -230,6 +230,33 @@ describe('denials', { concurrency: true }, () => {
     assert.equal(await mayList(tenants.clientOf(job), 'naming'), true);
   });
 
+  test('a policy that names a deleted user without a resource still changes, and one that names an unknown user does not', async () => {
+    const [guest, member, shared] = [user('team', 'later-guest'), user('team', 'later-member'), bucket('team', 'by-hand')];
+    const { arn = '' } = await tenants.apply(guest, {});
+    const [alice = '', unknown = ''] = ['alice', 'unknown'].map((name) => arn.replace('team.later-guest', name));
+    const sharing = (...AWS: readonly string[]): object => ({
+      policy: policyOf({ Effect: 'Allow', Principal: { AWS }, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::by-hand' }),
+    });
+    const mayGuestList = (): Promise<boolean> => mayList(tenants.clientOf(guest), 'by-hand');
+    await tenants.storage.iam('CreateUser', { UserName: 'alice' });
+    await tenants.apply(shared, sharing(alice));
+    await tenants.storage.iam('DeleteUser', { UserName: 'alice' });
+    await tenants.apply(member, { buckets: [{ name: 'by-hand', access: 'ReadOnly' }] });
+    assert.ok(await mayList(tenants.clientOf(member), 'by-hand'));
+
+    const refused = await tenants.apply(shared, sharing(alice, arn, unknown), 'SettingRefused');
+    assert.match(refused.conditions?.[0]?.message ?? '', /user\/unknown/);
+    assert.equal(await mayGuestList(), false);
+    const { pendingPrincipals }: BucketStatus = await tenants.apply(shared, sharing(alice, arn));
+    assert.deepEqual([pendingPrincipals, await mayGuestList()], [[alice], true]);
+    await tenants.apply(shared, sharing(alice));
+    assert.equal(await mayGuestList(), false);
+
+    await tenants.storage.iam('CreateUser', { UserName: 'alice' });
+    await tenants.apply(user('team', 'after-alice'), {});
+    await eventually(async () => (await tenants.storage.s3({ method: 'GET', path: '/by-hand', query: 'policy' })).includes(alice));
+  });
+
   test('the lockout of release 0.4.0 for a rejected policy ends, and its valid Deny applies', async () => {
     const [job, guarded] = [user('team', 'upgraded'), bucket('team', 'upgraded')];
     await tenants.apply(guarded, {});

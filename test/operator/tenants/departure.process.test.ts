@@ -92,6 +92,28 @@ describe('a team', () => {
     }
   });
 
+  for (const hasStatus of [false, true])
+    test(`gets a new key if it is restored after its lockout, ${hasStatus ? 'with' : 'without'} its status`, async () => {
+      const job = user('late', `job-${hasStatus}`);
+      const { store } = tenants.kube;
+      await tenants.apply(bucket('late', 'late'), {});
+      const status = await tenants.apply(job, readerOf('late'));
+      const [resource, secret] = [job, secretOf(job)].map((place) => ownerless(store.get(place), place.name));
+      const previous = tenants.clientOf(job);
+      store.put(job, { ...store.get(job), metadata: { ...store.get(job)?.metadata, finalizers: [] } });
+      store.remove(job);
+      await eventually(() => tenants.events.some((event) => event.startsWith(`UserLockedOut: user ${status.userName}`)));
+      await tenants.restart(() => {
+        store.put(secretOf(job), secret ?? {});
+        store.put(job, { ...resource, ...(hasStatus && { status: { ...status, conditions: [] } }) });
+      });
+      const { accessKeyId, oldKey } = await tenants.waitFor(job, 'InForce');
+      const { keys } = (await readIdentities(tenants.storage, '')).users.get(status.userName ?? '') ?? {};
+      assert.deepEqual([keys, oldKey], [[{ id: accessKeyId, isActive: true }], undefined]);
+      assert.ok(await mayList(tenants.clientOf(job), 'late'));
+      await assert.rejects(mayList(previous, 'late'), { name: 'InvalidAccessKeyId' });
+    });
+
   test('is left alone if its cluster belongs to another operator', async () => {
     const { store } = tenants.kube;
     store.put(

@@ -9,6 +9,7 @@ import type { StorageClient } from '../../../operator/tenants/storage-client.ts'
 import { linkRouter, sampleLink } from '../../node/s3/link-fixture.ts';
 import { emptyBucket, type MemoryBucket, memoryPrimitives } from '../../node/s3/memory-primitives.ts';
 import { controlRequest, documentOf } from '../../node/s3/s3-fixture.ts';
+import { bucketPasses } from './bucket-passes.ts';
 
 const NEWER_ELEMENTS = /<(Guard|Eviction|Proof|RemoteExpiration)>[^<]*<\/\1>/g;
 
@@ -29,10 +30,9 @@ function bucketWith(link: Link | undefined, { isOlder = false } = {}) {
   /** The reason why the bucket is not ready, or else that of the Event. */
   const pass = async (options: Partial<LinkSpec> = {}): Promise<string | undefined> => {
     const remote = { name: 'origin', bucket: 'corp', mode: 'WriteBack', ...options } as const;
-    const spec = { clusterRef: { name: 'lake' }, deletionPolicy: 'Delete', remote } as const;
-    const bucket = { namespace: 'team', name: 'sets', uid: '', resourceVersion: '', finalizers: [], spec, status: {} };
-    const { waitsFor, events } = await applyLink({ bucket, name: 'sets', storage, nowMs: 0, tokens: new Map() }, false);
-    return waitsFor?.reason ?? events[0]?.reason;
+    const events: string[] = [];
+    const { waitsFor } = await applyLink(bucketPasses('sets', storage, { isHome: true }).passOf({ remote }, events), false);
+    return waitsFor?.reason ?? events[0];
   };
   return { stored, pass };
 }

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { AwsError, type AwsRequest } from '../../../node/client/aws-client.ts';
 import { putLinkRequest, readLink, sendStep } from '../../../node/client/link-requests.ts';
-import type { BucketSpec, BucketStatus, LinkSpec } from '../../../operator/api/bucket.ts';
-import { bucketKind } from '../../../operator/tenants/bucket/bucket.ts';
+import type { BucketSpec, LinkSpec } from '../../../operator/api/bucket.ts';
+import type { OpenLakeCluster } from '../../../operator/api/cluster.ts';
 import { createStorageClient, type StorageClient } from '../../../operator/tenants/storage-client.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder } from '../../node/engine/node-process.ts';
 import { waitForValue, waitUntil } from '../../support/wait.ts';
+import { bucketPasses } from './bucket-passes.ts';
 import { type Origin, startOrigin } from './origin.ts';
 
 const stack = new AsyncDisposableStack();
@@ -39,22 +40,11 @@ const put = (client: StorageClient, path: string): Promise<string> => client.s3(
 const isLinking = ({ method, query }: AwsRequest): boolean => method === 'PUT' && new URLSearchParams(query).has('remote');
 const has = async (key: string): Promise<boolean> => (await origin.storage.s3({ method: 'GET', path: '/corp' })).includes(`<Key>${key}<`);
 
-/** A resource whose status carries over from pass to pass. The operator's clock stands still. */
 function resource(name: string, { isHome = false, client = storage } = {}) {
-  const kind = bucketKind({ findRival: () => undefined, nowMs: () => 0 });
-  const cluster = { storage: client, isHome, endpoint: '', region: '', caBundle: undefined };
-  let status: BucketStatus = {};
-  const tenant = (spec: Partial<BucketSpec> = {}) => {
-    const whole: BucketSpec = { clusterRef: { name: 'lake' }, deletionPolicy: 'Delete', ...spec };
-    return { namespace: 'team', name, uid: name, resourceVersion: '', finalizers: [], spec: whole, status };
-  };
-  const pass = async (spec: Partial<BucketSpec>) => {
-    const outcome = await kind.apply(tenant(spec), cluster);
-    status = outcome.status;
-    return { ...outcome.ready, link: status.remote, events: outcome.events?.map(({ reason }) => reason) };
-  };
+  const cluster = { metadata: { namespace: isHome ? 'team' : 'home' }, spec: {} } as OpenLakeCluster;
+  const { pass, remove: removeOnce } = bucketPasses(name, client, { isHome, cluster });
   const remove = async (): Promise<string> => {
-    const { waitsFor } = await kind.remove(tenant(), cluster);
+    const waitsFor = await removeOnce();
     return waitsFor === undefined ? 'gone' : `${waitsFor.reason}: ${waitsFor.message}`;
   };
   return {

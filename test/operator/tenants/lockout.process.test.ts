@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LOCKOUT_POLICY, NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
 import { readIdentities } from '../../../operator/tenants/access/requests.ts';
+import { revokeBucket } from '../../../operator/tenants/bucket/claim-bucket.ts';
 import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
-import { revokeBucket } from '../../../operator/tenants/user/revoke-bucket.ts';
 import { eventually } from '../../support/wait.ts';
 import { bucket, createUser, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 

@@ -32,6 +32,7 @@ test('a grant that is written after the revocation is removed in the same reconc
     seen: new Observations(),
     nowMs: Date.now,
     want,
+    clientOf: () => storage,
     failures: new Map(),
     done: [],
   });

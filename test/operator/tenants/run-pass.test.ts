@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import type { BucketStatus } from '../../../operator/api/bucket.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
 import type { Caches } from '../../../operator/observe/caches.ts';
-import { readBucket } from '../../../operator/tenants/members.ts';
+import { readMember } from '../../../operator/tenants/members.ts';
 import { Memory } from '../../../operator/tenants/memory.ts';
 import { runPass } from '../../../operator/tenants/run-pass.ts';
 import { listen } from '../../node/listen.ts';
@@ -50,8 +50,8 @@ async function run(from: {
   };
   const caches = { namespaces: new Map([['ml', inside]]) } as unknown as Caches;
   const client = { request } as KubeClient;
-  await runPass('ml/trial', { buckets: [readBucket(object)], users: [] }, new Memory(), {
-    isKeyOfAnother: () => false,
+  await runPass('ml/trial', [readMember('bucket', object)], new Memory(), {
+    allUsers: () => [],
     client,
     caches,
     nowMs: () => from.nowMs ?? Date.now(),

@@ -6,12 +6,11 @@ import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
 import { LINK_ROOT, linkElements, readLinkElements, STEP_ROOT } from '../../../node/client/link-documents.ts';
 import type { LinkOptions } from '../../../node/text/link-options.ts';
 import { buildXml } from '../../../node/xml/writer.ts';
-import type { BucketSpec, BucketStatus, LinkSpec } from '../../../operator/api/bucket.ts';
-import { bucketKind } from '../../../operator/tenants/bucket/bucket.ts';
+import type { BucketSpec, LinkSpec } from '../../../operator/api/bucket.ts';
 import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
 import { clusterRouter, controlRequest, documentOf } from '../../node/s3/s3-fixture.ts';
+import { bucketPasses } from './bucket-passes.ts';
 
-const BASE: BucketSpec = { clusterRef: { name: 'lake' }, deletionPolicy: 'Delete' };
 const expiring = (days: number): Partial<BucketSpec> => ({ lifecycle: [{ status: 'Enabled', filter: {}, expiration: { days } }] });
 const linked = (mode: LinkSpec['mode'], more: Partial<LinkSpec> = {}) => ({
   remote: { name: 'origin', bucket: 'corp', prefix: 'sets', mode, ...more },
@@ -47,23 +46,12 @@ async function bucketWith(first: Partial<BucketSpec>) {
     },
     iam: () => Promise.resolve(''),
   };
-  const cluster = { storage, isHome: true, endpoint: 'http://lake', region: 'us-east-1', caBundle: undefined };
-  const kind = bucketKind({ findRival: () => undefined, nowMs: () => 0 });
-  let status: BucketStatus = {};
-  const identity = { namespace: 'team', name: 'sets', uid: '', resourceVersion: '', finalizers: [] };
-  const pass = async (spec: Partial<BucketSpec>) => {
-    const outcome = await kind.apply({ ...identity, spec: { ...BASE, ...spec }, status }, cluster);
-    status = outcome.status;
-    return { ...outcome.ready, isStalled: outcome.isStalled, stalledFor: outcome.stalledFor, marks: status.settings };
-  };
+  const { pass, remove } = bucketPasses('sets', storage, { isHome: true });
   assert.equal((await pass(first)).reason, 'InForce');
   return {
     link,
     pass,
-    remove: async () => {
-      const { waitsFor, isStalled = false } = await kind.remove({ ...identity, spec: BASE, status }, cluster);
-      return waitsFor && { ...waitsFor, isStalled };
-    },
+    remove,
     stored: async (query: string) => (await send(controlRequest('GET', `/sets?${query}`))).body,
   };
 }

@@ -1,0 +1,41 @@
+/** What the steps of a pass over one bucket share. All of them may throw AwsError and NoAnswer. */
+import { APPLIED_SETTINGS, ON_BEHALF_OF } from '../../../node/names/namespace-protocol.ts';
+import type { OpenLakeCluster } from '../../api/cluster.ts';
+import type { PlannedEvent } from '../../plan/actions.ts';
+import type { Bucket } from '../members.ts';
+import type { StorageClient } from '../storage-client.ts';
+
+export type BucketPass = {
+  readonly bucket: Pick<Bucket, 'namespace' | 'name' | 'uid' | 'spec' | 'status'>;
+  readonly name: string;
+  readonly storage: StorageClient;
+  /** `openlake up` has none, and applies a resource only once. */
+  readonly cluster?: OpenLakeCluster;
+  /** Whether the resource is in the cluster's namespace, whose users have the root credentials. */
+  readonly isHome: boolean;
+  /** The name of another resource in the namespace that manages the same bucket. */
+  readonly rival?: string | undefined;
+  readonly nowMs: number;
+  /** The continuation tokens of operations on links. After a restart of the operator they begin again. */
+  readonly tokens: Map<string, string>;
+  /** Events are recorded at once, because the rest of the pass may fail. */
+  readonly record: (event: PlannedEvent) => void;
+};
+
+/**
+ * Requests for other namespaces name the namespace that they act for, and nodes reject those that would lift an administrator's restriction
+ * (node/s3/namespace/protected-settings.ts). All changes of settings are marked as the operator's, or nodes would refuse them as drift.
+ */
+export function clientOf({ storage, isHome, bucket: { namespace, status } }: BucketPass): StorageClient {
+  const fields = Object.keys(status.settings ?? {});
+  const applied = fields.map((field) => (field === 'objectLock' ? 'object-lock' : field)).filter((setting) => /^[-a-z]+$/.test(setting));
+  const parameters = [...(isHome ? [] : [`${ON_BEHALF_OF}=${namespace}`]), `${APPLIED_SETTINGS}=${applied.join('.')}`];
+  const s3: StorageClient['s3'] = ({ query, ...request }) =>
+    storage.s3(isHome && query === undefined ? request : { ...request, query: [query ?? [], parameters].flat().join('&') });
+  return { ...storage, s3 };
+}
+
+export function removalWarning(field: string, what = `${field === 'objectLock' ? 'default retention' : field} setting`): PlannedEvent {
+  const message = `removing the bucket's ${what}, which this resource never applied: declare it in spec.${field} to restore it`;
+  return { type: 'Warning', reason: 'SettingRemoved', message };
+}

@@ -1,0 +1,73 @@
+/** Deletes the bucket of a resource with `deletionPolicy: Delete`, once it is unlinked and empty. */
+import { AwsError } from '../../../node/client/aws-client.ts';
+import { readLink } from '../../../node/client/link-requests.ts';
+import { imports, targetOf, uploads } from '../../../node/text/link-options.ts';
+import { unless } from '../../kube/errors.ts';
+import { no } from '../../plan/conditions.ts';
+import type { Outcome } from '../members.ts';
+import { hasCode } from '../storage-client.ts';
+import { type BucketPass, clientOf } from './bucket-pass.ts';
+import { findOwner } from './claim-bucket.ts';
+import { NEEDS_PERSON, sender, step } from './link.ts';
+import { releaseManaged } from './managed-settings.ts';
+
+/** These states take precedence over Diverged, and Denied includes a remote bucket that no longer exists. */
+const UNCONFIRMED: readonly string[] = ['Unavailable', 'Denied', 'Suspended'];
+const TO_KEEP = 'set spec.deletionPolicy to Retain';
+
+/** Returns what the deletion waits for, if anything. */
+export async function removeBucket(pass: BucketPass): Promise<Outcome | undefined> {
+  const { bucket, name, storage, record } = pass;
+  if (pass.rival !== undefined || (await findOwner(storage, name))?.namespace !== bucket.namespace) return undefined;
+  await releaseManaged(storage, { ...bucket, storedName: name });
+  try {
+    await clientOf(pass).s3({ method: 'DELETE', path: `/${name}` });
+    return void record({ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` });
+  } catch (error) {
+    // To wait would keep the namespace from being deleted.
+    if (error instanceof AwsError && error.code === 'AccessDenied' && !pass.isHome)
+      return void record({ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} is retained: ${error.message}` });
+    if (!hasCode('BucketNotEmpty', 'InvalidBucketState')(error)) throw error;
+  }
+  const remedy = `delete its objects, noncurrent versions and incomplete multipart uploads, or ${TO_KEEP} to keep the bucket`;
+  return (await releaseLink(pass)) ?? { ready: no('BucketNotEmpty', `bucket ${name} is not empty: ${remedy}`), isStalled: true };
+}
+
+/**
+ * What the deletion waits for, unless the bucket is not linked. Its objects must not be deleted before then, because the link may repeat
+ * that at the remote. Stubs are dropped only once nothing is pending. A link that uploads stays while the remote may lack objects, because
+ * the user is told next to delete them here.
+ */
+async function releaseLink(pass: BucketPass): Promise<Outcome | undefined> {
+  const { bucket, name } = pass;
+  // A bucket policy can deny even the root user this read.
+  const found = await unless(bucket.status.remote === undefined ? [hasCode('AccessDenied')] : [], readLink(sender(pass), name));
+  if (found === undefined) return undefined;
+  const { link, status } = found;
+  const hazard = `bucket ${name} is linked to ${targetOf(link)}, where deleting its objects may delete them too`;
+  const waits = (why: string, isStalled = NEEDS_PERSON.includes(status.state)): Outcome => ({
+    ready: no('BucketStillLinked', `${hazard}. ${why}. To keep the bucket, ${TO_KEEP}`),
+    isStalled,
+  });
+  if (targetOf(link) !== bucket.status.remote?.target) return waits(`Ask an administrator to run 'openlake remote unlink ${name}'`, true);
+  const orForce = `or, to give up such objects, have the root user run 'openlake remote unlink ${name} --force'`;
+  const risk = 'bucket may have the only copies of some objects';
+  const repair = `Upload them with 'openlake remote verify ${name} --repair', which names the remedy for any that remain`;
+  if (uploads(link) && (status.state === 'Diverged' || status.differenceCount > 0))
+    return waits(`The remote differs, so the ${risk}. ${repair}, ${orForce}`, true);
+  const isPending = status.pendingObjects + status.pendingDeletes > 0;
+  const isBegun = status.state === 'Unlinking' && imports(link);
+  if (uploads(link) && !isPending && UNCONFIRMED.includes(status.state))
+    return waits(`It is ${status.state}: ${status.reason.replace(/\.$/, '')}. The ${risk}. Restore access to the remote ${orForce}`);
+  if (!isBegun && link.mode !== 'ReadOnly') {
+    const why = `It is unlinked once all writes have reached the remote${status.reason === '' ? '' : `; it is ${status.state}: ${status.reason}`}`;
+    // The counts may be seconds old, so only the flush proves it.
+    if (isPending || !(await step(pass, { operation: 'flush' }))) return waits(why);
+  }
+  try {
+    return (await step(pass, { operation: 'unlink', isForced: imports(link) })) ? undefined : waits('It is being unlinked', false);
+  } catch (error) {
+    if (!(error instanceof AwsError) || error.status !== 409) throw error;
+    return waits(error.message.replace(/\.$/, ''));
+  }
+}
