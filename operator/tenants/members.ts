@@ -52,7 +52,7 @@ const known = new WeakMap<KubernetesObject, Member>();
 
 export function readMember(kind: Member['kind'], raw: KubernetesObject): Member {
   return known.getOrInsertComputed(raw, () => {
-    const { metadata = {}, spec: written, status = {} } = raw as KubernetesObject & Pick<Member, 'spec' | 'status'>;
+    const { metadata = {}, spec: written, status = {} } = raw as KubernetesObject & Pick<Member, 'spec'> & { readonly status?: object };
     const { namespace = '', name = '', uid = '', generation = 0, finalizers = [] } = metadata;
     const [resource, finalizer] = [resources[`${kind}s`], `${GROUP}/${kind}`];
     const about = { apiVersion: resource.apiVersion, kind: resource.kind, metadata };

@@ -45,26 +45,22 @@ const TRIES = 3;
 const SLOW_MS = 2_000;
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
 
-export function createStorageClient(access: StorageAccess): StorageClient {
+export function createStorageClient({ nodes, port, signer, tls, nowMs }: StorageAccess): StorageClient {
   const send = async (request: StorageRequest): Promise<string> => {
-    const startedMs = access.nowMs();
+    const startedMs = nowMs();
     let last: unknown = new Error('the cluster has none');
-    for (const node of access.nodes.slice(0, TRIES)) {
+    for (const address of nodes.slice(0, TRIES)) {
       try {
-        return await sendTo(node, request, access);
+        const connection = tls === undefined ? undefined : await connectPinned({ address, port, timeoutMs: TIMEOUT_MS }, tls);
+        const transport = { connection, idleTimeoutMs: TIMEOUT_MS, maximumBytes: MAX_BODY_BYTES };
+        return (await sendSigned(request, { origin: `http://${joinEndpoint(address, port)}`, signer, nowMs: nowMs(), ...transport })).body;
       } catch (error) {
         if (error instanceof AwsError && error.status !== 503) throw error;
         last = error;
-        if (request.mayWaitForRemote === true && access.nowMs() - startedMs > SLOW_MS) break;
+        if (request.mayWaitForRemote === true && nowMs() - startedMs > SLOW_MS) break;
       }
     }
     throw last instanceof AwsError ? last : new NoAnswer(last);
   };
   return { s3: send, iam: (action, parameters) => send(iamRequest(action, parameters)) };
-}
-
-async function sendTo(address: string, request: AwsRequest, { port, signer, tls, nowMs }: StorageAccess): Promise<string> {
-  const connection = tls === undefined ? undefined : await connectPinned({ address, port, timeoutMs: TIMEOUT_MS }, tls);
-  const transport = { connection, idleTimeoutMs: TIMEOUT_MS, maximumBytes: MAX_BODY_BYTES };
-  return (await sendSigned(request, { origin: `http://${joinEndpoint(address, port)}`, signer, nowMs: nowMs(), ...transport })).body;
 }

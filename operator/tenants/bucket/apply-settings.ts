@@ -56,6 +56,7 @@ export function noteWritten({ bucket, record }: BucketPass, { field, document }:
 }
 
 const isRefusal = (error: unknown): error is AwsError => error instanceof AwsError && error.status !== 503 && error.code !== 'NoSuchBucket';
+const isUnset = (error: unknown): boolean => error instanceof AwsError && error.status === 404 && error.code !== 'NoSuchBucket';
 const driftHash = (document: string, found: string): string => hashOf([document, found]).slice(0, 16);
 
 export const markOf = (document: string, found: string): string => `${driftHash(document, found)}.${driftHash('', found)}`;
@@ -77,7 +78,6 @@ export function readIfAllowed({ storage, name }: BucketPass, parameter: string):
 
 /** The setting as the cluster returns it; empty if the bucket has none. */
 export async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
-  const isUnset = (error: unknown): boolean => error instanceof AwsError && error.status === 404 && error.code !== 'NoSuchBucket';
   const document = (await unless([isUnset], storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter }))) ?? '';
   // The usage of a cache changes constantly, and is no drift.
   return parameter === 'cache' ? document.replace(/<Usage>.*<\/Usage>/s, '') : document;

@@ -41,8 +41,10 @@ export async function claimBucket(pass: BucketPass): Promise<Finding | undefined
     if (!isHome && name === specOf(pass.cluster).service?.accessLogBucket?.split('/')[0])
       return no('NameTaken', `the name ${name} is reserved by the cluster: ${ADVICE}`);
     await revokeBucket(storage, { name, namespace: bucket.namespace });
-    if (await createBucket(pass))
-      return void pass.record({ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` });
+    if (await createBucket(pass)) {
+      pass.record({ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` });
+      return undefined;
+    }
   } else if (owner.namespace === bucket.namespace || (owner.namespace === undefined && isHome)) {
     const [isCache, wantsCache] = [await isCacheBucket(pass), bucket.spec.cache !== undefined];
     // A denied read must not let a cache pass for durable. Creating a bucket of the namespace again compares the kinds too.
@@ -82,7 +84,9 @@ function writeOwner({ storage, name, bucket }: BucketPass, elements: XmlContent)
 
 /** Undefined if a bucket policy denies this read. An older release refuses the parameter, or ignores it and lists the bucket. */
 async function isCacheBucket(pass: BucketPass): Promise<boolean | undefined> {
-  const isTooOld = (error: unknown): boolean => error instanceof AwsError && error.status === 501;
-  const document = await readIfAllowed(pass, 'cache').catch((error: unknown) => (isTooOld(error) ? '' : Promise.reject(error)));
+  const document = await readIfAllowed(pass, 'cache').catch((error: unknown) => {
+    if (error instanceof AwsError && error.status === 501) return '';
+    throw error;
+  });
   return document === undefined ? undefined : parseResponse(document).name === 'CacheConfiguration';
 }

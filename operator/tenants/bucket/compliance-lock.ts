@@ -4,7 +4,6 @@
  * Its users get no permission to set a retention from `spec.buckets`, so only two ways are left: the default retention of the resource, and a
  * bucket policy that grants the permission.
  */
-
 import { parseResponse } from '../../../node/client/aws-client.ts';
 import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import { isObject, parseJson } from '../../../node/text/json.ts';

@@ -42,7 +42,8 @@ function expiresObjects({ lifecycle = [] }: BucketSpec): boolean {
   return lifecycle.some(({ status, expiration }) => status !== 'Disabled' && (expiration?.days ?? expiration?.date) !== undefined);
 }
 
+const limitIn = (quota: string, name: string): number => numberIn(parseResponse(quota), name) || Number.POSITIVE_INFINITY;
+
 function lowersQuota(wanted: string, found: string): boolean {
-  const limitIn = (quota: string, name: string): number => numberIn(parseResponse(quota), name) || Number.POSITIVE_INFINITY;
   return ['MaxBytes', 'MaxObjects'].some((name) => limitIn(wanted, name) < limitIn(found, name));
 }

@@ -51,7 +51,6 @@ const WARNINGS: Readonly<Record<string, PlannedEvent['reason']>> = {
 export const NEEDS_PERSON: readonly string[] = ['Stuck', 'Denied', 'Suspended', 'Diverged'];
 /** Older nodes take the request for a CreateBucket. */
 const isTooOld = hasCode('NotImplemented', 'MalformedXML', 'BucketAlreadyOwnedByYou');
-const HELD_FOR_RULES = 'held back until spec.lifecycle is applied, because the earlier rules could delete objects at the remote';
 /** How nodes of 0.3.0 and 0.4.0 refuse a newer option. */
 const UNKNOWN_OPTION = /RemoteConfiguration has an element/;
 
@@ -69,52 +68,52 @@ export async function applyLink(pass: BucketPass, hasUnwantedRules: boolean): Pr
   try {
     let found = await readLink(sender(pass), name);
     const wanted = spec.remote === undefined || problems !== '' ? undefined : wantedLink(spec.remote, found);
-    const target = found && targetOf(found.link);
     // A link that the resource never applied enters the status only once its unlink has begun, or it would pass for the resource's.
-    const isManaged = [status.remote?.target, wanted && targetOf(wanted)].includes(target);
+    const isManaged = [status.remote?.target, wanted && targetOf(wanted)].includes(found && targetOf(found.link));
     known = found && isManaged ? describeLink(found, pass) : undefined;
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true };
     if (wanted === undefined) return await unlinkUnlessKept(found && removesAny ? describeLink(found, pass) : known, pass);
     // Linking again cancels an unlink that has begun.
     if (found !== undefined && isInEffect(wanted, found.link) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
-    const conflict =
-      target !== undefined && target !== targetOf(wanted) && `the bucket is linked to ${target}: ${howToUnlink(pass, known)}`;
-    const refusal = conflict || (hasUnwantedRules && deletesMore(wanted, found?.link) && HELD_FOR_RULES);
-    if (refusal)
-      return { status: known, waitsFor: no('SettingRefused', `spec.remote: ${refusal}`), isStalled: true, requeueAfterMs: REFUSED_MS };
+    const refusal = findConflict(pass, { wanted, stored: found?.link, hasUnwantedRules });
+    if (refusal !== undefined) return { status: known, waitsFor: refusal, isStalled: true, requeueAfterMs: REFUSED_MS };
     await sender(pass)(putLinkRequest(name, optionsOf(wanted)));
     found = await readLink(sender(pass), name);
     if (found === undefined) throw new AwsError({ status: 501, code: 'NotImplemented', message: 'the request had no effect' });
     pass.record({ type: 'Normal', reason: 'BucketLinked', message: `linked the bucket ${name} to ${targetOf(wanted)} as ${wanted.mode}` });
     return outcomeOf(found, pass);
   } catch (error) {
-    if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
-    return spec.remote === undefined ? explainUnlink(error, known) : { status: known, ...explainLink(error, pass) };
+    return explainFailure(error, known, pass);
   }
 }
 
-function howToUnlink({ bucket, name }: BucketPass, known: LinkStatus | undefined): string {
-  if (known === undefined) return `ask an administrator to run 'openlake remote unlink ${name}'`;
-  return `remove spec.remote first${bucket.spec.omittedSettings === 'Keep' ? ', with spec.omittedSettings set to Warn' : ''}`;
+type LinkChange = { readonly wanted: Link; readonly stored: Link | undefined; readonly hasUnwantedRules: boolean };
+
+function findConflict({ bucket, name }: BucketPass, { wanted, stored, hasUnwantedRules }: LinkChange): Finding | undefined {
+  const target = targetOf(stored ?? wanted);
+  const own = `remove spec.remote first${bucket.spec.omittedSettings === 'Keep' ? ', with spec.omittedSettings set to Warn' : ''}`;
+  const remedy = target === bucket.status.remote?.target ? own : `ask an administrator to run 'openlake remote unlink ${name}'`;
+  if (target !== targetOf(wanted)) return no('SettingRefused', `spec.remote: the bucket is linked to ${target}: ${remedy}`);
+  const held = 'spec.remote: held back until spec.lifecycle is applied, because the earlier rules could delete objects at the remote';
+  return hasUnwantedRules && deletesMore(wanted, stored) ? no('SettingRefused', held) : undefined;
 }
 
-function explainUnlink(error: AwsError | NoAnswer, status: LinkStatus | undefined): LinkOutcome {
-  // The link is an administrator's, or the nodes are too old to have one.
-  if (hasReason(error, 'SetByAdministrator') || (isTooOld(error) && status === undefined)) return {};
-  // A node that restarts is no reason to report a link that nothing has shown.
-  if (status === undefined && !isRefusal(error)) throw error;
-  const waitsFor = no('UnlinkRefused', `spec.remote is omitted, but the bucket stays linked: ${error.message}`);
-  return { status, waitsFor, isStalled: true, requeueAfterMs: POLL_MS };
-}
-
-function explainLink(error: AwsError | NoAnswer, pass: BucketPass): LinkOutcome {
+function explainFailure(error: unknown, status: LinkStatus | undefined, pass: BucketPass): LinkOutcome {
+  if (!(error instanceof AwsError || error instanceof NoAnswer)) throw error;
+  const refused = (waitsFor: Finding): LinkOutcome => ({ status, waitsFor, isStalled: true, requeueAfterMs: POLL_MS });
+  if (pass.bucket.spec.remote === undefined) {
+    // The link is an administrator's, or the nodes are too old to have one.
+    if (hasReason(error, 'SetByAdministrator') || (isTooOld(error) && status === undefined)) return {};
+    // A node that restarts is no reason to report a link that nothing has shown.
+    if (status === undefined && !isRefusal(error)) throw error;
+    return refused(no('UnlinkRefused', `spec.remote is omitted, but the bucket stays linked: ${error.message}`));
+  }
   if (isTooOld(error) || hasReason(error, 'OlderNodes')) {
     const what = hasCode('MalformedXML')(error) && UNKNOWN_OPTION.test(error.message) ? 'its options' : 'linked buckets';
-    const waitsFor = no('NodesTooOld', `spec.remote: not all nodes of the cluster support ${what}: ${error.message}`);
-    return { waitsFor, isStalled: true, requeueAfterMs: POLL_MS };
+    return refused(no('NodesTooOld', `spec.remote: not all nodes of the cluster support ${what}: ${error.message}`));
   }
-  if (isRefusal(error)) return lackingRemote(no('SettingRefused', `spec.remote: ${error.message}`), pass);
-  return { waitsFor: no('RemoteUnavailable', `spec.remote: ${error.message}`), requeueAfterMs: POLL_MS };
+  if (isRefusal(error)) return { status, ...lackingRemote(no('SettingRefused', `spec.remote: ${error.message}`), pass) };
+  return { status, waitsFor: no('RemoteUnavailable', `spec.remote: ${error.message}`), requeueAfterMs: POLL_MS };
 }
 
 /** Nodes refuse or suspend a link while they lack its remote. That needs no person if the remote's Secret may still come. */

@@ -22,15 +22,16 @@ export async function removeBucket(pass: BucketPass): Promise<Outcome | undefine
   await releaseManaged(storage, { ...bucket, storedName: name });
   try {
     await clientOf(pass).s3({ method: 'DELETE', path: `/${name}` });
-    return void record({ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` });
+    record({ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` });
   } catch (error) {
+    const remedy = `delete its objects, noncurrent versions and incomplete multipart uploads, or ${TO_KEEP} to keep the bucket`;
+    if (hasCode('BucketNotEmpty', 'InvalidBucketState')(error))
+      return (await releaseLink(pass)) ?? { ready: no('BucketNotEmpty', `bucket ${name} is not empty: ${remedy}`), isStalled: true };
+    if (!(error instanceof AwsError) || error.code !== 'AccessDenied' || pass.isHome) throw error;
     // To wait would keep the namespace from being deleted.
-    if (error instanceof AwsError && error.code === 'AccessDenied' && !pass.isHome)
-      return void record({ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} is retained: ${error.message}` });
-    if (!hasCode('BucketNotEmpty', 'InvalidBucketState')(error)) throw error;
+    record({ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} is retained: ${error.message}` });
   }
-  const remedy = `delete its objects, noncurrent versions and incomplete multipart uploads, or ${TO_KEEP} to keep the bucket`;
-  return (await releaseLink(pass)) ?? { ready: no('BucketNotEmpty', `bucket ${name} is not empty: ${remedy}`), isStalled: true };
+  return undefined;
 }
 
 /**

@@ -9,14 +9,8 @@ import { renderElement, type XmlContent } from '../../../node/xml/writer.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { policyText } from '../policy-text.ts';
 
-export type WantedSetting = {
-  /** The field of the resource. */
-  readonly field: string;
-  /** The query parameter of the S3 subresource. */
-  readonly parameter: string;
-  /** Empty: the setting is deleted. */
-  readonly document: string;
-};
+/** `parameter`: the query parameter of the field's S3 subresource. An empty `document` deletes the setting. */
+export type WantedSetting = { readonly field: string; readonly parameter: string; readonly document: string };
 
 /** The subresource of each field, in the order of their writes. The policy is the last, as it may forbid to change the others. */
 export const PARAMETERS = {
@@ -77,9 +71,8 @@ function lockDocument({ mode, days, years }: NonNullable<BucketSpec['objectLock'
 }
 
 function encryptionDocument({ algorithm }: NonNullable<BucketSpec['encryption']>): string {
-  if (algorithm === undefined) return '';
-  const rule = { ApplyServerSideEncryptionByDefault: { SSEAlgorithm: algorithm } };
-  return renderElement('ServerSideEncryptionConfiguration', { Rule: rule });
+  const rules = algorithm === undefined ? [] : [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: algorithm } }];
+  return rulesDocument('ServerSideEncryptionConfiguration', 'Rule', rules);
 }
 
 function rulesDocument(root: string, element: string, rules: readonly XmlContent[]): string {

@@ -1,16 +1,15 @@
 /** Builds the IAM policy that grants a user access to buckets. Pure. */
 import { bucketArns } from '../../../node/names/namespace-protocol.ts';
-import type { ACCESS_LEVELS } from '../../api/user.ts';
+import type { UserSpec } from '../../api/user.ts';
 
-type Access = (typeof ACCESS_LEVELS)[number];
-export type BucketAccess = { readonly name: string; readonly access: Access };
+export type BucketAccess = UserSpec['buckets'][number];
 
 // Older nodes accept the actions of linked buckets, like all that they do not know.
 const READ = ['s3:Get*', 's3:List*', 's3:WarmBucketRemote', 's3:SyncBucketRemote', 's3:VerifyBucketRemote'];
 const WRITE = ['s3:PutObject', 's3:PutObjectTagging', 's3:PutObjectAcl', 's3:AbortMultipartUpload', 's3:FlushBucketRemote'];
 
 /** Bucket settings are managed by the bucket's resource. No level may delete noncurrent versions, so that a job cannot destroy them. */
-const ACTIONS: Readonly<Record<Access, readonly string[]>> = {
+const ACTIONS: Readonly<Record<BucketAccess['access'], readonly string[]>> = {
   ReadOnly: READ,
   WriteOnly: [...WRITE, 's3:ListMultipartUploadParts', 's3:GetBucketLocation', 's3:GetBucketRemote'],
   ReadWrite: [...READ, ...WRITE, 's3:DeleteObject', 's3:DeleteObjectTagging', 's3:EvictBucketRemote'],

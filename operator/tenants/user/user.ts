@@ -54,6 +54,17 @@ function findShortfall({ namespace, spec }: User, { problems, held, isWaiting }:
   return causes.length === 0 ? undefined : no('BucketsMissing', causes.join('; '));
 }
 
+/** The current key stays, as no other can replace it. The access plan ends the previous one on time. */
+function secretTaken(user: User, nowMs: number): Outcome<UserStatus> {
+  const { name } = secretOf(user);
+  // The status goes on naming the Secret that has the key, so that a later pass knows that the key has yet to move.
+  const { secretName = name, accessKeyId, oldKey } = user.status;
+  const leftMs = oldKey === undefined ? 0 : Date.parse(oldKey.until) - nowMs;
+  const message = `Secret ${name} exists and is not owned by this resource: delete it, or set spec.secretName to another name`;
+  const status = { secretName, accessKeyId, oldKey: leftMs > 0 ? oldKey : undefined };
+  return { ready: no('SecretTaken', message), status, requeueAfterMs: leftMs > 0 ? leftMs : undefined };
+}
+
 async function applyKeys(user: User, own: StoredUser, pass: UserPass): Promise<Outcome<UserStatus>> {
   const { client, storage, cluster, stored, nowMs, record } = pass;
   const { rotation = '', gracePeriodSeconds } = user.spec.keys;
@@ -64,16 +75,9 @@ async function applyKeys(user: User, own: StoredUser, pass: UserPass): Promise<O
     pass.allUsers().some(({ uid, status }) => uid !== user.uid && [status.accessKeyId, status.oldKey?.accessKeyId].includes(id)) ||
     [...stored.users.values()].some((other) => other !== own && other.keys.some((key) => key.id === id));
   const seen = await readKeysSecret(client, user, isForeign);
-  const old = oldKey && { accessKeyId: oldKey.accessKeyId, untilMs: Date.parse(oldKey.until) };
-  if (seen === 'taken') {
-    const message = `Secret ${secretName} exists and is not owned by this resource: delete it, or set spec.secretName to another name`;
-    // The current key stays, as no other can replace it. The access plan ends the previous one on time.
-    const leftMs = (old?.untilMs ?? 0) - nowMs();
-    // The status goes on naming the Secret that has the key, so that a later pass knows that the key has yet to move.
-    const status = { secretName: user.status.secretName ?? secretName, accessKeyId: last, oldKey: leftMs > 0 ? oldKey : undefined };
-    return { ready: no('SecretTaken', message), status, requeueAfterMs: leftMs > 0 ? leftMs : undefined };
-  }
+  if (seen === 'taken') return secretTaken(user, nowMs());
 
+  const old = oldKey && { accessKeyId: oldKey.accessKeyId, untilMs: Date.parse(oldKey.until) };
   const known = new Set(own.keys.map(({ id }) => id));
   const inactive = own.keys.filter(({ isActive }) => !isActive).map(({ id }) => id);
   // The keys of a user who was without a resource stay inactive.

@@ -10,6 +10,9 @@ const policyOf = (statement: object): object => ({ Version: '2012-10-17', Statem
 const DENIAL = { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::secret' };
 const ALLOW = policyOf({ Effect: 'Allow', Action: 's3:*', Resource: '*' });
 const DENY = policyOf(DENIAL);
+const sharing = (...AWS: readonly string[]): object => ({
+  policy: policyOf({ Effect: 'Allow', Principal: { AWS }, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::by-hand' }),
+});
 
 async function answersDuring<Answer>(change: () => Promise<void>, ask: () => Promise<Answer>): Promise<readonly Answer[]> {
   const answers = new Set<Answer>();
@@ -234,9 +237,6 @@ describe('denials', { concurrency: true }, () => {
     const [guest, member, shared] = [user('team', 'later-guest'), user('team', 'later-member'), bucket('team', 'by-hand')];
     const { arn = '' } = await tenants.apply(guest, {});
     const [alice = '', unknown = ''] = ['alice', 'unknown'].map((name) => arn.replace('team.later-guest', name));
-    const sharing = (...AWS: readonly string[]): object => ({
-      policy: policyOf({ Effect: 'Allow', Principal: { AWS }, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::by-hand' }),
-    });
     const mayGuestList = (): Promise<boolean> => mayList(tenants.clientOf(guest), 'by-hand');
     await tenants.storage.iam('CreateUser', { UserName: 'alice' });
     await tenants.apply(shared, sharing(alice));
