@@ -70,7 +70,7 @@ export async function applyMembers(due: readonly Member[], pass: Pass): Promise<
     record: (event) => pass.record(bucket.about, event),
   });
   const actFor: Convergence['clientOf'] = (name, namespace) => {
-    const bucket = managers.values().find((one) => one.storedName === name && one.namespace === namespace);
+    const bucket = [...managers.values()].find((one) => one.storedName === name && one.namespace === namespace);
     return bucket === undefined ? connection.storage : clientOf(passOf(bucket));
   };
   const access: Convergence = { ...connection, seen, nowMs, want, clientOf: actFor, failures: new Map(), done: [] };

@@ -51,30 +51,34 @@ export type Outcome<Status = BucketStatus | UserStatus> = {
 const known = new WeakMap<KubernetesObject, Member>();
 
 export function readMember(kind: Member['kind'], raw: KubernetesObject): Member {
-  return known.getOrInsertComputed(raw, () => {
-    const { metadata = {}, spec: written, status = {} } = raw as KubernetesObject & Pick<Member, 'spec'> & { readonly status?: object };
-    const { namespace = '', name = '', uid = '', generation = 0, finalizers = [] } = metadata;
-    const [resource, finalizer] = [resources[`${kind}s`], `${GROUP}/${kind}`];
-    const about = { apiVersion: resource.apiVersion, kind: resource.kind, metadata };
-    const { value, problems } = check(kind === 'bucket' ? BucketSchema : UserSchema, { ...about, metadata: { name }, spec: written });
-    const { spec } = value as Bucket;
-    const common: Common = {
-      resource,
-      about,
-      namespace,
-      name,
-      uid,
-      generation,
-      key: keyOf(kind, { namespace, name }),
-      clusterKey: `${written.clusterRef.namespace ?? namespace}/${written.clusterRef.name}`,
-      storedName: kind === 'bucket' ? bucketNameOf({ name, spec }) : userNameOf({ namespace, name }),
-      finalizer,
-      hasFinalizer: finalizers.includes(finalizer),
-      isDeleted: metadata.deletionTimestamp !== undefined,
-      problems: problems.map(describeProblem).join('; '),
-    };
-    return { ...common, kind, spec, status } as Member;
-  });
+  const found = known.get(raw);
+  if (found !== undefined) return found;
+  const { metadata = {}, spec: written, status = {} } = raw as KubernetesObject & Pick<Member, 'spec'> & { readonly status?: object };
+  const { namespace = '', name = '', uid = '', generation = 0, finalizers = [] } = metadata;
+  const [resource, finalizer] = [resources[`${kind}s`], `${GROUP}/${kind}`];
+  const about = { apiVersion: resource.apiVersion, kind: resource.kind, metadata };
+  const { value, problems } = check(kind === 'bucket' ? BucketSchema : UserSchema, { ...about, metadata: { name }, spec: written });
+  const { spec } = value as Bucket;
+  const member = {
+    kind,
+    spec,
+    status,
+    resource,
+    about,
+    namespace,
+    name,
+    uid,
+    generation,
+    key: keyOf(kind, { namespace, name }),
+    clusterKey: `${written.clusterRef.namespace ?? namespace}/${written.clusterRef.name}`,
+    storedName: kind === 'bucket' ? bucketNameOf({ name, spec }) : userNameOf({ namespace, name }),
+    finalizer,
+    hasFinalizer: finalizers.includes(finalizer),
+    isDeleted: metadata.deletionTimestamp !== undefined,
+    problems: problems.map(describeProblem).join('; '),
+  } as Member;
+  known.set(raw, member);
+  return member;
 }
 
 export function keyOf(kind: Member['kind'], { namespace, name }: Pick<Member, 'namespace' | 'name'>): string {

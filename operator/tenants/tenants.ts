@@ -82,7 +82,9 @@ export function startTenants(options: TenantOptions): Tenants {
         memories.delete(clusterKey);
         return { kind: 'done' };
       }
-      const atMs = await runPass(clusterKey, members, memories.getOrInsert(clusterKey, new Memory()), { ...options, allUsers });
+      const memory = memories.get(clusterKey) ?? new Memory();
+      memories.set(clusterKey, memory);
+      const atMs = await runPass(clusterKey, members, memory, { ...options, allUsers });
       return { kind: 'done', requeueAfterMs: atMs === 0 ? 0 : Math.max(SHORTEST_PAUSE_MS, atMs - options.nowMs()) };
     } catch (error) {
       onError(clusterKey, error);

@@ -106,7 +106,7 @@ async function applyOrRefuse(storage: StorageClient, step: Step, { seen, done }:
   } catch (error) {
     const isRefusal = error instanceof AwsError && (error.status < 500 || error.status === 501) && !TRANSIENT.includes(error.code);
     if (!isRefusal || !('document' in step) || (step.kind === 'userPolicy' && step.document === '')) throw error;
-    seen.refusals.getOrInsert(step.holder, new Map()).set(step.document, error);
+    seen.refusals.set(step.holder, (seen.refusals.get(step.holder) ?? new Map<string, AwsError>()).set(step.document, error));
   }
 }
 
