@@ -5,7 +5,7 @@ from typing import Any
 
 from lmcache.integration.vllm.lmcache_mp_connector import LMCacheMPConnector
 
-from ._kv.fingerprint import fingerprint
+from ._kv.fingerprint import fields_of, fingerprint
 from ._kv.lora import LoraAdapters
 from ._kv.vllm_settings import describe_worker
 
@@ -17,8 +17,9 @@ class OpenLakeMPConnector(LMCacheMPConnector):
 
     def __init__(self, vllm_config: Any, role: Any, kv_cache_config: Any = None) -> None:
         super().__init__(vllm_config, role, kv_cache_config)
-        # Workers get the salt from the scheduler.
-        self._engine_fingerprint = fingerprint(describe_worker(vllm_config)) if role.name == "SCHEDULER" else None
+        # Workers get the salt from the scheduler. The groups have the formats that they chose, such as fp8_ds_mla for fp8.
+        groups = fields_of(kv_cache_config, ["kv_cache_groups"])
+        self._engine_fingerprint = fingerprint([describe_worker(vllm_config), groups]) if role.name == "SCHEDULER" else None
         self._lora_adapters = LoraAdapters(vllm_config)
 
     def _get_or_create_request_tracker(self, request: Any) -> Any:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 import torch
+from sglang.srt.environ import envs
 from sglang.srt.mem_cache.hicache_storage import (
     HiCacheStorage,
     HiCacheStorageConfig,
@@ -16,7 +17,7 @@ from sglang.srt.mem_cache.hicache_storage import (
     PoolTransferResult,
     l3_page_span,
 )
-from sglang.srt.runtime_context import get_context, get_lora, get_model, get_server_args, get_spec
+from sglang.srt.runtime_context import get_context, get_lora, get_model, get_platform, get_server_args, get_spec
 from sglang.version import __version__ as sglang_version
 
 from ._buffers import Buffer
@@ -40,12 +41,47 @@ _SERVER_FIELDS = (
     "mamba_ssm_dtype",
     "json_model_override_args",
     "context_length",
+    "device",
     "attention_backend",
+    "prefill_attention_backend",
+    "decode_attention_backend",
+    "dsa_prefill_backend",
+    "dsa_decode_backend",
+    "enable_page_major_kv_layout",
+    "cp_kv_layout",
     "mm_process_config",
     "speculative_algorithm",
     "speculative_draft_model_quantization",
+    "speculative_draft_attention_backend",
+    "speculative_draft_kv_cache_dtype",
 )
-_POOL_FIELDS = ("layout", "page_size", "dtype", "size_per_token", "start_layer", "end_layer", "layer_num", "head_num", "head_dim")
+# These change how a device packs a page, which the host pool copies as it is.
+_PLATFORM_FIELDS = ("is_hip", "device_capability")
+_VARIABLES = (
+    "SGLANG_USE_AITER",
+    "SGLANG_AITER_KV_CACHE_LAYOUT",
+    "SGLANG_DSA_HIP_DISABLE_PRESHUFFLE",
+    "SGLANG_DSV4_KV_LAYOUT",
+    "SGLANG_DSV4_COMPRESSED_KV_LAYOUT",
+    "SGLANG_DSV4_COMPRESS_STATE_DTYPE",
+    "SGLANG_HIP_DSV41_INDEX_K_PAGE8",
+    "SGLANG_MAMBA_CONV_DTYPE",
+    "SGLANG_MAMBA_SSM_DTYPE",
+    "SGLANG_OPT_MINIMAX_M3_FP8_INDEX_CACHE",
+    "SGLANG_OPT_USE_ONLINE_COMPRESS",
+)
+_POOL_FIELDS = (
+    "layout",
+    "storage_format_tag",
+    "page_size",
+    "dtype",
+    "size_per_token",
+    "start_layer",
+    "end_layer",
+    "layer_num",
+    "head_num",
+    "head_dim",
+)
 
 
 def _describe_server() -> dict[str, object]:
@@ -58,9 +94,13 @@ def _describe_server() -> dict[str, object]:
     # A URL says nothing about its weights. The name of the folder that stands for it depends on their ETags.
     model = get_model().model_path if is_url(model) else model
     draft = get_spec().speculative_draft_model_path if is_url(draft) else draft
+    # `arguments` has what the user typed, and so no attention backend that SGLang chose.
+    resolved = get_context().resolved_server_args_dict()
     return {
         **describe_model(model, revision=arguments.revision),
-        **fields_of(arguments, _SERVER_FIELDS),
+        **{name: resolved.get(name) for name in _SERVER_FIELDS},
+        **fields_of(get_platform(), _PLATFORM_FIELDS),
+        **{name: getattr(envs, name).get() for name in _VARIABLES if hasattr(envs, name)},
         "version": sglang_version,
         "has_random_weights": arguments.load_format == "dummy",
         "draft": draft and describe_model(draft, revision=arguments.speculative_draft_model_revision),

@@ -14,7 +14,7 @@ from vllm.v1.kv_offload.tiering.base import JobResult, ParentContext, SecondaryT
 from ._kv.blocks import BlockStore, ProcessBound
 from ._kv.fingerprint import describe_model, fields_of, fingerprint
 from ._kv.lora import LoraAdapters
-from ._kv.vllm_settings import calling_config, calling_lora_request, describe_engine
+from ._kv.vllm_settings import calling_config, calling_lora_request, describe_backend_choice, describe_engine
 
 __all__ = ["OpenLakeTier"]
 
@@ -29,7 +29,7 @@ def _scope(config: Any, offloading: Any, chunk_bytes: int) -> str:
     if config is None:
         _log.warning("vLLM's configuration was not found, so the keys omit the model's revision, quantization and overrides")
     engine = describe_model(offloading.model.name) if config is None else describe_engine(config)
-    return fingerprint([engine, chunk_bytes, fields_of(offloading, ("model", "groups", "kv_cache_layout"))])
+    return fingerprint([engine, describe_backend_choice(config), chunk_bytes, fields_of(offloading, ("model", "groups", "kv_cache_layout"))])
 
 
 class _Lookups(AsyncLookupManager):

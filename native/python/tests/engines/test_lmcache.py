@@ -20,6 +20,7 @@ from lmcache.v1.distributed.l2_adapters.native_plugin_l2_adapter import NativePl
 from lmcache.v1.memory_allocators.host_memory_allocator import HostMemoryAllocator
 from lmcache.v1.memory_management import MemoryFormat
 from local_cluster import wait_until
+from machines import check_only_equal_machines_share
 from model_configs import VARIANTS, model_folder, vllm_config
 from vllm.config import LoRAConfig
 
@@ -130,6 +131,14 @@ def test_other_settings_of_the_engine_miss(remote_backend, tmp_path):
     assert first.batched_contains(KEYS) == 1
     model_folder(tmp_path, weights=b"tuned")
     assert hits() == 0
+
+
+def test_a_machine_that_chooses_another_backend_or_packing_misses(remote_backend, tmp_path):
+    engine = vllm_config(model_folder(tmp_path))
+    check_only_equal_machines_share(
+        lambda: remote_backend(is_scheduler=True, vllm_config=engine).batched_contains(KEYS) > 0,
+        lambda: store(remote_backend(vllm_config=engine), [SHAPE]),
+    )
 
 
 @pytest.mark.parametrize("option", ["enable_lora", "enable_prompt_embeds"])

@@ -8,16 +8,18 @@ import torch
 from manual import commands
 from model_configs import model_folder
 from sglang.srt.arg_groups.lora_hook import check_lora_server_args
+from sglang.srt.arg_groups.overrides import declare_resolution
+from sglang.srt.environ import envs
 from sglang.srt.mem_cache.device_pool_info import KVBufferLayout, KVBuffers, MHABufferInfo
 from sglang.srt.mem_cache.hicache_storage import HiCacheStorageConfig, PoolHitPolicy, PoolName, PoolTransfer
 from sglang.srt.mem_cache.pool_host.mha import MHATokenToKVPoolHost
 from sglang.srt.mem_cache.pool_host.mha_mxfp8 import MHATokenToKVPoolMXFP8Host
 from sglang.srt.mem_cache.storage import StorageBackendFactory
-from sglang.srt.runtime_context import get_context, reset_context
+from sglang.srt.runtime_context import get_context, override_platform, reset_context
 from sglang.srt.server_args import ServerArgs
 
 from openlake import OpenLakeError
-from openlake.sglang import _SERVER_FIELDS
+from openlake.sglang import _SERVER_FIELDS, _VARIABLES
 from openlake.sglang_plugin import _use_local_folders
 
 PAGE_TOKENS = 16
@@ -124,6 +126,34 @@ def test_other_weights_and_arguments_miss(attach, tmp_path, request):
     assert [variant for variant in variants if server(**variant).batch_exists(KEYS)] == []
     model_folder(tmp_path, weights=b"tuned")
     assert server().batch_exists(KEYS) == 0
+
+
+def test_a_server_that_chooses_another_backend_or_packing_misses(attach, tmp_path, request, monkeypatch):
+    def server(capability=(9, 0), **chosen):
+        arguments = ServerArgs(model_path=model_folder(tmp_path), device="cpu")
+        declare_resolution(arguments, "test", **{"attention_backend": "fa3", **chosen})
+        get_context().set_server_args(arguments)
+        with override_platform(device_capability=capability):
+            return attach()
+
+    request.addfinalizer(reset_context)
+    assert [name for name in _VARIABLES if not hasattr(envs, name)] == []
+    assert server().batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
+    assert server().batch_exists(KEYS) == 4
+    variants = [{"attention_backend": "triton"}, {"decode_attention_backend": "trtllm_mha"}, {"kv_cache_dtype": "fp8_e4m3"}]
+    variants += [{"speculative_draft_kv_cache_dtype": "fp8_e5m2"}, {"capability": (10, 0)}]
+    assert [variant for variant in variants if server(**variant).batch_exists(KEYS)] == []
+    monkeypatch.setenv("SGLANG_AITER_KV_CACHE_LAYOUT", "vectorized_5d")
+    assert server().batch_exists(KEYS) == 0
+
+
+def test_a_side_pool_in_another_format_misses(attach):
+    first, second = attach(), attach()
+    transfers = [PoolTransfer(PoolName.SWA, slots(0, 1), keys=KEYS[:1])]
+    assert first.batch_set_v2(transfers) == second.batch_get_v2(transfers) == {"swa": [True]}
+    # As a pool sets it whose device has heads before tokens. SGLang adds only the tag of the main pool to the model's name.
+    second.registered_pools["swa"].storage_format_tag = "hnd"
+    assert second.batch_get_v2(transfers) == {"swa": [False]}
 
 
 @pytest.mark.parametrize("replaced", ["model", "draft"])

@@ -12,7 +12,9 @@ import numpy as np
 import pytest
 import torch
 import vllm.config
+import vllm.envs
 from local_cluster import wait_until
+from machines import check_only_equal_machines_share
 from manual import commands, examples
 from model_configs import VARIANTS, model_folder, vllm_config
 from vllm.distributed.kv_transfer.kv_connector.factory import KVConnectorFactory
@@ -190,6 +192,21 @@ def test_other_settings_of_the_engine_miss(options, tmp_path):
         first.store(4)
     assert hit_count(options, vllm_config=vllm_config(model, seed=7, served_model_name="alias")) == 4
     assert [variant for variant in VARIANTS if hit_count(options, vllm_config=vllm_config(model, **variant))] == []
+
+
+def test_a_machine_that_chooses_another_backend_or_packing_misses(options, tmp_path):
+    def store():
+        with Scheduler(TIER | options, vllm_config=engine) as scheduler:
+            scheduler.store(1)
+
+    engine = vllm_config(model_folder(tmp_path))
+    check_only_equal_machines_share(lambda: hit_count(options, vllm_config=engine) > 0, store)
+
+
+def test_vllm_has_what_it_chooses_a_backend_by():
+    engine = vllm.config.VllmConfig(device_config=vllm.config.DeviceConfig("cpu"))
+    fields = [(getattr(engine, section), name) for section, names in settings._CHOICE_FIELDS.items() for name in names]
+    assert [name for owner, name in fields + [(vllm.envs, name) for name in settings._CHOICE_VARIABLES] if not hasattr(owner, name)] == []
 
 
 def test_vllm_has_the_settings_that_the_keys_cover():

@@ -1,5 +1,6 @@
-"""The settings of vLLM that change the KV cache of a prompt. vLLM's and LMCache's keys omit most of them. It imports nothing of vLLM."""
+"""The settings of vLLM that change the KV cache of a prompt. vLLM's and LMCache's keys omit most of them."""
 
+import importlib.util
 import inspect
 import sys
 from collections.abc import Iterator, Mapping
@@ -18,6 +19,7 @@ _MODEL_FIELDS = (
     "max_model_len",
     "disable_sliding_window",
     "model_class_overrides",
+    "model_impl",
 )
 _FIELDS = {
     "cache_config": (
@@ -29,6 +31,7 @@ _FIELDS = {
         "sliding_window_cache_dtype",
         "mamba_cache_dtype",
         "mamba_ssm_cache_dtype",
+        "use_replayssm",
     ),
     "attention_config": ("backend", "backend_per_kind", "indexer_kv_dtype", "use_non_causal"),
     "device_config": ("device_type",),
@@ -37,6 +40,23 @@ _FIELDS = {
 }
 _MULTIMODAL_FIELDS = ("mm_processor_kwargs", "media_io_kwargs", "video_pruning_rate", "video_pruning_method", "mm_encoder_attn_dtype")
 _PARALLEL_FIELDS = ("tensor_parallel_size", "pipeline_parallel_size", "prefill_context_parallel_size", "decode_context_parallel_size")
+
+# These steer vLLM's choice of an attention backend, or how a backend packs a block.
+_CHOICE_FIELDS = {
+    "attention_config": ("flash_attn_version", "use_trtllm_attention"),
+    "cache_config": ("user_specified_block_size",),
+}
+_CHOICE_VARIABLES = (
+    "VLLM_BATCH_INVARIANT",
+    "VLLM_MLA_DISABLE",
+    "VLLM_SSM_CONV_STATE_LAYOUT",
+    "VLLM_ROCM_SHUFFLE_KV_CACHE_LAYOUT",
+    "VLLM_ROCM_USE_AITER",
+    "VLLM_ROCM_USE_AITER_MHA",
+    "VLLM_ROCM_USE_AITER_MLA",
+    "VLLM_ROCM_USE_AITER_UNIFIED_ATTENTION",
+)
+_KERNEL_PACKAGES = ("aiter", "flashinfer")
 
 
 def _variables_of_callers() -> Iterator[Mapping[str, Any]]:
@@ -81,9 +101,34 @@ def describe_engine(config: Any) -> dict[str, object]:
     }
 
 
+def describe_backend_choice(config: Any) -> dict[str, object]:
+    """What vLLM chooses its attention backends and their packing by, besides `describe_engine`.
+
+    Only a worker knows the choice itself, and a scheduler in another process must arrive at the same keys.
+    """
+    import torch
+    from vllm import envs
+    from vllm.platforms import current_platform as platform
+
+    return {
+        # CUDA and ROCm have the same `device_type`. The capability also decides between the two encodings of FP8.
+        "device": [platform.device_name, platform.get_device_capability()],
+        # With AMX, the same backend interleaves the values of a block of the same shape. This is the test that vLLM makes.
+        "cpu": [platform.get_cpu_architecture(), torch.cpu._is_amx_tile_supported()] if platform.is_cpu() else None,
+        "packages": [name for name in _KERNEL_PACKAGES if importlib.util.find_spec(name) is not None],
+        **fields_of(envs, _CHOICE_VARIABLES),
+        **{section: fields_of(getattr(config, section, None), names) for section, names in _CHOICE_FIELDS.items()},
+    }
+
+
 def describe_worker(config: Any) -> dict[str, object]:
     """For LMCache, whose keys have only the number of workers, and whose chunks hold the part of one."""
-    return {**describe_engine(config), **fields_of(config.parallel_config, _PARALLEL_FIELDS), "block_size": config.cache_config.block_size}
+    return {
+        **describe_engine(config),
+        **fields_of(config.parallel_config, _PARALLEL_FIELDS),
+        "block_size": config.cache_config.block_size,
+        "backend_choice": describe_backend_choice(config),
+    }
 
 
 def _describe_model(model: Any) -> dict[str, object]:
