@@ -8,6 +8,7 @@ import { isPeerInstalled } from '../provision/bench-peer.mjs';
 import { type Settings, WORKLOADS } from './loader/comparisons.ts';
 import { formatComparison } from './loader/report.ts';
 import { enterNetworkNamespace } from './network.ts';
+import { multipleOf, oneOf } from './option-values.ts';
 import { cancellation, exitCodeOf } from './processes.ts';
 
 const HELP = `Usage: npm run bench:loader -- [options] [WORKLOAD ...]
@@ -37,17 +38,6 @@ Options
   --help             print this text`;
 
 type Options = Omit<Settings, 'folder' | 'withMinio'> & { readonly help: boolean; readonly names: readonly string[] };
-
-function multipleOf(step: number, option: string, text: string, most: number): number {
-  const value = Number(text);
-  if (value >= step && value <= most && value % step === 0) return value;
-  throw new Error(`--${option} is '${text}': expected ${step === 1 ? 'an integer' : `a multiple of ${step}`} from ${step} to ${most}`);
-}
-
-function oneOf(what: string, text: string, choices: readonly string[]): string {
-  if (choices.includes(text)) return text;
-  throw new Error(`${what} is '${text}': expected one of ${choices.join(', ')}`);
-}
 
 function parseOptions(): Options {
   const { values, positionals } = parseArgs({

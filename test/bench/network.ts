@@ -15,10 +15,13 @@ const SET_UP = [
   'exec "$@"',
 ].join(' && ');
 
-/** Replaces this process with itself in a new namespace, and returns undefined there. Returns the reason if the machine has none. */
-export function enterNetworkNamespace(): string | undefined {
+/**
+ * Replaces this process with itself in a new namespace, and returns undefined there. Returns the reason if the machine has none.
+ * `others` are options of unshare(1) for further namespaces.
+ */
+export function enterNetworkNamespace(others: readonly string[] = []): string | undefined {
   if (process.env[ENTERED] === String(process.pid)) return undefined;
-  const words = [...(isRoot() ? [] : ['--user', '--map-root-user']), '--net', 'sh', '-c', SET_UP, 'sh'];
+  const words = [...(isRoot() ? [] : ['--user', '--map-root-user']), '--net', ...others, 'sh', '-c', SET_UP, 'sh'];
   const tried = spawnSync('unshare', [...words, 'true'], { encoding: 'utf8' });
   if (tried.status !== 0) return tried.error?.message ?? tried.stderr.trim();
   if (process.execve === undefined) return `Node ${process.version} has no process.execve`;

@@ -46,10 +46,10 @@ export type Child = AsyncDisposable & {
   readonly ended: Promise<number | null>;
 };
 
-export function startPinned(processor: number, command: readonly string[], env: Environment): Child {
+export function startPinned(processors: number | readonly number[], command: readonly string[], env: Environment): Child {
   cancellation.signal.throwIfAborted();
   // Both wrappers exec their command, so the process ID is the command's.
-  const child = spawn('taskset', ['-c', String(processor), ...DIES_WITH_PARENT, ...command], { env });
+  const child = spawn('taskset', ['-c', String(processors), ...DIES_WITH_PARENT, ...command], { env });
   const output = { stdout: '', stderr: '' };
   child.stdout.on('data', (chunk: Buffer) => (output.stdout += chunk.toString()));
   child.stderr.on('data', (chunk: Buffer) => (output.stderr += chunk.toString()));
@@ -92,13 +92,11 @@ export async function pause(durationMs: number): Promise<void> {
   await sleep(durationMs, undefined, { signal: cancellation.signal });
 }
 
-const START_TIMEOUT_MS = 60_000;
-
 /** Waits for a server that is starting. */
-export async function waitForStart(name: string, isReady: () => boolean | Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + START_TIMEOUT_MS;
+export async function waitForStart(name: string, isReady: () => boolean | Promise<boolean>, limitSeconds = 60): Promise<void> {
+  const endMs = performance.now() + limitSeconds * 1000;
   while (!(await isReady())) {
-    if (performance.now() > endMs) throw new Error(`${name} was not ready within ${START_TIMEOUT_MS / 1000} s`);
+    if (performance.now() > endMs) throw new Error(`${name} was not ready within ${limitSeconds} s`);
     await pause(100);
   }
 }

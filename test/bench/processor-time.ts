@@ -1,6 +1,6 @@
 /** CPU time of processes and of the whole machine, from /proc, and CPU pinning with taskset. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 /** Kernel ticks a second (USER_HZ), fixed on Linux. */
 const TICKS_PER_SECOND = 100;
@@ -44,4 +44,20 @@ export function busyTimeUs(processor: number): number {
 /** Moves every thread of a process to one processor. */
 export function pin(pid: number, processor: number): void {
   execFileSync('taskset', ['-acp', String(processor), String(pid)], { stdio: 'ignore' });
+}
+
+function parentOf(pid: number): number | undefined {
+  try {
+    return Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
+  } catch {
+    // It has ended since the listing.
+    return undefined;
+  }
+}
+
+/** Moves a process and its descendants to one processor. */
+export function pinTree(pid: number, processor: number): void {
+  pin(pid, processor);
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger);
+  for (const child of pids.filter((other) => parentOf(other) === pid)) pinTree(child, processor);
 }
