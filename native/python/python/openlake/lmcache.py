@@ -14,7 +14,7 @@ from lmcache.v1.memory_management import MemoryObj
 from ._errors import failed
 from ._kv.blocks import BlockStore, ProcessBound, leading_hits
 from ._kv.fingerprint import fingerprint
-from ._kv.vllm_settings import calling_config, describe_worker
+from ._kv.vllm_settings import calling_config, describe_worker, identifies_media
 
 __all__ = ["OpenLakeConnector"]
 
@@ -34,6 +34,8 @@ def _scope(extra_config: dict[str, Any]) -> str:
             raise ValueError("enable_lora is true, expected false: these keys of LMCache omit the adapter, so use its server")
         if engine.model_config.enable_prompt_embeds:
             raise ValueError("enable_prompt_embeds is true, expected false: these keys of LMCache omit the embeddings, so use its server")
+        if not identifies_media(engine):
+            raise ValueError("mm_processor_cache_gb is 0 and enable_prefix_caching is false, expected either cache: vLLM hashes no media")
         extra_config[_SCOPE_KEY] = fingerprint(describe_worker(engine)) + "/"
     elif _SCOPE_KEY not in extra_config:
         _log.warning("vLLM's configuration was not found, so the keys omit the model's weights and the engine's settings")

@@ -1,7 +1,8 @@
-"""A secondary tier for the offloading connector of vLLM 0.36 (docs/operating/cache-vllm.md)."""
+"""A secondary tier for the offloading connector of vLLM 0.36 (docs/reference/kv-cache.md)."""
 
 import logging
 import time
+import uuid
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import Any, NamedTuple
@@ -14,7 +15,7 @@ from vllm.v1.kv_offload.tiering.base import JobResult, ParentContext, SecondaryT
 from ._kv.blocks import BlockStore, ProcessBound
 from ._kv.fingerprint import describe_model, fields_of, fingerprint
 from ._kv.lora import LoraAdapters
-from ._kv.vllm_settings import calling_config, calling_lora_request, describe_backend_choice, describe_engine
+from ._kv.vllm_settings import calling_config, calling_request, describe_backend_choice, describe_engine, identifies_media
 
 __all__ = ["OpenLakeTier"]
 
@@ -71,7 +72,8 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
         self._blocks = BlockStore(**options)
         self._memory = parent_ctx.kv_view.cast("B")
         self._lora_adapters = LoraAdapters(config)
-        # By the ID of each request that has an adapter.
+        self._identifies_media = config is None or identifies_media(config)
+        # By the ID of each request that has an adapter, or media without a hash.
         self._suffixes: dict[str, str] = {}
         self._lookups = _Lookups(tier_type, lambda keys, request_id: self._blocks.exists(self._names(keys, request_id)))
         self._loads = ThreadPoolExecutor(_PARALLEL_JOBS, "openlake-load")
@@ -79,7 +81,10 @@ class OpenLakeTier(SecondaryTierManager, ProcessBound):
         self._jobs: list[_Job] = []
 
     def on_new_request(self, req_context: ReqContext) -> Any:
-        if (lora := calling_lora_request(req_context.req_id)) is not None:
+        request = calling_request(req_context.req_id)
+        if not self._identifies_media and getattr(request, "mm_features", None):
+            self._suffixes[req_context.req_id] = "." + uuid.uuid4().hex
+        elif (lora := getattr(request, "lora_request", None)) is not None:
             self._suffixes[req_context.req_id] = "." + self._lora_adapters.digest(lora)
         return super().on_new_request(req_context)
 

@@ -29,6 +29,12 @@ def model_folder(folder, weights=b"base!"):
     return str(folder)
 
 
+def without_media_hashes(config):
+    config.model_config.multimodal_config = SimpleNamespace(mm_processor_cache_gb=0)
+    config.cache_config.enable_prefix_caching = False
+    return config
+
+
 def vllm_config(model, hf_overrides=(), **settings):
     """vLLM's own classes need a device and the model's code, so this has only their fields and defaults. test_serving.py uses real ones."""
     from transformers import LlamaConfig

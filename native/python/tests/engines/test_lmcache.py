@@ -21,7 +21,7 @@ from lmcache.v1.memory_allocators.host_memory_allocator import HostMemoryAllocat
 from lmcache.v1.memory_management import MemoryFormat
 from local_cluster import wait_until
 from machines import check_only_equal_machines_share
-from model_configs import VARIANTS, model_folder, vllm_config
+from model_configs import VARIANTS, model_folder, vllm_config, without_media_hashes
 from vllm.config import LoRAConfig
 
 from openlake import OpenLakeError
@@ -149,6 +149,10 @@ def test_an_engine_whose_requests_the_keys_cannot_tell_apart_stays_refused(remot
     assert backend.connection is None
     reconnect(backend)
     assert backend.connection is None
+
+
+def test_an_engine_that_does_not_hash_media_is_refused(remote_backend, tmp_path):
+    assert remote_backend(vllm_config=without_media_hashes(vllm_config(model_folder(tmp_path)))).connection is None
 
 
 def test_a_declined_chunk_fails_its_put(remote_backend, options, declining_url):

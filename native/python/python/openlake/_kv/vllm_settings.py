@@ -81,12 +81,18 @@ def calling_config() -> Any:
     return None
 
 
-def calling_lora_request(request_id: str) -> Any:
-    """The adapter of the request that vLLM's connector is announcing, or None. A tier is told only the ID of the request."""
+def calling_request(request_id: str) -> Any:
+    """The request that vLLM's connector is announcing, or None. A tier is told only the ID of the request."""
     for variables in _variables_of_callers():
         if getattr(variables.get("request"), "request_id", None) == request_id:
-            return getattr(variables["request"], "lora_request", None)
+            return variables["request"]
     return None
+
+
+def identifies_media(config: Any) -> bool:
+    """With both of its own caches off, vLLM numbers images instead of hashing them, and each replica counts from the same number."""
+    media = config.model_config.multimodal_config
+    return bool(media is None or media.mm_processor_cache_gb != 0 or config.cache_config.enable_prefix_caching)
 
 
 def describe_engine(config: Any) -> dict[str, object]:
