@@ -16,7 +16,7 @@ import vllm.envs
 from local_cluster import wait_until
 from machines import check_only_equal_machines_share
 from manual import commands, examples
-from model_configs import VARIANTS, model_folder, vllm_config
+from model_configs import VARIANTS, model_folder, vllm_config, without_media_hashes
 from vllm.distributed.kv_transfer.kv_connector.factory import KVConnectorFactory
 from vllm.distributed.kv_transfer.kv_connector.v1 import KVConnectorRole
 from vllm.lora.request import LoRARequest
@@ -30,6 +30,7 @@ from openlake import BlockStore
 from openlake._kv import lora as lora_adapters
 from openlake._kv import vllm_settings as settings
 
+PAGE = "../reference/kv-cache.md"
 TIER = {"type": "OpenLakeTier", "module_path": "openlake.vllm"}
 CHUNK_BYTES = 1 << 20
 KEYS = [base.make_offload_key(hashlib.sha256(bytes([number])).digest(), 0) for number in range(6)]
@@ -110,7 +111,7 @@ def test_another_engine_loads_the_chunks(options, transport):
 
 
 def test_the_command_of_the_manual(cache_url):
-    [words] = commands("cache-vllm.md", "vllm serve", cache_url)
+    [words] = commands(PAGE, "vllm serve", cache_url)
     extra = vllm.config.KVTransferConfig(**json.loads(words[-1])).kv_connector_extra_config
     assert extra["spec_name"] == TieringOffloadingSpec.__name__
     assert set(extra) <= TieringOffloadingSpec.get_extra_config_keys(extra) | {"spec_name", "block_size"}
@@ -119,7 +120,7 @@ def test_the_command_of_the_manual(cache_url):
 
 def names_in_connector(cache_url, model_config):
     """The names of KEYS in the scheduler's half of vLLM's own connector, which the command of the manual configures."""
-    [words] = commands("cache-vllm.md", "vllm serve", cache_url)
+    [words] = commands(PAGE, "vllm serve", cache_url)
     transfer = vllm.config.KVTransferConfig(**json.loads(words[-1]))
     transfer.kv_connector_extra_config["cpu_bytes_to_use"] = 16 * CHUNK_BYTES
     engine = vllm.config.VllmConfig(device_config=vllm.config.DeviceConfig("cpu"))
@@ -144,7 +145,7 @@ def test_the_tier_finds_the_configuration_of_the_connector_that_creates_it(cache
 
 
 def test_the_s3_tier_of_vllm_works_too(cache_url):
-    check_round_trip(json.loads(*examples("cache-vllm.md", "json", cache_url)))
+    check_round_trip(json.loads(*examples(PAGE, "json", cache_url)))
 
 
 def hit_count(options, **changes):
@@ -176,6 +177,15 @@ def test_other_weights_of_an_adapter_at_the_same_path_miss(options, tmp_path):
         assert np.array_equal(second.read(4), CHUNKS[:4])
     model_folder(tmp_path, weights=b"tuned")
     assert hit_count(options, request=request) == 0
+
+
+def test_media_that_vllm_numbers_instead_of_hashing_miss(options, tmp_path):
+    engine = without_media_hashes(vllm_config(model_folder(tmp_path)))
+    image, text = (SimpleNamespace(request_id="request", lora_request=None, mm_features=media) for media in (["image"], []))
+    for request in (image, text):
+        with Scheduler(TIER | options, vllm_config=engine, request=request) as first:
+            first.store(4)
+    assert [hit_count(options, vllm_config=engine, request=request) for request in (image, text)] == [0, 4]
 
 
 def test_bidirectional_attention_misses(options, tmp_path):
