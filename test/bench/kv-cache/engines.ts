@@ -112,20 +112,20 @@ function mountPrivateFiles(folder: string): void {
 function vllmCommand(port: number, tokens: number, transfer: object | undefined): readonly string[] {
   const maxTokens = tokens + CHUNK_TOKENS;
   return [
-    ...['vllm', 'serve', MODEL, '--host', '127.0.0.1', '--port', String(port), '--enforce-eager', '--dtype', 'float32'],
-    ...['--max-model-len', String(maxTokens), '--max-num-seqs', '2', '--enable-prompt-tokens-details'],
-    ...['--kv-cache-memory-bytes', String(3 * maxTokens * TOKEN_BYTES), '--gpu-memory-utilization', '0.05'],
-    ...(transfer === undefined ? [] : ['--kv-transfer-config', JSON.stringify({ ...transfer, kv_role: 'kv_both' })]),
-  ];
+    ['vllm', 'serve', MODEL, '--host', '127.0.0.1', '--port', String(port), '--enforce-eager', '--dtype', 'float32'],
+    ['--max-model-len', String(maxTokens), '--max-num-seqs', '2', '--enable-prompt-tokens-details'],
+    ['--kv-cache-memory-bytes', String(3 * maxTokens * TOKEN_BYTES), '--gpu-memory-utilization', '0.05'],
+    transfer === undefined ? [] : ['--kv-transfer-config', JSON.stringify({ ...transfer, kv_role: 'kv_both' })],
+  ].flat();
 }
 
 function lmcacheCommand(port: number, minio: Store): readonly string[] {
   const endpoint = `${BUCKET}.localhost:${new URL(minio.endpoints[0] ?? '').port}`;
   const adapter = { type: 's3', s3_endpoint: endpoint, s3_region: minio.env['AWS_REGION'], disable_tls: true };
   return [
-    ...['lmcache', 'server', '--l1-size-gb', '1', '--eviction-policy', 'LRU', '--supported-transfer-mode', 'auto'],
-    ...['--http-host', '127.0.0.1', '--http-port', String(port), '--l2-adapter', JSON.stringify(adapter)],
-  ];
+    ['lmcache', 'server', '--l1-size-gb', '1', '--eviction-policy', 'LRU', '--supported-transfer-mode', 'auto'],
+    ['--http-host', '127.0.0.1', '--http-port', String(port), '--l2-adapter', JSON.stringify(adapter)],
+  ].flat();
 }
 
 /** In the benchmark's own network and mount namespaces. */

@@ -30,8 +30,8 @@ async function take({ engine, bucket }: Side, prompt: readonly number[]): Promis
   return { ...answer, reads: after.reads - before.reads, readBytes: after.readBytes - before.readBytes };
 }
 
-function inTurn<T>(pair: readonly T[], turn: number): readonly T[] {
-  return turn % 2 === 0 ? pair : pair.toReversed();
+function inTurn<T>([one, other]: readonly [T, T], turn: number): readonly [T, T] {
+  return turn % 2 === 0 ? [one, other] : [other, one];
 }
 
 export async function measureRounds({ buckets, engines }: Servers, { tokens, rounds, say }: Settings): Promise<Samples> {
@@ -62,13 +62,11 @@ export async function measureRounds({ buckets, engines }: Servers, { tokens, rou
   for (let round = 0; round < rounds; round += 1) {
     say(`round ${round + 1} of ${rounds}`);
     const prompt = newPrompt();
-    let first: Sample | undefined;
-    for (const row of inTurn(['computed', 'miss'] as const, round)) {
-      const sample = await take(sides[row], prompt);
-      first ??= sample;
-      record(row, sample, first);
-    }
-    for (let hit = 0; first !== undefined && hit < HITS_PER_ROUND; hit += 1) {
+    const [one, other] = inTurn(['computed', 'miss'] as const, round);
+    const first = await take(sides[one], prompt);
+    record(one, first, first);
+    record(other, await take(sides[other], prompt), first);
+    for (let hit = 0; hit < HITS_PER_ROUND; hit += 1) {
       record('prefix', await take(plain, prompt), first);
       for (const row of inTurn(['openlake', 'lmcache'] as const, round + hit)) record(row, await load(sides[row]), reference);
     }

@@ -8,6 +8,10 @@ const COMPUTED: Sample = { seconds: 10, cachedTokens: 0, token: 7, logProbabilit
 const LOADED: Sample = { ...COMPUTED, cachedTokens: 512, reads: 2, readBytes: 1000 };
 const EXPECTED = { tokens: 512, bytes: 1000, computed: COMPUTED };
 
+function timed(...times: readonly number[]): Sample[] {
+  return times.map((seconds) => ({ ...COMPUTED, seconds }));
+}
+
 test('a sample that took another path, or has another answer, is refused', () => {
   assert.equal(whyNotIn('lmcache', LOADED, EXPECTED), undefined);
   assert.equal(whyNotIn('miss', COMPUTED, EXPECTED), undefined);
@@ -20,7 +24,6 @@ test('a sample that took another path, or has another answer, is refused', () =>
 });
 
 test('ratios are of neighboring samples, so a machine that slows down does not change them', () => {
-  const timed = (...times: readonly number[]): Sample[] => times.map((seconds) => ({ ...COMPUTED, seconds }));
   const loads = { prefix: timed(0.1), openlake: timed(1, 2, 3), lmcache: timed(4, 8, 6) };
   const report = formatReport({ computed: timed(10, 20), miss: timed(11, 22), ...loads });
   assert.match(report, /LMCache's +0\.250 \(0\.250 to 0\.500\)/);

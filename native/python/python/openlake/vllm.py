@@ -30,7 +30,8 @@ def _scope(config: Any, offloading: Any, chunk_bytes: int) -> str:
     if config is None:
         _log.warning("vLLM's configuration was not found, so the keys omit the model's revision, quantization and overrides")
     engine = describe_model(offloading.model.name) if config is None else describe_engine(config)
-    return fingerprint([engine, describe_backend_choice(config), chunk_bytes, fields_of(offloading, ("model", "groups", "kv_cache_layout"))])
+    layout = fields_of(offloading, ("model", "groups", "kv_cache_layout"))
+    return fingerprint([engine, describe_backend_choice(config), chunk_bytes, layout])
 
 
 class _Lookups(AsyncLookupManager):

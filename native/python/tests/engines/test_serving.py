@@ -222,6 +222,34 @@ def test_other_weights_of_an_adapter_at_the_same_path_get_another_salt(variables
     assert first == same != other
 
 
+SALTS_OF_ENGINES = """
+import sys, types
+from pathlib import Path
+from unittest import mock
+from model_configs import model_folder, vllm_config, without_media_hashes
+from vllm import SamplingParams
+from vllm.multimodal.inputs import MultiModalFeatureSpec, PlaceholderRange
+from vllm.v1.request import Request
+from openlake.lmcache_vllm import LMCacheMPConnector, OpenLakeMPConnector
+config = without_media_hashes(vllm_config(model_folder(Path(sys.argv[1]))))
+image = [MultiModalFeatureSpec(data=None, modality="image", identifier="0-image-0", mm_position=PlaceholderRange(0, 1))]
+cases = [(False, "fp8", None)] * 2 + [(True, "fp8", None), (False, "fp8_ds_mla", None)] + [(False, "fp8", image)] * 2
+for has_amx, group, media in cases:
+    with mock.patch.object(LMCacheMPConnector, "__init__", return_value=None):
+        with mock.patch("torch.cpu._is_amx_tile_supported", return_value=has_amx):
+            connector = OpenLakeMPConnector(config, types.SimpleNamespace(name="SCHEDULER"), types.SimpleNamespace(kv_cache_groups=[group]))
+    connector.request_trackers, connector.lazy_offload = {}, False
+    print("salt=" + connector._get_or_create_request_tracker(Request("id", [1, 2], SamplingParams(), None, mm_features=media)).cache_salt)
+"""
+
+
+def test_another_packing_and_media_without_a_hash_get_another_salt(variables, tmp_path):
+    command = ["env", "python", "-c", SALTS_OF_ENGINES, tmp_path]
+    output = subprocess.check_output(command, env=variables, text=True, cwd=Path(__file__).parent)
+    first, *others = (word for word in output.split() if word.startswith("salt="))
+    assert first == others[0] and len(set(others)) == 5
+
+
 def upload_model(url):
     with openlake.Client() as client:
         for path in filter(Path.is_file, MODEL.glob("*.*")):

@@ -5,6 +5,7 @@ import dataclasses
 import hashlib
 import json
 import pickle
+import re
 import uuid
 from types import SimpleNamespace
 
@@ -13,7 +14,8 @@ import pytest
 import torch
 import vllm.config
 import vllm.envs
-from local_cluster import wait_until
+import yaml
+from local_cluster import ROOT, wait_until
 from machines import check_only_equal_machines_share
 from manual import commands, examples
 from model_configs import VARIANTS, model_folder, vllm_config, without_media_hashes
@@ -27,6 +29,8 @@ from vllm.v1.kv_offload.base import LookupResult
 from vllm.v1.kv_offload.tiering.spec import TieringOffloadingSpec
 
 from openlake import BlockStore
+from openlake._connector import metrics as connector_metrics
+from openlake._connector.options import parse_options
 from openlake._kv import lora as lora_adapters
 from openlake._kv import vllm_settings as settings
 
@@ -116,6 +120,26 @@ def test_the_command_of_the_manual(cache_url):
     assert extra["spec_name"] == TieringOffloadingSpec.__name__
     assert set(extra) <= TieringOffloadingSpec.get_extra_config_keys(extra) | {"spec_name", "block_size"}
     check_round_trip(extra["secondary_tiers"][0] | {"timeout_seconds": 3600})
+
+
+def test_the_command_and_the_manifest_of_the_guide_configure_the_connector(cache_url):
+    [words] = commands("cache-vllm.md", "vllm serve", cache_url)
+    resources = {each["kind"]: each for each in yaml.safe_load_all(*examples("cache-vllm.md", "yaml", cache_url))}
+    [container] = resources["Deployment"]["spec"]["template"]["spec"]["containers"]
+    assert container["args"][0] == words[-2] and json.loads(container["args"][1]) == json.loads(words[-1])
+    transfer = vllm.config.KVTransferConfig(**json.loads(words[-1]))
+    assert KVConnectorFactory.get_connector_class(transfer).__module__ == "openlake.vllm_connector"
+    BlockStore(**parse_options(transfer.kv_connector_extra_config).store).close()
+    assert resources["OpenLakeBucket"]["metadata"]["name"] == cache_url.removeprefix("s3://")
+    assert container["envFrom"] == [{"secretRef": {"name": resources["OpenLakeUser"]["metadata"]["name"]}}]
+
+
+def test_the_reference_has_the_defaults_and_metrics_of_the_connector():
+    page = (ROOT / "docs/operating" / PAGE).read_text()
+    rows = re.findall(r"^\| `(\w+)` \| (\d+)( GiB)? \|", page, re.MULTILINE)
+    defaults = parse_options({"url": "s3://bucket"})._asdict()
+    assert {name: int(number) << (30 if unit else 0) for name, number, unit in rows} | {"store": defaults["store"]} == defaults
+    assert re.findall(r"^\| `vllm:openlake_(\w+)_total`", page, re.MULTILINE) == list(connector_metrics._COUNTERS)
 
 
 def names_in_connector(cache_url, model_config):
