@@ -8,11 +8,11 @@ use crate::cluster::node_state::NodeState;
 use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::error::StoreError;
-use crate::metadata::{Metadata, unhex};
+use crate::metadata::Metadata;
 use crate::set::coordinator::Coordinator;
 use crate::write::put::put_payload;
 use bytes::Bytes;
-use openlake_checksum::hex;
+use openlake_checksum::{from_hex, hex};
 use openlake_peer::{ClusterLayout, SlotId};
 use std::rc::Rc;
 
@@ -124,7 +124,7 @@ fn decode_record(metadata: &Bytes) -> Result<SlotRecord, StoreError> {
     let text = metadata.get("drive").unwrap_or_default();
     let generation = metadata.get("generation").and_then(|text| text.parse().ok());
     let incarnation = metadata.get("incarnation").and_then(|text| text.parse().ok()).unwrap_or(0);
-    match (unhex(text), generation) {
+    match (from_hex(text), generation) {
         (Some(drive), Some(generation)) => Ok(SlotRecord {
             drive,
             generation,

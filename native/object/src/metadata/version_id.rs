@@ -12,9 +12,9 @@
 //! ```
 //! A tombstone with the pair is a delete marker. Without it, the key has no object and no versions.
 
-use crate::metadata::{STORED_MS, pairs_of, unhex, value_of, with_pairs};
+use crate::metadata::{STORED_MS, pairs_of, value_of, with_pairs};
 use bytes::Bytes;
-use openlake_checksum::hex;
+use openlake_checksum::{from_hex, hex};
 use openlake_drive::{Ballot, Head, Kind, RESTORED_MARK};
 use std::fmt;
 use std::str::FromStr;
@@ -53,7 +53,7 @@ impl FromStr for VersionId {
             return Ok(VersionId::Null);
         }
         let is_ours = text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
-        let bytes = unhex(text).filter(|_| is_ours).ok_or(NoVersionId)?;
+        let bytes = from_hex(text).filter(|_| is_ours).ok_or(NoVersionId)?;
         Ok(VersionId::Named(Ballot::from_bytes(bytes)))
     }
 }
@@ -143,7 +143,7 @@ pub(crate) fn without_removal(metadata: &Bytes) -> Bytes {
 pub(crate) fn first_proposed(metadata: &[u8], origin: Ballot) -> Ballot {
     let text = value_of(metadata, VERSION).unwrap_or_default();
     let order = text.strip_prefix(NULL).unwrap_or(text).trim_start();
-    unhex(order).map_or(origin, Ballot::from_bytes)
+    from_hex(order).map_or(origin, Ballot::from_bytes)
 }
 
 /// Whether a record is a delete marker.

@@ -3,14 +3,15 @@
 
 use crate::commit::rules::{LookUpAttempts, PastAttempts};
 use crate::error::StoreError;
+use crate::metadata::value_of;
 use crate::metadata::version_id::first_proposed;
-use crate::metadata::{unhex, value_of};
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::upload_name;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::{UploadId, raced};
 use crate::set::operation::Operation;
 use futures_util::FutureExt;
+use openlake_checksum::from_hex;
 use openlake_drive::{Ballot, Head, Key, Space};
 use std::rc::Rc;
 
@@ -59,7 +60,7 @@ impl UploadId<'_> {
 pub(crate) async fn mark_upload_done(object: &Rc<Operation>, version: &Head) -> Result<(), StoreError> {
     let age_ms = object.coordinator.wall_ms().saturating_sub(version.origin.time_ms());
     let may_be_repeated = version.coding.manifest && age_ms < 2 * REPEATABLE_MS;
-    let Some(upload) = value_of(&version.metadata, PARTS_OF).and_then(unhex).filter(|_| may_be_repeated) else {
+    let Some(upload) = value_of(&version.metadata, PARTS_OF).and_then(from_hex).filter(|_| may_be_repeated) else {
         return Ok(());
     };
     let record = object.sibling(Key::new(

@@ -19,15 +19,15 @@ use crate::commit::condition::Condition;
 use crate::commit::label::Label;
 use crate::commit::rules::{Bounds, Permit, WriteRules};
 use crate::error::StoreError;
+use crate::metadata::Metadata;
 use crate::metadata::version_id::first_proposed;
-use crate::metadata::{Metadata, unhex};
 use crate::multipart::manifest::{Manifest, read_manifest};
 use crate::read::locate::{Need, head, locate};
 use crate::read::version::ReadError;
 use crate::set::operation::Operation;
 use crate::write::put::put_payload_under;
 use bytes::Bytes;
-use openlake_checksum::hex;
+use openlake_checksum::{from_hex, hex};
 use openlake_drive::{Ballot, Head, WriteId};
 use std::rc::Rc;
 
@@ -245,7 +245,7 @@ fn encode_state(state: &UploadState) -> Vec<(&'static str, String)> {
 
 fn decode_state(all: &Metadata) -> Option<UploadState> {
     let value = |name: &str| all.get(&format!("{PREFIX}{name}"));
-    let bytes = |name: &str| value(name).and_then(unhex);
+    let bytes = |name: &str| value(name).and_then(from_hex);
     Some(match value("state")? {
         "open" => UploadState::Open,
         "aborted" => UploadState::Aborted,

@@ -5,7 +5,7 @@
 
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
-use crate::metadata::{unhex, value_of};
+use crate::metadata::value_of;
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{upload_name, upload_of};
 use crate::multipart::record::{Upload, UploadState};
@@ -16,6 +16,7 @@ use crate::set::noncurrent_key::twin;
 use crate::set::operation::Operation;
 use crate::set::redirect::following;
 use bytes::{BufMut, BytesMut};
+use openlake_checksum::from_hex;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Key, ReplacedManifest, Space};
 use std::rc::Rc;
@@ -42,7 +43,7 @@ async fn remove_in_home(
     may_go: &dyn Fn([u8; 16]) -> bool,
 ) -> Result<bool, StoreError> {
     // The records are read before the object: an upload that is done by then is either the object that is found, or was replaced.
-    let uploads = match value_of(&manifest.head.metadata, PARTS_OF).and_then(unhex) {
+    let uploads = match value_of(&manifest.head.metadata, PARTS_OF).and_then(from_hex) {
         Some(upload) => upload_named(object, upload).await?,
         None => uploads_of(object).await?,
     };

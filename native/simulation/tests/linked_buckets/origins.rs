@@ -267,19 +267,27 @@ fn an_upload_does_not_hide_that_the_remote_was_empty_and_later_copies_follow() {
         assert!(scene.attempt(LinkOperation::Sync).is_err());
         assert_eq!(scene.get("latest"), Ok(Some(value)));
     }
+}
 
-    let mut scene = Scene::linked(Mode::WriteBack, &[]);
-    scene.fill(0..1, 100);
-    scene.remote.edit(|objects| objects.clear());
-    let mut failing_lists = 0..5;
-    scene.remote.set_rule(
-        move |request| match request.operation == Operation::List && failing_lists.next().is_some() {
-            true => Fate::Refused(Fault::Unavailable),
-            false => Fate::Answered,
-        },
-    );
-    scene.fill(1..4, 100);
-    assert!(scene.attempt(LinkOperation::Sync).is_err() && scene.has_local("key-0", 0));
+#[test]
+fn a_failed_listing_does_not_hide_that_the_remote_was_empty() {
+    for (fault, failures) in [(Fault::Unavailable, 5), (Fault::Denied, 1)] {
+        let mut scene = Scene::linked(Mode::WriteBack, &[]);
+        scene.fill(0..1, 100);
+        scene.remote.edit(|objects| objects.clear());
+        let mut failing_lists = 0..failures;
+        scene.remote.set_rule(
+            move |request| match request.operation == Operation::List && failing_lists.next().is_some() {
+                true => Fate::Refused(fault),
+                false => Fate::Answered,
+            },
+        );
+        scene.fill(1..4, 100);
+        assert!(
+            scene.attempt(LinkOperation::Sync).is_err() && scene.has_local("key-0", 0),
+            "{fault:?}"
+        );
+    }
 }
 
 #[test]

@@ -2,9 +2,9 @@
 //! hex digits. `removed-at` takes its place if the record was removed: a tombstone could not keep a late writer from restoring the copy.
 
 use crate::commit::label::Label;
-use crate::metadata::{Metadata, unhex, value_of, with_pairs};
+use crate::metadata::{Metadata, value_of, with_pairs};
 use bytes::Bytes;
-use openlake_checksum::hex;
+use openlake_checksum::{from_hex, hex};
 use openlake_drive::{Ballot, Head};
 
 const COPY_OF: &str = "copy-of";
@@ -21,7 +21,7 @@ pub(super) struct Source {
 
 impl Source {
     pub fn of(copy: &Head) -> Source {
-        let origin_in = |name| value_of(&copy.metadata, name).and_then(unhex).map(Ballot::from_bytes);
+        let origin_in = |name| value_of(&copy.metadata, name).and_then(from_hex).map(Ballot::from_bytes);
         match origin_in(COPY_OF) {
             Some(origin) => Source { origin, is_removed: false },
             None => Source {

@@ -213,7 +213,11 @@ async fn demand_of_quota(link: &Link, bytes: u64) -> Option<Demand> {
 }
 
 async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
-    let (victims, evictable, pending) = candidates(link, demand).await?;
+    let Candidates {
+        victims,
+        evictable,
+        pending,
+    } = candidates(link, demand).await?;
     if evictable + pending < demand.useful {
         return Ok(Room::None);
     }
@@ -230,8 +234,15 @@ async fn make_room(link: &Link, demand: &Demand) -> Result<Room, Failure> {
     Ok(Room::Made(evicted.bytes))
 }
 
-/// The victims, coldest first, and in the unit of the demand how much can be evicted now, and how much later.
-async fn candidates(link: &Link, demand: &Demand) -> Result<(Vec<Victim>, u64, u64), StoreError> {
+struct Candidates {
+    /// Coldest first.
+    victims: Vec<Victim>,
+    /// How much can be evicted now, and how much later, in the unit of the demand.
+    evictable: u64,
+    pending: u64,
+}
+
+async fn candidates(link: &Link, demand: &Demand) -> Result<Candidates, StoreError> {
     let (reads, now) = (link.reports(true).await.reads, link.coordinator().runtime.now());
     link.room.kept.borrow_mut().retain(|_, until| now < *until);
     let (mut coldest, mut chosen, mut evictable, mut pending) = (BTreeMap::new(), 0, 0, 0);
@@ -273,7 +284,11 @@ async fn candidates(link: &Link, demand: &Demand) -> Result<(Vec<Victim>, u64, u
         taken - demand.unit.of(victim.bytes) < demand.needed || *used_ms < recent_ms
     };
     let victims = coldest.into_iter().take_while(is_taken).map(|(_, victim)| victim).collect();
-    Ok((victims, evictable, pending))
+    Ok(Candidates {
+        victims,
+        evictable,
+        pending,
+    })
 }
 
 /// Refuses a warm-up of so many bytes that would evict its own objects.

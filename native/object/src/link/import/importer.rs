@@ -194,9 +194,13 @@ impl Importer<'_> {
     }
 
     async fn accept(&self, losses: &[Loss]) -> Result<(), Failure> {
+        let unlisted = Occasion::Import {
+            listed_ms: 0,
+            guards_all: false,
+        };
         let accept = async |loss: &Loss| match loss.accept(self.link).await {
             // It was written, evicted or tagged meanwhile.
-            Err(failure) if failure.cause == Cause::Superseded => match refresh(self.link, &loss.key, Occasion::Import(0, false)).await? {
+            Err(failure) if failure.cause == Cause::Superseded => match refresh(self.link, &loss.key, unlisted).await? {
                 Refreshed::Loss(loss) => loss.accept(self.link).await,
                 Refreshed::Absent | Refreshed::Followed => Ok(()),
             },
@@ -271,7 +275,7 @@ impl Importer<'_> {
             _ => {}
         }
         let listed_ms = pair.theirs.as_ref().map_or(0, |listed| listed.last_modified_ms);
-        match refresh(link, key, Occasion::Import(listed_ms, guards_all)).await? {
+        match refresh(link, key, Occasion::Import { listed_ms, guards_all }).await? {
             Refreshed::Loss(loss) => Ok(Some(loss)),
             Refreshed::Absent | Refreshed::Followed => Ok(None),
         }

@@ -23,8 +23,12 @@ pub(crate) const ABSENT_FOR: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Occasion {
     Read,
-    /// With the time that the listing shows for the key, or 0, and whether all local copies are guarded.
-    Import(u64, bool),
+    Import {
+        /// The time that the listing shows for the key, or 0.
+        listed_ms: u64,
+        /// Whether all local copies are guarded.
+        guards_all: bool,
+    },
 }
 
 pub(crate) enum Refreshed {
@@ -97,7 +101,7 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
         return Ok(Refreshed::Followed);
     };
     let (listed_ms, guards_all) = match occasion {
-        Occasion::Import(listed_ms, guards_all) => (listed_ms, guards_all),
+        Occasion::Import { listed_ms, guards_all } => (listed_ms, guards_all),
         // A read cannot tell, so it drops no data.
         Occasion::Read => (0, !is_stub(head)),
     };

@@ -6,9 +6,9 @@ use crate::link::coordination::job::{Outcome, Task};
 use crate::link::inspection::part_sizes::part_sizes;
 use crate::link::record::failure::{Cause, Failure};
 use crate::metadata::link_mark::PART_DIGESTS;
-use crate::metadata::{unhex, value_of};
+use crate::metadata::value_of;
 use bytes::Bytes;
-use openlake_checksum::{Algorithm, Hasher, base64, hex, stable_hash};
+use openlake_checksum::{Algorithm, Hasher, base64, from_hex, hex, stable_hash};
 use openlake_drive::Head;
 use openlake_remote::{Call, Content, Fault, MultipartMd5, Parts, RemoteError, RemoteObject, parse_etag};
 use std::ops::Range;
@@ -119,7 +119,7 @@ impl Check {
             Check::of_checksum(link, key, "the checksum that it was written with", kind.algorithm, value)
         });
         written.or_else(|| {
-            let digest: [u8; 16] = unhex(value_of(&stub.metadata, PART_DIGESTS).filter(|_| Parts::of(stub.size).is_none())?)?;
+            let digest: [u8; 16] = from_hex(value_of(&stub.metadata, PART_DIGESTS).filter(|_| Parts::of(stub.size).is_none())?)?;
             Some(Check::new(link, (key, 0), "the MD5 of its upload", Algorithm::Md5, hex(&digest)))
         })
     }

@@ -72,11 +72,7 @@ pub(crate) async fn run(link: &Link, lease: &Lease, window: &Window, stuck: &mut
     window.set_most(remote.max_requests());
     abort_uploads(link, lease, &*remote).await;
     if !plan.objects.is_empty() || !plan.last.is_empty() {
-        match Box::pin(check_for_empty_remote(link)).await {
-            // Credentials that cannot list may still write, and then no import runs either.
-            Err(failure) if failure.cause == Cause::Denied => {}
-            checked => checked?,
-        }
+        Box::pin(check_for_empty_remote(link)).await?;
     }
     let sender = Sender {
         link,

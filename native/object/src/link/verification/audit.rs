@@ -134,8 +134,15 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
 
 /// Before a round of uploads, after which no import could tell that the remote was empty. An emptied remote counts as another store.
 pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
-    let is_empty = async || link.is_remote_empty().await;
-    let mut next = (link.view.mode.imports() && link.context.retrying(is_empty).await?).then(String::new);
+    if !link.view.mode.imports() {
+        return Ok(());
+    }
+    let beware = async || Health::update(link, &|health| health.is_wary = true).await;
+    let mut next = match link.context.retrying(async || link.is_remote_empty().await).await {
+        // Credentials that cannot list may still write. The remote may be empty, so the next import follows no loss.
+        Err(failure) if failure.cause == Cause::Denied => return Ok(beware().await?),
+        is_empty => is_empty?.then(String::new),
+    };
     while let Some(after) = next {
         let page = link.page("", &after).await?;
         let heads = page.rows.iter().map(|(_, head)| head);
@@ -143,7 +150,7 @@ pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
             .filter(|head| !link.is_pending(head) && link.case(head, true).is_guarded())
             .collect();
         if !lost.is_empty() {
-            Health::update(link, &|health| health.is_wary = true).await?;
+            beware().await?;
         }
         if lost.iter().any(|head| !link.case(head, false).is_guarded()) {
             let (known, moved_ms) = (link.binding.clone(), link.coordinator().wall_ms());
