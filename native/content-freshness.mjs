@@ -8,7 +8,7 @@
  * The crates that depend on it lose their fingerprints too. A run may stop, or build another profile, before it has recompiled them, and
  * with equal timestamps the next run could not tell that they were compiled against the older version.
  *
- *     TARGET/sources.json    {"erasure": "<sha256>", ...}, there only while it is known to be true
+ *     TARGET/sources.json    {"erasure": "<sha256>", ...}, true of everything that is not newer than this file
  */
 import { createHash } from 'node:crypto';
 import { existsSync, lutimesSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -38,17 +38,16 @@ function filesBelow(folder) {
   });
 }
 
-/** Hash of the content by crate folder, and the time of the newest file. */
+/** By crate folder, the hash of its content and the time of its newest file. */
 function readSources() {
   const shared = [join(workspace, 'Cargo.toml'), join(workspace, 'Cargo.lock')];
   const crates = readdirSync(workspace).filter((name) => existsSync(join(workspace, name, 'Cargo.toml')));
-  let newestMs = 0;
-  const hashes = {};
+  const [hashes, newestMs] = [{}, {}];
   for (const crate of crates) {
     const hash = createHash('sha256');
     const external = (EXTERNAL_INPUTS[crate] ?? []).flatMap((path) => filesBelow(join(workspace, '..', path)));
     for (const path of [...shared, ...external, ...filesBelow(join(workspace, crate))]) {
-      newestMs = Math.max(newestMs, statSync(path).mtimeMs);
+      newestMs[crate] = Math.max(newestMs[crate] ?? 0, statSync(path).mtimeMs);
       hash
         .update(`${relative(workspace, path)}\0`)
         .update(readFileSync(path))
@@ -85,7 +84,7 @@ function fingerprintFolders(target) {
 /** The workspace crate that a fingerprint belongs to, if any. */
 const crateOf = (unit) => /^openlake-(\w+)-[0-9a-f]+$/.exec(unit)?.[1];
 
-/** The crates that cargo has compiled after a time. After the note's, that was a plain cargo call with unknown sources. */
+/** The crates that cargo has compiled after a time. After the note's, that was a plain cargo call or a run that was cut off, with unknown sources. */
 function compiledSince(target, sinceMs) {
   const isNewer = (path) => statSync(path).mtimeMs > sinceMs;
   const units = fingerprintFolders(target).flatMap(subfolders);
@@ -102,7 +101,7 @@ function setTimes(folder, time) {
 
 /**
  * Prepares a target folder that other checkouts may have used. Call it before cargo, while holding `lockTarget`, and what it
- * returns after the last cargo: it notes what was compiled, unless a source changed meanwhile.
+ * returns after the last cargo: it notes what was compiled, except the crates whose sources changed meanwhile.
  * @param {string} target a folder for cargo's results; need not exist
  * @returns {() => void}
  */
@@ -126,10 +125,11 @@ export function trustContent(target) {
       }
     }
     setTimes(target, new Date(startedMs));
+    writeFileSync(note, JSON.stringify(hashes, undefined, 2));
   }
   return () => {
     const now = readSources();
-    const same = JSON.stringify(now.hashes) === JSON.stringify(hashes) && now.newestMs < startedMs;
-    if (same && existsSync(target)) writeFileSync(note, JSON.stringify(hashes, undefined, 2));
+    const same = Object.entries(hashes).filter(([crate, hash]) => now.hashes[crate] === hash && now.newestMs[crate] < startedMs);
+    if (existsSync(target)) writeFileSync(note, JSON.stringify(Object.fromEntries(same), undefined, 2));
   };
 }

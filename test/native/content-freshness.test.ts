@@ -1,6 +1,6 @@
 /** A target folder that several checkouts share: what differs in content is compiled again, all else is taken as it is. */
 import assert from 'node:assert/strict';
-import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -80,15 +80,34 @@ test('a crate that a plain cargo call compiled after the note is compiled again'
   assert.deepEqual(kept(), [UNITS[0], UNITS[2]]);
 });
 
-test('a run that was cut off leaves nothing to be trusted', (context) => {
+test('a run that was cut off loses what it compiled, and nothing else', (context) => {
   const { folder, fill, kept } = target(context);
   const note = trustContent(folder);
   fill();
   note();
   trustContent(folder);
-  fill();
+  const later = new Date(Date.now() + 60_000);
+  utimesSync(join(folder, 'release/.fingerprint', UNITS[1], 'dep-lib'), later, later);
   trustContent(folder);
-  assert.deepEqual(kept(), [UNITS[2]]);
+  assert.deepEqual(kept(), [UNITS[0], UNITS[2]]);
+});
+
+test('a source that changes during a run costs only its crate and the dependents', async (context) => {
+  const { folder, fill, kept } = target(context);
+  const workspace = mkdtempSync(join(tmpdir(), 'openlake-workspace-'));
+  context.after(() => rmSync(workspace, { recursive: true, force: true }));
+  for (const file of ['Cargo.toml', 'Cargo.lock', 'io/Cargo.toml', 'drive/Cargo.toml', 'content-freshness.mjs']) {
+    cpSync(join(import.meta.dirname, '../../native', file), join(workspace, file));
+    utimesSync(join(workspace, file), LONG_AGO, LONG_AGO);
+  }
+  const copy = await import(join(workspace, 'content-freshness.mjs'));
+  const note = copy.trustContent(folder);
+  writeFileSync(join(workspace, 'drive/new.rs'), '');
+  fill();
+  note();
+  rmSync(join(workspace, 'drive/new.rs'));
+  copy.trustContent(folder);
+  assert.deepEqual(kept(), [UNITS[0], UNITS[2]]);
 });
 
 test('what crates compile in is part of their content, and no path of a checkout is', () => {
