@@ -11,15 +11,17 @@ import { readDurationsSeconds, saveDurations } from './runner/durations.ts';
 import { execute } from './runner/execute.ts';
 import { createRunFolder, saveRun, unfinishedJobs } from './runner/history.ts';
 import { findIsolation, testEnvironment, withNice } from './runner/isolation.ts';
-import { type Job, type Result, SHARES, withoutRun } from './runner/job.ts';
+import { type Job, type Result, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
 import { followReleaseGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
-import { takeTurn, turnOfCommit } from './runner/rotation.ts';
+import { LAST_START_MINUTES, mayStartShare, openRotation } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
+import { findShare, SHARES, sharesWithTests } from './shares.ts';
 import { allJobs } from './stages.ts';
 import { DEFAULT_SEED } from './support/random.ts';
 
+const SHARE_NAMES = SHARES.map(({ name }) => name).join(', ');
 const USAGE = `Usage: npm test -- [OPTION ...] [NAME ...]
 
 NAME is a suite (check, quick, standard, system, release-gate, all), a stage of test/stages.ts, or one test. The default is standard.
@@ -28,7 +30,8 @@ NAME is a suite (check, quick, standard, system, release-gate, all), a stage of 
   --fail-on-skip   exit with 1 if a test was skipped, as CI and 'release-gate' do
   --keep-going     run the tests even if a check failed
   --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for 'system', 'release-gate' and 'all')
-  --share N        share of the suite 'system', from 1 to ${SHARES} (default: by the commit); 'next' continues this checkout's rotation
+  --share A,B      shares of the suite 'system' (default: the first that is due); 'next' runs those that are due, as CI does
+                   ${SHARE_NAMES}
   --cores N        number of cores to use (default: ${availableParallelism()})
   --list           print the selected jobs, and run nothing
 
@@ -63,6 +66,11 @@ function integer(option: string, text: string | undefined, [least, most]: readon
   return isValid ? Number(text) : refuse(`--${option} is '${text}': expected an integer from ${least} to ${most}.`);
 }
 
+function namedShares(text: string): readonly string[] {
+  const expected = `expected 'next', a number from 1 to ${SHARES.length}, or some of ${SHARE_NAMES}`;
+  return text.split(',').map((word) => findShare(word.trim()) ?? refuse(`--share is '${text}': ${expected}.`));
+}
+
 const { values, positionals } = readArguments();
 if (values.help) {
   console.log(USAGE);
@@ -80,11 +88,16 @@ const history = join(root, '.test-results');
 const previous = values.failed
   ? (unfinishedJobs(history, exists) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
   : undefined;
-const rotation = values.share === 'next' ? takeTurn(root, cache, process.env['OPENLAKE_TEST_ROTATION']) : undefined;
-const turn = rotation?.turn ?? turnOfCommit(root);
-const share = (rotation === undefined ? integer('share', values.share, [1, SHARES]) : undefined) ?? turn.share;
 const words = previous?.names ?? (positionals.length > 0 ? positionals : ['standard']);
-const selected = selectJobs(known, words, share);
+const isInTurn = values.share === 'next';
+const rotation = words.includes('system')
+  ? openRotation(root, sharesWithTests(known), cache, process.env['OPENLAKE_TEST_ROTATION'])
+  : undefined;
+const due = rotation?.plan.slice(0, isInTurn ? undefined : 1) ?? [];
+const shares = values.share === undefined || isInTurn ? due : namedShares(values.share);
+/** The others wait until it is known whether there is time for them. */
+const started = shares.slice(0, isInTurn ? 1 : undefined);
+const selected = selectJobs(known, words, values.list ? shares : started);
 const jobs = 'problem' in selected ? refuse(selected.problem) : selected;
 if (values.list || jobs.length === 0) {
   console.log(jobs.map(({ name }) => name).join('\n') || 'Nothing failed in the last run.');
@@ -100,8 +113,9 @@ const durationsSeconds = readDurationsSeconds(durationsFile);
 const gate = followReleaseGate(root, known, { jobs, seed });
 const folder = createRunFolder(history, new Date());
 const failOnSkip = values['fail-on-skip'] || words.includes('release-gate') || previous?.failOnSkip === true;
-const command = repeatCommand(words, { seed, failOnSkip, share: words.includes('system') ? share : undefined });
-console.log([command, `${jobs.length} jobs on ${cores} cores. Logs: ${folder}`, ...gate.warnings].join('\n'));
+const command = (): string => repeatCommand(words, { seed, failOnSkip, shares: started });
+console.log([command(), `${jobs.length} jobs on ${cores} cores. Logs: ${folder}`, ...gate.warnings].join('\n'));
+if (isInTurn) console.log(`Shares that are due, in order: ${shares.join(', ')}`);
 
 // Jobs start hundreds of Node processes, which would compile the same modules each time.
 process.env['NODE_COMPILE_CACHE'] ??= join(cache, 'compiled-js');
@@ -110,8 +124,7 @@ const recordCompiled = compiles ? await shareCargoTarget() : (): void => undefin
 const limits = { CARGO_BUILD_JOBS: String(cores), RUST_TEST_THREADS: String(cores) };
 const seeds = { OPENLAKE_TEST_SEED: String(seed), PROPTEST_RNG_SEED: String(seed) };
 
-// Every job counts as not run until it has a result, so that `--failed` resumes a run that was killed.
-const results = new Map(jobs.map((job) => [job.name, withoutRun(job, 'not run', 'the run was interrupted')]));
+const results = new Map<string, Result>();
 const record = (result: Result): void => {
   results.set(result.name, result);
   gate.record(result);
@@ -143,21 +156,43 @@ async function run(job: Job): Promise<Result> {
   return execute(job, { log, prefix: [...background, ...('prefix' in isolation ? isolation.prefix : [])], environment, signal, follow });
 }
 
-const keepGoing = values['keep-going'];
 const reasonOf = (need: NeedName): string | undefined => whyUnavailable(NEEDS[need]);
-await runPhases(jobs, { cores, keepGoing, durationsSeconds, whyUnavailable: reasonOf, execute: run, record });
+const phases = { cores, keepGoing: values['keep-going'], durationsSeconds, installed: new Set<NeedName>(), whyUnavailable: reasonOf };
+const jobsOf = (share: string): readonly Job[] => known.filter((job) => job.share === share);
+
+async function runJobs(batch: readonly Job[]): Promise<void> {
+  // Every job counts as not run until it has a result, so that `--failed` resumes a run that was killed.
+  for (const job of batch) results.set(job.name, withoutRun(job, 'not run', 'the run was interrupted'));
+  await runPhases(batch, { ...phases, execute: run, record });
+  const share = started.at(-1);
+  if (isInTurn && share !== undefined)
+    rotation?.record(
+      share,
+      jobsOf(share).flatMap(({ name }) => results.get(name) ?? []),
+    );
+}
+
+await runJobs(jobs);
+for (const share of shares.slice(started.length)) {
+  if (interrupt.signal.aborted || !mayStartShare([...results.values()], (performance.now() - startedMs) / 60_000)) break;
+  console.log(`Share ${share}`);
+  started.push(share);
+  await runJobs(jobsOf(share).filter(({ name }) => !results.has(name)));
+}
 recordCompiled();
 
 const all = [...results.values()];
-saveDurations(durationsFile, jobs, results);
+const allSelected = [...new Set([...jobs, ...started.flatMap(jobsOf)])];
+saveDurations(durationsFile, allSelected, results);
 const lines = [...(jobs.length > 1 ? failureLogs(all) : []), '', ...summary(all, (performance.now() - startedMs) / 1000)];
 const hasPassed = isSuccess(all, { failOnSkip });
-const failed = jobs.map(({ name }) => name).filter((name) => results.get(name)?.status === 'failed');
-if (!hasPassed) lines.push(`Repeat the run: ${command}`);
-if (failed.length > 0 && failed.length < jobs.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
+const failed = allSelected.map(({ name }) => name).filter((name) => results.get(name)?.status === 'failed');
+if (!hasPassed) lines.push(`Repeat the run: ${command()}`);
+if (failed.length > 0 && failed.length < allSelected.length) lines.push(`Repeat the failed jobs: ${repeatCommand(failed, { seed })}`);
 lines.push(...gate.summary());
 if (previous?.otherSeedsCount) lines.push(`${previous.otherSeedsCount} more jobs have failed with other seeds: run --failed again.`);
-rotation?.record(isSuccess(all, { failOnSkip: true }));
+const left = shares.slice(started.length).join(', ');
+if (left !== '') lines.push(`Shares left for later runs: ${left}. None starts after ${LAST_START_MINUTES} minutes, or after a failure.`);
 const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
 const exitCode = signal === undefined ? Number(!hasPassed || Boolean(previous?.otherSeedsCount)) : 128 + constants.signals[signal];
 // A pipe accepts long output in pieces, and the summary comes last.

@@ -1,9 +1,10 @@
 /**
- * When each job runs. `npm test` has what needs only Node and Rust. CI then runs the system tests: those of `EVERY_SYSTEM_RUN`, and one of
- * six shares of the rest. What CI never runs is the release gate.
+ * When each job runs. `npm test` has what needs only Node and Rust. CI then runs the system tests: those of `EVERY_SYSTEM_RUN`, and some
+ * shares of the rest (shares.ts). What CI never runs is the release gate.
  */
 import type { NeedName } from './provision/needs.mjs';
 import type { Job } from './runner/job.ts';
+import { shareOf } from './shares.ts';
 
 const testFiles = (folder: string, ...names: readonly string[]): readonly string[] => names.map((name) => `test/${folder}/${name}.test.ts`);
 const simulations = (...names: readonly string[]): readonly string[] => names.map((name) => `native/simulation/tests/${name}.rs`);
@@ -60,28 +61,12 @@ export const NAMED_JOBS: readonly string[] = [...QUICK, ...STANDARD, ...EVERY_SY
 
 const TOO_SLOW_FOR_CI: readonly NeedName[] = ['images', 'virtual machine', 'older releases', 'gitops tools'];
 
-/**
- * The share of a job, by its name; the first match counts. Each slow installation belongs to one share, and the tests that need none are
- * divided so that all shares take about as long. A job keeps its share when others are added.
- */
-const SHARE_BY_NAME: readonly (readonly [RegExp, number])[] = [
-  [/^native\/python\/|^mypy$|Python extension$/, 1],
-  [/^test\/(kube|linked)\/|macOS$|^ARM |\/(linked_buckets|features)\.rs$/, 2],
-  [/^test\/(clients|conformance|rdma)\/|\/unavailable_set\.rs$/, 3],
-  [/^test\/(node|cluster)\/(?!identities\/|encryption\/)/, 4],
-  [/^test\/(console|faults|drive|operator|cluster\/identities|cluster\/encryption)\//, 6],
-];
-/** Also has the jobs that match no name, such as the long simulations. */
-const RELEASE_BUILD_SHARE = 5;
-
 export function suiteOf(job: Omit<Job, 'suite'>): Pick<Job, 'suite' | 'share'> {
   const { name, stage, needs = [] } = job;
   if (needs.some((need) => TOO_SLOW_FOR_CI.includes(need)) || /^long search | for a release$/.test(name)) return { suite: 'release-gate' };
   if (EVERY_SYSTEM_RUN.includes(name) || name.startsWith('new seeds ')) return { suite: 'system' };
   if (STANDARD.includes(name)) return { suite: 'standard' };
   const isQuick = job.isCheck === true || ['unit', 'runner', 'rust'].includes(stage) || QUICK.includes(name);
-  const named = needs.includes('data plane') ? undefined : SHARE_BY_NAME.find(([pattern]) => pattern.test(name));
-  const share = named?.[1] ?? RELEASE_BUILD_SHARE;
-  if (!isQuick || ROTATING_RUST.includes(name)) return { suite: 'system', share };
+  if (!isQuick || ROTATING_RUST.includes(name)) return { suite: 'system', share: shareOf(job) };
   return { suite: name.startsWith('native/simulation/tests/') ? 'standard' : 'quick' };
 }

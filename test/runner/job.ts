@@ -4,9 +4,6 @@ import type { NeedName } from '../provision/needs.mjs';
 /** `standard` is `npm test`, and includes `quick`. `release-gate` has the jobs that CI never runs. See test/suites.ts. */
 export type Suite = 'quick' | 'standard' | 'system' | 'release-gate';
 
-/** The system tests are divided into this many shares. */
-export const SHARES = 6;
-
 export type Job = {
   /** Unique; the path of the file where there is one. */
   readonly name: string;
@@ -14,8 +11,8 @@ export type Job = {
   readonly stage: string;
   /** The smallest suite that includes it. */
   readonly suite: Suite;
-  /** Of a system test that rotates: its share, from 1. */
-  readonly share?: number;
+  /** Of a system test that rotates: its share (test/shares.ts). */
+  readonly share?: string;
   readonly command: readonly string[];
   /** The working directory, relative to the repository. */
   readonly folder?: string;

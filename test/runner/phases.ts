@@ -14,6 +14,8 @@ export type Phases = {
   readonly keepGoing: boolean;
   /** Of earlier runs, by job name. */
   readonly durationsSeconds: ReadonlyMap<string, number>;
+  /** What earlier phases of the run have installed. These add their own. */
+  readonly installed?: Set<NeedName>;
   readonly whyUnavailable: (need: NeedName) => string | undefined;
   readonly execute: (job: Job) => Promise<Result>;
   readonly record: (result: Result) => void;
@@ -61,7 +63,7 @@ function startInstallations(needs: readonly NeedName[], run: (job: Job) => Promi
 
 /** Records exactly one result for each job, and one for each installation. */
 export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<void> {
-  const { cores, keepGoing, durationsSeconds, whyUnavailable, execute, record } = phases;
+  const { cores, keepGoing, durationsSeconds, installed = new Set(), whyUnavailable, execute, record } = phases;
   const failed = new Set<string>();
   const run = async (job: Job): Promise<void> => {
     const missing = job.needs?.find((need) => failed.has(installName(needOf(need).commands === undefined ? PACKAGES : need)));
@@ -84,7 +86,9 @@ export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<v
   }
   if (tests.length === 0) return;
 
-  const needs = withPrerequisites(tests.flatMap(needsOf).filter((need) => unavailable.get(need) === undefined));
+  const wanted = withPrerequisites(tests.flatMap(needsOf).filter((need) => unavailable.get(need) === undefined));
+  const needs = wanted.filter((need) => !installed.has(need));
+  for (const need of needs) installed.add(need);
   // In an empty cache there are no durations. A test that needs much usually takes long.
   const rank = (job: Job): number => durationsSeconds.get(job.name) ?? job.needs?.length ?? 0;
   const kinds = Object.groupBy(

@@ -51,10 +51,12 @@ export function isSuccess(results: readonly Result[], { failOnSkip }: { readonly
   return results.every(({ status }) => status === 'passed' || (status === 'skipped' && !failOnSkip));
 }
 
-type Choices = { readonly seed: number; readonly share?: number | undefined; readonly failOnSkip?: boolean };
+type Choices = { readonly seed: number; readonly shares?: readonly string[]; readonly failOnSkip?: boolean };
 
 /** The command that runs suites or jobs again, also on another machine. */
-export function repeatCommand(names: readonly string[], { seed, share, failOnSkip }: Choices): string {
-  const options = [failOnSkip === true && '--fail-on-skip', `--seed ${seed}`, share !== undefined && `--share ${share}`].filter(Boolean);
+export function repeatCommand(names: readonly string[], { seed, shares = [], failOnSkip }: Choices): string {
+  const options = [failOnSkip === true && '--fail-on-skip', `--seed ${seed}`, shares.length > 0 && `--share ${shares.join(',')}`].filter(
+    Boolean,
+  );
   return ['npm test --', ...options, ...names.map((name) => (/^[\w./-]+$/.test(name) ? name : `'${name}'`))].join(' ');
 }

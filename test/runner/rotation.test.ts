@@ -1,118 +1,96 @@
-/** Each branch gets every share, and a share that fails keeps the turn, in real repositories. */
+/** Which shares CI runs, in real repositories. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { temporaryFolder } from '../node/engine/node-process.ts';
-import { takeTurn } from './rotation.ts';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Result, withoutRun } from './job.ts';
+import { LAST_START_MINUTES, mayStartShare, openRotation } from './rotation.ts';
 
-const ROUND = [0, 1, 2, 3, 4, 5];
-const STYLES = ['detached', 'shallow', 'new path'] as const;
+const SHARES = ['a', 'b', 'c', 'd'].map((name) => ({ name, folders: [name] }));
+const results = (...statuses: readonly Result['status'][]) => statuses.map((status) => withoutRun({ name: 'job', stage: '' }, status, ''));
 
-function repository(folder: string, style: (typeof STYLES)[number]) {
-  const origin = join(folder, 'origin');
-  const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
+function repository(context: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), 'openlake-rotation-'));
+  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const [checkout, cache] = [join(folder, 'checkout'), join(folder, 'cache')];
+  const git = (...words: string[]) =>
+    execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...words], { cwd: checkout, stdio: 'pipe' });
   let count = 0;
-  const env = () => ({ ...process.env, GIT_COMMITTER_DATE: `${1_700_000_000 + (count += 1)} +0000` });
-  const gitIn = (cwd: string, ...words: string[]) => execFileSync('git', [...identity, ...words], { cwd, env: env(), stdio: 'pipe' });
-  const git = (...words: string[]) => gitIn(origin, ...words);
-  const commit = (...words: string[]) => git('commit', '--allow-empty', '--message', String((count += 1)), ...words);
-  mkdirSync(origin);
-  git('init', '--initial-branch=main');
-  writeFileSync(join(origin, 'source'), '');
-  git('add', 'source');
-  commit();
-  /** A run of CI on the origin's HEAD. Returns its share. */
-  const run = (hasPassed = true, { system = '', isModified = false } = {}): number => {
-    const checkout = join(folder, style === 'new path' ? `clone-${(count += 1)}` : 'clone');
-    rmSync(checkout, { recursive: true, force: true });
-    gitIn(folder, 'clone', '--template=', ...(style === 'shallow' ? ['--depth=1', `file://${origin}`] : ['--shared', origin]), checkout);
-    if (style === 'detached') gitIn(checkout, 'checkout', '--detach');
-    if (isModified) writeFileSync(join(checkout, 'source'), 'a fix');
-    const { turn, record } = takeTurn(checkout, folder, system);
-    record(hasPassed);
-    return turn.share;
+  const edit = (name: string) => writeFileSync(join(checkout, name), String((count += 1)));
+  const commit = (...names: string[]) => {
+    for (const name of names) edit(name);
+    git('add', '.');
+    git('commit', '--message', 'change');
   };
-  return { git, commit, run };
+  mkdirSync(checkout);
+  git('init');
+  commit('a', 'b', 'c', 'd');
+  const open = (system?: string) => openRotation(checkout, SHARES, cache, system);
+  /** A run that has time for so many shares. Returns those that it ran. */
+  const run = async (most = SHARES.length, outcome = results('passed')) => {
+    const { plan, record } = open();
+    for (const share of plan.slice(0, most)) {
+      record(share, outcome);
+      // Runs are ordered by their time in milliseconds.
+      await sleep(2);
+    }
+    return plan.slice(0, most).join('');
+  };
+  return { folder, cache, git, edit, commit, open, run };
 }
 
-for (const style of STYLES) {
-  test(`main gets every share and keeps a failed one while branches are merged into it (${style})`, () => {
-    using folder = temporaryFolder();
-    const { git, commit, run } = repository(folder.path, style);
-    run();
-    git('branch', 'base');
-    const merge = (name: string): void => {
-      git('checkout', '-b', name, 'base');
-      commit();
-      run();
-      git('checkout', 'main');
-      git('merge', '--no-ff', '--no-edit', name);
-    };
-    const shares = ROUND.map((number) => {
-      merge(`branch-${number}`);
-      return run(number < 5);
-    });
-    assert.equal(new Set(shares).size, 6);
-    git('checkout', '--detach', 'main~2');
-    run();
-    merge('unrelated');
-    assert.equal(run(), shares[5]);
-  });
-}
-
-test('a branch that is amended on top of a failed commit gets every share, and keeps a failed one', () => {
-  using folder = temporaryFolder();
-  const { git, commit, run } = repository(folder.path, 'new path');
-  run(false);
-  git('checkout', '-b', 'topic');
-  commit();
-  const amend = (hasPassed: boolean): number => {
-    commit('--amend');
-    return run(hasPassed);
-  };
-  const shares = ROUND.map((number) => amend(number < 5));
-  assert.deepEqual([new Set(shares).size, amend(true)], [6, shares[5]]);
+test('with an empty cache, the most recently changed share comes first, also if later commits changed other files', (context) => {
+  const { commit, edit, open } = repository(context);
+  for (const name of ['b', 'd', 'README.md']) commit(name);
+  assert.deepEqual(open().plan, ['d', 'b', 'a', 'c']);
+  edit('c');
+  assert.deepEqual(open().plan, ['c', 'd', 'b', 'a']);
 });
 
-test('a commit that also runs under another name does not stop the rotation, nor does that branch clear a failure', () => {
-  using folder = temporaryFolder();
-  const { git, commit, run } = repository(folder.path, 'shallow');
-  const shares = ROUND.map((number) => {
-    git('checkout', 'main');
-    commit();
-    const share = run(number < 5);
-    git('checkout', '-B', 'stable');
-    if (number === 5) commit();
-    run();
-    return share;
-  });
-  git('checkout', '-B', 'main', 'stable');
-  commit();
-  commit();
-  assert.deepEqual([new Set(shares).size, run()], [6, shares[5]]);
+test('changed shares run, however many commits CI has missed, and then one in turn', async (context) => {
+  const { commit, git, run } = repository(context);
+  assert.deepEqual([await run(), await run(), await run()], ['abcd', 'a', 'b']);
+  for (const name of ['a', 'd', 'README.md']) commit(name);
+  assert.equal(await run(), 'dac');
+  git('reset', '--hard', 'HEAD~2');
+  assert.equal(await run(), 'db');
 });
 
-test('neither another CI system nor an uncommitted fix clears a failure, which holds up no other system', () => {
-  using folder = temporaryFolder();
-  const { commit, run } = repository(folder.path, 'detached');
-  const shares = [0, 1, 2].map(() => {
-    commit();
-    const [red, green] = [run(false), run(true, { system: 'other' })];
-    assert.equal(run(true, { isModified: true }), red);
-    return { red, green };
-  });
-  assert.deepEqual([new Set(shares.map(({ red }) => red)).size, new Set(shares.map(({ green }) => green)).size], [1, 3]);
+test('a changed share for which there was no time, or that was interrupted, runs the next time', async (context) => {
+  const { commit, run } = repository(context);
+  await run();
+  commit('c', 'd');
+  assert.deepEqual([await run(1), await run(1, results('passed', 'not run')), await run(1), await run(1)], ['c', 'd', 'd', 'a']);
 });
 
-test('a checkout that stays modified after a failure gets every share', () => {
-  using folder = temporaryFolder();
-  const { commit, run } = repository(folder.path, 'shallow');
-  run(false);
-  const shares = ROUND.map(() => {
-    commit();
-    return run(true, { isModified: true });
-  });
-  assert.equal(new Set(shares).size, 6);
+test('a share with a failed or skipped test comes first until it passes, in its own CI system', async (context) => {
+  const { commit, open, run } = repository(context);
+  for (const status of ['failed', 'skipped'] as const) {
+    await run();
+    commit('b');
+    assert.equal(await run(1, results('passed', status, 'not run')), 'b');
+    commit('c');
+    assert.equal(open('other').plan[0], 'c');
+    assert.deepEqual([await run(1), await run(1)], ['b', 'c']);
+  }
+});
+
+test('a damaged record counts as none, and outside of a repository the shares take turns', (context) => {
+  const { folder, cache, open } = repository(context);
+  mkdirSync(cache);
+  for (const damaged of ['', 'null', '[7]', '{"a":null}']) {
+    writeFileSync(join(cache, 'shares.json'), damaged);
+    assert.equal(open().plan.length, SHARES.length, damaged);
+  }
+  openRotation(folder, SHARES, cache).record('a', results('passed'));
+  assert.equal(openRotation(folder, SHARES, cache).plan[0], 'b');
+});
+
+test('no further share starts late, or after a failure', () => {
+  assert.ok(mayStartShare(results('passed', 'skipped'), LAST_START_MINUTES - 1));
+  assert.ok(!mayStartShare(results('passed'), LAST_START_MINUTES));
+  for (const status of ['failed', 'not run'] as const) assert.ok(!mayStartShare(results('passed', status), 0));
 });

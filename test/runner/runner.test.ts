@@ -16,7 +16,6 @@ import { findIsolation, testEnvironment, withNice } from './isolation.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
 import { type Phases, runPhases } from './phases.ts';
 import { failureLogs, isSuccess, repeatCommand, summary } from './report.ts';
-import { nextTurn, recordTurn } from './rotation.ts';
 import { runWithinCores } from './schedule.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'openlake-runner-'));
@@ -166,30 +165,20 @@ test('durations outlast runs in which a job fails or is missing', () => {
   assert.deepEqual(Object.fromEntries(readDurationsSeconds(file)), { a: 7, b: 9, background: 1 });
 });
 
-test('CI takes the shares in turn whatever its commits are, and stays with one that failed', () => {
-  const file = join(folder, 'cache', 'rotation.json');
-  const runs = Object.entries({ a: true, b: true, c: false, d: true, e: true, f: true });
-  const shares = [...runs, ['f', true] as const].map(([commit, hasPassed]) => {
-    const turn = nextTurn(file, 'ci', { commit, share: 5 });
-    recordTurn(file, { ...turn, checkout: 'ci', hasPassed });
-    return turn.share;
-  });
-  assert.deepEqual(shares, [5, 6, 1, 1, 2, 3, 3]);
+test('the command that repeats a run names the shares that ran', () => {
   assert.equal(
-    repeatCommand(['system', 'ARM kernels'], { seed: 7, share: 3, failOnSkip: true }),
-    "npm test -- --fail-on-skip --seed 7 --share 3 system 'ARM kernels'",
+    repeatCommand(['system', 'ARM kernels'], { seed: 7, shares: ['kube', 'linked'], failOnSkip: true }),
+    "npm test -- --fail-on-skip --seed 7 --share kube,linked system 'ARM kernels'",
   );
 });
 
-test('another checkout does not take the turn of CI, a new one continues the rotation, and a damaged file restarts it', () => {
-  const [file, own] = [join(folder, 'shared-rotation.json'), { commit: 'c', share: 4 }];
-  recordTurn(file, { checkout: 'ci', commit: 'a', share: 6, hasPassed: false });
-  recordTurn(file, { checkout: 'other', commit: 'b', share: 6, hasPassed: true });
-  assert.deepEqual([nextTurn(file, 'ci', own).share, nextTurn(file, 'new', own).share], [6, 1]);
-  for (const damaged of ['', '{}', '[null]', '[{"share":7}]']) {
-    writeFileSync(file, damaged);
-    assert.deepEqual(nextTurn(file, 'ci', own), own, damaged);
-  }
+test('the phases of a further share install only what is new', async () => {
+  const installed = new Set<never>();
+  await outcomes([job('first', { needs: ['python'] })], [], { installed });
+  assert.deepEqual(await outcomes([job('second', { needs: ['python', 'vault'] })], [], { installed }), [
+    'install vault: passed',
+    'second: passed',
+  ]);
 });
 
 test('a job is skipped if a need is unavailable, and nothing is installed for it; an optional need skips nothing', async () => {

@@ -1,13 +1,15 @@
 /** Which jobs a command line selects, and that no test is left out. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readSource, root, sourceFiles } from '../architecture/sources.ts';
 import { NEEDS, withPrerequisites } from '../provision/needs.mjs';
+import { findShare, SHARES, sharesWithTests } from '../shares.ts';
 import { themes } from '../simulation/searches.ts';
 import { allJobs } from '../stages.ts';
 import { NAMED_JOBS } from '../suites.ts';
-import { type Job, SHARES } from './job.ts';
+import type { Job } from './job.ts';
 import { selectJobs } from './selection.ts';
 
 const jobs = allJobs();
@@ -47,9 +49,8 @@ test('npm test needs nothing but Node and Rust, and compiles no release build', 
   assert.ok(new Set(namesOf('quick')).isSubsetOf(new Set(namesOf('standard'))));
 });
 
-test('six runs of CI and the release gate have every job, and no job is in both', () => {
-  const runs = Array.from({ length: SHARES }, (_, index) => selectJobs(jobs, ['standard', 'system'], index + 1) as readonly Job[]);
-  assert.equal(runs.length, 6);
+test('the shares of CI and the release gate have every job, and no job is in both', () => {
+  const runs = SHARES.map(({ name }) => selectJobs(jobs, ['standard', 'system'], [name]) as readonly Job[]);
   assert.deepEqual(new Set(jobs).difference(new Set(runs.flat())), new Set(select('release-gate')));
   for (const run of runs) {
     const names = run.map(({ name }) => name).join();
@@ -58,18 +59,22 @@ test('six runs of CI and the release gate have every job, and no job is in both'
   }
 });
 
+test('every source file is in the folders of a share, and every folder has files', () => {
+  const files = (...folders: readonly string[]) =>
+    new Set(execFileSync('git', ['ls-files', '--', ...folders], { cwd: root, encoding: 'utf8' }).match(/.+/g));
+  const covered = sharesWithTests(jobs).reduce((all, { folders }) => all.union(files(...folders)), new Set<string>());
+  assert.deepEqual(files('native/*/*', 'node', 'operator', 'helm', 'crds').difference(covered), new Set());
+  for (const folder of SHARES.flatMap(({ folders }) => folders)) assert.ok(files(folder).size > 0, folder);
+});
+
+test('a share is found by its name or its position', () => {
+  assert.deepEqual(['python', '1', '6', '0', 'pyth'].map(findShare), ['python', 'python', 'faults', undefined, undefined]);
+});
+
 test('each slow installation is needed by one share only', () => {
   const inCi = jobs.filter(({ suite }) => suite !== 'release-gate');
-  const compiled = [
-    'data plane',
-    'previous release',
-    'python package',
-    'cert-manager',
-    'dex',
-    'conformance suite',
-    'bench client',
-  ] as const;
-  for (const need of [...compiled, 'pytorch', 's3 clients'] as const) {
+  const compiled = ['data plane', 'previous release', 'cpu engine', 'cert-manager', 'dex', 'conformance suite', 'bench client'] as const;
+  for (const need of [...compiled, 's3 clients'] as const) {
     const users = inCi.filter(({ needs = [] }) => withPrerequisites(needs).includes(need));
     assert.equal(new Set(users.map(({ share }) => share ?? assert.fail(`every run needs ${need}`))).size, 1, need);
   }
@@ -93,8 +98,8 @@ test('the release gate has only what needs an image, a virtual machine, Argo CD,
 });
 
 test('every run of CI searches every theme and the single drive within a budget, each from a seed of its own', () => {
-  for (let share = 1; share <= SHARES; share += 1) {
-    const run = selectJobs(jobs, ['standard', 'system'], share) as readonly Job[];
+  for (const { name } of SHARES) {
+    const run = selectJobs(jobs, ['standard', 'system'], [name]) as readonly Job[];
     const commands = run.flatMap(({ command }) => (command.includes('--cpu-seconds') ? [command] : []));
     for (const word of [...themes(), '--drive', '--tls'])
       assert.equal(commands.filter((command) => command.includes(word)).length, 1, word);

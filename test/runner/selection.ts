@@ -5,10 +5,10 @@ import { singleTest } from './single-test.ts';
 const isStandard = ({ suite }: Job): boolean => suite === 'quick' || suite === 'standard';
 
 /** Sets of jobs that have a name, other than stages. */
-const SETS: Readonly<Record<string, (job: Job, share: number) => boolean>> = {
+const SETS: Readonly<Record<string, (job: Job, shares: readonly string[]) => boolean>> = {
   quick: (job) => job.suite === 'quick',
   standard: isStandard,
-  system: (job, share) => job.suite === 'system' && (job.share ?? share) === share,
+  system: (job, shares) => job.suite === 'system' && (job.share === undefined || shares.includes(job.share)),
   'release-gate': (job) => job.suite === 'release-gate',
   all: () => true,
   check: (job) => job.isCheck === true || job.stage === 'unit',
@@ -20,11 +20,15 @@ export function isSuiteName(word: string): boolean {
 }
 
 /** A word is a suite, a stage, a job, or a single test (single-test.ts). The jobs keep the order of `jobs`. */
-export function selectJobs(jobs: readonly Job[], words: readonly string[], share = 1): readonly Job[] | { readonly problem: string } {
+export function selectJobs(
+  jobs: readonly Job[],
+  words: readonly string[],
+  shares: readonly string[] = [],
+): readonly Job[] | { readonly problem: string } {
   const selected = new Map<string, Job>();
   for (const word of words) {
     const set = isSuiteName(word) ? SETS[word] : undefined;
-    const isSelected = (job: Job): boolean => set?.(job, share) ?? (job.stage === word || job.name === word);
+    const isSelected = (job: Job): boolean => set?.(job, shares) ?? (job.stage === word || job.name === word);
     const found = jobs.some(isSelected) ? jobs.filter(isSelected) : singleTest(word, jobs);
     if ('problem' in found) return found;
     if (found.length === 0) {
