@@ -321,10 +321,10 @@ function pythonPackage(): readonly Defined[] {
     ]),
     ...tests(
       withNodes('engines', 'python package', 'inference engines', 'libfabric'),
-      /^native\/python\/tests\/engines\/test_(?!serving\.)\w+\.py$/,
+      /^native\/python\/tests\/engines\/test_(?!(connector_)?serving\.)\w+\.py$/,
       [packageFolder, enginesFolder],
     ),
-    ...tests(serving, /^native\/python\/tests\/engines\/test_serving\.py$/, [packageFolder, enginesFolder], ...cpuEngines),
+    ...tests(serving, /^native\/python\/tests\/engines\/test_(connector_)?serving\.py$/, [packageFolder, enginesFolder], ...cpuEngines),
     ...released(
       withNodes('python', 'python package', 'training frameworks', 'reverse proxies', 'libfabric'),
       'client',

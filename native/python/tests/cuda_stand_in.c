@@ -34,7 +34,7 @@ static Stream streams[MAX_STREAMS];
 static size_t stream_count = DEVICES;
 static int is_initialized;
 static __thread int contexts[8], depth, capture_mode;
-int violations, pending, pageable_copies, flushes, allocations;
+int violations, pending, copies, pageable_copies, flushes, allocations;
 /* Set by tests. `is_capturing`: another thread captures a graph in the global mode. */
 int is_capturing, is_full, is_losing_writes;
 
@@ -219,6 +219,7 @@ int cuMemcpyAsync(char *target, char *source, size_t length, size_t handle) {
   Range *to = find(target), *from = find(source);
   REQUIRE(stream && fits(to, target, length) && fits(from, source, length));
   enqueue(stream, (Work){as_seen(to, target), as_seen(from, source), length, 0, NULL});
+  copies++;
   if (!to || !from) {
     pageable_copies++;
     drain(stream);

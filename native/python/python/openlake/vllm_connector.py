@@ -19,7 +19,7 @@ Options, in `kv_connector_extra_config`:
 With a GPU that memory is pinned. PyTorch rounds up each buffer and keeps it for reuse, so the process can hold more than the limits.
 
 A failure of the store fails no request: the connector sets `kv_load_failure_policy` to `recompute`, whatever was configured. Within a
-`MultiConnector`, set that policy on the outer configuration.
+`MultiConnector`, which has never run it, set that policy on the outer configuration.
 
 Keys cover the tokens, images, embeddings and salt of a request, the weights of its LoRA adapter, the model's files and settings, the
 release of vLLM, the parallelism, and the attention backend and layout that each worker chose. After vLLM resets the connector's cache,

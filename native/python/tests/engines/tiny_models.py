@@ -57,3 +57,9 @@ def gptq_model(folder):
     quantization = {"quant_method": "gptq", "bits": 4, "group_size": WIDTH, "desc_act": False, "sym": True}
     _llama(folder, projection, quantization_config=quantization, tie_word_embeddings=True)
     return folder
+
+
+def two_rank_model(folder):
+    """Its two heads can be divided between ranks, and its outputs depend on the whole of a long prompt."""
+    _llama(folder, lambda: {"weight": torch.randn(WIDTH, WIDTH).bfloat16() / 4}, max_position_embeddings=1024)
+    return folder

@@ -46,9 +46,3 @@ def check_ranks(config: Any, ranks: Collection[Rank]) -> None:
     if count != expected:
         problem = f"{count} of {expected} workers report to the scheduler, as with prefill context parallelism or an external launcher"
         _refuse(config, problem, "all of them")
-
-
-def identifies_media(config: Any) -> bool:
-    """With both of its own caches off, vLLM numbers images instead of hashing them, and each replica counts from the same number."""
-    media = config.model_config.multimodal_config
-    return bool(media is None or media.mm_processor_cache_gb != 0 or config.cache_config.enable_prefix_caching)

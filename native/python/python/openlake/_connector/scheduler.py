@@ -10,6 +10,7 @@ from typing import Any
 
 from .._kv.blocks import BlockStore
 from .._kv.lora import LoraAdapters
+from .._kv.vllm_settings import identifies_media
 from . import plan, refusals
 from .messages import Rank, Save, Step
 from .metrics import Recorder
@@ -57,7 +58,7 @@ class SchedulerSide:
         self._saved_at: dict[str, float] = {}
         self._generation = ""
         self.pending_saves = 0
-        self._identifies_media = refusals.identifies_media(config)
+        self._identifies_media = identifies_media(config)
         if not self._identifies_media:
             _log.warning("requests with images, audio or video share no KV cache: enable prefix caching or the multimodal processor cache")
 
@@ -116,8 +117,7 @@ class SchedulerSide:
             if (tracked := self._requests.get(request_id)) is not None and tracked.lookup is not None:
                 self._step.saves += self._saves(request_id, tracked.lookup, tracked.request.num_computed_tokens + count)
         step, self._step = self._step, Step()
-        if step.saves:
-            self.pending_saves += len(step.saves) * len(self._ranks)
+        self.pending_saves += len(step.saves) * len(self._ranks)
         return step
 
     def remove(self, request_id: str) -> None:
