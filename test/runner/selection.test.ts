@@ -59,9 +59,10 @@ test('the shares of CI and the release gate have every job, and no job is in bot
   }
 });
 
+const files = (...folders: readonly string[]) =>
+  new Set(execFileSync('git', ['ls-files', '--', ...folders], { cwd: root, encoding: 'utf8' }).match(/.+/g));
+
 test('every source file is in the folders of a share, and every folder has files', () => {
-  const files = (...folders: readonly string[]) =>
-    new Set(execFileSync('git', ['ls-files', '--', ...folders], { cwd: root, encoding: 'utf8' }).match(/.+/g));
   const covered = sharesWithTests(jobs).reduce((all, { folders }) => all.union(files(...folders)), new Set<string>());
   assert.deepEqual(files('native/*/*', 'node', 'operator', 'helm', 'crds').difference(covered), new Set());
   for (const folder of SHARES.flatMap(({ folders }) => folders)) assert.ok(files(folder).size > 0, folder);
