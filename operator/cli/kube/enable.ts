@@ -63,7 +63,9 @@ export async function enableNamespace(access: Access, { team, name, dryRun, prin
       ? []
       : [`keep this in the cluster's manifest, as spec.allowedNamespaces: ${JSON.stringify({ from: 'Selector', selector })}`]),
   ];
-  print([...comments.map((comment) => `# ${comment}`), `${stringify(namespace)}---`, stringify(binding).trimEnd()].join('\n'));
+  // kubectl reads YAML 1.1, in which a label's value `yes` needs quotes.
+  const manifests = [namespace, binding].map((object) => stringify(object, { version: '1.1' })).join('---\n');
+  print([...comments.map((comment) => `# ${comment}`), manifests.trimEnd()].join('\n'));
   return 0;
 }
 

@@ -60,7 +60,7 @@ export async function replaceNode(access: Access, options: ReplaceOptions): Prom
     : `the operator moves it once its erasure sets allow that; follow with: kubectl openlake status ${name} -n ${namespace}`;
   // Comments, so that the whole output is YAML.
   const comments = [`cluster ${namespace}/${name}: member ${member.id} is to move from ${oldNode} to ${newNode}`, ...notes, outcome];
-  print([...comments.map((comment) => `# ${comment}`), stringify({ spec }).trimEnd()].join('\n'));
+  print([...comments.map((comment) => `# ${comment}`), stringify({ spec }, { version: '1.1' }).trimEnd()].join('\n'));
   return 0;
 }
 
