@@ -17,6 +17,8 @@ export type BucketGoal = {
   readonly problem?: string | undefined;
   /** Whether the problem is an administrator's policy. */
   readonly isRestricted?: boolean;
+  /** Whether the problem may be in a Deny. */
+  readonly lacksDenial?: boolean;
 };
 
 /** `taken`: the ARNs of users who have the name of an OpenLakeUser, but are not theirs. They must not get its Allow. */
@@ -60,7 +62,8 @@ export function bucketGoal(bucket: WantedBucket, stored: Stored, directory: Dire
   // Nodes may reject one of them, which must not hold up the others.
   const choices = added.length === 0 ? [] : [added, ...added.slice(0, MAX_SINGLE_TRIES).map((one) => [one])];
   const documents = [...choices.map((more) => withRule(documentOf([...previous, ...more]))), unchanged];
-  return { document: documents.find((one) => refusals?.has(one) !== true) ?? present, expected: [], problem };
+  const lacksDenial = statementsOf(policy ?? '').length === 0 || denials.length < valid.length;
+  return { document: documents.find((one) => refusals?.has(one) !== true) ?? present, expected: [], problem, lacksDenial };
 }
 
 /** Whether it is the ARN or unique ID of a user or role who does not exist, and cannot be an OpenLakeUser's. */

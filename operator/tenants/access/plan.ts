@@ -51,10 +51,11 @@ export function planAccess(wanted: Wanted, stored: Stored): Plan {
     const statements = { stored: storedStatementsOf(present, directory), goal: statementsOf(goal.document) };
     add({ holder: `bucket/${name}`, name, policyName: '', userArn: undefined, present, document: goal.document, ...statements });
   }
+  const undenied = frozen.filter((name) => !buckets.has(name) || buckets.get(name)?.lacksDenial === true);
   const goals = users.map(({ user, own }) => {
     const { name, standing } = user;
     const isLeaving = standing === 'deleted' || standing === 'orphan' || (standing === 'closed' && isRefused(stored, name, DENY_ALL));
-    const goal = isLeaving ? withoutGrants(own) : userGoal(user, { stored, home, frozen });
+    const goal = isLeaving ? withoutGrants(own) : userGoal(user, { stored, home, frozen, undenied });
     for (const [policyName, document] of goal.documents) {
       const present = own.policies.get(policyName) ?? '';
       if (document === present) continue;

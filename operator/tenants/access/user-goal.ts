@@ -10,10 +10,12 @@ import * as json from '../../../node/policy/json-statements.ts';
 import { problemOf } from '../../../node/policy/missing-principals.ts';
 import { readUserPolicy } from '../../../node/policy/user-policy.ts';
 import { accessPolicy } from '../user/access-policy.ts';
+import { markOf, predecessorsOf, unmarkedStatementsOf } from './predecessors.ts';
 import type { Stored, WantedUser } from './state.ts';
 
 /** Release 0.4.0 denied a whole bucket in it while that bucket's policy was rejected. */
 const WITHHELD_POLICY = `${RESOURCE_POLICY_PREFIX}withheld-buckets`;
+const OWN_POLICY_PREFIX = `${RESOURCE_POLICY_PREFIX}policy-`;
 /** That of node/iam/operations/inline-policies.ts. */
 const MAX_BYTES = 20_480;
 const ONLY_AT_HOME = 'expected none, because they are allowed only in the namespace of the cluster';
@@ -26,11 +28,11 @@ export type UserGoal = {
   readonly held: readonly string[];
 };
 
-/** `frozen`: the buckets to which no grant may grow. */
-type Context = { readonly stored: Stored; readonly home: string; readonly frozen: readonly string[] };
+/** `frozen`: the buckets to which no grant may grow. `undenied`: those of them whose policy may lack a Deny. */
+type Context = { readonly stored: Stored; readonly home: string } & Readonly<Record<'frozen' | 'undenied', readonly string[]>>;
 type Statements = readonly json.JsonStatement[];
 
-export function userGoal(user: WantedUser, { stored, home, frozen }: Context): UserGoal {
+export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: Context): UserGoal {
   const present = new Map([...(stored.users.get(user.name)?.policies ?? [])].filter(([name]) => name !== LOCKOUT_POLICY));
   const refusals = stored.refusals.get(`user/${user.name}`);
   const isHome = user.namespace === home;
@@ -39,7 +41,7 @@ export function userGoal(user: WantedUser, { stored, home, frozen }: Context): U
   const wanted = [
     { name: BUCKETS_POLICY, field: 'spec.buckets', text: accessPolicy(owned), problem: undefined },
     ...user.policies.map((text, index) => ({
-      name: `${RESOURCE_POLICY_PREFIX}policy-${index}`,
+      name: `${OWN_POLICY_PREFIX}${index}`,
       field: `spec.policies[${index}]`,
       text,
       problem: isHome ? (checkPolicy(text) ?? refusals?.get(text)?.message) : ONLY_AT_HOME,
@@ -53,18 +55,17 @@ export function userGoal(user: WantedUser, { stored, home, frozen }: Context): U
   if (problems.length === 0 && [...texts].every(([name, text]) => text === (present.get(name) ?? '')))
     return { documents: texts, problems, held: [] };
 
-  const before = [...present.values()].flatMap(json.userStatementsOf);
+  const before = [...present.values()].flatMap(unmarkedStatementsOf);
   const allowed = before.filter(json.isAllow);
   const invalid = wanted.filter(({ problem }) => problem !== undefined);
   // Until the Deny that a policy may be meant to have is in effect, any new Allow could exceed the spec.
-  const lacksDenial = invalid.some(({ text }) => {
-    const statements = json.userStatementsOf(text);
-    return (
-      (statements.length === 0 && text !== '') ||
-      statements.some((one) => !json.isAllow(one) && (!isValid(one) || json.uncovered([one], before).length > 0))
-    );
-  });
-  const held = new Set<string>();
+  const isMissing = (one: json.JsonStatement): boolean => !json.isAllow(one) && (!isValid(one) || json.uncovered([one], before).length > 0);
+  const written = invalid.flatMap(({ text }) => (text === '' ? [] : [json.userStatementsOf(text)]));
+  const lacksDenial = written.some((statements) => statements.length === 0 || statements.some(isMissing));
+  // Without the Deny that it stands in for, the end of that lockout could let in a user who never had access.
+  const withheld = json.statementsOf(present.get(WITHHELD_POLICY) ?? '').flatMap((one) => json.valuesOf(one['Resource']));
+  const held = new Set(undenied.filter((name) => bucketArns(name).some((arn) => withheld.includes(arn))));
+  const lockout = json.documentOf([...held].map((name) => ({ Effect: 'Deny', Action: 's3:*', Resource: bucketArns(name) })));
   const frozenIn = (statement: json.JsonStatement): readonly string[] =>
     frozen.filter((name) => {
       const whole = { ...statement, Resource: bucketArns(name) };
@@ -81,14 +82,25 @@ export function userGoal(user: WantedUser, { stored, home, frozen }: Context): U
     return [...elsewhere, ...allowed.flatMap((one) => json.intersect(one, statement))];
   };
   const valid = wanted.flatMap(({ text, problem }) => (problem === undefined ? json.userStatementsOf(text) : []));
+  const storedOwn = [...present].flatMap(([name, text]) => (name.startsWith(OWN_POLICY_PREFIX) ? [{ name, text }] : []));
+  const predecessors = predecessorsOf(invalid.length === 0 ? [] : wanted.slice(1), storedOwn);
+  /** The Allows of the previous version, and those that a valid statement has in common with any stored one. */
+  const keptAllows = (name: string, statements: Statements): Statements => [
+    ...json.except(unmarkedStatementsOf(predecessors.get(name)?.text ?? '').filter(json.isAllow), valid),
+    ...statements.filter((one) => json.isAllow(one) && isValid(one)).flatMap((one) => allowed.flatMap((old) => json.intersect(old, one))),
+  ];
   const goalOf = (name: string, isFrozen: boolean): string => {
+    if (name === WITHHELD_POLICY) return lockout;
     const text = texts.get(name) ?? '';
     const [statements, previous] = [json.userStatementsOf(text), json.userStatementsOf(present.get(name) ?? '')];
     const isInvalid = invalid.some((one) => one.name === name);
     const keepsDenials = isFrozen || (isHome && invalid.length > 0);
-    const denials = previous.filter((one) => !json.isAllow(one) && name !== WITHHELD_POLICY && (keepsDenials || frozenIn(one).length > 0));
+    const denials = previous.filter((one) => !json.isAllow(one) && (keepsDenials || frozenIn(one).length > 0));
     const own = isInvalid
-      ? salvage(statements, isHome ? { previous, allowed, valid } : undefined)
+      ? [
+          ...(isHome ? [...keptAllows(name, statements), markOf(text)] : []),
+          ...statements.filter((one) => !json.isAllow(one) && isValid(one)),
+        ]
       : statements.flatMap((one) => limit(one, isFrozen));
     const goal = [...own, ...json.except(denials, valid)];
     return !isInvalid && goal.length === statements.length && json.except(goal, statements).length === 0 ? text : json.documentOf(goal);
@@ -107,20 +119,6 @@ export function userGoal(user: WantedUser, { stored, home, frozen }: Context): U
   });
   return { documents: new Map(documents), problems: [...problems, ...refused], held: [...held] };
 }
-
-/** What applies in place of an invalid policy. An Allow also stays if the policy had it in another position, or has it with one mistake. */
-function salvage(statements: Statements, from: Readonly<Record<'previous' | 'allowed' | 'valid', Statements>> | undefined): Statements {
-  const denials = statements.filter((one) => !json.isAllow(one) && isValid(one));
-  if (from === undefined) return denials;
-  const meant = statements.flatMap((one) => {
-    if (!isValid(one)) return json.except(from.allowed, from.valid).filter((stored) => mistakes(stored, one) <= 1);
-    return json.isAllow(one) ? from.allowed.flatMap((stored) => json.intersect(stored, one)) : [];
-  });
-  return [...json.except(from.previous.filter(json.isAllow), from.valid), ...meant, ...denials];
-}
-
-const mistakes = (stored: json.JsonStatement, one: json.JsonStatement): number =>
-  Object.keys(stored).filter((field) => json.keyOf({ value: stored[field] }) !== json.keyOf({ value: one[field] ?? null })).length;
 
 const isValid = (one: json.JsonStatement): boolean => checkPolicy(json.documentOf([one])) === undefined;
 

@@ -29,7 +29,7 @@ export async function concludeUser(user: User, pass: UserPass): Promise<Outcome<
   if (user.isDeleted && own?.namespace !== user.namespace) return undefined;
   if (own !== undefined && own.namespace !== user.namespace) {
     const message = `user ${userName} already exists and was not created by a resource in the namespace ${user.namespace}`;
-    return { ready: no('NameTaken', message), isStalled: true, status: {} };
+    return { ready: no('NameTaken', `${message}: rename the resource, or delete that user`), isStalled: true, status: {} };
   }
   if (own === undefined || verdict === undefined || user.isDeleted || failure !== undefined)
     throw failure ?? new AwsError({ status: 503, code: 'ServiceUnavailable', message: `the change of user ${userName} is not complete` });

@@ -46,6 +46,32 @@ test("a mistake in a user's Allow leaves the previous one, also in another posit
   assert.equal(apply({}), '');
 });
 
+const valid = (bucket: string): string => policyOf(reading(bucket));
+const MISTAKES: readonly ((bucket: string) => string)[] = [
+  (bucket) => policyOf(reading(bucket, { Action: 'GetObject' })),
+  (bucket) => policyOf(reading(bucket, { Resource: `arn:aws:s3::${bucket}/*` })),
+  (bucket) => policyOf(reading(bucket, { Condition: { StringEqualz: { 'aws:username': 'job' } } })),
+  (bucket) => policyOf(reading(bucket, { Condtion: {} })),
+  (bucket) => policyOf(reading(bucket)).slice(0, -1),
+];
+
+test('a policy that is removed is revoked, whichever other policy has a mistake, and whenever that was made', () => {
+  for (const mistyped of MISTAKES) {
+    for (const [wrong, removed] of ['ab', 'ac', 'ba', 'bc', 'ca', 'cb']) {
+      for (const order of ['together', 'mistake first', 'never valid']) {
+        const { apply } = cluster();
+        const policies = (names: readonly string[]) => ({ policies: names.map((name) => (name === wrong ? mistyped : valid)(name)) });
+        const granted = NAMES.filter((name) => order !== 'never valid' || name !== wrong);
+        const place = `${mistyped(wrong ?? '')} without ${removed}, ${order}`;
+        apply({ policies: granted.map(valid) });
+        if (order !== 'together') assert.equal(apply(policies(NAMES)), granted.join(''), place);
+        const left = granted.filter((name) => name !== removed).join('');
+        assert.equal(apply(policies(NAMES.filter((name) => name !== removed))), left, place);
+      }
+    }
+  }
+});
+
 test("under a mistake in a user's Deny, valid ones apply and revocations proceed, but nothing grows", () => {
   const { apply } = cluster();
   const [denial, mistyped] = [reading('a', { Effect: 'Deny' }), reading('c', { Effect: 'Denny' })];

@@ -257,15 +257,19 @@ describe('denials', { concurrency: true }, () => {
     await eventually(async () => (await tenants.storage.s3({ method: 'GET', path: '/by-hand', query: 'policy' })).includes(alice));
   });
 
-  test('the lockout of release 0.4.0 for a rejected policy ends, and its valid Deny applies', async () => {
+  test('the lockout of release 0.4.0 for a rejected policy ends once every Deny of that policy applies', async () => {
     const [job, guarded] = [user('team', 'upgraded'), bucket('team', 'upgraded')];
     await tenants.apply(guarded, {});
     await tenants.apply(job, { buckets: [{ name: 'upgraded', access: 'ReadWrite' }] });
     const denial = { Effect: 'Deny', Principal: '*', Action: 's3:PutObject', Resource: 'arn:aws:s3:::upgraded/*' };
     const PolicyDocument = JSON.stringify(policyOf({ ...DENIAL, Resource: ['arn:aws:s3:::upgraded', denial.Resource] }));
+    const mistyped = { ...denial, Action: 's3:PutObjekt' };
+    await tenants.apply(guarded, { policy: { Statement: [denial, mistyped] } }, 'SettingRefused');
     await tenants.storage.iam('PutUserPolicy', { UserName: 'team.upgraded', PolicyName: 'openlake.withheld-buckets', PolicyDocument });
-    await tenants.apply(guarded, { policy: { Statement: [denial, { ...denial, Action: 's3:PutObjekt' }] } }, 'SettingRefused');
+    await tenants.apply(job, { buckets: [{ name: 'upgraded', access: 'ReadWrite' }], keys: { gracePeriodSeconds: 7 } }, 'BucketsMissing');
     const client = tenants.clientOf(job);
+    assert.equal(await mayList(client, 'upgraded'), false);
+    await tenants.apply(guarded, { policy: { Statement: [denial, { ...mistyped, Effect: 'Allow' }] } }, 'SettingRefused');
     await eventually(() => mayList(client, 'upgraded'));
     await assert.rejects(client.send(new PutObjectCommand({ Bucket: 'upgraded', Key: 'k', Body: 'x' })), { name: 'AccessDenied' });
   });
