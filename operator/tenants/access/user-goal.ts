@@ -10,7 +10,7 @@ import * as json from '../../../node/policy/json-statements.ts';
 import { problemOf } from '../../../node/policy/missing-principals.ts';
 import { readUserPolicy } from '../../../node/policy/user-policy.ts';
 import { accessPolicy } from '../user/access-policy.ts';
-import { markOf, predecessorsOf, unmarkedStatementsOf } from './predecessors.ts';
+import { isMark, keptAllows } from './kept-allows.ts';
 import type { Stored, WantedUser } from './state.ts';
 
 /** Release 0.4.0 denied a whole bucket in it while that bucket's policy was rejected. */
@@ -55,8 +55,8 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
   if (problems.length === 0 && [...texts].every(([name, text]) => text === (present.get(name) ?? '')))
     return { documents: texts, problems, held: [] };
 
-  const before = [...present.values()].flatMap(unmarkedStatementsOf);
-  const allowed = before.filter(json.isAllow);
+  const before = [...present.values()].flatMap(json.userStatementsOf);
+  const allowed = before.filter((one) => json.isAllow(one) && !isMark(one));
   const invalid = wanted.filter(({ problem }) => problem !== undefined);
   // Until the Deny that a policy may be meant to have is in effect, any new Allow could exceed the spec.
   const isMissing = (one: json.JsonStatement): boolean => !json.isAllow(one) && (!isValid(one) || json.uncovered([one], before).length > 0);
@@ -83,12 +83,6 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
   };
   const valid = wanted.flatMap(({ text, problem }) => (problem === undefined ? json.userStatementsOf(text) : []));
   const storedOwn = [...present].flatMap(([name, text]) => (name.startsWith(OWN_POLICY_PREFIX) ? [{ name, text }] : []));
-  const predecessors = predecessorsOf(invalid.length === 0 ? [] : wanted.slice(1), storedOwn);
-  /** The Allows of the previous version, and those that a valid statement has in common with any stored one. */
-  const keptAllows = (name: string, statements: Statements): Statements => [
-    ...json.except(unmarkedStatementsOf(predecessors.get(name)?.text ?? '').filter(json.isAllow), valid),
-    ...statements.filter((one) => json.isAllow(one) && isValid(one)).flatMap((one) => allowed.flatMap((old) => json.intersect(old, one))),
-  ];
   const goalOf = (name: string, isFrozen: boolean): string => {
     if (name === WITHHELD_POLICY) return lockout;
     const text = texts.get(name) ?? '';
@@ -96,12 +90,10 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
     const isInvalid = invalid.some((one) => one.name === name);
     const keepsDenials = isFrozen || (isHome && invalid.length > 0);
     const denials = previous.filter((one) => !json.isAllow(one) && (keepsDenials || frozenIn(one).length > 0));
-    const own = isInvalid
-      ? [
-          ...(isHome ? [...keptAllows(name, statements), markOf(text)] : []),
-          ...statements.filter((one) => !json.isAllow(one) && isValid(one)),
-        ]
-      : statements.flatMap((one) => limit(one, isFrozen));
+    // Of an invalid policy, a valid Deny applies, and a valid Allow as far as the user has it already.
+    const usable = isInvalid ? statements.filter((one) => isValid(one) && (isHome || !json.isAllow(one))) : statements;
+    const kept = isInvalid && isHome ? keptAllows({ name, text }, invalid, storedOwn, valid) : [];
+    const own = [...kept, ...usable.flatMap((one) => limit(one, isFrozen || isInvalid))];
     const goal = [...own, ...json.except(denials, valid)];
     return !isInvalid && goal.length === statements.length && json.except(goal, statements).length === 0 ? text : json.documentOf(goal);
   };

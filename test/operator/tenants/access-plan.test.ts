@@ -72,6 +72,23 @@ test('a policy that is removed is revoked, whichever other policy has a mistake,
   }
 });
 
+test('a mistake in a split, in a merge or beside a new policy takes nothing away, and a narrowed policy beside it applies', () => {
+  const [a, b, c] = NAMES.map((name) => reading(name)) as [object, object, object];
+  const wrong = { Condition: { IpAdress: { 'aws:SourceIp': '10.0.0.0/8' } } };
+  const edits: readonly (readonly [object[][], object[][], string])[] = [
+    [[[a, b]], [[a], [{ ...b, ...wrong }]], 'ab'],
+    [[[a], [b]], [[a, { ...b, ...wrong }]], 'ab'],
+    [[[a]], [[c], [{ ...a, ...wrong }]], 'ac'],
+    [[[a]], [[reading('a/public')], [{ ...b, ...wrong }]], ''],
+    [[[a], [b]], [[b], [{ ...c, ...wrong, Effect: 'Deny' }]], 'b'],
+  ];
+  for (const [before, after, expected] of edits) {
+    const { apply } = cluster();
+    apply({ policies: before.map((statements) => policyOf(...statements)) });
+    assert.equal(apply({ policies: after.map((statements) => policyOf(...statements)) }), expected, JSON.stringify(after));
+  }
+});
+
 test("under a mistake in a user's Deny, valid ones apply and revocations proceed, but nothing grows", () => {
   const { apply } = cluster();
   const [denial, mistyped] = [reading('a', { Effect: 'Deny' }), reading('c', { Effect: 'Denny' })];
