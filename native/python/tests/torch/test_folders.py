@@ -76,7 +76,7 @@ def test_weights_in_other_formats_are_reported_and_never_deleted(client, prefix)
     for name in ("pytorch_model.bin", "model-00001-of-00009.safetensors/nested", "model.fp16.safetensors"):
         client.put_from(prefix + name, b"old")
     before = names(client, prefix)
-    with pytest.warns(RuntimeWarning, match="or with them: pytorch_model.bin"):
+    with pytest.warns(RuntimeWarning, match="older weights in pytorch_model.bin"):
         save_file(filled(1), prefix, client=client)
     assert set(before) < set(names(client, prefix))
     with (

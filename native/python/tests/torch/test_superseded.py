@@ -120,7 +120,7 @@ def test_a_failed_copy_and_the_copy_of_one_file_delete_nothing(origin, prefix, t
     assert load(write(tmp_path / "bucket", stored(origin, prefix))) == {1}
     Pickled(3).save_pretrained(tmp_path)
     _copy.copy(origin, str(tmp_path / "pytorch_model.bin"), prefix, False)
-    assert "readers may load these instead of" in capsys.readouterr().err and origin.get(prefix + SINGLE) == old
+    assert "readers may load these in place of" in capsys.readouterr().err and origin.get(prefix + SINGLE) == old
 
 
 @pytest.mark.parametrize("damage", ["missing shard", "invalidated shard", "unrelated broken link", "invalidated leftover"])

@@ -11,7 +11,11 @@ from .facts import Change, Folder
 _MISTRAL_NAME = "consolidated.safetensors"
 # Each reader takes another of these for the model of a folder, or applies one to the other.
 _LAYOUTS = (SINGLE_NAME, "adapter_model.safetensors", _MISTRAL_NAME)
-_OTHERS = "readers may load these instead of the new weights, or with them: {}. Remove them, or write the whole model to an empty folder"
+# Programs filter warnings by their text, so these two phrases stay.
+_OTHERS = (
+    "the folder has older weights in {}: readers may load these in place of the new weights, or with them. "
+    "Remove them, or write the whole model to an empty folder"
+)
 _SEVERAL = "these are several sets of weights, and readers differ in which they load: {}. Remove all but one set"
 
 
