@@ -38,7 +38,7 @@ Counters in vLLM's `/metrics`, besides its own `vllm:external_prefix_cache_hits_
 
 The engine does not start with:
 
-- an unknown or invalid option, an unreachable endpoint, a missing bucket, or credentials that cannot read it;
+- an unknown or invalid option, an unreachable endpoint, a missing bucket, an unusable transport, or credentials that cannot read `url`;
 - layers with a recurrent state (Mamba, linear attention), or any cache but full and sliding-window attention. A model with both of these
   works, but vLLM turns off its hybrid KV cache manager, so that the sliding-window layers need as much memory as the others;
 - a model whose attention or pooling does not allow prefix caching;
@@ -55,7 +55,7 @@ from vllm.distributed.kv_transfer.kv_connector.v1.base import KVConnectorBase_V1
 from ._connector.messages import EndedSaves, Rank, Step
 from ._connector.metrics import PrometheusMetrics, Recorder, Stats
 from ._connector.options import parse_options
-from ._connector.refusals import check_settings
+from ._connector.refusals import check_reads, check_settings
 from ._connector.scheduler import SchedulerSide
 from ._connector.worker import WorkerSide
 from ._kv.blocks import BlockStore
@@ -78,6 +78,7 @@ class OpenLakeKVConnector(KVConnectorBase_V1):
         self._recorder = Recorder(self._store)
         self._invalid_block_ids: set[int] = set()
         if role == KVConnectorRole.WORKER:
+            check_reads(self._store.client, options.store["url"])
             self._worker = WorkerSide(vllm_config, options, self._store, self._recorder)
             return
         self._scheduler = SchedulerSide(vllm_config, options, self._store, self._recorder)

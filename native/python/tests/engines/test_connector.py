@@ -74,11 +74,29 @@ def test_a_hit_needs_all_ranks_and_the_missing_chunks_are_saved_again(engine, ca
 
 def test_requests_that_arrive_together_save_their_prefix_once_and_count_each_miss_once(engine, cache_url):
     with engine() as replica:
+        misses = cache_counts(cache_url)["Misses"]
         for number in range(3):
             replica.add([*PROMPT, number])
         replica.drain()
         assert replica.stats["chunks:save:ok"] == 4
-        assert cache_counts(cache_url)["Misses"] <= 3 * 4
+        assert cache_counts(cache_url)["Misses"] - misses <= 3 * 4
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_requests_that_arrive_together_load_their_prefix_once_even_if_the_first_is_cancelled(engine, is_async):
+    assert reused_by_new(engine) == 0
+    with engine(is_async=is_async) as replica:
+        requests = [replica.add([*PROMPT, number], max_tokens=1) for number in range(3)]
+        replica.drain()
+        assert replica.stats["chunks:load:ok"] == 4
+        assert all(replica.computed_tokens[request] == len(PROMPT) + 1 - ALL for request in requests)
+    with engine(is_async=is_async) as replica:
+        requests = [replica.add([*PROMPT, number], max_tokens=1) for number in range(2)]
+        replica.run_until(lambda: any(request.status == RequestStatus.WAITING_FOR_REMOTE_KVS for request in requests))
+        first, second = sorted(requests, key=lambda request: request.status != RequestStatus.WAITING_FOR_REMOTE_KVS)
+        replica.abort(first)
+        replica.drain()
+        assert replica.computed_tokens[second] == len(PROMPT) + 1 - ALL
 
 
 @pytest.mark.parametrize("window", [BLOCK_TOKENS * 6 + 1, 100])
@@ -221,6 +239,11 @@ def test_a_missing_bucket_and_a_wrong_key_are_errors_at_the_start(engine):
         engine(options={"url": "s3://no-such-bucket/kv"})
     with pytest.raises(PermissionError, match="InvalidAccessKeyId"):
         engine(options={"aws_access_key_id": "unknown", "aws_secret_access_key": "wrong"})
+
+
+def test_a_transport_that_the_cluster_lacks_is_an_error_at_the_start(engine):
+    with pytest.raises(OSError, match="TransportUnavailable"):
+        engine(options={"transport": "verbs"})
 
 
 def test_the_statistics_become_counters_that_the_docstring_names(engine):

@@ -7,6 +7,7 @@ from vllm.utils.hashing import get_hash_fn_by_name
 from vllm.v1.core.kv_cache_utils import resolve_none_hash_seed
 from vllm.v1.core.single_type_kv_cache_manager import FullAttentionManager, SlidingWindowManager
 
+from .._client import Client
 from .messages import Rank
 
 
@@ -46,3 +47,13 @@ def check_ranks(config: Any, ranks: Collection[Rank]) -> None:
     if count != expected:
         problem = f"{count} of {expected} workers report to the scheduler, as with prefill context parallelism or an external launcher"
         _refuse(config, problem, "all of them")
+
+
+def check_reads(client: Client, url: str) -> None:
+    """Only a read shows that the transport works, and that a policy allows the prefix. The bucket counts it as a miss."""
+    try:
+        client.get_into(f"{url.rstrip('/')}/probe", bytearray(1 << 20))
+    except OSError as error:
+        # A node that is down at the moment is no reason not to start.
+        if isinstance(error, PermissionError) or getattr(error, "code", None) == "TransportUnavailable":
+            raise

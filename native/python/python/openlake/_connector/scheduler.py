@@ -43,6 +43,8 @@ class _Tracked:
     local_tokens: int = 0
     # Where its load ends, from the start of the load until the request runs.
     promised_tokens: int = 0
+    # While it waits for the load of another request.
+    waits_until: float | None = None
 
 
 class SchedulerSide:
@@ -54,6 +56,8 @@ class SchedulerSide:
         self._adapters = LoraAdapters(config)
         self._lookups = ThreadPoolExecutor(_LOOKUP_THREADS, "openlake-lookup")
         self._requests: dict[str, _Tracked] = {}
+        # The keys of each request that has promised tokens.
+        self._loading: dict[str, set[str]] = {}
         self._step = Step()
         self._saved_at: dict[str, float] = {}
         self._generation = ""
@@ -80,7 +84,7 @@ class SchedulerSide:
         tracked.lookup = self._start_lookup(tracked)
 
     def match(self, request: Any, local_tokens: int) -> int | None:
-        """The tokens to load, or None while the lookup is in flight."""
+        """The tokens to load, or None while the lookup, or another request's load of the same prefix, is in flight."""
         tracked = self._requests.get(request.request_id)
         # With a promise, its load has just failed. Another attempt could fail in the same way, forever.
         if tracked is None or tracked.promised_tokens:
@@ -92,19 +96,26 @@ class SchedulerSide:
         if (present := self._poll(tracked.lookup)) is None:
             return None
         tracked.local_tokens = local_tokens
-        return plan.loadable_tokens(self._geometry, present, local_tokens, request.num_tokens) if self._may_load else 0
+        tokens = plan.loadable_tokens(self._geometry, present, local_tokens, request.num_tokens) if self._may_load else 0
+        if not (tokens and self._is_being_loaded(tracked.lookup.keys[local_tokens // self._geometry.chunk_tokens])):
+            tracked.waits_until = None
+            return tokens
+        # vLLM's own cache gets those blocks when the load ends. Otherwise each request would load and hold a copy of a common prefix.
+        tracked.waits_until = tracked.waits_until or time.monotonic() + self._options.load_timeout_seconds
+        return None if time.monotonic() < tracked.waits_until else 0
 
     def allocated(self, request: Any, table: list[int], external_tokens: int) -> None:
         """vLLM calls this before a load, and again with no external tokens when the request begins to run."""
         if (tracked := self._requests.get(request.request_id)) is None:
             return
         promised_tokens, tracked.promised_tokens = tracked.promised_tokens, 0
+        self._loading.pop(request.request_id, None)
         if (lookup := tracked.lookup) is None:
             return
         if external_tokens:
             tokens = range(tracked.local_tokens, tracked.local_tokens + external_tokens)
             self._step.loads.append(plan.plan_load(self._geometry, request.request_id, lookup.keys, table, tokens))
-            tracked.promised_tokens = tokens.stop
+            tracked.promised_tokens, self._loading[request.request_id] = tokens.stop, set(self._step.loads[-1].keys)
             return
         lookup.is_used = True
         if lookup.present is not None and request.num_computed_tokens < promised_tokens:
@@ -125,7 +136,7 @@ class SchedulerSide:
             return
         if tracked.lookup is not None:
             tracked.lookup.reply.cancel()
-        if tracked.promised_tokens:
+        if self._loading.pop(request_id, None) is not None:
             self._step.cancelled_ids.append(request_id)
 
     def reset(self) -> None:
@@ -138,6 +149,9 @@ class SchedulerSide:
     def close(self) -> None:
         self._lookups.shutdown(cancel_futures=True)
 
+    def _is_being_loaded(self, key: str) -> bool:
+        return bool(self._config.cache_config.enable_prefix_caching) and any(key in keys for keys in self._loading.values())
+
     def _start_lookup(self, tracked: _Tracked) -> _Lookup:
         request = tracked.request
         keys = plan.chunk_keys(self._geometry, f"{self._generation}/{tracked.adapter}", request.block_hashes, request.num_prompt_tokens)
@@ -146,9 +160,11 @@ class SchedulerSide:
         return _Lookup(keys, self._lookups.submit(self._exist_for_all_ranks, keys), time.monotonic())
 
     def _exist_for_all_ranks(self, keys: list[str]) -> list[bool]:
-        """Runs in another thread. Empty if the bucket is unreachable."""
-        flags, count = self._store.exists([rank.object_name(key) for key in keys for rank in self._ranks]), len(self._ranks)
-        return [all(flags[start : start + count]) for start in range(0, len(flags), count)] if self._store.is_available() else []
+        """Runs in another thread. Empty if the bucket is unreachable or refuses."""
+        errors, count = self._store.errors(), len(self._ranks)
+        flags = self._store.exists([rank.object_name(key) for key in keys for rank in self._ranks])
+        has_failed = not any(flags) and (self._store.errors() != errors or not self._store.is_available())
+        return [] if has_failed else [all(flags[start : start + count]) for start in range(0, len(flags), count)]
 
     def _poll(self, lookup: _Lookup) -> list[plan.Presence] | None:
         if lookup.present is not None:
