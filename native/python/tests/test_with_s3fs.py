@@ -285,8 +285,9 @@ def difference(step, ours, theirs, local, before):
             # The copies of files that the same call replaces.
             return "`mv`, or `copy` of a directory, onto" if all(name.startswith("d/e/d/e/d/") for name in differing) else None
         case "copy folder" if step.depth and ours["result"] is theirs["result"] is None:
-            is_renamed = sorted(ours["contents"].values()) == sorted(theirs["contents"].values())
-            return "`copy`, `get`, `put` or `mv` of a directory with" if is_renamed else None
+            sources = [name for name in before if name.startswith("d/") and name.count("/") <= step.depth]
+            expected = before | {step.shown[9] + name: before[name] for name in sources}
+            return "`copy`, `get`, `put` or `mv` of a directory with" if ours["contents"] == expected else None
         case "get" if step.depth and isinstance(ours["result"], dict) and isinstance(theirs["result"], dict):
             is_renamed = sorted(ours["result"].values()) == sorted(theirs["result"].values())
             is_deeper = all(any(name.count("/") > other.count("/") for name in ours["result"]) for other in theirs["result"])
