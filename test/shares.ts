@@ -12,6 +12,8 @@ export type Share = {
 
 const below = (parent: string, ...names: readonly string[]): readonly string[] => names.map((name) => `${parent}/${name}`);
 const inPackage = (...names: readonly string[]): readonly string[] => below('native/python/python/openlake', ...names);
+/** Only the operator uses it. */
+const STATEMENTS = 'node/policy/json-statements.ts';
 
 /** `--share` also takes their positions, from 1, so append new ones. */
 export const SHARES = [
@@ -26,7 +28,10 @@ export const SHARES = [
       'test/conformance',
     ],
   },
-  { name: 'cluster', folders: ['node', ':!node/console/app', ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy')] },
+  {
+    name: 'cluster',
+    folders: ['node', ':!node/console/app', `:!${STATEMENTS}`, ...below('native', 'addon', 'folder', 'http', 'node', 'object', 'policy')],
+  },
   {
     name: 'release-build',
     folders: [
@@ -48,7 +53,7 @@ export const SHARES = [
     name: 'engines',
     folders: [...inPackage('*vllm*', 'lmcache*', 'sglang*', '_kv', '_blocks.py', '_engine_*'), 'native/python/tests/engines'],
   },
-  { name: 'tenants', folders: ['operator/tenants', 'crds', 'helm', 'docs/start.md'] },
+  { name: 'tenants', folders: ['operator/tenants', STATEMENTS, 'crds', 'helm', 'docs/start.md'] },
   { name: 'linked', folders: [...below('native', 'remote', 'object/src/link'), 'node/remote', 'test/linked'] },
   { name: 'platforms', folders: below('native', 'Cargo.*', 'checksum', 'erasure', 'io') },
 ] as const satisfies readonly Share[];

@@ -83,9 +83,27 @@ export function covers(outer: JsonStatement, inner: JsonStatement): boolean {
 /** The part of the identity-based `statement` that `other` applies to as well. If in doubt more, but never more than `statement`. */
 export function intersect(statement: JsonStatement, other: JsonStatement): readonly JsonStatement[] {
   const [actions, resources] = [intersectIn('Action', statement, other), intersectIn('Resource', statement, other)];
-  const Condition = statement['Condition'] ?? other['Condition'];
+  const Condition = intersectConditions(statement['Condition'], other['Condition']);
   if (actions === undefined || resources === undefined) return [];
   return [{ Effect: statement['Effect'], ...actions, ...resources, ...(Condition !== undefined && { Condition }) }];
+}
+
+/** A condition has one list for each operator and key, so two lists that are not known to be narrower than each other leave `ours`. */
+function intersectConditions(ours: unknown, theirs: unknown): unknown {
+  if (!isObject(ours) || !isObject(theirs)) return ours ?? theirs;
+  const keysOf = (condition: JsonStatement, operator: string): JsonStatement => (isObject(condition[operator]) ? condition[operator] : {});
+  const merged = Object.keys({ ...ours, ...theirs }).map((operator) => {
+    const [first, second] = [keysOf(ours, operator), keysOf(theirs, operator)];
+    const valuesFor = (key: string): unknown => {
+      const [old, next] = [[first[key] ?? []].flat(), [second[key] ?? []].flat()];
+      const added = next.filter((value) => !old.includes(value));
+      if (old.length === 0 || next.length === 0) return first[key] ?? second[key];
+      if (operator.includes('Not')) return added.length === 0 ? first[key] : [...old, ...added];
+      return added.length === 0 ? second[key] : first[key];
+    };
+    return [operator, Object.fromEntries(Object.keys({ ...first, ...second }).map((key) => [key, valuesFor(key)]))];
+  });
+  return Object.fromEntries(merged);
 }
 
 /** The identity-based statement without these resources. None if the language cannot express that. */

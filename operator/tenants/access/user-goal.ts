@@ -48,10 +48,8 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
     })),
   ];
   const problems = wanted.flatMap(({ field, problem }) => (problem === undefined ? [] : [`${field}: ${problem}`]));
-  const texts = new Map([
-    ...[...present.keys()].map((name) => [name, ''] as const),
-    ...wanted.map(({ name, text }) => [name, text] as const),
-  ]);
+  const texts = new Map([...present.keys()].map((name) => [name, '']));
+  for (const { name, text } of wanted) texts.set(name, text);
   if (problems.length === 0 && [...texts].every(([name, text]) => text === (present.get(name) ?? '')))
     return { documents: texts, problems, held: [] };
 
@@ -74,9 +72,9 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
       return isTrusted ? json.mayOverlap(json.scopeOf(statement), json.scopeOf(whole)) : json.covers(whole, statement);
     });
   const limit = (statement: json.JsonStatement, isFrozen: boolean): Statements => {
-    const buckets = json.isAllow(statement) ? frozenIn(statement) : [];
-    if (!json.isAllow(statement) || (!isFrozen && buckets.length === 0)) return [statement];
-    if (allowed.some((one) => json.covers(one, statement))) return [statement];
+    if (!json.isAllow(statement)) return [statement];
+    const buckets = frozenIn(statement);
+    if ((!isFrozen && buckets.length === 0) || allowed.some((one) => json.covers(one, statement))) return [statement];
     for (const name of buckets) held.add(name);
     const elsewhere = isFrozen ? [] : json.withoutResources(statement, buckets.flatMap(bucketArns));
     return [...elsewhere, ...allowed.flatMap((one) => json.intersect(one, statement))];
@@ -92,9 +90,8 @@ export function userGoal(user: WantedUser, { stored, home, frozen, undenied }: C
     const denials = previous.filter((one) => !json.isAllow(one) && (keepsDenials || frozenIn(one).length > 0));
     // Of an invalid policy, a valid Deny applies, and a valid Allow as far as the user has it already.
     const usable = isInvalid ? statements.filter((one) => isValid(one) && (isHome || !json.isAllow(one))) : statements;
-    const kept = isInvalid && isHome ? keptAllows({ name, text }, invalid, storedOwn, valid) : [];
-    const own = [...kept, ...usable.flatMap((one) => limit(one, isFrozen || isInvalid))];
-    const goal = [...own, ...json.except(denials, valid)];
+    const kept = isInvalid && isHome ? keptAllows({ name, text }, { invalid, stored: storedOwn, valid }) : [];
+    const goal = [...kept, ...usable.flatMap((one) => limit(one, isFrozen || isInvalid)), ...json.except(denials, valid)];
     return !isInvalid && goal.length === statements.length && json.except(goal, statements).length === 0 ? text : json.documentOf(goal);
   };
   const isFrozen = lacksDenial || user.standing !== 'active';

@@ -61,7 +61,9 @@ function applies(statement: Statement, request: Request): boolean {
     (who === undefined || matches(who, `user ${user}`)) &&
     matches(resources, `arn:aws:s3:::${bucket}/${key}`) &&
     matches(actions, action.toLowerCase()) &&
-    conditions.every((condition) => condition.key === 'aws:PrincipalArn' && condition.values.includes(arnOf(user)));
+    conditions.every(
+      (condition) => condition.key === 'aws:PrincipalArn' && condition.values.includes(arnOf(user)) !== condition.operator.includes('Not'),
+    );
   verdicts.set(statement, known.set(request, isMet));
   return isMet;
 }

@@ -79,6 +79,8 @@ test('a mistake in a split, in a merge or beside a new policy takes nothing away
     [[[a, b]], [[a], [{ ...b, ...wrong }]], 'ab'],
     [[[a], [b]], [[a, { ...b, ...wrong }]], 'ab'],
     [[[a]], [[c], [{ ...a, ...wrong }]], 'ac'],
+    [[[a]], [[c], [{ ...a, Action: ['s3:Get*', 's3:List*'], ...wrong }]], 'ac'],
+    [[[a, c], [b]], [[a], [b, reading('d', wrong)]], 'ab'],
     [[[a]], [[reading('a/public')], [{ ...b, ...wrong }]], ''],
     [[[a], [b]], [[b], [{ ...c, ...wrong, Effect: 'Deny' }]], 'b'],
   ];
@@ -86,6 +88,37 @@ test('a mistake in a split, in a merge or beside a new policy takes nothing away
     const { apply } = cluster();
     apply({ policies: before.map((statements) => policyOf(...statements)) });
     assert.equal(apply({ policies: after.map((statements) => policyOf(...statements)) }), expected, JSON.stringify(after));
+  }
+});
+
+test('a statement that an invalid policy shared with another outlasts that one', () => {
+  const { apply } = cluster();
+  const [first, second] = [policyOf(reading('a'), reading('b')), policyOf(reading('a'), reading('c'))];
+  apply({ policies: [first, second] });
+  apply({ policies: [first, `${second},`] });
+  assert.equal(apply({ policies: [`${second},`] }), 'ac');
+  // After a split, it belongs to the valid part alone.
+  apply({ policies: [first] });
+  apply({ policies: [valid('a'), `${valid('b')},`] });
+  assert.equal(apply({ policies: [`${valid('b')},`] }), 'b');
+});
+
+test('while nothing may grow, a condition can be narrowed but not widened', () => {
+  const mistyped = policyOf(reading('c', { Effect: 'Denny' }));
+  const [both, own, other] = [['home.job', 'other'], ['home.job'], ['other']].map((names) => ({ 'aws:PrincipalArn': names.map(arnOf) }));
+  const edits = [
+    [{ ArnEquals: both }, { ArnEquals: own }, 'a'],
+    [{ ArnEquals: both }, { ArnEquals: other }, ''],
+    [{ ArnEquals: other }, { ArnEquals: both }, ''],
+    [{ ArnEquals: both }, { ArnEquals: both, ArnLike: other }, ''],
+    [{ ArnNotEquals: other }, { ArnNotEquals: other }, 'a'],
+    [{ ArnNotEquals: other }, { ArnNotEquals: own }, ''],
+    [{ ArnNotEquals: both }, { ArnNotEquals: other }, ''],
+  ] as const;
+  for (const [before, after, expected] of edits) {
+    const { apply } = cluster();
+    apply({ policies: [policyOf(reading('a', { Condition: before }))] });
+    assert.equal(apply({ policies: [policyOf(reading('a', { Condition: after })), mistyped] }), expected, JSON.stringify(after));
   }
 });
 
