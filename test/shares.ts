@@ -65,7 +65,7 @@ const SHARE_BY_NAME: readonly (readonly [RegExp, ShareName])[] = [
   [/^native\/python\/tests\/(engines\/|released .* engines$)/, 'engines'],
   [/^native\/python\/tests\/(torch\/|released .* torch$)/, 'torch'],
   [/^native\/python\/|^mypy$|Python extension$/, 'python'],
-  [/^test\/(operator\/tenants\/|kube\/(chart\/|tls\/|(console|linked-buckets|plugin|restore|teams|tenants|\w+-page)\.))/, 'tenants'],
+  [/^test\/(operator\/tenants\/|kube\/(chart\/|tls\/|(console|linked-buckets|plugin|restore|teams|tenants|\w+-pages?)\.))/, 'tenants'],
   [/^test\/kube\//, 'kube'],
   [/^test\/linked\/|\/(linked_buckets|features)\.rs$/, 'linked'],
   [/macOS$|^ARM |^shuffle /, 'platforms'],

@@ -88,10 +88,11 @@ export function intersect(statement: JsonStatement, other: JsonStatement): reado
   return [{ Effect: statement['Effect'], ...actions, ...resources, ...(Condition !== undefined && { Condition }) }];
 }
 
+const keysOf = (condition: JsonStatement, operator: string): JsonStatement => (isObject(condition[operator]) ? condition[operator] : {});
+
 /** A condition has one list for each operator and key, so two lists that are not known to be narrower than each other leave `ours`. */
 function intersectConditions(ours: unknown, theirs: unknown): unknown {
   if (!isObject(ours) || !isObject(theirs)) return ours ?? theirs;
-  const keysOf = (condition: JsonStatement, operator: string): JsonStatement => (isObject(condition[operator]) ? condition[operator] : {});
   const merged = Object.keys({ ...ours, ...theirs }).map((operator) => {
     const [first, second] = [keysOf(ours, operator), keysOf(theirs, operator)];
     const valuesFor = (key: string): unknown => {
