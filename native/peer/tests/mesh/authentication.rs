@@ -245,14 +245,15 @@ fn secrets_rotate_without_a_gap() {
 fn garbage_on_the_port_is_closed_and_affects_no_link() {
     on_every_engine(|runtime| async move {
         let nodes = cluster(&runtime, 2).await;
-        let mut random = vec![0; 4096];
-        runtime.fill_random(&mut random);
-        // An otherwise valid header of version 7, a web browser, random bytes, and a frame that declares gigabytes.
+        // The first byte decides between TLS and plain frames, so each kind of refusal needs its own.
+        let noise = |first: u8| (0..=u8::MAX).cycle().skip(first.into()).take(4096).collect::<Vec<u8>>();
+        // An otherwise valid header of version 7, a web browser, noise, noise that begins as TLS does, and
+        // a frame that declares gigabytes.
         let mut version = vec![0x4f, 0x4c, 7, 16];
         version.resize(64, 0);
         let mut huge = vec![0x4f, 0x4c, 1, 16, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         huge.resize(64, 0xff);
-        for bytes in [version, b"GET / HTTP/1.1\r\nhost: x\r\n\r\n".to_vec(), random, huge] {
+        for bytes in [version, b"GET / HTTP/1.1\r\nhost: x\r\n\r\n".to_vec(), noise(0), noise(22), huge] {
             let socket = runtime.connect(nodes[1].address()).await.expect("it listens");
             socket.send(vec![Bytes::from(bytes)]).await.expect("it receives");
             let mut closed = false;
@@ -266,6 +267,7 @@ fn garbage_on_the_port_is_closed_and_affects_no_link() {
         let events = nodes[1].events.borrow().join("\n");
         assert!(events.contains("unknown protocol version 7"), "{events}");
         assert!(events.contains("not an OpenLake peer"), "{events}");
+        assert!(events.contains("the peer uses TLS"), "{events}");
         assert!(events.contains("frame too large"), "{events}");
         assert!(nodes[0].ask(1, read()).await.is_ok());
         stop(&nodes);
