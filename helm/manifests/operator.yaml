@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
   annotations:
     helm.sh/resource-policy: keep
 value: 900000000
@@ -25,9 +25,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 spec:
   maxUnavailable: 1
   selector:
@@ -45,9 +45,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 
 ---
 # Source: openlake-operator/templates/crds.yaml
@@ -58,9 +58,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -664,9 +664,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -3174,9 +3174,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -3415,9 +3415,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 rules:
   - apiGroups:
     - openlake.dev
@@ -3466,9 +3466,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 rules:
   - apiGroups:
     - ""
@@ -3528,9 +3528,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -3550,9 +3550,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 rules:
   - apiGroups:
     - openlake.dev
@@ -3679,9 +3679,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -3701,9 +3701,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3722,9 +3722,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3743,9 +3743,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.4.0
+    helm.sh/chart: openlake-operator-0.5.0
 spec:
   replicas: 2
   selector:
@@ -3770,7 +3770,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: your-registry.invalid/openlake/operator:0.4.0
+          image: your-registry.invalid/openlake/operator:0.5.0
           imagePullPolicy: IfNotPresent
           args:
             - --namespace=openlake
