@@ -4,7 +4,7 @@ use crate::call::Call;
 use crate::cause::explain;
 use crate::connection::Wait;
 use crate::error::{Error, Kind, Result};
-use crate::object::{Location, whole_length};
+use crate::object::{Location, check_stored, whole_length};
 use crate::read::current_version;
 use crate::request::Request;
 use crate::response::Response;
@@ -73,6 +73,7 @@ pub(crate) fn send(session: &Session, call: &Call<'_>, location: Location<'_>, c
         if let Some(error) = read_error(200, &document).filter(|_| !is_read) {
             return Err(error);
         }
+        check_stored(&response.head)?;
         let headers = response.head.fields().map(|(name, value)| (name.to_owned(), value.to_owned()));
         let headers = headers.collect();
         Ok(Reply { headers, document })

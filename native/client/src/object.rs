@@ -92,7 +92,8 @@ impl ObjectInfo {
 
     /// From the response to a PutObject or UploadPart.
     pub(crate) fn of_write(head: &Head, size: u64) -> Result<ObjectInfo> {
-        ObjectInfo::unless_declined(head, size)?.with_etag(head)
+        check_stored(head)?;
+        ObjectInfo::new(head, size).with_etag(head)
     }
 
     /// Only the ETag shows that a store has acknowledged a write.
@@ -105,18 +106,18 @@ impl ObjectInfo {
         }
         Ok(self)
     }
+}
 
-    /// A cache bucket also acknowledges a write that it has not stored.
-    pub(crate) fn unless_declined(head: &Head, size: u64) -> Result<ObjectInfo> {
-        if !head.is_write_declined() {
-            return Ok(ObjectInfo::new(head, size));
-        }
-        let message = "the cache bucket declined the write; check its size, the free space and the daily write limit";
-        Err(Error {
-            status: head.status,
-            ..Error::new(Kind::Other, "WriteDeclined", message)
-        })
+/// A cache bucket also acknowledges a write that it has not stored.
+pub(crate) fn check_stored(head: &Head) -> Result<()> {
+    if !head.is_write_declined() {
+        return Ok(());
     }
+    let message = "the cache bucket declined the write; check its size, the free space and the daily write limit";
+    Err(Error {
+        status: head.status,
+        ..Error::new(Kind::Other, "WriteDeclined", message)
+    })
 }
 
 /// Fails unless the response to a GET or HEAD has one of these statuses, and is about the stored bytes.

@@ -3,7 +3,7 @@
 use crate::call::Call;
 use crate::discovery;
 use crate::error::{Error, Result};
-use crate::object::{CRC64_HEADER, Location, ObjectInfo, encode_crc64};
+use crate::object::{CRC64_HEADER, Location, ObjectInfo, check_stored, encode_crc64};
 use crate::pieces::{PIECE_BYTES, plan_parts};
 use crate::request::Request;
 use crate::session::Session;
@@ -130,7 +130,8 @@ pub(crate) fn complete(
     }
     session.send(call, &existing.commit(request.document(&document)), &mut |response| {
         let etag = xml::read_document(&response.document()?, completed_etag)?;
-        let info = ObjectInfo::unless_declined(&response.head, size)?;
+        check_stored(&response.head)?;
+        let info = ObjectInfo::new(&response.head, size);
         ObjectInfo { etag, crc64, ..info }.with_etag(&response.head)
     })
 }

@@ -44,23 +44,21 @@ def read_tags(engine: Engine, url: str, version_id: str | None = None) -> dict[s
 def inherited_headers(engine: Engine, source: ObjectInfo, has_tags: bool = True) -> dict[str, str]:
     """The headers that give a new object the content headers, metadata and tags of `source`."""
     received = send(engine, "HEAD", source.url, version_query(source.version_id), headers={"if-match": f'"{source.etag}"'}).headers
+    return copied_headers(engine, source.url, received, source.version_id, has_tags)
+
+
+def copied_headers(
+    engine: Engine, url: str, received: Mapping[str, str], version_id: str | None = None, has_tags: bool = True
+) -> dict[str, str]:
+    """As `inherited_headers`, from the headers that a HEAD has `received`."""
     headers = {name: value for name, value in received.items() if is_content_header(name)}
     if has_tags and received.get("x-amz-tagging-count", "0") != "0":
-        headers["x-amz-tagging"] = urlencode(read_tags(engine, source.url, source.version_id), quote_via=quote)
+        headers["x-amz-tagging"] = urlencode(read_tags(engine, url, version_id), quote_via=quote)
     return headers
-
-
-def require_stored(url: str, response: Response) -> None:
-    """A cache bucket declines a write with a status of success."""
-    if response.headers.get("x-openlake-cache-write") == "declined":
-        raise failed(
-            f"{url}: the cache bucket declined the write; check its size, the free space and the daily write limit", "WriteDeclined"
-        )
 
 
 def _result_of(url: str, response: Response) -> ElementTree.Element:
     """A store sends the status 200 before it has copied anything, so only the document shows success."""
-    require_stored(url, response)
     with contextlib.suppress(ElementTree.ParseError):
         if (result := ElementTree.fromstring(response.body.lstrip())).findtext("{*}ETag"):
             return result

@@ -10,6 +10,9 @@ from vllm.v1.core.single_type_kv_cache_manager import FullAttentionManager, Slid
 from .._client import Client
 from .messages import Rank
 
+# The transport `auto` uses RDMA only from this size.
+_PROBE_BYTES = 1 << 20
+
 
 def _refuse(config: Any, problem: str, expectation: str) -> NoReturn:
     model = config.model_config
@@ -52,7 +55,7 @@ def check_ranks(config: Any, ranks: Collection[Rank]) -> None:
 def check_reads(client: Client, url: str) -> None:
     """Only a read shows that the transport works, and that a policy allows the prefix. The bucket counts it as a miss."""
     try:
-        client.get_into(f"{url.rstrip('/')}/probe", bytearray(1 << 20))
+        client.get_into(f"{url.rstrip('/')}/probe", bytearray(_PROBE_BYTES))
     except OSError as error:
         # A node that is down at the moment is no reason not to start.
         if isinstance(error, PermissionError) or getattr(error, "code", None) == "TransportUnavailable":

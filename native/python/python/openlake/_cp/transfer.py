@@ -48,12 +48,13 @@ def _current(client: Client, url: str) -> ObjectInfo:
 
 def has_same_headers(client: Client, source: str, target: str) -> bool:
     """Whether an object with the right bytes also has the content headers, metadata and tags of its source, and no others."""
-    from .._server_copy import inherited_headers
+    from .._server_copy import copied_headers
 
     if source == target:
         return True
+    engine = client._engine()
     try:
-        original, copy = (inherited_headers(client._engine(), _current(client, url)) for url in (source, target))
+        original, copy = (copied_headers(engine, url, send(engine, "HEAD", url).headers) for url in (source, target))
     except PermissionError:
         return True
     for headers in (original, copy):

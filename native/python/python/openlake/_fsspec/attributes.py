@@ -12,7 +12,7 @@ from botocore.awsrequest import AWSRequest
 
 from .._errors import OpenLakeError
 from .._requests import send
-from .._server_copy import copy_on_server, is_content_header, read_tags, require_stored, version_query
+from .._server_copy import copy_on_server, is_content_header, read_tags, version_query
 from .entries import Entry, Head, head, list_versions
 from .opening import overlay
 from .options import COPY_HEADERS, HEADERS, headers_of, is_virtual_hosted, metadata_headers, refuse_others, require_choice
@@ -33,8 +33,7 @@ def _is_copy(now: Head, before: Head, headers: dict[str, str]) -> bool:
 class Attributes(Transfers):
     def _put_document(self, name: str, query: dict[str, str], document: str) -> None:
         digest = base64.b64encode(hashlib.md5(document.encode(), usedforsecurity=False).digest()).decode()
-        url = f"s3://{name}"
-        require_stored(url, send(self.client._engine(), "PUT", url, query, headers={"content-md5": digest}, body=document))
+        send(self.client._engine(), "PUT", f"s3://{name}", query, headers={"content-md5": digest}, body=document)
 
     def _file(self, path: Any, version_id: str | None = None) -> tuple[str, str | None]:
         name, version_id = self._locate(path, version_id)
