@@ -17,8 +17,6 @@ const STORED_HEADERS: [&str; 6] = [
     "cache-control",
     "expires",
 ];
-/// GCS sends one of these for an object without the header, and always an `Expires` of its own.
-const GCS_CACHE_CONTROL: [&str; 2] = ["private, max-age=0", "public, max-age=3600"];
 /// `GLACIER_IR` and the `ARCHIVE` of GCS can be read at once.
 const ARCHIVES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];
 /// Stands for a listed ETag that cannot be used. No response matches it, so the first read asks for the object's attributes.
@@ -36,6 +34,11 @@ pub(crate) fn strong_etag(text: Option<&str>) -> Result<String, RemoteError> {
     }))
 }
 
+/// Whether GCS sends this header for an object that was stored without it.
+pub fn is_gcs_default(name: &str, value: &str) -> bool {
+    name == "expires" || name == "cache-control" && matches!(value.trim(), "private, max-age=0" | "public, max-age=3600")
+}
+
 /// From the response to a HEAD or GET. The checksum is left to callers that have asked for the whole object.
 pub(crate) fn read_object(head: &Head, size: u64, has_opaque_etags: bool) -> Result<RemoteObject, RemoteError> {
     let is_gcs = head.fields().any(|(name, _)| name.starts_with("x-goog-"));
@@ -44,7 +47,7 @@ pub(crate) fn read_object(head: &Head, size: u64, has_opaque_etags: bool) -> Res
             true => encoded_words::decode(value).unwrap_or_else(|| value.to_owned()),
             false => STORED_HEADERS.contains(&name).then(|| value.to_owned())?,
         };
-        let is_default = is_gcs && (name == "expires" || name == "cache-control" && GCS_CACHE_CONTROL.contains(&value.as_str()));
+        let is_default = is_gcs && is_gcs_default(name, &value);
         (!has_control(&value) && !is_default).then(|| (name.to_owned(), value))
     });
     let etag = strong_etag(head.get("etag"))?;

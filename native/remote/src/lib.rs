@@ -41,6 +41,7 @@ mod window;
 mod writes;
 
 pub use access::{AccessReply, AccessSource, WantedAccess};
+pub use attributes::is_gcs_default;
 pub use bucket::{Call, Content, Download, Listed, ListedPage, MAX_PARTS, Mode, Payload, RemoteBucket, RemoteObject, Remotes, Target};
 pub use error::{Fault, RemoteError};
 pub use etag::{MultipartMd5, parse_etag};

@@ -104,8 +104,6 @@ pub fn compare(ours: &Ours<'_>, theirs: Option<&Theirs<'_>>) -> Comparison {
 pub fn lacks_any(found: &Headers<'_>, wanted: &Headers<'_>) -> bool {
     let counts = |(name, value): &&(&str, &str)| match *name {
         "content-type" => !matches!(value.trim(), "" | "binary/octet-stream" | "application/octet-stream"),
-        // GCS's defaults, which an import leaves out.
-        "cache-control" if matches!(value.trim(), "private, max-age=0" | "public, max-age=3600") => false,
         name => name != "expires" && !value.trim().is_empty(),
     };
     let is_found = |(name, value): &(&str, &str)| found.iter().any(|other| other.0 == *name && other.1.trim() == value.trim());

@@ -2,13 +2,19 @@
 
 use crate::link::coordination::context::Link;
 use crate::link::coordination::records::{has_pair, headers_of};
-use crate::link::decision::compare::{Comparison, Ours, Theirs, compare};
+use crate::link::decision::compare::{Comparison, Headers, Ours, Theirs, compare};
 use crate::link::decision::table::{Case, Origin};
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::link_mark::{DAMAGED, LinkMark, UPLOADED, is_of_unknown_source, is_stub, lacks_headers, seen_ms, source_of};
 use crate::metadata::value_of;
 use openlake_drive::{Head, Kind, LINK_MARK};
-use openlake_remote::{RemoteObject, Stamp, parse_etag, travels};
+use openlake_remote::{RemoteObject, Stamp, is_gcs_default, parse_etag, travels};
+
+/// A response of GCS does not show whether one of its defaults was stored, so they count on neither side.
+fn comparable(mut headers: Headers<'_>) -> Headers<'_> {
+    headers.retain(|(name, value)| !is_gcs_default(name, value));
+    headers
+}
 
 impl Link {
     pub fn case(&self, head: &Head, guards_all: bool) -> Case {
@@ -34,7 +40,7 @@ impl Link {
         Ours {
             size: head.size,
             etags: [given, is_object.then_some((head.etag, head.etag_parts))],
-            headers: headers_of(head),
+            headers: comparable(headers_of(head)),
             written_ms: last_modified_ms(head),
             seen_ms: seen_ms(head),
             has_data: is_object && !is_stub(head),
@@ -54,7 +60,7 @@ impl Link {
         Theirs {
             size: object.size,
             etag: parse_etag(&object.etag),
-            headers: headers.map(|(name, value)| (name.as_str(), value.as_str())).collect(),
+            headers: comparable(headers.map(|(name, value)| (name.as_str(), value.as_str())).collect()),
             modified_ms: object.last_modified_ms,
             own_stamp_ms: own.map(|stamp| stamp.time_ms),
             fitting_stamp_ms: fitting.map(|stamp| stamp.time_ms),
