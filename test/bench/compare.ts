@@ -77,7 +77,7 @@ export async function* compare(run: Run, selected: readonly Workload[]): AsyncGe
   const freeGib = Math.floor((bavail * bsize) / 1024 ** 3);
   if (freeGib < NEEDED_DISK_GIB) say(`$TMPDIR has ${freeGib} GiB free, and a full run needs ${NEEDED_DISK_GIB} GiB: large PUTs may fail`);
   const costs = options.floors ? measuredCosts(folder) : undefined;
-  for (const group of Map.groupBy(selected, ({ table, setup }) => JSON.stringify([table, setup])).values()) {
+  for (const group of Map.groupBy(selected, ({ table, setup }) => JSON.stringify(options.headline ? setup : [table, setup])).values()) {
     const setup = group[0]?.setup;
     if (setup === undefined) continue;
     await using stack = new AsyncDisposableStack();

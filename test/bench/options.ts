@@ -11,6 +11,9 @@ Measures the server CPU time per request or MiB of four OpenLake nodes and four 
 The rows that --only '12 + 4' selects have eight of each, with two drives. All servers share one CPU and the client has another.
 The stores alternate in each round, and figures are medians of the rounds.
 
+  --headline         the rows of the README: six loads on 12 + 4 with TLS, 12 + 4 and 2 + 2, with objects of 256 MiB for the Python
+                     client; by default three runs of one round, without the floors
+  --runs N           repeat everything on new servers, and print the medians and ranges of the runs as Markdown (default: 1)
   --only TEXT        a table (client, main, production, further, protection, cache, linked, extra), a row, or else all rows that
                      contain TEXT; repeatable (default: all tables but extra)
   --list             print the selected rows and exit
@@ -18,16 +21,16 @@ The stores alternate in each round, and figures are medians of the rounds.
   --rounds N         rounds per row (default: 3 in the tables client, main and production, otherwise 2)
   --pairs N          rounds of a row that alternates with its baseline (default: as in the table main)
   --quick            one round of 1 s, and smaller data sets
-  --minutes N        time limit of the run; rows that it cuts off are reported (default: 60)
+  --minutes N        time limit of all runs; rows that it cuts off are reported (default: 60)
   --fill-seconds N   time limit for writing one data set (default: 90)
   --keys N           keys in the listed bucket (default: ${MINIMUM_KEYS})
   --peer-keys N      the same for MinIO, whose pages are as full with fewer keys (default: ${MINIMUM_KEYS})
   --no-peer          measure only OpenLake, without MinIO and the floors
-  --floors           measure the floors even with --no-peer
+  --floors           measure the floors even with --no-peer or --headline
   --no-four          one server per store, with all the drives
   --no-sha           repeat the rows of large objects without the CPU's SHA instructions
   --addon FILE       also measure a cluster that runs another build of native/openlake.node, or another checkout's node/main.ts
-  --chart FILE       write the ratios of six rows of large objects as an SVG chart
+  --chart FILE       write the main ratios of large objects, with their ranges, as an SVG chart
   --markdown FILE    write all tables as Markdown
   --json             print JSON at the end; rows then go to standard error
 
@@ -38,6 +41,7 @@ export type Options = Selection &
   Scale & {
     readonly help: boolean;
     readonly list: boolean;
+    readonly runs: number;
     readonly seconds: number;
     readonly rounds: { readonly main: number; readonly pairs: number; readonly others: number };
     readonly minutes: number;
@@ -67,6 +71,8 @@ export function parseOptions(words: readonly string[]): Options {
     options: {
       help: { ...FLAG, short: 'h' },
       only: { ...TEXT, multiple: true },
+      headline: FLAG,
+      runs: TEXT,
       list: FLAG,
       seconds: TEXT,
       rounds: TEXT,
@@ -86,12 +92,14 @@ export function parseOptions(words: readonly string[]): Options {
       json: FLAG,
     },
   });
-  const { help, list, quick, addon, chart, markdown, json } = values;
+  const { help, list, headline, quick, addon, chart, markdown, json } = values;
   if (chart !== undefined && values['no-peer']) throw new Error('--chart cannot be combined with --no-peer: it shows ratios to MinIO');
-  const rounds = values.rounds === undefined ? (quick ? 1 : undefined) : numberOption('--rounds', values.rounds, 1);
+  const rounds = values.rounds === undefined ? (quick || headline ? 1 : undefined) : numberOption('--rounds', values.rounds, 1);
   return {
     help,
     list,
+    headline,
+    runs: numberOption('--runs', values.runs ?? (headline ? '3' : '1'), 1),
     only: values.only ?? [],
     quick,
     seconds: positive('--seconds', values.seconds ?? (quick ? '1' : '3')),
@@ -101,7 +109,7 @@ export function parseOptions(words: readonly string[]): Options {
     keys: numberOption('--keys', values.keys ?? String(MINIMUM_KEYS), MINIMUM_KEYS),
     peerKeys: numberOption('--peer-keys', values['peer-keys'] ?? String(MINIMUM_KEYS), MINIMUM_KEYS),
     peer: !values['no-peer'],
-    floors: values.floors || !values['no-peer'],
+    floors: values.floors || !(values['no-peer'] || headline),
     oneNode: values['no-four'],
     withoutSha: values['no-sha'],
     addon,

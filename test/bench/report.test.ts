@@ -8,6 +8,7 @@ import { type Costs, floorOf } from './floor-model.ts';
 import { fillsOf } from './loads.ts';
 import type { Figures } from './measure.ts';
 import { parseOptions } from './options.ts';
+import { formatSummary, summarize } from './summary.ts';
 import { formatHeader, formatMarkdown, formatRow, type Row } from './table.ts';
 import { selectWorkloads, type Workload } from './workloads.ts';
 
@@ -126,13 +127,53 @@ test('a row is compared with its base by the figure that it names', () => {
 
 test('the chart is well-formed, and its bars are on one scale across the tables', () => {
   const rows = [row('Read', 100, 300), row('Write', 100), row('GET 4 KiB', 100, 3000), row('GET 16 MiB, TLS', 100, 150)];
-  const svg = formatChart(rows, 'R&D <machine>');
+  const svg = formatChart(summarize(rows), 'R&D <machine>');
   const labels = parseXml(Buffer.from(svg)).texts('text');
   assert.ok(labels.includes('R&D <machine>'));
   assert.deepEqual(
     labels.filter((label) => /client|\d x$/.test(label)),
-    ['Python client, read', '3.0 x', 'Other clients, GET with TLS', '1.5 x'],
+    ['2 + 2: Python client, read', '3.0 x', '2 + 2, TLS: Other clients, GET', '1.5 x'],
   );
   const [first, second] = Array.from(svg.matchAll(/width="(\d+)" height="14"/g), ([, width]) => Number(width));
   assert.equal(first, 2 * (second ?? 0));
+});
+
+test('--headline has six loads on each of three clusters, in three runs of one round without floors', () => {
+  const shapes = select('--headline').map(({ setup }) => String([setup.nodes, setup.data, setup.parity, setup.tls]));
+  assert.deepEqual(
+    shapes,
+    ['8,12,4,true', '8,12,4,false', '4,2,2,false'].flatMap((shape) => Array.from({ length: 6 }, () => shape)),
+  );
+  assert.equal(select('--headline', '--only', 'TLS').length, 6);
+  const settings = [[], ['--headline'], ['--headline', '--runs', '5', '--rounds', '2', '--floors']].map(parseOptions);
+  assert.deepEqual(
+    settings.map(({ runs, rounds, floors }) => String([runs, rounds.main, floors])),
+    ['1,3,true', '3,1,false', '5,2,true'],
+  );
+  assert.throws(() => select('--runs', '0'), /--runs is '0'/);
+});
+
+const summaryLines = (...rows: readonly Row[]): readonly string[] => formatSummary(summarize(rows)).split('\n').slice(2);
+
+function pythonRead(oursUs: number, peerUs: number): Row {
+  return { ...row('Read', oursUs), ours: { ...figures(oursUs), clientUs: 100 }, peer: { ...figures(peerUs), clientUs: 50 } };
+}
+
+test('a summary has the median and range of the ratios within each run, rounded down', () => {
+  assert.deepEqual(summaryLines(pythonRead(100, 499), row('GET 4 KiB', 100), pythonRead(200, 400), pythonRead(300, 900)), [
+    '| Read | 3.0 x (2.0 to 4.9) | 2.3 x (1.5 to 2.7) | MiB | 200 us | 499 us | 3 |',
+    '| GET 4 KiB | - | - | request | 100 us | - | 1 |',
+  ]);
+});
+
+test('a summary counts only the runs in which a row did not fail', () => {
+  const failed = { ...row('GET 4 KiB', 900), failures: ['MinIO: too slow'] };
+  assert.deepEqual(summaryLines(failed, row('GET 4 KiB', 100, 300)), ['| GET 4 KiB | 3.0 x | - | request | 100 us | 300 us | 1 |']);
+  assert.deepEqual(summaryLines(failed), ['| GET 4 KiB | - | - | request | - | - | 0 |']);
+});
+
+test('the chart draws the range on the scale of the median, and says how many runs it has', () => {
+  const svg = formatChart(summarize([100, 400, 200].map((peerUs) => row('Read, 12 + 4, TLS', 100, peerUs))), 'A machine');
+  assert.match(svg, /12 \+ 4, TLS: Python client, read.*2\.0 x \(1\.0 to 4\.0\).*Range of 3 runs/s);
+  assert.match(svg, /<rect x="270" y="70" width="170".*\n<path d="M355 73v8m0 -4h255/);
 });

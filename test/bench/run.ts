@@ -9,6 +9,7 @@ import { formatChart, isCharted } from './chart.ts';
 import { enterNetworkNamespace } from './network.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
 import { cancellation, exitCodeOf, SIGNAL_EXIT_BASE } from './processes.ts';
+import { formatSummary, summarize } from './summary.ts';
 import { formatHeader, formatMarkdown, formatRow, type Row } from './table.ts';
 import { hasShortRounds, selectWorkloads, type Workload } from './workloads.ts';
 
@@ -33,23 +34,34 @@ function checkFiles({ addon, chart, markdown }: Options): void {
   }
 }
 
-function report(options: Options, rows: readonly Row[], cutOff: readonly string[]): void {
+function report(options: Options, runs: readonly (readonly Row[])[], cutOff: readonly string[]): void {
+  const rows = runs.flat();
+  const summaries = summarize(rows);
   const { seconds, rounds, keys, peerKeys } = options;
   const shape = options.oneNode ? 'One server with four drives' : 'Four servers with one drive each';
-  const subtitle = `${shape}, 2 + 2, over loopback, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
+  const machine = `over loopback, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
   const versions = `Linux ${release()}${options.peer ? `, MinIO ${MINIO_VERSION}` : ''}`;
   const shortRounds = rows.some(({ workload }) => hasShortRounds(workload))
     ? ' Those of the tables protection, cache and linked are half as long.'
     : '';
   const eightServers = rows.some(({ workload }) => workload.setup.nodes === 8) ? ' 12 + 4 has eight servers with two drives each.' : '';
-  const conditions = `${subtitle}.${eightServers} ${versions}.\nMedians of rounds of ${seconds} s: ${rounds.main} in the tables client, main and production, otherwise ${rounds.others}.${shortRounds}`;
-  if (options.json) console.log(JSON.stringify({ conditions, seconds, rounds, keys, peerKeys, rows, cutOff }, null, 2));
-  if (options.markdown !== undefined) writeFileSync(options.markdown, formatMarkdown(rows, conditions));
+  const method = options.headline
+    ? `Rounds of ${seconds} s: ${rounds.main} in each run. Read and Write are the Python client's, with objects of 256 MiB.`
+    : `Medians of rounds of ${seconds} s: ${rounds.main} in the tables client, main and production, otherwise ${rounds.others}.${shortRounds}`;
+  const conditions = `${shape}, 2 + 2, ${machine}.${eightServers} ${versions}.\n${method}`;
+  const summary = `${conditions}\n\n${formatSummary(summaries)}\n`;
+  if (options.json) console.log(JSON.stringify({ conditions, seconds, rounds, keys, peerKeys, rows, summaries, cutOff }, null, 2));
+  else if (options.runs > 1) console.log(`\n${summary}`);
+  if (options.markdown !== undefined) {
+    const each = runs.map((own, index) => formatMarkdown(own, `## Run ${index + 1}`));
+    writeFileSync(options.markdown, options.runs > 1 ? [summary, ...each].join('\n') : formatMarkdown(rows, conditions));
+  }
   if (options.chart === undefined) return;
-  if (!rows.some(isCharted)) {
+  if (!summaries.some(isCharted)) {
     throw new Error(`${options.chart} was not written: none of its rows has a ratio to MinIO`);
   }
-  writeFileSync(options.chart, formatChart(rows, subtitle));
+  const servers = options.oneNode ? 'One server' : 'Eight servers for 12 + 4, four for 2 + 2';
+  writeFileSync(options.chart, formatChart(summaries, `${servers}, ${machine}`));
 }
 
 /** Returns the exit code. */
@@ -57,23 +69,32 @@ async function run(options: Options, selected: readonly Workload[]): Promise<num
   const late = new Error(`reached the time limit of ${options.minutes} minutes (--minutes)`);
   setTimeout(() => cancellation.abort(late), options.minutes * 60_000 * (1 - CLEANUP_SHARE)).unref();
   const print = options.json ? console.error : console.log;
-  const rows: Row[] = [];
+  const runs: Row[][] = [];
   const code = await exitCodeOf(say, async () => {
     // Loaded only now, because it is slow to load and this process has replaced itself once.
     const { compare } = await import('./compare.ts');
-    using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-bench-'));
-    for await (const row of compare({ options, folder: folder.path, say }, selected)) {
-      if (rows.at(-1)?.workload.table !== row.workload.table) print(`\n${formatHeader(row.workload.table)}`);
-      rows.push(row);
-      print(formatRow(row, rows));
+    while (runs.length < options.runs) {
+      const rows: Row[] = [];
+      runs.push(rows);
+      if (options.runs > 1) print(`\nRun ${runs.length} of ${options.runs}, after ${Math.round(performance.now() / 1000)} s`);
+      using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-bench-'));
+      for await (const row of compare({ options, folder: folder.path, say }, selected)) {
+        if (rows.at(-1)?.workload.table !== row.workload.table) print(`\n${formatHeader(row.workload.table)}`);
+        rows.push(row);
+        print(formatRow(row, rows));
+      }
     }
     return true;
   });
   // After an error or the time limit, the rows measured so far are still reported.
   if (code > SIGNAL_EXIT_BASE) return code;
-  const cutOff = selected.slice(rows.length).map(({ work }) => work);
+  const rows = runs.flat();
+  const planned = Array.from({ length: options.runs }, (_, index) =>
+    selected.map(({ work }) => (options.runs > 1 ? `${work} (run ${index + 1})` : work)),
+  );
+  const cutOff = planned.flat().slice(rows.length);
   if (cutOff.length > 0) say(`not measured: ${cutOff.join('; ')}`);
-  report(options, rows, cutOff);
+  report(options, runs, cutOff);
   say(`finished in ${Math.round(performance.now() / 1000)} s`);
   return cutOff.length === 0 && rows.every(({ failures }) => failures.length === 0) ? 0 : 1;
 }

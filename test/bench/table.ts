@@ -21,7 +21,7 @@ function digits(value: number): string {
   return value >= 99.95 ? Math.round(value).toLocaleString('en-US') : value.toFixed(value >= 9.995 ? 1 : 2);
 }
 
-function time(microseconds: number | undefined): string {
+export function time(microseconds: number | undefined): string {
   if (microseconds === undefined || Number.isNaN(microseconds)) return '-';
   return microseconds < 999.5 ? `${digits(microseconds)} us` : `${digits(microseconds / 1000)} ms`;
 }
@@ -38,11 +38,11 @@ export function totalRatioOf({ ours, peer }: Row): number | undefined {
 }
 
 /** Rounds down, so that it never overstates. */
-export function formatRatio(ratio: number | undefined): string {
-  return ratio === undefined ? '-' : `${(Math.floor(ratio * 10 + 1e-9) / 10).toFixed(1)} x`;
+export function formatRatio(ratio: number | undefined, suffix = ' x'): string {
+  return ratio === undefined ? '-' : `${(Math.floor(ratio * 10 + 1e-9) / 10).toFixed(1)}${suffix}`;
 }
 
-type Column = readonly [heading: string, width: number, cell: (row: Row) => string];
+export type Column<T = Row> = readonly [heading: string, width: number, cell: (row: T) => string];
 
 const NAME: Column = ['Workload', 34, ({ workload }) => workload.work];
 const CONCURRENCY: Column = ['c', 3, ({ workload }) => String(workload.concurrency)];
@@ -139,7 +139,7 @@ export function formatRow(row: Row, all: readonly Row[]): string {
   return [line(row.workload.table, (column) => column[2](row)), ...notes(row, all).map((note) => `  ${note}`)].join('\n');
 }
 
-function markdownTable(columns: readonly Column[], rows: readonly Row[]): string {
+export function markdownTable<T>(columns: readonly Column<T>[], rows: readonly T[]): string {
   const cells = [
     columns.map(([heading]) => heading),
     columns.map(() => '---'),

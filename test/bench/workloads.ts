@@ -327,7 +327,16 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
   ];
 }
 
+/** The rows of the README, cluster by cluster. Writing Python's objects of 1 GiB to nine pairs of new clusters would take nine minutes. */
+function headlineRows(): readonly Workload[] {
+  const all = [...clientRows(256 * MIB), ...place('main', {}, mainRows()), ...productionRows()];
+  const loads = ['Read', 'Write', 'GET 4 KiB', 'GET 16 MiB', 'PUT 4 KiB', 'PUT 16 MiB, unsigned'];
+  return [', 12 + 4, TLS', ', 12 + 4', ''].flatMap((shape) => loads.flatMap((name) => matching(all, `${name}${shape}`)));
+}
+
 export type Selection = {
+  /** Selects among the rows of the README. Those with the same setup share a cluster, whatever their table. */
+  readonly headline: boolean;
   /** Tables, names of rows, or parts of names. Empty: all tables but `extra`. */
   readonly only: readonly string[];
   readonly oneNode: boolean;
@@ -341,9 +350,9 @@ function matching(all: readonly Workload[], text: string): readonly Workload[] {
   return found;
 }
 
-export function selectWorkloads(scale: Scale, { only, oneNode, withoutSha }: Selection): readonly Workload[] {
-  const all = workloads(scale);
-  const wanted = new Set((only.length > 0 ? only : TABLES.filter((table) => table !== 'extra')).flatMap((text) => matching(all, text)));
+export function selectWorkloads(scale: Scale, { headline, only, oneNode, withoutSha }: Selection): readonly Workload[] {
+  const all = headline ? headlineRows() : workloads(scale);
+  const wanted = new Set(only.length > 0 ? only.flatMap((text) => matching(all, text)) : all.filter(({ table }) => table !== 'extra'));
   const rows = all.filter((row) => wanted.has(row));
   const repeated = rows
     .filter((row) => withoutSha && row.unit === 'MiB' && !hasShortRounds(row) && row.table !== 'client')

@@ -1,0 +1,57 @@
+/** Combines the independent runs of `npm run bench` into medians and ranges. Pure. */
+import { median } from './median.ts';
+import { type Column, formatRatio, markdownTable, type Row, ratioOf, time, totalRatioOf } from './table.ts';
+import type { Workload } from './workloads.ts';
+
+export type Spread = { readonly median: number; readonly min: number; readonly max: number };
+
+export type Summary = {
+  readonly workload: Workload;
+  /** The runs in which the row had no failure. Only they count. */
+  readonly runs: number;
+  /** Each ratio is from one run, because the machine's speed drifts. So their median need not be the ratio of the median times. */
+  readonly ratio: Spread | undefined;
+  readonly totalRatio: Spread | undefined;
+  readonly oursUs: Spread | undefined;
+  readonly peerUs: Spread | undefined;
+};
+
+/** `rows`: those of all runs. */
+export function summarize(rows: readonly Row[]): readonly Summary[] {
+  const workloads = new Map(rows.map(({ workload }) => [workload.work, workload]));
+  return Array.from(workloads.values(), (workload) => {
+    const passed = rows.filter((row) => row.workload.work === workload.work && row.failures.length === 0);
+    const spread = (figure: (row: Row) => number | undefined): Spread | undefined => {
+      const values = passed.flatMap((row) => figure(row) ?? []);
+      return values.length === 0 ? undefined : { median: median(values), min: Math.min(...values), max: Math.max(...values) };
+    };
+    return {
+      workload,
+      runs: passed.length,
+      ratio: spread(ratioOf),
+      totalRatio: spread(totalRatioOf),
+      oursUs: spread(({ ours }) => ours?.processorUs),
+      peerUs: spread(({ peer }) => peer?.processorUs),
+    };
+  });
+}
+
+/** For example `2.0 x (1.8 to 2.3)`. */
+export function formatSpread(ratio: Spread | undefined): string {
+  if (ratio === undefined || ratio.min === ratio.max) return formatRatio(ratio?.median);
+  return `${formatRatio(ratio.median)} (${formatRatio(ratio.min, '')} to ${formatRatio(ratio.max, '')})`;
+}
+
+const COLUMNS: readonly Column<Summary>[] = [
+  ['Workload', 0, ({ workload }) => workload.work],
+  ['Ratio (range)', 0, ({ ratio }) => formatSpread(ratio)],
+  ["With the client's time", 0, ({ totalRatio }) => formatSpread(totalRatio)],
+  ['CPU per', 0, ({ workload }) => workload.unit],
+  ['OpenLake', 0, ({ oursUs }) => time(oursUs?.median)],
+  ['MinIO', 0, ({ peerUs }) => time(peerUs?.median)],
+  ['Runs', 0, ({ runs }) => String(runs)],
+];
+
+export function formatSummary(summaries: readonly Summary[]): string {
+  return markdownTable(COLUMNS, summaries);
+}
