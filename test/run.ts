@@ -9,11 +9,11 @@ import { shareCargoTarget } from './provision/cargo-target.mjs';
 import { NEEDS, type NeedName, whyUnavailable } from './provision/needs.mjs';
 import { readDurationsSeconds, saveDurations } from './runner/durations.ts';
 import { execute } from './runner/execute.ts';
-import { createRunFolder, saveRun, unfinishedJobs } from './runner/history.ts';
+import { createRunFolder, saveRun, type Unfinished, unfinishedJobs } from './runner/history.ts';
 import { findIsolation, testEnvironment, withNice } from './runner/isolation.ts';
 import { type Job, type Result, withoutRun } from './runner/job.ts';
 import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
-import { followReleaseGate } from './runner/release-gate.ts';
+import { followReleaseGate, unfinishedGate } from './runner/release-gate.ts';
 import { failureLogs, isSuccess, repeatCommand, resultLine, summary } from './runner/report.ts';
 import { LAST_START_MINUTES, mayStartShare, openRotation } from './runner/rotation.ts';
 import { isSuiteName, selectJobs } from './runner/selection.ts';
@@ -26,7 +26,7 @@ const USAGE = `Usage: npm test -- [OPTION ...] [NAME ...]
 
 NAME is a suite (check, quick, standard, system, release-gate, all), a stage of test/stages.ts, or one test. The default is standard.
 
-  --failed         repeat the jobs that failed or did not run, with the same seed
+  --failed         repeat the jobs that failed or did not run, with the same seed; with 'release-gate', those that its record lacks
   --fail-on-skip   exit with 1 if a test was skipped, as CI and 'release-gate' do
   --keep-going     run the tests even if a check failed
   --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for 'system', 'release-gate' and 'all')
@@ -76,7 +76,9 @@ if (values.help) {
   console.log(USAGE);
   process.exit(0);
 }
-if (values.failed && positionals.length > 0) refuse(`--failed takes no NAME, but got '${positionals.join(' ')}'.`);
+const continuesGate = values.failed && positionals.join() === 'release-gate';
+if (values.failed && positionals.length > 0 && !continuesGate)
+  refuse(`--failed takes no NAME other than 'release-gate', but got '${positionals.join(' ')}'.`);
 if (values.share !== undefined && !positionals.includes('system'))
   refuse("--share applies only to the suite 'system', which is not named.");
 const givenSeed = integer('seed', values.seed, [0, 2 ** 31]);
@@ -85,9 +87,12 @@ const known = allJobs();
 // A failed installation is repeated for the jobs that need it. A test that was deleted since is left out.
 const exists = (name: string): boolean => !('problem' in selectJobs(known, [name]));
 const history = join(root, '.test-results');
-const previous = values.failed
-  ? (unfinishedJobs(history, exists) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
-  : undefined;
+function findUnfinished(): Unfinished | undefined {
+  // Without results for these sources, the whole gate runs.
+  if (continuesGate) return unfinishedGate(root, known);
+  return unfinishedJobs(history, exists) ?? refuse('--failed needs an earlier run, and .test-results has none.');
+}
+const previous = values.failed ? findUnfinished() : undefined;
 const words = previous?.names ?? (positionals.length > 0 ? positionals : ['standard']);
 const isInTurn = values.share === 'next';
 const rotation = words.includes('system')
@@ -100,7 +105,8 @@ const started = shares.slice(0, isInTurn ? 1 : undefined);
 const selected = selectJobs(known, words, values.list ? shares : started);
 const jobs = 'problem' in selected ? refuse(selected.problem) : selected;
 if (values.list || jobs.length === 0) {
-  console.log(jobs.map(({ name }) => name).join('\n') || 'Nothing failed in the last run.');
+  const nothing = continuesGate ? 'Every job of the release gate has passed on the last commit.' : 'Nothing failed in the last run.';
+  console.log(jobs.map(({ name }) => name).join('\n') || nothing);
   process.exit(0);
 }
 

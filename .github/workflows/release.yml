@@ -16,8 +16,6 @@ jobs:
       - uses: ./.github/actions/toolchains
       - name: Check that the tag names the version
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
-      - name: Fetch the results of the release gate, if any were pushed
-        run: git fetch origin 'refs/notes/*:refs/notes/*' || true
       - name: Install what the arm64 files need
         run: |
           rustup target add aarch64-unknown-linux-gnu

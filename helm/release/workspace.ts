@@ -9,6 +9,7 @@
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { GATE_RECORD } from './gate.ts';
 
 /** A failure whose message is all that the user needs. */
 export class ReleaseError extends Error {}
@@ -18,7 +19,7 @@ export type Workspace = {
   readonly source: string;
   readonly files: string;
   readonly version: string;
-  /** The commit, with `-dirty` if files differ from it. */
+  /** The commit, with `-dirty` if files other than the release gate's record differ from it. */
   readonly revision: string;
   readonly env: NodeJS.ProcessEnv;
 };
@@ -66,7 +67,8 @@ export function prepareWorkspace(
   const [source, files] = [join(cache, 'source'), join(cache, 'files')];
   const git = (...words: readonly string[]): string => outputOf({ source: checkout, env }, 'git', ...words);
   const inside = relative(checkout, out);
-  const scope = ['--', '.', ...(inside.startsWith('../') || inside === '..' ? [] : [`:(exclude,literal)${inside}`])];
+  const omitted = [GATE_RECORD, ...(inside.startsWith('../') || inside === '..' ? [] : [inside])];
+  const scope = ['--', '.', ...omitted.map((path) => `:(exclude,literal)${path}`)];
   const listed = git('ls-files', '-z', '--cached', '--others', '--exclude-standard', ...scope).split('\0');
   const paths = new Set(listed.filter((path) => lstatSync(join(checkout, path), { throwIfNoEntry: false })?.isFile()));
   // First, so that nothing below can follow the link into the checkout.

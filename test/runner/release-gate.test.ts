@@ -1,26 +1,37 @@
 /** What `npm run release` says after runs of the release gate, in a real repository. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
-import { describeGate } from '../../helm/release/gate.ts';
+import { describeGate, GATE_RECORD } from '../../helm/release/gate.ts';
 import { readSource } from '../architecture/sources.ts';
 import { type Job, type Result, withoutRun } from './job.ts';
-import { followReleaseGate } from './release-gate.ts';
+import { followReleaseGate, unfinishedGate } from './release-gate.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'openlake-gate-'));
-after(() => rmSync(folder, { recursive: true }));
+const base = mkdtempSync(join(tmpdir(), 'openlake-gate-'));
+after(() => rmSync(base, { recursive: true }));
+const folder = join(base, 'checkout');
+mkdirSync(dirname(join(folder, GATE_RECORD)), { recursive: true });
+for (const path of [GATE_RECORD, '.gitattributes']) writeFileSync(join(folder, path), readSource(path));
 
 const git = (...words: readonly string[]): string => execFileSync('git', words, { cwd: folder, encoding: 'utf8' }).trim();
 git('init', '--quiet');
+git('add', '--all');
 
 const IDENTITY = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
-let commits = 0;
-function commit(): string {
-  git(...IDENTITY, 'commit', '--quiet', '--allow-empty', '-m', String((commits += 1)));
+function commitRecord(): string {
+  git(...IDENTITY, 'commit', '--quiet', '--all', '--allow-empty', '-m', 'commit');
   return git('rev-parse', 'HEAD');
+}
+
+let commits = 0;
+/** With a change of the sources. */
+function commit(): string {
+  writeFileSync(join(folder, 'counter'), String((commits += 1)));
+  git('add', 'counter');
+  return commitRecord();
 }
 
 const job = (name: string, suite: Job['suite']): Job => ({ name, stage: 'stage', suite, command: [] });
@@ -33,7 +44,7 @@ function run(statuses: Record<string, Result['status']>, meanwhile = (): unknown
   return gate.summary().join();
 }
 
-test('the gate passes once each of its jobs has, and only on that commit', () => {
+test('the gate passes once each of its jobs has, and only on those sources', () => {
   const first = commit();
   assert.equal(run({ unit: 'passed' }), '');
   assert.match(describeGate(folder, first), /has NOT passed on \w{8}: it has no results\. Run 'npm run test:release-gate'/);
@@ -41,7 +52,10 @@ test('the gate passes once each of its jobs has, and only on that commit', () =>
   assert.match(describeGate(folder, first), /NOT passed.*1 of 2 jobs passed, but not real nodes \(not run\)$/);
   run({ 'real nodes': 'skipped', images: 'not run' });
   assert.match(describeGate(folder, first), /NOT passed.*1 of 2 jobs passed, but not real nodes \(skipped\)$/);
-  assert.equal(run({ 'real nodes': 'passed' }), `Recorded: the release gate passed on ${first.slice(0, 8)} (2 jobs).`);
+  assert.equal(
+    run({ 'real nodes': 'passed' }),
+    `Recorded: the release gate passed on ${first.slice(0, 8)} (2 jobs). Commit ${GATE_RECORD}.`,
+  );
   assert.match(describeGate(folder, `${first}-dirty`), /NOT passed.*uncommitted changes/);
   const seeds = join(folder, 'test/simulation/failed-seeds.txt');
   mkdirSync(dirname(seeds), { recursive: true });
@@ -59,7 +73,7 @@ test('a run on files that differ from the commit, at its start or its end, is no
   for (const each of [first, git('rev-parse', 'HEAD')]) assert.match(describeGate(folder, each), /no results/);
 });
 
-test('a change that is undone during the run counts as one, and an amended commit inherits nothing', () => {
+test('a change that is undone during the run counts as one, and so does a new file mode', () => {
   const file = join(folder, 'source');
   writeFileSync(file, 'broken');
   utimesSync(file, 1, 1);
@@ -70,8 +84,8 @@ test('a change that is undone during the run counts as one, and an amended commi
   };
   assert.match(run(passed, switchAndBack), /^Not recorded/);
   assert.match(run(passed), /the release gate passed/);
-  git(...IDENTITY, '-c', 'notes.rewriteRef=refs/notes/*', 'commit', '--quiet', '--amend', '-m', 'amended');
-  assert.match(describeGate(folder, git('rev-parse', 'HEAD')), /no results/);
+  chmodSync(file, 0o755);
+  assert.match(describeGate(folder, commitRecord()), /no results/);
   assert.match(describeGate(folder, first), /^the release gate passed/);
 });
 
@@ -98,22 +112,24 @@ test('a run that is killed has recorded its jobs so far, and one on changed file
   assert.deepEqual([killed.warnings.length, ...warnings], [0, 1, 0]);
 });
 
-function mergeAsDocumented(): void {
-  const [, words = ''] = /^git (notes .* merge .*)$/m.exec(readSource('docs/operating/release.md')) ?? [];
-  git(...IDENTITY, ...words.split(' '));
-}
-
-function merged(theirs: Record<string, Result['status']>, ours: Record<string, Result['status']>, seed = 1): string {
-  const revision = commit();
+/** Runs on two branches from the present commit. */
+function merge(theirs: Record<string, Result['status']>, ours: Record<string, Result['status']>, seed = 1): string {
+  const shared = commitRecord();
   run(theirs);
-  git('update-ref', 'refs/notes/origin-release-gate', 'refs/notes/release-gate');
-  git('update-ref', '-d', 'refs/notes/release-gate');
+  const other = commitRecord();
+  git('checkout', '--quiet', '--detach', shared);
   run(ours, undefined, seed);
-  mergeAsDocumented();
-  return describeGate(folder, revision);
+  commitRecord();
+  git(...IDENTITY, 'merge', '--quiet', '--no-edit', other);
+  return describeGate(folder, 'HEAD');
 }
 
-test('the results of two clones add up by the documented merge, and a failure in either counts', () => {
+function merged(...runs: Parameters<typeof merge>): string {
+  commit();
+  return merge(...runs);
+}
+
+test('the results of two clones add up in a merge, and a failure in either counts', () => {
   assert.match(merged({ images: 'passed' }, { 'real nodes': 'passed' }), /^the release gate passed/);
   assert.match(merged({ images: 'passed', 'real nodes': 'passed' }, { images: 'failed' }), /but not images \(failed with --seed 1\)$/);
   assert.match(merged({ images: 'failed' }, { images: 'passed', 'real nodes': 'passed' }, 2), /but not images \(failed with --seed 1\)$/);
@@ -131,13 +147,36 @@ test('only a pass with the same seed clears a failure, also one that left files 
 });
 
 test('a job that fails again after another clone has passed it stays failed in the merge', () => {
-  const first = commit();
+  commit();
   run({ images: 'failed', 'real nodes': 'passed' });
-  const shared = git('rev-parse', 'refs/notes/release-gate');
+  assert.match(merge({ images: 'passed' }, { images: 'failed' }), /but not images \(failed/);
+});
+
+test('the record stays valid when it is committed, also during a run, and a fresh clone continues it', () => {
+  commit();
+  run({ images: 'skipped' }, undefined, 41);
+  assert.match(run({ images: 'passed' }, commitRecord, 41), /^Recorded/);
+  commitRecord();
+  const clone = join(base, 'clone');
+  git('-c', 'advice.detachedHead=false', 'clone', '--quiet', '--depth=1', `file://${folder}`, clone);
+  assert.deepEqual(unfinishedGate(clone, known), { names: ['real nodes'], seed: 41, failOnSkip: true, otherSeedsCount: 0 });
+  followReleaseGate(clone, known, { jobs: known, seed: 41 }).record(withoutRun({ name: 'real nodes', stage: 'stage' }, 'passed', ''));
+  assert.match(describeGate(clone, 'HEAD'), /^the release gate passed/);
+  commit();
+  assert.equal(unfinishedGate(folder, known), undefined);
   run({ images: 'passed' });
-  git('update-ref', 'refs/notes/origin-release-gate', 'refs/notes/release-gate');
-  git('update-ref', 'refs/notes/release-gate', shared);
-  run({ images: 'failed' });
-  mergeAsDocumented();
-  assert.match(describeGate(folder, first), /but not images \(failed/);
+  assert.doesNotMatch(readFileSync(join(folder, GATE_RECORD), 'utf8'), /seed 41/);
+});
+
+test('--failed takes skipped jobs too, and the seeds of failures in turn', () => {
+  commit();
+  run({ images: 'failed' }, undefined, 7);
+  run({ images: 'passed', 'real nodes': 'skipped' }, undefined, 8);
+  assert.deepEqual(unfinishedGate(folder, known), { names: ['images', 'real nodes'], seed: 7, failOnSkip: true, otherSeedsCount: 0 });
+  run({ 'real nodes': 'failed' }, undefined, 9);
+  assert.deepEqual(unfinishedGate(folder, known), { names: ['images'], seed: 7, failOnSkip: true, otherSeedsCount: 1 });
+  run({ images: 'passed' }, undefined, 7);
+  assert.deepEqual(unfinishedGate(folder, known), { names: ['real nodes'], seed: 9, failOnSkip: true, otherSeedsCount: 0 });
+  run({ 'real nodes': 'passed' }, undefined, 9);
+  assert.deepEqual(unfinishedGate(folder, known)?.names, []);
 });

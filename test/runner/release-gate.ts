@@ -1,27 +1,48 @@
-/** Records the results of the suite `release-gate` for `npm run release`. Runs on one commit add up, so `--failed` can finish the suite. */
+/** Records the results of the suite `release-gate` for `npm run release`. Runs on the same sources add up, also in other clones. */
 import { spawnSync } from 'node:child_process';
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { appendToGate, describeGate, readGate } from '../../helm/release/gate.ts';
+import { addToGate, describeGate, GATE_RECORD, readGate, sourcesHash, stateOfJob } from '../../helm/release/gate.ts';
+import { messageOf } from '../../node/text/message-of.ts';
+import type { Unfinished } from './history.ts';
 import type { Job, Result } from './job.ts';
 
 /** The seeds that a failing search adds do not count as a change. */
 const SEEDS = 'test/simulation/failed-seeds.txt';
-const SOURCES = ['--', '.', `:(exclude)${SEEDS}`];
+const SOURCES = ['--', '.', `:(exclude)${SEEDS}`, `:(exclude)${GATE_RECORD}`];
 
 const git = (checkout: string, ...words: readonly string[]) => spawnSync('git', words, { cwd: checkout, encoding: 'utf8' });
 
-/** Undefined if files differ from the commit. */
-export function cleanCommit(checkout: string): string | undefined {
+const namesInGate = (jobs: readonly Job[]): readonly string[] =>
+  jobs.flatMap(({ name, suite }) => (suite === 'release-gate' ? [name] : []));
+
+/** The hash of the sources. Undefined if they differ from the commit. */
+function cleanSources(checkout: string): string | undefined {
   const changes = git(checkout, 'status', '--porcelain', '--untracked-files=normal', ...SOURCES);
   const hasLostSeeds = /^\d+\t[1-9]/.test(git(checkout, 'diff', '--numstat', 'HEAD', '--', SEEDS).stdout ?? '');
-  return changes.status === 0 && changes.stdout === '' && !hasLostSeeds ? git(checkout, 'rev-parse', 'HEAD').stdout.trim() : undefined;
+  return changes.status === 0 && changes.stdout === '' && !hasLostSeeds ? sourcesHash(checkout, 'HEAD') : undefined;
 }
 
 /** Differs after any write of a tracked file, also one that was undone: a build may have read it meanwhile. */
 function modificationTimes(checkout: string): string {
   const files = git(checkout, 'ls-files', '-z', ...SOURCES).stdout?.split('\0') ?? [];
   return files.flatMap((file) => (file === '' ? [] : [lstatSync(join(checkout, file), { throwIfNoEntry: false })?.mtimeMs])).join();
+}
+
+/**
+ * The jobs that the record of the present commit lacks. A run has one seed: that of a failure, or else the last one. Undefined if there are no
+ * results.
+ */
+export function unfinishedGate(checkout: string, known: readonly Job[]): Unfinished | undefined {
+  const entries = readGate(checkout, sourcesHash(checkout, 'HEAD'));
+  const open = namesInGate(known)
+    .map((name) => ({ name, ...stateOfJob(entries, name) }))
+    .filter(({ status }) => status !== 'passed');
+  const failures = open.flatMap(({ failedSeeds }) => failedSeeds);
+  const seed = failures[0] ?? entries.at(-1)?.seed;
+  if (seed === undefined) return undefined;
+  const names = open.flatMap(({ name, status, failedSeeds }) => (status !== 'failed' || failedSeeds.includes(seed) ? [name] : []));
+  return { names, seed, failOnSkip: true, otherSeedsCount: failures.filter((other) => other !== seed).length };
 }
 
 export type GateRecorder = {
@@ -36,32 +57,33 @@ type Run = { readonly jobs: readonly Job[]; readonly seed: number };
 
 /** Call it before the run, with all jobs that exist. */
 export function followReleaseGate(checkout: string, known: readonly Job[], { jobs, seed }: Run): GateRecorder {
-  const [times, commit] = [modificationTimes(checkout), cleanCommit(checkout)];
-  const hasChanged = (): boolean => commit !== cleanCommit(checkout) || times !== modificationTimes(checkout);
-  const names = known.flatMap(({ name, suite }) => (suite === 'release-gate' ? [name] : []));
+  const [times, sources] = [modificationTimes(checkout), cleanSources(checkout)];
+  const commit = git(checkout, 'rev-parse', 'HEAD').stdout?.trim() ?? '';
+  const hasChanged = (): boolean => sources !== cleanSources(checkout) || times !== modificationTimes(checkout);
+  const names = namesInGate(known);
   const problems = new Set<string>();
   let hasRecorded = false;
   const record = ({ name, status }: Result): void => {
     if (!names.includes(name) || status === 'not run') return;
     // A job that fails may leave files behind, which must not hide its failure.
-    if (commit === undefined || (status !== 'failed' && hasChanged())) {
+    if (sources === undefined || (status !== 'failed' && hasChanged())) {
       problems.add('the checkout has uncommitted changes, or changed during the run.');
       return;
     }
-    const time = new Date().toISOString();
-    // The first result also lists the suite, which the release script does not know.
-    const listed = readGate(checkout, commit).length === 0 ? names.map((each) => ({ time, seed, status: 'not run', name: each })) : [];
-    const problem = appendToGate(checkout, commit, [...listed, { time, seed, status, name }]);
-    if (problem === undefined) hasRecorded = true;
-    else problems.add(problem);
+    try {
+      addToGate(checkout, sources, { time: new Date().toISOString(), seed, status, name }, names);
+      hasRecorded = true;
+    } catch (error) {
+      problems.add(messageOf(error));
+    }
   };
-  const isInVain = commit === undefined && jobs.some(({ name }) => names.includes(name));
+  const isInVain = sources === undefined && jobs.some(({ name }) => names.includes(name));
   return {
     warnings: isInVain ? ['The checkout has uncommitted changes, so this run will not count for the release gate.'] : [],
     record,
     summary: () => [
       ...[...problems].map((problem) => `Not recorded for the release gate: ${problem}`),
-      ...(hasRecorded && commit !== undefined ? [`Recorded: ${describeGate(checkout, commit)}.`] : []),
+      ...(hasRecorded ? [`Recorded: ${describeGate(checkout, commit)}. Commit ${GATE_RECORD}.`] : []),
     ],
   };
 }
