@@ -4,16 +4,20 @@
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const folder = join(root, '.test-results', 'rust');
 
+/** Each unit compiles its own copy of inline and async functions, which pays only if cores would be idle. */
+const CODEGEN_UNITS = { CARGO_PROFILE_DEV_CODEGEN_UNITS: String(Math.ceil(availableParallelism() / 2)) };
+
 /** @param {readonly string[]} words */
 function cargo(...words) {
   const wrappers = { RUSTC_WRAPPER: join(root, 'test/provision/unoptimized-tests.sh'), OPENLAKE_RUSTC_WRAPPER: process.env.RUSTC_WRAPPER };
-  const options = { cwd: join(root, 'native'), env: { ...process.env, ...wrappers }, maxBuffer: 1 << 28 };
+  const options = { cwd: join(root, 'native'), env: { ...CODEGEN_UNITS, ...process.env, ...wrappers }, maxBuffer: 1 << 28 };
   const { status, stdout } = spawnSync('cargo', words, { ...options, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
   // An error with all of cargo's JSON would bury the compiler's messages.
   if (status !== 0) throw new Error(`cargo ${words[0]} failed`);
