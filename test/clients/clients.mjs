@@ -221,6 +221,13 @@ export const clients = [
     job: 'distributed checkpoint of two ranks saved and loaded, dataset read',
   },
   {
+    name: 's3dlio (MLPerf Storage)',
+    when: 'always',
+    from: { python: ['s3dlio==0.10.0'] },
+    program: 's3dlio_objects.py',
+    job: 'single, batch and multipart upload; whole, ranged and batch download; list, stat, delete',
+  },
+  {
     name: 'Run:ai Model Streamer (vLLM)',
     when: 'asked',
     from: { python: sharing(STREAMER, withTorch) },
