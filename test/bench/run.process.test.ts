@@ -26,11 +26,12 @@ function start(...words: readonly string[]) {
   return { child, output, ended, leftovers, [Symbol.asyncDispose]: dispose };
 }
 
-test('a row is measured, and printed as JSON', async () => {
-  await using run = start('--only', 'PUT 4 KiB', '--seconds', '0.5', '--json');
+test('a row is measured on new nodes in each run, and printed as JSON', async () => {
+  await using run = start('--only', 'PUT 4 KiB', '--seconds', '0.5', '--runs', '2', '--json');
   assert.equal(await run.ended, 0, run.output.stderr);
   const [row, ...others] = (JSON.parse(run.output.stdout) as { readonly rows: readonly Row[] }).rows;
-  assert.deepEqual([row?.workload.work, others, run.leftovers()], ['PUT 4 KiB', [], []]);
+  assert.deepEqual([row?.workload.work, others.length, run.leftovers()], ['PUT 4 KiB', 1, []]);
+  assert.equal(new Set(run.output.stderr.match(/process IDs .*/g)).size, 2);
   assert.ok(row?.ours !== undefined && row.ours.processorUs > 0 && row.ours.perSecond > 0 && row.ours.p99Us >= row.ours.p50Us);
 });
 
