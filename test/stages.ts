@@ -88,20 +88,6 @@ function armKernels(): readonly string[] {
   return cargo('test', '--target', target, ...settings.flatMap((setting) => ['--config', setting]), ...crates, '--no-fail-fast');
 }
 
-/** There is no Apple SDK here, so the build scripts that compile C are replaced. Cargo knows them by the `links` names of their crates. */
-function checkForMacos(): readonly string[] {
-  const target = 'aarch64-apple-darwin';
-  const settings = ['ring_core_0_17_14_.rustc-link-lib=[]', 'mimalloc.rustc-link-lib=[]', 'rustflags=["-Dwarnings"]'];
-  return cargo(
-    'check',
-    '--workspace',
-    '--target',
-    target,
-    '--quiet',
-    ...settings.flatMap((setting) => ['--config', `target.${target}.${setting}`]),
-  );
-}
-
 const withCargo = (name: string, ...needs: NonNullable<Job['needs']>): Stage => ({
   stage: name,
   needs: ['crates', ...needs],
@@ -126,7 +112,7 @@ function compiling(): readonly Defined[] {
     ...commands(withCargo('rust'), {
       'shuffle kernels': cargo('test', '--package', 'openlake-erasure', '--features', 'shuffle', '--no-fail-fast'),
     }),
-    ...commands(withCargo('macos', 'macos target'), { 'cargo check for macOS': checkForMacos() }),
+    ...commands(withCargo('macos', 'macos target'), { 'addon and wheel for macOS': nodeTest('test/macos/link.test.ts') }),
     ...commands(withCargo('arm', 'arm target'), { 'ARM kernels': armKernels() }),
     ...commands(withCargo('model'), {
       'clippy for the model': model('clippy', ...CLIPPY),
@@ -367,7 +353,7 @@ export function allJobs(): readonly Job[] {
     ...commands({ stage: 'python lint', needs: ['python'] }, { ruff }),
     ...commands(
       { stage: 'shell lint', needs: ['shellcheck'] },
-      { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^(test\/provision|helm)\/.*\.sh$/)] },
+      { shellcheck: ['shellcheck', '.ci/run', ...sourceFiles(/^(test\/(provision|macos)|helm)\/.*\.sh$/)] },
     ),
     ...commands({ stage: 'workflow lint', needs: ['actionlint'] }, { actionlint: [actionlint.path] }),
     ...commands({ stage: 'go lint', needs: ['go', 'bench client'] }, { 'go vet': ['sh', '-c', GO_LINT, sdkClientFolder] }),
