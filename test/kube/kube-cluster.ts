@@ -12,7 +12,7 @@ import { waitUntil as poll } from '../support/wait.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { createNode, type FakeNode, type NodeOptions } from './fake-node.ts';
 import { type PodNetwork, startPodNetwork } from './kubelet/pod-network.ts';
-import { type PodRunner, type RunningPod, startPodRunner } from './kubelet/pod-runner.ts';
+import { type PodRunner, type RunnerOptions, type RunningPod, startPodRunner } from './kubelet/pod-runner.ts';
 import { proxyService, type ServiceProxy } from './kubelet/service-proxy.ts';
 import { logTail, type Service, startService } from './service.ts';
 import { createNamespace, root } from './shared.ts';
@@ -83,6 +83,7 @@ export async function startKubeCluster(
     readonly nodes: readonly Pick<NodeOptions, 'labels' | 'allocatable'>[];
     readonly drives?: readonly string[];
     readonly podSecurity?: 'baseline';
+    readonly releases?: RunnerOptions['releases'];
   },
 ): Promise<KubeCluster> {
   const namespace = await createNamespace(plane, options.podSecurity);
@@ -99,7 +100,13 @@ export async function startKubeCluster(
       createNode(plane, { ...node, name: `${namespace}-${index}`, address: `${network.block}.${index + 1}` }),
     ),
   );
-  const runner = startPodRunner(plane, { nodes, network, applicationRoot: root, entrypoint: ['node', '/app/operator/main.ts'] });
+  const runner = startPodRunner(plane, {
+    nodes,
+    network,
+    applicationRoot: root,
+    releases: options.releases,
+    entrypoint: ['node', '/app/operator/main.ts'],
+  });
   for (const node of nodes) for (const drive of options.drives ?? []) mkdirSync(runner.hostFolder(node.name, drive), { recursive: true });
   const operators: Service[] = [];
   const collection = `/apis/openlake.dev/v1alpha1/namespaces/${namespace}/openlakeclusters`;

@@ -6,12 +6,11 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
 import { version } from '../architecture/version-files.ts';
-import type { RawClient } from '../cluster/signed-request.ts';
 import { inlineCommand } from '../cluster/users-page.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { PREVIOUS_RELEASE } from '../provision/previous-release.mjs';
 import { waitForValue, waitUntil } from '../support/wait.ts';
-import { createLoadBucket, loadNode, type NodeLoad } from '../upgrade/balanced-load.ts';
+import { createLoadBucket, goOn, loadNode, type NodeLoad, onOneConnection } from '../upgrade/balanced-load.ts';
 import { type LinkedLoad, startLinkedLoad } from '../upgrade/linked-load.ts';
 import { isWhole, type Lake, lakeOn } from './lake.ts';
 import { LAN, REGISTRY } from './node-files.ts';
@@ -57,17 +56,6 @@ async function install(nodes: RealNodes, links: LinkedLoad): Promise<Lake> {
   return lake;
 }
 
-/** A second connection could idle until a draining node closes it. A request that crosses that must be retried, as the manual says. */
-function onOneConnection(client: RawClient): RawClient {
-  let last: Promise<unknown> = Promise.resolve();
-  const send: RawClient['send'] = (...request) => {
-    const reply = last.then(() => client.send(...request));
-    last = reply;
-    return reply;
-  };
-  return { ...client, send };
-}
-
 /** The clients run in this process, and reach the Service through the kube-proxy of the first node. */
 async function startClients(lake: Lake, links: LinkedLoad): Promise<readonly NodeLoad[]> {
   const service = new URL(lake.env['AWS_ENDPOINT_URL'] ?? '');
@@ -85,12 +73,6 @@ async function startClients(lake: Lake, links: LinkedLoad): Promise<readonly Nod
     await sleep(PAUSE_MS);
   };
   return [0, 1, 2].map((index) => loadNode(lake.env, `client${index}`, { written: new Map(), more }));
-}
-
-/** Waits for ten more writes of each client. */
-async function goOn(clients: readonly NodeLoad[]): Promise<void> {
-  const wanted = clients.map(({ writes }) => writes() + 10);
-  await waitUntil('more writes', () => clients.every(({ writes }, index) => writes() >= (wanted[index] ?? 0)));
 }
 
 /** The distinct values of fields in the pods of an application. */

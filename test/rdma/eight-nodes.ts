@@ -1,5 +1,4 @@
 /** The shape of a production cluster on loopback: eight nodes with two drives each and 12 + 4, and RDMA over libfabric's TCP provider. */
-import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeConfig } from '../../node/config/schema.ts';
@@ -7,7 +6,7 @@ import { CertificateAuthority, placeCertificate } from '../certificates.ts';
 import { waitForDrives } from '../cluster/four-nodes.ts';
 import { clusterConfigs, type NodeOptions, NodeProcess, temporaryFolder } from '../node/engine/node-process.ts';
 import { compile } from './programs.ts';
-import { prepareLoad, type Reader, type ReferenceLoad, STRIPE_BYTES } from './reference-load.ts';
+import { prepareLoad, type Reader, type ReferenceLoad, STRIPE_BYTES, startReader } from './reference-load.ts';
 
 /** What the default settings give a core. */
 const CORE_MEMORY_BYTES = 512 * 2 ** 20;
@@ -30,13 +29,6 @@ export type EightNodes = AsyncDisposable & {
   readonly round: () => Promise<void>;
 };
 
-function startReader(program: string): Reader & Disposable {
-  const child = spawn(program, ['tcp;ofi_rxm', '127.0.0.1', 'rxm.1', String(FILE_BYTES)]);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  return { output: () => output, [Symbol.dispose]: () => void child.kill('SIGKILL') };
-}
-
 function peerTls(folder: string): Pick<NodeConfig, 'peer_tls'> {
   const ca = new CertificateAuthority(folder, 'ca');
   const files = placeCertificate(path.join(folder, 'tls'), { ...ca.issue({ names: 'IP:127.0.0.1' }), ca: ca.pem });
@@ -57,7 +49,7 @@ export async function eightNodes({ mtls = false, cores = [], optionsOf }: Varian
   const program = compile(folder, path.join(import.meta.dirname, 'window-program.c'), ['fabric', 'pthread']);
   for (const node of nodes) await node.ready();
   for (const node of nodes) await waitForDrives(node);
-  const readers = Array.from({ length: READERS }, () => stack.use(startReader(program)));
+  const readers = Array.from({ length: READERS }, () => stack.use(startReader(program, '127.0.0.1', FILE_BYTES)));
   const load = stack.use(await prepareLoad({ nodes: configs, fileBytes: FILE_BYTES, checkpointParts: 8 }));
   const pause = async (durationMs: number): Promise<void> => {
     nodes.at(-1)?.signal('SIGSTOP');

@@ -3,6 +3,7 @@
  * and a slow node. With 12 + 4, most of these reads are decided before all drives have answered. Nothing is retried, and every byte is compared.
  */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeConfig } from '../../node/config/schema.ts';
@@ -45,8 +46,16 @@ export type ReferenceLoad = Disposable & {
   readonly readHot: (reader: Reader, node: NodeConfig) => Promise<void>;
 };
 
-export async function tokenOf({ output }: Reader): Promise<string> {
-  return await waitUntil('the token of a reader', () => /^target (\S+)\n/m.exec(output())?.[1], output);
+/** On libfabric's TCP provider. */
+export function startReader(program: string, address: string, regionBytes: number): Reader & Disposable {
+  const child = spawn(program, ['tcp;ofi_rxm', address, 'rxm.1', String(regionBytes)]);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  return { output: () => output, [Symbol.dispose]: () => void child.kill('SIGKILL') };
+}
+
+export async function tokenOf({ output }: Reader, window: 'source' | 'target' = 'target'): Promise<string> {
+  return await waitUntil('the token of a reader', () => new RegExp(`^${window} (\\S+)\n`, 'm').exec(output())?.[1], output);
 }
 
 function connect({ listen, credentials: [root] }: NodeConfig): RawClient {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type RawClient, rawClient } from '../cluster/signed-request.ts';
+import { waitUntil } from '../support/wait.ts';
 
 const BUCKET = '/under-load';
 /** Inline in the record, and staged. */
@@ -64,4 +65,21 @@ export function loadNode(env: Readonly<Record<string, string>>, name: string, { 
       return writes();
     },
   };
+}
+
+/** A second connection could idle until a draining node closes it. A request that crosses that must be retried, as the manual says. */
+export function onOneConnection(client: RawClient): RawClient {
+  let last: Promise<unknown> = Promise.resolve();
+  const send: RawClient['send'] = (...request) => {
+    const reply = last.then(() => client.send(...request));
+    last = reply;
+    return reply;
+  };
+  return { ...client, send };
+}
+
+/** Waits for ten more writes of each client. */
+export async function goOn(clients: readonly NodeLoad[]): Promise<void> {
+  const wanted = clients.map(({ writes }) => writes() + 10);
+  await waitUntil('more writes', () => clients.every(({ writes }, index) => writes() >= (wanted[index] ?? 0)));
 }

@@ -14,7 +14,10 @@ const UPLOADING = ['backup', 'writeback'];
 
 export type LinkedLoad = AsyncDisposable & {
   readonly remotes: NonNullable<NodeConfig['remotes']>;
+  /** Makes the links with the CLI. The remote has a bucket for each already, which is named after its mode in lowercase. */
   readonly link: (env: Environment) => Promise<void>;
+  /** Waits for the import of links that were made in another way. */
+  readonly sync: (env: Environment) => Promise<void>;
   /** Creates, overwrites, deletes and fetches objects. Steps of the same name must not overlap. */
   readonly step: (client: RawClient, name: string) => Promise<void>;
   /** Both sides have exactly what the steps have left. */
@@ -23,7 +26,7 @@ export type LinkedLoad = AsyncDisposable & {
 
 /** The remote listens on `address`, by default on loopback. */
 export async function startLinkedLoad(address?: string): Promise<LinkedLoad> {
-  const stack = new AsyncDisposableStack();
+  await using stack = new AsyncDisposableStack();
   const { endpoint, keys } = stack.use(await startOrigin(address));
   const originClient = stack.use(
     rawClient({ AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID: keys.access_key, AWS_SECRET_ACCESS_KEY: keys.secret_key }),
@@ -32,27 +35,11 @@ export async function startLinkedLoad(address?: string): Promise<LinkedLoad> {
   const imported = randomObjects('imported/', 8, 100_000);
   const written = new Map<string, Buffer>();
   const steps = new Map<string, number>();
-
-  const link: LinkedLoad['link'] = async (env) => {
-    using client = rawClient(env);
-    await waitUntil('the cluster version of links', async () => {
-      return (await client.send('GET', '/', { query: 'openlake' })).body.includes('"direct"');
-    });
-    for (const mode of LINK_MODES) {
-      const bucket = mode.toLowerCase();
-      await remote(bucket).must('PUT', '');
-      if (mode !== 'Backup') await remote(bucket).put(imported);
-      await remoteCommand(env, [
-        'link',
-        bucket,
-        '--to',
-        `origin/${bucket}`,
-        '--mode',
-        mode,
-        ...(mode === 'Backup' ? ['--deletes', 'Mirror'] : []),
-      ]);
-    }
-  };
+  for (const mode of LINK_MODES) {
+    const bucket = remote(mode.toLowerCase());
+    await bucket.must('PUT', '');
+    if (mode !== 'Backup') await bucket.put(imported);
+  }
 
   const step: LinkedLoad['step'] = async (client, name) => {
     const number = steps.get(name) ?? 0;
@@ -91,7 +78,31 @@ export async function startLinkedLoad(address?: string): Promise<LinkedLoad> {
   };
 
   const remotes = [{ name: 'origin', endpoint, ...keys }];
-  return { remotes, link, step, verify, [Symbol.asyncDispose]: () => stack.disposeAsync() };
+  const kept = stack.move();
+  return { remotes, link, sync, step, verify, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+async function link(env: Environment): Promise<void> {
+  using client = rawClient(env);
+  await waitUntil('the cluster version of links', async () => {
+    return (await client.send('GET', '/', { query: 'openlake' })).body.includes('"direct"');
+  });
+  for (const mode of LINK_MODES) {
+    const bucket = mode.toLowerCase();
+    await remoteCommand(env, [
+      'link',
+      bucket,
+      '--to',
+      `origin/${bucket}`,
+      '--mode',
+      mode,
+      ...(mode === 'Backup' ? ['--deletes', 'Mirror'] : []),
+    ]);
+  }
+}
+
+async function sync(env: Environment): Promise<void> {
+  for (const bucket of ['readonly', 'writeback']) await remoteCommand(env, ['sync', bucket]);
 }
 
 async function remoteCommand(env: Environment, words: readonly string[]): Promise<void> {

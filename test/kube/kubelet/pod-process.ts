@@ -14,6 +14,8 @@ export type ProcessHost = {
   readonly folders: PodFolders;
   /** Takes the place of /app in the image. */
   readonly applicationRoot: string;
+  /** A built release that takes its place instead, with its own data plane. */
+  readonly release: string | undefined;
   /** The command of containers that name none. */
   readonly entrypoint: readonly string[];
   /** Variables that a kubelet sets in every container, for the API server's Service. */
@@ -23,6 +25,8 @@ export type ProcessHost = {
 
 /** Where containers find /app. Other users than root may have no access to a checkout. */
 const APPLICATION = '/opt/app';
+/** The checkout stays mounted beside another release, because it has Node.js. */
+const RELEASE = '/opt/release';
 /** The user of our images. */
 const IMAGE_USER = 65532;
 
@@ -30,15 +34,21 @@ const IMAGE_USER = 65532;
 export async function podProcess(pod: V1Pod, host: ProcessHost): Promise<LocalPod> {
   const container = onlyContainer(pod);
   const inContainer = (file: string): string => mapPath(file, [{ inside: host.applicationRoot, outside: APPLICATION, secret: undefined }]);
-  const env = { OPENLAKE_DATA_PLANE: inContainer(dataPlaneFile()), ...host.env, ...(await environment(pod, container, host)) };
-  const application = [{ inside: '/app', outside: APPLICATION, secret: undefined }];
+  const [app, dataPlane] =
+    host.release === undefined ? [APPLICATION, inContainer(dataPlaneFile())] : [RELEASE, `${RELEASE}/native/openlake.node`];
+  const env = { OPENLAKE_DATA_PLANE: dataPlane, ...host.env, ...(await environment(pod, container, host)) };
+  const application = [{ inside: '/app', outside: app, secret: undefined }];
   const words = [...(container.command ?? host.entrypoint), ...(container.args ?? [])].map((word) =>
     mapPath(expand(word, env), application),
   );
   const [command, ...args] = words;
   if (command === undefined) throw new Error(`container ${container.name} names no command, and its image has none here`);
   const program = asUser(pod, container, { file: command === 'node' ? inContainer(process.execPath) : command, args });
-  const binds = [{ inside: APPLICATION, outside: host.applicationRoot, readOnly: true }, ...bindsOf(pod, container, host.folders)];
+  const binds = [
+    { inside: APPLICATION, outside: host.applicationRoot, readOnly: true },
+    ...(host.release === undefined ? [] : [{ inside: RELEASE, outside: host.release, readOnly: true }]),
+    ...bindsOf(pod, container, host.folders),
+  ];
   const mounted = inNetworkOf(host.networkHolder, inMountNamespace(program, { binds, overlay: path.join(host.folders.pod, 'overlay') }));
   return {
     name: pod.metadata?.name ?? '',

@@ -66,6 +66,8 @@ export type RunnerOptions = {
   readonly nodes: readonly FakeNode[];
   /** Takes the place of /app in images. */
   readonly applicationRoot: string;
+  /** The folders of other releases, by the tag of their images. */
+  readonly releases?: Readonly<Record<string, string>> | undefined;
   /** The command of containers that name none. */
   readonly entrypoint?: readonly string[];
   /** Images that can't be pulled. */
@@ -172,6 +174,7 @@ export function startPodRunner(plane: ControlPlane, options: RunnerOptions): Pod
           networkHolder: await network.holder(entry.address),
           folders: entry.folders,
           applicationRoot: options.applicationRoot,
+          release: options.releases?.[image.slice(image.lastIndexOf(':') + 1)],
           entrypoint: options.entrypoint ?? [],
           env,
           sources: sourcesFor(entry.pod),
