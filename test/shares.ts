@@ -55,7 +55,7 @@ export const SHARES = [
   },
   { name: 'tenants', folders: ['operator/tenants', STATEMENTS, 'crds', 'helm', 'docs/start.md'] },
   { name: 'linked', folders: [...below('native', 'remote', 'object/src/link'), 'node/remote', 'test/linked'] },
-  { name: 'platforms', folders: below('native', 'Cargo.*', 'checksum', 'erasure', 'io') },
+  { name: 'platforms', folders: [...below('native', 'Cargo.*', 'checksum', 'erasure', 'io'), 'test/macos', 'helm/release/binaries.ts'] },
 ] as const satisfies readonly Share[];
 
 export type ShareName = (typeof SHARES)[number]['name'];

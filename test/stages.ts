@@ -243,7 +243,11 @@ function systemTests(): readonly Defined[] {
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache'] }, /^test\/release\/(?!options\.|source-image\.|arm-)/),
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache', 'arm machine'], usesAllCores: true }, /^test\/release\/arm-/),
     ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
-    ...files(withReleaseBuild('upgrade', 'python', 'libfabric', 'previous release'), /^test\/upgrade\/(?!older-)/),
+    ...files(withReleaseBuild('upgrade', 'python', 'libfabric', 'previous release'), /^test\/upgrade\/(?!older-|kubernetes\.)/),
+    ...files(
+      withReleaseBuild('upgrade', 'root', 'python', 'libfabric', 'kubernetes', 'kubernetes add-ons', 'previous release'),
+      /^test\/upgrade\/kubernetes\./,
+    ),
     ...files(withReleaseBuild('upgrade', 'python', 'older releases'), /^test\/upgrade\/older-/),
     ...files(withReleaseBuild('images', 'root', 'kubernetes', 'images', 'libfabric'), images),
     ...files(verbs, /^test\/rdma\/machine\/(?!rails\.)/),
@@ -343,7 +347,8 @@ function inSuite(defined: Defined): Job {
   return { ...job, command, needs: ['rust tests', ...job.needs] };
 }
 
-const withoutProcesses = (path: string): readonly string[] => nodeTest(path, ['--import', './test/support/no-processes.ts']);
+const withoutProcesses = (path: string): readonly string[] =>
+  nodeTest(path, ['--test-isolation=none', '--import', './test/support/no-processes.ts']);
 
 /** In the order in which they start: the cheapest way to find a mistake comes first. */
 export function allJobs(): readonly Job[] {

@@ -12,11 +12,10 @@ const processes = (folder: string, ...names: readonly string[]): readonly string
   testFiles(folder, ...names.map((name) => `${name}.process`));
 
 /** Besides the checks and the stages `unit`, `runner` and `rust`. */
-const QUICK = ['clippy and addon types', ...testFiles('cluster', 's3/javascript-sdk')];
+const QUICK = testFiles('cluster', 's3/javascript-sdk');
 
 /** Each area once on real processes. None of these may need a program other than Node. */
 const STANDARD = [
-  'test/model',
   'seeds that have failed',
   ...testFiles('simulation', 'seeds'),
   ...processes('node/cli', 'bench-checkpoint', 'bench-rates', 'openlake', 'serve'),
@@ -36,14 +35,16 @@ const STANDARD = [
   ...testFiles('linked', 'modes'),
 ];
 
-/** Besides the new seeds: the pool change, one test of the operator, and more linters. */
+/** Besides the new seeds: the pool change, one test of the operator, and what needs another tool or a compilation of its own. */
 const EVERY_SYSTEM_RUN = [
   ...testFiles('cluster', 'availability/pools'),
   ...testFiles('kube', 'whole-path'),
   'ruff',
   'shellcheck',
   'actionlint',
+  'clippy and addon types',
   'clippy for the model',
+  'test/model',
 ];
 
 /** Rust tests that take a minute, root or libfabric. */

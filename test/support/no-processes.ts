@@ -9,12 +9,9 @@ const refuse = (): never => {
   );
 };
 
-// The test runner loads this too, and has to start the processes of the test files.
-if (process.env['NODE_TEST_CONTEXT'] !== undefined) {
-  const { exec, execFile, execFileSync, execSync, fork, spawn, spawnSync } = childProcess;
-  const starts = Object.keys({ exec, execFile, execFileSync, execSync, fork, spawn, spawnSync });
-  Object.assign(childProcess, Object.fromEntries(starts.map((name) => [name, refuse])));
-  Object.assign(threads, { Worker: refuse });
-  Object.assign(process, { dlopen: refuse });
-  syncBuiltinESMExports();
-}
+const { exec, execFile, execFileSync, execSync, fork, spawn, spawnSync } = childProcess;
+const starts = Object.keys({ exec, execFile, execFileSync, execSync, fork, spawn, spawnSync });
+Object.assign(childProcess, Object.fromEntries(starts.map((name) => [name, refuse])));
+Object.assign(threads, { Worker: refuse });
+Object.assign(process, { dlopen: refuse });
+syncBuiltinESMExports();
