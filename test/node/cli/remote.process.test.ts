@@ -136,7 +136,9 @@ test('verify names the differences of all steps, and fails while one remains tha
   assert.partialDeepStrictEqual(JSON.parse(repaired.stdout), { objects: 2, repaired: 1, remaining: 0, differences: [{ key: 'a\nb' }] });
   const changed = await endpoint.run('remote verify data/Different --repair');
   assert.match(changed.stderr, /verify data\/Different --repair --force\. .*openlake remote sync data\/Different/);
-  assert.doesNotMatch((await endpoint.run('remote verify data/Different --repair --force')).stderr, /--force/);
+  const forced = await endpoint.run('remote verify data/Different --repair --force');
+  assert.doesNotMatch(forced.stderr, /--repair/);
+  assert.match(forced.stderr, /openlake remote sync data\/Different \(with --force if that is held\)/);
   assert.equal((await endpoint.run('remote verify data/Archived')).code, 0);
   const unlisted = await endpoint.run('remote verify data/Unlisted --repair --json');
   assert.partialDeepStrictEqual([unlisted.code, JSON.parse(unlisted.stdout)], [1, { remaining: 1 }]);
