@@ -21,7 +21,7 @@ function withNodeImage(path: string): string {
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-export function writeKubernetesFiles(workspace: Pick<Workspace, 'source' | 'files' | 'env'>): void {
+export function writeKubernetesFiles(workspace: Workspace): void {
   const { source, files } = workspace;
   const helm = join(source, 'helm');
   using cluster = mkdtempDisposableSync(join(tmpdir(), 'openlake-chart-'));

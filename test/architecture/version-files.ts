@@ -22,7 +22,7 @@ const PLACES: readonly (readonly [files: RegExp, before: RegExp])[] = [
 ];
 
 /** In commands and examples of the manual: image tags, release files, and the version of a resource or chart. */
-const IN_PAGES = /openlake\/\$?\w+:|\bopenlake[a-z_-]*-|^ {2}version: "|"version": "|--version /;
+const IN_PAGES = /openlake\/\$?\w+:|\bopenlake[a-z_-]*-|^ {2}version: "|"version": "|--version |^VERSION=/;
 
 function stamped(text: string, before: RegExp): string {
   return text.replaceAll(new RegExp(`(${before.source})\\d+\\.\\d+\\.\\d+`, 'gm'), (_, start: string) => start + version);

@@ -1,11 +1,10 @@
-/** Runs the commands of docs/start.md for a Kubernetes cluster, except the one that pushes images. */
+/** Runs the commands of docs/start.md for a Kubernetes cluster in the checkout, except those that build and push images. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { writeKubernetesFiles } from '../../helm/release/kubernetes-files.ts';
 import { CertificateAuthority } from '../certificates.ts';
-import { runProgram } from '../cluster/cluster.ts';
+import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { blocksOf } from '../cluster/users-page.ts';
 import { toolPath } from '../provision/kubernetes.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
@@ -17,7 +16,8 @@ import { sharedControlPlane } from './shared.ts';
 const NAMESPACE = 'openlake';
 const SERVICE = `trial.${NAMESPACE}.svc`;
 /** Commands that need images, or that never end. */
-const LEFT_OUT = /push\.sh|--watch/;
+const LEFT_OUT = /^docker |--watch/;
+const VARIABLE = /^[A-Z]+=/;
 /** Without a container runtime, port-forward.ts takes the place of `kubectl port-forward`. */
 const KUBECTL = `#!/bin/sh
 for word; do [ "$word" = port-forward ] && exec "${process.execPath}" "${join(root, 'test/kube/kubelet/port-forward.ts')}" "$@"; done
@@ -48,7 +48,7 @@ test("the guide, the trial and the repository for GitOps enable a namespace alik
   assert.deepEqual(inGuide('Give a team a bucket'), trial.slice(-1));
 });
 
-test('the commands of the page lead from nothing to a Job that reads a bucket, with and without TLS, and back', async () => {
+test('the commands of the page lead from nothing to a Job that reads a bucket, with and without TLS, and back', async (context) => {
   const plane = await sharedControlPlane();
   await using cluster = await startKubeCluster(plane, { nodes: [{}, {}, {}, {}] });
   // The control plane has the definitions already. They become part of the release as docs/operating/install.md describes.
@@ -56,14 +56,14 @@ test('the commands of the page lead from nothing to a Job that reads a bucket, w
   const handOver = commandsOf(install, 'Helm chart').filter((line) => /\bcrds\b/.test(line));
   assert.equal(handOver.length, 3);
   const page = readFileSync(join(root, 'docs/start.md'), 'utf8');
-  const there = commandsOf(page, 'On a Kubernetes cluster').filter((line) => !LEFT_OUT.test(line));
+  const lines = commandsOf(page, 'On a Kubernetes cluster').filter((line) => !LEFT_OUT.test(line));
+  // Another registry than the examples', as every reader has.
+  const variables = lines.filter((line) => VARIABLE.test(line)).map((line) => line.replace('registry.example.com', 'own.example.com'));
+  const there = lines.filter((line) => !VARIABLE.test(line));
   const back = commandsOf(page, 'Clean up');
   assert.ok(there.length >= 12 && back.length >= 2, `${there.length} and ${back.length} commands`);
   const toTheJob = there.findIndex((line) => line.includes('job/hello')) + 1;
   assert.ok(toTheJob > 0 && toTheJob <= 6, there.join('\n'));
-  const release = join(plane.folder, 'release');
-  mkdirSync(release);
-  writeKubernetesFiles({ source: root, files: release, env: { PATH: dirname(toolPath('helm')), HOME: plane.folder } });
   const commands = join(plane.folder, 'commands');
   mkdirSync(commands);
   writeFileSync(join(commands, 'kubectl'), KUBECTL, { mode: 0o755 });
@@ -73,7 +73,7 @@ test('the commands of the page lead from nothing to a Job that reads a bucket, w
   const run = (script: readonly string[]): ReturnType<typeof runProgram> =>
     runProgram('bash', {
       // Ends what the commands left running in their shell.
-      args: ['--norc', '-euo', 'pipefail', '-c', `cd "${release}"\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script.join('\n')}`],
+      args: ['--norc', '-euo', 'pipefail', '-c', `cd "${root}"\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script.join('\n')}`],
       env: {
         PATH: [commands, dirname(toolPath('helm')), join(pythonFolder, 'bin'), process.env['PATH']].join(':'),
         KUBECONFIG: plane.adminKubeconfig,
@@ -88,13 +88,22 @@ test('the commands of the page lead from nothing to a Job that reads a bucket, w
     env: { PATH: `${join(pythonFolder, 'bin')}:${process.env['PATH']}`, HOME: plane.folder, AWS_EC2_METADATA_DISABLED: 'true' },
     hosts: cluster.nodes.map(({ address }) => `${address} ${SERVICE}\n`).join(''),
   });
-  const runJob = async (script: readonly string[], scheme: string): Promise<void> => {
+  const runJob = async (script: readonly string[], scheme: string): Promise<Finished> => {
     const { code, stdout, stderr } = await run(script);
     const last = jobs.outcomes.at(-1);
     assert.equal(code, 0, `${stdout}\n${stderr}\n${last?.stderr}`);
     assert.deepEqual([last?.stdout, last?.env['AWS_ENDPOINT_URL']], ['hello\n', `${scheme}://${SERVICE}:9000`]);
+    return { code, stdout, stderr };
   };
-  await runJob([...handOver, ...there.slice(0, toTheJob)], 'http');
+  const timed = there.slice(0, toTheJob).flatMap((line) => [line, 'echo "after $SECONDS s"']);
+  const { stdout } = await runJob([...variables, ...handOver, 'SECONDS=0', ...timed], 'http');
+  context.diagnostic(stdout);
+  const shown = blocksOf('On a Kubernetes cluster', 'docs/start.md', 'text').flatMap((block) => block.trim().split('\n'));
+  assert.ok(shown.length > 0 && shown.every((line) => stdout.includes(line)), stdout);
+  const images = await plane.kubectlMust('-n', NAMESPACE, 'get', 'pods', '-o', 'jsonpath={.items[*].spec.containers[*].image}');
+  const pushed = commandsOf(page, 'On a Kubernetes cluster').filter((line) => line.startsWith('docker push '));
+  const named = await run([...variables, ...pushed.map((line) => line.replace('docker push', 'echo'))]);
+  assert.deepEqual(new Set(images.split(' ')), new Set(named.stdout.trim().split('\n')));
   const went = await run(there.slice(toTheJob));
   assert.equal(went.code, 0, `${went.stdout}\n${went.stderr}`);
   assert.equal(went.stdout.match(/^same$/gm)?.length, 2, went.stdout);

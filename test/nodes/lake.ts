@@ -13,7 +13,7 @@ import { inNetworkOf } from '../kube/kubelet/pod-network.ts';
 import { untilParentEnds } from '../kube/service.ts';
 import { WAIT_TIMEOUT_MS, waitUntil } from '../support/wait.ts';
 import type { Said } from './client.ts';
-import { commandsOf } from './page.ts';
+import { startFromRelease } from './page.ts';
 import type { RealNode } from './real-node.ts';
 import { type RealNodes, sharedNodes } from './real-nodes.ts';
 
@@ -58,7 +58,7 @@ export function isWhole(status: ClusterStatus, { metadata }: OpenLakeCluster): b
 
 async function make(count: number): Promise<Lake> {
   const nodes = await sharedNodes(count);
-  const page = commandsOf('start.md', 'On a Kubernetes cluster');
+  const page = startFromRelease();
   const ready = page.findIndex((line) => line.includes('wait --for=condition=Ready'));
   const made = await nodes.shell(page.slice(0, ready + 1));
   assert.equal(made.code, 0, `${made.stdout}\n${made.stderr}`);

@@ -20,3 +20,12 @@ export function commandsOf(page: string, title: string): readonly string[] {
     )
     .filter((line) => !FOR_THE_JOB.test(line));
 }
+
+const endOfWait = (lines: readonly string[]): number => lines.findIndex((line) => line.includes('--for=condition=Ready')) + 1;
+
+/** The start page's commands for Kubernetes in the folder of a release: its own until the cluster is ready, then the common ones. */
+export function startFromRelease(): readonly string[] {
+  const [own, common] = [commandsOf('start.md', 'From a release'), commandsOf('start.md', 'On a Kubernetes cluster')];
+  const push = own.findIndex((line) => line.includes('push.sh'));
+  return [...own.slice(push, endOfWait(own)), ...common.slice(endOfWait(common))];
+}

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
 import { condition } from '../kube/kube-cluster.ts';
 import { waitUntil } from '../support/wait.ts';
-import { commandsOf } from './page.ts';
+import { commandsOf, startFromRelease } from './page.ts';
 import { sharedNodes } from './real-nodes.ts';
 
 const EXAMPLE = 'kubectl -n openlake apply -f one-node.yaml';
@@ -19,7 +19,7 @@ test('one node serves, goes with its namespace, and comes back with its data', a
     assert.equal(code, 0, `${stdout}\n${stderr}`);
     return stdout;
   };
-  const page = commandsOf('start.md', 'On a Kubernetes cluster');
+  const page = startFromRelease();
   const at = (text: string): number => page.findIndex((line) => line.includes(text));
   const [build, apply, proof] = [at('helm install'), at('apply -f trial.yaml'), at('cmp - README.md')];
   assert.ok(build > 0 && apply > build && proof > apply, page.join('\n'));

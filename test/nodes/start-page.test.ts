@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Finished } from '../cluster/cluster.ts';
 import { npmCache } from '../provision/npm-cache.mjs';
-import { commandsOf } from './page.ts';
+import { commandsOf, startFromRelease } from './page.ts';
 import { sharedNodes } from './real-nodes.ts';
 
 /** The programs that were called, each with the second when it started, to see what takes long. */
@@ -18,9 +18,9 @@ const endingConsole = (command: string): string[] =>
 test('the commands of the page lead from nothing to an object, and back', async (context) => {
   const { shell, plane, nodes } = await sharedNodes();
   const offline = `export npm_config_prefix="$HOME/npm" npm_config_cache="${npmCache}" npm_config_offline=true PATH="$HOME/npm/bin:$PATH"`;
-  const install = commandsOf('start.md', 'On one machine').filter((line) => line.startsWith('npm install'));
+  const install = commandsOf('start.md', 'From a release').filter((line) => line.startsWith('npm install'));
   assert.equal(install.length, 1);
-  const there = [offline, ...install, ...commandsOf('start.md', 'On a Kubernetes cluster').flatMap(endingConsole)];
+  const there = [offline, ...install, ...startFromRelease().flatMap(endingConsole)];
   const watch = there.at(-1) ?? '';
   assert.match(watch, / --watch$/);
   // A command that watches is ended after it printed something, as a reader would do.
