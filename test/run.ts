@@ -142,8 +142,15 @@ const interrupt = new AbortController();
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 for (const signal of SIGNALS) process.on(signal, () => interrupt.abort(signal));
 
+function timeoutAfter(start: Promise<unknown>, timeoutMs: number): AbortSignal {
+  const timeout = new AbortController();
+  const expire = (): void => timeout.abort(new Error(`timed out after ${timeoutMs / 60_000} minutes`));
+  void start.then(() => setTimeout(expire, timeoutMs).unref());
+  return timeout.signal;
+}
+
 let isolation = findIsolation();
-async function run(job: Job): Promise<Result> {
+async function run(job: Job, timerStart: Promise<unknown>): Promise<Result> {
   if (interrupt.signal.aborted) return withoutRun(job, 'not run', 'the run was interrupted');
   const log = join(folder, `${job.name.replaceAll(/[^\w.-]+/g, '-')}.log`);
   const follow = jobs.length === 1 ? (output: Uint8Array): void => void process.stdout.write(output) : undefined;
@@ -156,7 +163,7 @@ async function run(job: Job): Promise<Result> {
   if ('problem' in isolation) isolation = findIsolation();
   if ('problem' in isolation && job.isCheck !== true) record(withoutRun(ISOLATION, 'skipped', isolation.problem));
   const timeoutMs = job.isBackground === true ? BACKGROUND_TIMEOUT_MS : JOB_TIMEOUT_MS;
-  const signal = AbortSignal.any([interrupt.signal, ...(jobs.length > 1 || values.failed ? [AbortSignal.timeout(timeoutMs)] : [])]);
+  const signal = AbortSignal.any([interrupt.signal, ...(jobs.length > 1 || values.failed ? [timeoutAfter(timerStart, timeoutMs)] : [])]);
   const background = job.isBackground === true && jobs.length > 1 ? withNice(NICE.background) : [];
   const environment = { ...testEnvironment(process.env), ...limits, ...seeds };
   return execute(job, { log, prefix: [...background, ...('prefix' in isolation ? isolation.prefix : [])], environment, signal, follow });

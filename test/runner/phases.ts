@@ -17,7 +17,8 @@ export type Phases = {
   /** What earlier phases of the run have installed. These add their own. */
   readonly installed?: Set<NeedName>;
   readonly whyUnavailable: (need: NeedName) => string | undefined;
-  readonly execute: (job: Job) => Promise<Result>;
+  /** The job's time limit starts with `timerStart`. */
+  readonly execute: (job: Job, timerStart: Promise<unknown>) => Promise<Result>;
   readonly record: (result: Result) => void;
 };
 
@@ -65,9 +66,9 @@ function startInstallations(needs: readonly NeedName[], run: (job: Job) => Promi
 export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<void> {
   const { cores, keepGoing, durationsSeconds, installed = new Set(), whyUnavailable, execute, record } = phases;
   const failed = new Set<string>();
-  const run = async (job: Job): Promise<void> => {
+  const run = async (job: Job, timerStart: Promise<unknown> = Promise.resolve()): Promise<void> => {
     const missing = job.needs?.find((need) => failed.has(installName(needOf(need).commands === undefined ? PACKAGES : need)));
-    const result = missing === undefined ? await execute(job) : withoutRun(job, 'not run', `installing '${missing}' failed`);
+    const result = missing === undefined ? await execute(job, timerStart) : withoutRun(job, 'not run', `installing '${missing}' failed`);
     if (result.status === 'failed' || result.status === 'not run') failed.add(job.name);
     record(result);
   };
@@ -101,11 +102,14 @@ export async function runPhases(jobs: readonly Job[], phases: Phases): Promise<v
   const blockerOf = (job: Job): Promise<void> | undefined => firstOf([PACKAGES, ...needsOf(job)]);
   // Cargo locks its target directory.
   const withCargo = needs.filter((need) => needOf(need).compiler === 'cargo');
+  // Installations can occupy all cores for hours, while jobs at the lowest priority make no progress.
+  const allInstalled = Promise.all(installations.values());
+  const runInBackground = (job: Job): Promise<void> => run(job, allInstalled);
   await Promise.all([
-    ...installations.values(),
+    allInstalled,
     runWithinCores(kinds.foreground ?? [], { cores, run, blockerOf }),
-    runWithinCores(kinds.background ?? [], { cores, run, blockerOf }),
-    runWithinCores(kinds.cargo ?? [], { cores: 1, run, blockerOf: (job) => blockerOf(job) ?? firstOf(withCargo) }),
+    runWithinCores(kinds.background ?? [], { cores, run: runInBackground, blockerOf }),
+    runWithinCores(kinds.cargo ?? [], { cores: 1, run: runInBackground, blockerOf: (job) => blockerOf(job) ?? firstOf(withCargo) }),
   ]);
   await runWithinCores(kinds.alone ?? [], { cores, run });
 }

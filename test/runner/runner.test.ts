@@ -45,6 +45,22 @@ async function outcomes(jobs: readonly Job[], failing: readonly string[], more: 
   return lines;
 }
 
+test('the time limit of a background job starts when the installations have finished, and that of another job at once', async () => {
+  const [events, foreground] = [[] as string[], Promise.withResolvers<void>()];
+  await outcomes([job('search', { isBackground: true }), job('server'), job('browser', { needs: ['console'] })], [], {
+    execute: async (started, timerStart) => {
+      await (started.name === 'install console' ? foreground.promise : timerStart);
+      events.push(started.name);
+      if (started.name === 'server') setImmediate(foreground.resolve);
+      return withoutRun(started, 'passed', '');
+    },
+  });
+  assert.deepEqual(
+    events.filter((name) => name !== 'browser'),
+    ['install Debian packages', 'server', 'install console', 'search'],
+  );
+});
+
 test('a job does not see the temporary files of an earlier one, and they are deleted', async () => {
   const command = ['sh', '-c', 'mkdir "$TMPDIR/named-after-pid-3" && printf %s "$TMPDIR"'];
   for (const { status, log = '' } of [await run(command), await run(command)]) {
