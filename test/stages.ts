@@ -9,7 +9,7 @@ import { isInstalled } from './provision/machine.mjs';
 import { proxiesFolder } from './provision/proxies.mjs';
 import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
 import { packageFolder, packagePython } from './provision/python-package.mjs';
-import { rustProgram, rustTestExecutable, rustTestModules, rustTestTargets } from './provision/rust-tests.mjs';
+import { isDriveTest, rustProgram, rustTestExecutable, rustTestModules, rustTestTargets } from './provision/rust-tests.mjs';
 import { frameworksFolder } from './provision/training-frameworks.mjs';
 import type { Job } from './runner/job.ts';
 import { searches } from './simulation/searches.ts';
@@ -127,7 +127,7 @@ const DETERMINISTIC_CRATES = /^native\/(checksum|direct|encryption|erasure|objec
 
 const rustJob = (name: string, command: readonly string[]): Defined => ({
   stage: 'rust',
-  needs: ['rust tests'],
+  needs: isDriveTest(name) ? ['rust tests', 'drive tests'] : ['rust tests'],
   uses: name.startsWith('native/fabric/tests/') ? ['libfabric'] : [],
   isBackground: DETERMINISTIC_CRATES.test(name),
   name,
@@ -232,8 +232,8 @@ function systemTests(): readonly Defined[] {
     ...files(withNodes('kube', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'kubeconform'), /^test\/kube\/chart\/chart-install\./),
     ...files({ ...withReleaseBuild('gitops', 'root', 'kubernetes', 'gitops tools'), usesAllCores: true }, /^test\/gitops\//),
     ...files(withNodes('faults', 'root', 'firewall'), /^test\/faults\//),
-    ...files(withNodes('drive', 'root', 'block devices'), /^test\/drive\/(?!(debian-11|numa-machine|power-cut)\.)/),
-    ...files(withReleaseBuild('drive', 'root', 'rust tests', 'block devices', 'virtual machine'), virtualMachines),
+    ...files(withNodes('drive', 'root', 'drive tests', 'block devices'), /^test\/drive\/(?!(debian-11|numa-machine|power-cut)\.)/),
+    ...files(withReleaseBuild('drive', 'root', 'rust tests', 'drive tests', 'block devices', 'virtual machine'), virtualMachines),
     ...files(withNodes('conformance', 'conformance suite'), /^test\/conformance\//),
     ...files(withNodes('clients', 's3 clients'), /^test\/clients\/(?!mount\.)/),
     ...files(withNodes('clients', 'root', 'mounts'), /^test\/clients\/mount\./),

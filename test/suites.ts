@@ -45,6 +45,8 @@ const EVERY_SYSTEM_RUN = [
   'clippy and addon types',
   'clippy for the model',
   'test/model',
+  'native/drive/src/lib.rs',
+  'native/drive/tests/memory.rs',
 ];
 
 /** Rust tests that take a minute, root or libfabric. */

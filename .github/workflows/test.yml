@@ -26,7 +26,7 @@ jobs:
       - name: Test, with enough locked memory for io_uring's registered buffers
         run: |
           sudo prlimit --pid $$ --memlock=unlimited:unlimited
-          npm test -- standard 'clippy and addon types' test/model --fail-on-skip
+          npm test -- standard 'clippy and addon types' test/model native/drive/src/lib.rs native/drive/tests/memory.rs --fail-on-skip
       - if: failure()
         uses: actions/upload-artifact@v6
         with:

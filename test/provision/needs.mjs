@@ -39,6 +39,7 @@ export const NEEDS = {
   // First, because it uses about one core, and would otherwise finish after all other work.
   'data plane': withCargo('node native/build.mjs'),
   'rust tests': withCargo(script('rust-tests.mjs')),
+  'drive tests': withCargo(script('rust-tests.mjs drive')),
   console: { commands: ['node node/console/build.mjs'] },
   chromium: { packages: { chromium: 'chromium', unzip: 'unzip' } },
   'arm target': {

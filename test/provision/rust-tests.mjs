@@ -1,6 +1,7 @@
 /**
- * Compiles all Rust tests, the programs that tests start and the addon in one cargo call, so that crates share their features and are
- * compiled once. Each gets a fixed name. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * Compiles the Rust tests, the programs that tests start and the addon in one cargo call, so that crates share their features and are
+ * compiled once. Each gets a fixed name. The drive's own tests take a sixth of that time, so only the argument `drive` adds them.
+ * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
@@ -58,20 +59,38 @@ export function rustProgram(name) {
   return join(folder, name);
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+/** @param {string} source */
+export const isDriveTest = (source) => source.startsWith('native/drive/');
+
+function emptyFolders() {
   // Tests name their files in CARGO_TARGET_TMPDIR after their process ID, which is the same in every run.
   for (const emptied of [folder, join(metadata().target_directory, 'tmp')]) {
     rmSync(emptied, { recursive: true, force: true });
     mkdirSync(emptied, { recursive: true });
   }
-  const targets = ['--lib', '--bins', '--tests', '--example', 'torture'];
+}
+
+/** @type {(executable: string, path: string) => void} */
+function link(executable, path) {
+  mkdirSync(folder, { recursive: true });
+  rmSync(path, { force: true });
+  symlinkSync(executable, path);
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const isForDrive = process.argv[2] === 'drive';
+  // The other tests are running while the drive's compile, so their files must stay as they are.
+  if (!isForDrive) emptyFolders();
+  const targets = ['--lib', '--bins', '--tests', ...(isForDrive ? ['--example', 'torture'] : ['--exclude', 'openlake-drive'])];
   const messages = cargo('build', '--workspace', '--locked', ...targets, '--message-format=json-render-diagnostics')
     .split('\n')
     // Procedural macros can print too.
     .filter((line) => line.startsWith('{'));
   for (const { executable, filenames, profile, target } of messages.map((line) => JSON.parse(line))) {
-    if (executable) symlinkSync(executable, profile.test ? rustTestExecutable(relative(root, target.src_path)) : rustProgram(target.name));
+    const source = filenames && relative(root, target.src_path);
+    if (!source || isDriveTest(source) !== isForDrive) continue;
+    if (executable) link(executable, profile.test ? rustTestExecutable(source) : rustProgram(target.name));
     // Node decides how to load a file by the extension of its real path.
-    else if (filenames && target.name === 'openlake_addon') copyFileSync(filenames[0], rustProgram('openlake.node'));
+    else if (target.name === 'openlake_addon') copyFileSync(filenames[0], rustProgram('openlake.node'));
   }
 }
