@@ -197,6 +197,7 @@ function systemTests(): readonly Defined[] {
   const certManager = /^test\/kube\/tls\/(peer-tls|s3-tls-default)\./;
   const kube = /^test\/kube\/(?!(images|operator-image|tls\/peer-tls|tls\/s3-tls-default|chart\/chart-install)\.)/;
   const virtualMachines = /^test\/drive\/(debian-11|numa-machine|power-cut)\./;
+  const upgrade = withReleaseBuild('upgrade', 'python', 'libfabric', 'previous release');
   const verbs = withReleaseBuild(
     'verbs',
     'root',
@@ -243,7 +244,9 @@ function systemTests(): readonly Defined[] {
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache'] }, /^test\/release\/(?!options\.|source-image\.|arm-)/),
     ...files({ stage: 'release', needs: ['root', 'images', 'npm cache', 'arm machine'], usesAllCores: true }, /^test\/release\/arm-/),
     ...files({ stage: 'images', needs: ['root', 'images', 'source image'] }, /^test\/release\/source-image\./),
-    ...files(withReleaseBuild('upgrade', 'python', 'libfabric', 'previous release'), /^test\/upgrade\/(?!older-|kubernetes\.)/),
+    ...files(upgrade, /^test\/upgrade\/(?!older-|kubernetes\.|mixed-rdma\.)/),
+    // Beside other jobs, nodes of 0.4.0 miss their pings during their first RDMA transfers, and this load retries no request.
+    ...files({ ...upgrade, usesAllCores: true }, /^test\/upgrade\/mixed-rdma\./),
     ...files(
       withReleaseBuild('upgrade', 'root', 'python', 'libfabric', 'kubernetes', 'kubernetes add-ons', 'previous release'),
       /^test\/upgrade\/kubernetes\./,
