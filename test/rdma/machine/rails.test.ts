@@ -19,7 +19,9 @@ const CORES = 4;
 const MEMORY_BYTES = 512 * 2 ** 20;
 const FILE_BYTES = 2 * STRIPE_BYTES;
 /** A slow machine causes none of these. */
-const BY_CONFIGURATION = /no_device|older_peer|peer_declined|no_endpoint|client_credit/;
+const BY_CONFIGURATION = /no_device|older_peer|no_endpoint|client_credit/;
+/** A peer without an endpoint declines in every round. One that is slow to open it declines only until it has. */
+const PEER_DECLINED = 'peer tcp peer_declined';
 
 const scratch = scratchFolder();
 let machine: RdmaMachine;
@@ -90,7 +92,7 @@ test('no request fails, no client is declined, and nothing falls back for want o
   const transfers = await waitForValue(
     'RDMA between the nodes, and from the holders',
     () => transfersDuring([config], round),
-    (counted) => shareOf(counted, 'peer', 'rdma') > 0.5 && shareOf(counted, 'delivery', 'holder') > 0.5,
+    (counted) => shareOf(counted, 'peer', 'rdma') > 0.5 && shareOf(counted, 'delivery', 'holder') > 0.5 && !(PEER_DECLINED in counted),
   );
   context.diagnostic(JSON.stringify(transfers));
   assert.doesNotMatch(Object.keys(transfers).join(), BY_CONFIGURATION, machine.said());
@@ -107,7 +109,12 @@ test('a node has one endpoint that sends and one that receives on each rail', as
 test('a client has one queue pair for each node, and uses it again', async (context) => {
   // Each HTTP connection may get another core.
   for (let count = 0; count < CORES; count++) await readAll();
-  const connected = await queuePairs();
+  // After a timeout, a node connects to that client again only when its backoff has ended.
+  const connected = await waitForValue(
+    'both nodes to reach every client',
+    () => readAll().then(queuePairs),
+    (rails) => rails.every(({ length }) => length >= 2),
+  );
   context.diagnostic(await shell('/bin/rdma resource show'));
   assert.deepEqual(
     connected.map(({ length }) => length),
