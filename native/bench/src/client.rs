@@ -78,7 +78,7 @@ impl Client {
         let request = self.encode(&call, token);
         let exchange = async {
             connection.send(request).await?;
-            receive(&connection, call.method).await
+            receive(&connection, call.method, call.object_bytes).await
         };
         let mut reply = match self.runtime.timeout(REQUEST_TIMEOUT, exchange).await {
             Ok(result) => result?,

@@ -9,6 +9,9 @@ use std::io;
 
 /// Most bytes received at once.
 const RECEIVE_BYTES: usize = 256 * 1024;
+/// The same for a short response. A thread recycles only a few dozen large buffers, so with more connections it would allocate and zero
+/// one for each request.
+const SHORT_RECEIVE_BYTES: usize = 16 * 1024;
 
 /// A reply.
 pub struct Reply {
@@ -28,11 +31,12 @@ pub fn invalid(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message)
 }
 
-/// Receives the response to a request with `method`.
-pub async fn receive(connection: &Connection, method: &str) -> io::Result<Reply> {
+/// Receives the response to a request with `method`. `expected_bytes` of its body only choose the size of the first buffer.
+pub async fn receive(connection: &Connection, method: &str, expected_bytes: usize) -> io::Result<Reply> {
     let mut input = Input {
         connection,
         received: Vec::new(),
+        expected_bytes,
         buffer: None,
     };
     let head = loop {
@@ -61,15 +65,16 @@ pub async fn receive(connection: &Connection, method: &str) -> io::Result<Reply>
 struct Input<'a> {
     connection: &'a Connection,
     received: Vec<u8>,
+    expected_bytes: usize,
     buffer: Option<AlignedBuffer>,
 }
 
 impl Input<'_> {
     async fn receive(&mut self) -> io::Result<()> {
-        let mut buffer = self
-            .buffer
-            .take()
-            .unwrap_or_else(|| AlignedBuffer::with_stale_capacity(RECEIVE_BYTES));
+        let is_short = self.expected_bytes.max(self.received.len()) < SHORT_RECEIVE_BYTES;
+        let capacity = if is_short { SHORT_RECEIVE_BYTES } else { RECEIVE_BYTES };
+        let kept = self.buffer.take().filter(|buffer| buffer.capacity() >= capacity);
+        let mut buffer = kept.unwrap_or_else(|| AlignedBuffer::with_stale_capacity(capacity));
         buffer.set_len(0);
         let (filled, count) = self.connection.receive(buffer).await?;
         if count == 0 {
