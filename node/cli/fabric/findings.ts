@@ -91,7 +91,7 @@ function withoutDevices({ idle, inPod }: Machine): readonly Finding[] {
     ];
   const remedy = inPod
     ? 'on the host, check /sys/class/infiniband; if it lists devices, set their resource name in transport.rdma.resource'
-    : 'RDMA needs an InfiniBand or RoCE NIC; without one, clients use HTTP and nodes use TCP';
+    : 'RDMA needs an InfiniBand or RoCE NIC; without one, clients and nodes use TCP';
   return [{ kind: 'stops', what: 'this host has no RDMA device', remedy }];
 }
 
