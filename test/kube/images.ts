@@ -69,6 +69,9 @@ function buildFromSource(options: readonly string[]): void {
     '--force-rm',
     '--tag',
     SOURCE_IMAGE,
+    // Cargo reads the configuration of every parent folder.
+    '--volume',
+    `${join(import.meta.dirname, 'unoptimized-cargo.toml')}:/.cargo/config.toml:ro`,
     ...options,
     '--file',
     join(root, 'Dockerfile.node'),
