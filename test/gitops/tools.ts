@@ -28,7 +28,7 @@ const metadata = (name: string): object => ({ name, namespace: 'argocd', labels:
 async function installCrds(plane: ControlPlane, files: readonly string[]): Promise<void> {
   const options = files.flatMap((file) => ['-f', file]);
   await plane.kubectlMust('apply', '--server-side', ...options);
-  await plane.kubectlMust('wait', '--for=condition=Established', ...options);
+  await plane.waitForCrds();
 }
 
 type Application = {

@@ -14,7 +14,7 @@ export type Certificate = KubernetesObject & {
 export async function defineCertificates(plane: ControlPlane): Promise<void> {
   const files = certificateDefinitions().flatMap((file) => ['-f', file]);
   await plane.kubectlMust('apply', '--server-side', ...files);
-  await plane.kubectlMust('wait', '--for=condition=Established', '--timeout=60s', ...files);
+  await plane.waitForCrds();
 }
 
 /** Removes the definitions, with all certificates. */

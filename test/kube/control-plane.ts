@@ -9,9 +9,11 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { V1CustomResourceDefinitionList } from '@kubernetes/client-node';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { toolPath } from '../provision/kubernetes.mjs';
 import { reservePort } from '../support/ports.ts';
+import { waitForValue } from '../support/wait.ts';
 import { type ApiClient, apiClient } from './api-client.ts';
 import { type Service, startService, waitForService } from './service.ts';
 
@@ -30,6 +32,8 @@ export type ControlPlane = AsyncDisposable & {
   readonly kubectlMust: (...args: readonly string[]) => Promise<string>;
   /** Applies objects with `kubectl apply --server-side`, as administrator. */
   readonly apply: (...objects: readonly object[]) => Promise<string>;
+  /** Waits until all CRDs are established. `kubectl wait` fails on a new one whose conditions are still null. */
+  readonly waitForCrds: () => Promise<void>;
   /** Restarts the API server on the same port, with the same keys and the same etcd. */
   readonly restartApiServer: () => Promise<void>;
 };
@@ -48,6 +52,16 @@ const TOKENS = {
   controllers: ['system:kube-controller-manager', ''],
   scheduler: ['system:kube-scheduler', ''],
 } as const;
+
+async function waitForCrds(admin: ApiClient): Promise<void> {
+  const pending = async (): Promise<readonly unknown[]> => {
+    const { items } = await admin.must<V1CustomResourceDefinitionList>('GET', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions');
+    return items
+      .filter((crd) => crd.status?.conditions?.find(({ type }) => type === 'Established')?.status !== 'True')
+      .map(({ metadata }) => metadata?.name);
+  };
+  await waitForValue('the CRDs to be established', pending, ({ length }) => length === 0);
+}
 
 /** Starts a control plane in a new folder. Dispose of it with `await using`. */
 export async function startControlPlane({ address, users }: Reach = { address: LOOPBACK, users: {} }): Promise<ControlPlane> {
@@ -140,6 +154,7 @@ export async function startControlPlane({ address, users }: Reach = { address: L
         writeFileSync(list, JSON.stringify({ apiVersion: 'v1', kind: 'List', items: objects }));
         return kubectlMust('apply', '--server-side', '-f', list);
       },
+      waitForCrds: () => waitForCrds(admin),
       restartApiServer: async () => {
         await services.server?.stop('SIGTERM', 2000);
         await startServer();

@@ -57,7 +57,7 @@ test('the operator of the image reconciles with the chart’s permissions, read-
       });
       const check = image.config.Healthcheck?.Test.slice(1).map((word) => word.replace('8081', String(port))) ?? [];
       assert.equal((await runBeside(operator, { image, command: check })).code, 0);
-      await plane.kubectlMust('wait', '--for=condition=Established', 'crd/openlakeclusters.openlake.dev', '--timeout=30s');
+      await plane.waitForCrds();
       const minimal = parse(readFileSync(join(root, 'crds/examples/minimal.yaml'), 'utf8')) as Json;
       await plane.apply({ ...minimal, metadata: { name: 'minimal', namespace: 'openlake' } });
       const ready = await eventually('a status', logFile, async () => {

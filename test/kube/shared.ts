@@ -14,7 +14,7 @@ async function start(): Promise<ControlPlane> {
   const started = await startControlPlane();
   try {
     await started.kubectlMust('apply', '--server-side', ...CRDS.flatMap((name) => ['-f', join(root, `crds/openlake.dev_${name}.yaml`)]));
-    await started.kubectlMust('wait', '--for=condition=Established', '--timeout=60s', ...CRDS.map((name) => `crd/${name}.openlake.dev`));
+    await started.waitForCrds();
   } catch (error) {
     await started[Symbol.asyncDispose]();
     throw error;

@@ -42,7 +42,7 @@ const PAUSE_MS = 250;
 async function installChart({ plane, namespace, runner }: KubeCluster, chart: string, tag: string): Promise<void> {
   const release = ['--namespace', namespace, '--kubeconfig', plane.adminKubeconfig];
   await helmMust('upgrade', '--install', 'lake', chart, ...release, '--set', `replicas=1,tenantNamespaces={${TEAM},${OTHER_TEAM}}`);
-  await plane.kubectlMust('wait', '--for=condition=Established', 'crd', '--all');
+  await plane.waitForCrds();
   await waitUntil(`the operator ${tag}`, () => {
     const operators = runner.pods().filter(({ labels }) => labels['app.kubernetes.io/name'] === 'openlake-operator');
     return operators.length > 0 && operators.every(({ image, ready }) => ready && image.endsWith(`:${tag}`));

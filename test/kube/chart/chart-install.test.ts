@@ -49,7 +49,7 @@ describe('the charts on a real API server', () => {
     assert.equal(deployment['spec'].replicas, 2);
     assert.ok(!(await columns()).includes('Later'));
 
-    await plane.kubectlMust('wait', '--for=condition=Established', 'crd/openlakeclusters.openlake.dev', '--timeout=30s');
+    await plane.waitForCrds();
     await onCluster('install', 'lake', clusterChart);
     const created = await plane.admin.must('GET', `${CLUSTERS}/lake`);
 
@@ -119,7 +119,7 @@ describe('the charts on a real API server', () => {
 
   test('monitors and alerts are what the Prometheus operator takes, by its own definitions', async () => {
     for (const file of monitoringDefinitions()) await plane.kubectlMust('apply', '--server-side', '-f', file);
-    await plane.kubectlMust('wait', '--for=condition=Established', '--timeout=30s', 'crd', '--all');
+    await plane.waitForCrds();
     await plane.kubectlMust('create', 'namespace', 'monitored');
     const values = ['--values', join(root, 'test/kube/chart-values.yaml')];
     const rendered = await helmMust('template', 'x', operatorChart, '--namespace', 'monitored', ...values);

@@ -69,7 +69,7 @@ test('the way back erases no field and keeps every team, whereas helm rollback e
   await helm('install', previousChart, '--create-namespace');
   // Without `keep`, Helm deletes the CRDs that leave a release.
   await helm('upgrade', operatorChart, '--set', 'crds.keep=false,tenantNamespaces={listed}');
-  await plane.kubectlMust('wait', '--for=condition=Established', 'crd', '--all');
+  await plane.waitForCrds();
   await plane.apply(...objectsOf(blocksOf('Enable a namespace', 'docs/operating/resources.md', 'yaml').join('')), CLUSTER, BUCKET);
   const written = await specs();
   assert.deepEqual(newerFields(written), ['Never', 'All']);
