@@ -122,8 +122,9 @@ export const startSecondNode = (configFile: string): string => `
 } 2>&1 | while read -r line; do echo "second: $line"; done &
 `;
 
-/** Emulated, V8 itself may crash before a node logs anything. */
+/** Emulated, the kernel may hit a stale breakpoint while it patches its own code at boot, and V8 may crash before a node logs anything. */
 function hasCrashedAtOnce(log: string): boolean {
+  if (log.includes(' int3: 0000 ') && !/^kernel \d/m.test(log)) return true;
   const prefix = /^(second: |)the node ended with 1[23]\d/m.exec(log)?.[1];
   return prefix !== undefined && !new RegExp(`^${prefix}\\d{4}-\\d\\d-\\d\\dT`, 'm').test(log);
 }
@@ -138,7 +139,7 @@ async function becomesReady(machine: NodeMachine): Promise<boolean> {
   return true;
 }
 
-/** A machine whose node serves. It is booted again after a crash of V8 at startup. */
+/** A machine whose node serves. It is booted again after a crash of the kernel or of V8 at startup. */
 export async function bootServingNode(folder: string, config: NodeConfig, equipment: Equipment): Promise<NodeMachine> {
   for (let boot = 1; ; boot++) {
     const machine = bootNode(folder, config, equipment);
