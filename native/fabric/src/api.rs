@@ -2,7 +2,7 @@
 
 use crate::abi::{self, Fabric, FabricAttributes, Info};
 use crate::address::Address;
-use crate::devices::Device;
+use crate::devices::{Device, without_prefix_matches};
 use crate::error::FabricError;
 use crate::wire::NICS;
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
@@ -155,7 +155,7 @@ impl Api {
         let [host, port] = [&host, &port].map(|text| text.as_ref().map_or(std::ptr::null(), |text| text.as_ptr()));
         let mut first = std::ptr::null_mut();
         // SAFETY: the strings and the hints live until the call returns. The result is a list that ends with null, and is freed as a whole.
-        unsafe {
+        let found: Vec<Description> = unsafe {
             let code = (self.get_info)(self.version.min(VERSION), host, port, flags, hints.info, &raw mut first);
             if code != 0 {
                 return Err(self.error("no provider matches", code as isize));
@@ -166,8 +166,10 @@ impl Api {
                 info = (*info).next;
             }
             (self.free_info)(first);
-            found.into_iter().collect()
-        }
+            found.into_iter().collect::<Result<_, _>>()?
+        };
+        let describe = |description: &Description| (description.device(), description.source().map(|own| own.ip()));
+        Ok(without_prefix_matches(found, describe))
     }
 
     fn hints(&self, query: Query) -> Result<Description, FabricError> {

@@ -37,6 +37,18 @@ impl Nic {
     }
 }
 
+/// Removes the NICs that libfabric lists with the address of another NIC. Its verbs provider matches the name of the resolved device as a
+/// prefix, so it also lists `mlx5_10` for an address of `mlx5_1`.
+pub(crate) fn without_prefix_matches<T>(found: Vec<T>, describe: impl Fn(&T) -> (Device, Option<IpAddr>)) -> Vec<T> {
+    let described: Vec<_> = found.iter().map(describe).collect();
+    let is_prefix_match = |(device, ip): &(Device, Option<IpAddr>)| {
+        let mut same_address = described.iter().filter(|(other, its_ip)| other != device && its_ip == ip);
+        device.is_nic() && ip.is_some() && same_address.any(|(other, _)| device.name.starts_with(&other.name))
+    };
+    let kept = found.into_iter().zip(&described).filter(|(_, entry)| !is_prefix_match(entry));
+    kept.map(|(item, _)| item).collect()
+}
+
 /// What a core's choice among equivalent NICs depends on.
 #[derive(Clone, Copy, Debug)]
 pub struct Affinity {
@@ -101,6 +113,22 @@ impl Drop for Use {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_address_belongs_to_the_nic_with_the_shortest_name() {
+        let kept = |provider: &str, found: &[(&'static str, Option<u8>)]| -> Vec<&str> {
+            let kept = without_prefix_matches(found.to_vec(), |(name, rail)| {
+                let (provider, name) = (provider.to_owned(), (*name).to_owned());
+                (Device { provider, name }, rail.map(|rail| IpAddr::from([10, rail, 0, 1])))
+            });
+            kept.into_iter().map(|(name, _)| name).collect()
+        };
+        let resolved = ["mlx5_10", "mlx5_1", "mlx5_11", "mlx5_1"].map(|name| (name, Some(1)));
+        assert_eq!(kept(NICS, &resolved), ["mlx5_1", "mlx5_1"]);
+        assert_eq!(kept(NICS, &[("mlx5_1", Some(1)), ("mlx5_10", Some(10))]), ["mlx5_1", "mlx5_10"]);
+        assert_eq!(kept(NICS, &[("mlx5_1", None), ("mlx5_10", None)]), ["mlx5_1", "mlx5_10"]);
+        assert_eq!(kept("tcp;ofi_rxm", &[("eth1", Some(1)), ("eth1.5", Some(1))]), ["eth1", "eth1.5"]);
+    }
 
     #[test]
     fn cores_take_turns_at_the_nics_of_their_numa_node() {

@@ -109,12 +109,7 @@ test('a node has one endpoint that sends and one that receives on each rail', as
 test('a client has one queue pair for each node, and uses it again', async (context) => {
   // Each HTTP connection may get another core.
   for (let count = 0; count < CORES; count++) await readAll();
-  // After a timeout, a node connects to that client again only when its backoff has ended.
-  const connected = await waitForValue(
-    'both nodes to reach every client',
-    () => readAll().then(queuePairs),
-    (rails) => rails.every(({ length }) => length >= 2),
-  );
+  const connected = await queuePairs();
   context.diagnostic(await shell('/bin/rdma resource show'));
   assert.deepEqual(
     connected.map(({ length }) => length),
@@ -122,4 +117,10 @@ test('a client has one queue pair for each node, and uses it again', async (cont
   );
   await readAll();
   assert.deepEqual(await queuePairs(), connected);
+});
+
+test('a device whose name begins with that of another one is probed with its own address', async () => {
+  const probe = `require("/openlake/native/openlake.node").probeRdma(["${railEnd(3, 'a').device}"])`;
+  const output = await shell(`${CLIENT_SETTINGS} /bin/node -e '${probe}.then(([one]) => console.log(one.error ?? String(one.bytes)))'`);
+  assert.match(output, /^[1-9]\d*\n$/);
 });
