@@ -511,6 +511,10 @@ export type LinkReport = {
   readonly name: string;
   readonly link: RawLink;
   readonly status: LinkStatus;
+  /** The expirations that hold an import before it deletes a guarded object. */
+  readonly unconfirmedExpirations?: readonly RawExpiration[] | undefined;
+  /** Fetched copies are guarded only because the link is from 0.4.0 or older. */
+  readonly isGuardInherited?: boolean | undefined;
   /** The sum over the nodes that answer. Only if one bucket was asked for. */
   readonly counters?: LinkCounters | undefined;
 };

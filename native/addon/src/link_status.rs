@@ -109,6 +109,10 @@ pub struct LinkReport {
     pub name: String,
     pub link: RawLink,
     pub status: LinkStatus,
+    /// The expirations that hold an import before it deletes a guarded object.
+    pub unconfirmed_expirations: Option<Vec<RawExpiration>>,
+    /// Fetched copies are guarded only because the link is from 0.4.0 or older.
+    pub is_guard_inherited: Option<bool>,
     /// The sum over the nodes that answer. Only if one bucket was asked for.
     pub counters: Option<LinkCounters>,
 }
@@ -157,6 +161,14 @@ pub fn difference_object(difference: object::Difference) -> RawDifference {
     }
 }
 
+fn expiration_objects(expirations: Vec<(String, u64)>) -> Vec<RawExpiration> {
+    let object = |(prefix, seconds)| RawExpiration {
+        prefix,
+        seconds: seconds as f64,
+    };
+    expirations.into_iter().map(object).collect()
+}
+
 pub fn report_object(report: object::LinkReport) -> LinkReport {
     let settings = report.settings;
     LinkReport {
@@ -175,12 +187,11 @@ pub fn report_object(report: object::LinkReport) -> LinkReport {
             guards_fetched: settings.guards_fetched,
             keeps_cached: settings.keeps_cached,
             proves_by_download: settings.proves_by_download,
-            remote_expirations: Vec::from_iter(settings.remote_expirations.into_iter().map(|(prefix, seconds)| RawExpiration {
-                prefix,
-                seconds: seconds as f64,
-            })),
+            remote_expirations: expiration_objects(settings.remote_expirations),
         },
         status: status_object(report.status),
+        unconfirmed_expirations: Some(expiration_objects(report.unconfirmed_expirations)),
+        is_guard_inherited: Some(report.is_guard_inherited),
         counters: report.counters.map(counters_object),
     }
 }

@@ -30,6 +30,7 @@ pub(crate) mod coordination {
 mod decision {
     pub mod compare;
     pub mod facts;
+    pub mod hold_text;
     pub mod table;
 }
 
@@ -47,6 +48,7 @@ mod fetch {
     pub mod fetched_parts;
     pub mod range_checksum;
     pub mod read;
+    pub mod revalidation;
     pub mod warm;
 }
 

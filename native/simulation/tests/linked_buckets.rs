@@ -1,7 +1,9 @@
 //! Linked buckets on simulated nodes, against a simulated remote.
 
 mod backlog;
+mod cached_parts;
 mod checkpoints;
+mod consent;
 mod damage;
 mod expiration;
 mod key_faults;

@@ -17,12 +17,13 @@ pub mod evaluate;
 pub mod explore;
 pub mod fencing;
 pub mod linearizability;
-/// The product's own decisions, which `linked_trust` carries out.
+/// The product's own decisions, which `linked_consent` and `linked_trust` carry out.
 #[path = "../../../native/object/src/link/decision"]
 pub mod link_decision {
     pub mod compare;
     pub mod table;
 }
+pub mod linked_consent;
 pub mod linked_key;
 pub mod linked_order;
 pub mod linked_trust;

@@ -5,7 +5,7 @@
 //! `State::violation` has the invariants.
 
 use crate::link_decision::compare::{Ours, Theirs, compare};
-use crate::link_decision::table::{Action, Case, Origin, Purpose};
+use crate::link_decision::table::{Action, Case, Contents, Guard, Origin, Purpose};
 use crate::reachable::{can_always_reach, changed, reachable};
 
 const KEYS: usize = 4;
@@ -171,8 +171,12 @@ impl State {
             },
             has_data: true,
             uploads: true,
-            guards_fetched: false,
-            guards_all: self.is_empty() && matches!(purpose, Purpose::Import | Purpose::Evict) && bug != Bug::FollowsEmptyRemote,
+            imports: true,
+            guard: Guard::Uploads,
+            contents: match self.is_empty() && bug != Bug::FollowsEmptyRemote {
+                true => Contents::Empty,
+                false => Contents::Objects,
+            },
         };
         case.action(purpose, compare(&ours, theirs.as_ref()))
     }
@@ -235,7 +239,7 @@ fn work_on_key(bug: Bug, state: &State, key: usize, next: &mut Vec<State>) {
         Record::Clean => {
             let (repaired, fetched) = (
                 Record::Pending { is_asked: true },
-                (key == FETCHED).then_some("a fetched copy was uploaded"),
+                (key == FETCHED && !state.is_empty()).then_some("a fetched copy was uploaded"),
             );
             if action(if bug == Bug::RepairsOverNewer {
                 Purpose::ForcedRepair

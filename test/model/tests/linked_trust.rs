@@ -1,12 +1,12 @@
 //! A wrong remote costs a linked bucket no objects in bulk and no last readable copy, and every rule for that is needed.
 
 use openlake_model::link_decision::compare::Comparison;
-use openlake_model::link_decision::table::{Case, Origin, Purpose};
+use openlake_model::link_decision::table::{Case, Contents, Guard, Origin, Purpose};
 use openlake_model::linked_trust::{Bug, explore};
 
 #[test]
 fn a_bucket_survives_a_wrong_remote() {
-    assert_eq!(explore(2, Bug::None), Ok(412_206));
+    assert_eq!(explore(2, Bug::None), Ok(742_546));
 }
 
 #[test]
@@ -30,11 +30,11 @@ fn each_rule_for_a_wrong_remote_is_needed() {
 
 #[test]
 fn the_manual_shows_the_table_that_decides() {
-    use Comparison::{Damaged, Expired, HeadersChanged, HeadersLost, LateUpload, Missing, Newer, Older, Same, Touched};
-    use Purpose::{Evict, ExpireLocally, ExpireRemotely, FirstUpload, ForcedRepair, Import, Repair, Verify};
+    use Purpose::{Evict, ExpireLocally, ExpireRemotely, FirstUpload, ForcedRepair, Import, Read, Repair, Verify};
     let page = include_str!("../../../docs/internals/linked-buckets.md");
     let purposes = [
         Import,
+        Read,
         Verify,
         Repair,
         ForcedRepair,
@@ -45,30 +45,25 @@ fn the_manual_shows_the_table_that_decides() {
     ];
     let heading = purposes.map(|purpose| format!("`{purpose:?}`")).join(" | ");
     assert!(page.contains(&format!("| Comparison | {heading} |\n")));
-    for comparison in [
-        Same,
-        Touched,
-        HeadersChanged,
-        HeadersLost,
-        Damaged,
-        LateUpload,
-        Older,
-        Newer,
-        Missing,
-        Expired,
-    ] {
-        let case = |origin| Case {
+    for comparison in Comparison::ALL {
+        let case = |purpose, origin| Case {
             origin,
             has_data: true,
             uploads: true,
-            guards_fetched: false,
-            guards_all: false,
+            imports: purpose != ExpireLocally,
+            guard: Guard::Uploads,
+            contents: Contents::Objects,
         };
-        let cell = |purpose| match [Origin::Uploaded, Origin::Fetched].map(|origin| case(origin).action(purpose, comparison)) {
+        let cell = |purpose| match [Origin::Uploaded, Origin::Fetched].map(|origin| case(purpose, origin).action(purpose, comparison)) {
             [guarded, other] if guarded == other => format!("{guarded:?}"),
             [guarded, other] => format!("{guarded:?} / {other:?}"),
         };
-        let row = format!("| `{comparison:?}` | {} |\n", purposes.map(cell).join(" | "));
+        let name = match comparison {
+            Comparison::Expired { is_confirmed: true } => "`Expired`, confirmed".to_owned(),
+            Comparison::Expired { is_confirmed: false } => "`Expired`, unconfirmed".to_owned(),
+            other => format!("`{other:?}`"),
+        };
+        let row = format!("| {name} | {} |\n", purposes.map(cell).join(" | "));
         assert!(page.contains(&row), "the page lacks {row}");
     }
 }

@@ -88,9 +88,11 @@ fn after_a_change_of_the_endpoint_only_the_copies_from_before_are_guarded() {
     assert!(scene.attempt(LinkOperation::Sync).is_err());
     assert_eq!(scene.get("later"), Ok(Some(2)));
     scene.remote.delete("b/later");
+    // The repair of an empty remote would upload every copy.
+    scene.remote.write("b/other", 1, 10);
     let differences = scene.verify(true, false);
     assert!(
-        differences.len() == 26 && differences.iter().all(|(key, _, is_repaired)| *is_repaired == (key != "later")),
+        differences.len() == 25 && differences.iter().all(|(key, _, is_repaired)| *is_repaired == (key != "later")),
         "{differences:?}"
     );
     assert_eq!(scene.remote.objects().len(), 25);

@@ -2,6 +2,7 @@
 
 use crate::body::memory::BodyBudget;
 use crate::bucket::settings;
+use crate::commit::condition::Condition;
 use crate::error::StoreError;
 use crate::link::coordination::job::{Job, Outcome, Task};
 use crate::link::coordination::lease::Lease;
@@ -135,7 +136,7 @@ impl Context {
             bucket,
             view,
             settings: LinkSettings::decode(&setting.text, view).ok_or_else(changed)?,
-            binding: Binding::decode(&setting.text),
+            binding: Binding::decode(&setting.text, view.mode),
             setting_etag: setting.etag,
             counters: self.counters(view.id),
             is_imported: Cell::new(false),
@@ -254,6 +255,12 @@ impl Link {
         }
         let text = format!("The endpoint of the remote {name} has changed from {known} to {declared}");
         Err(Failure::new(Cause::Suspended, text))
+    }
+    /// Fails if the link's options have changed meanwhile.
+    pub async fn rebind(&self, binding: &Binding) -> Result<(), Failure> {
+        let (text, etag, buckets) = (self.settings.encode(binding), self.setting_etag, &self.store().buckets);
+        let (name, unchanged) = (setting_name(self.view.id), Condition::Matches { etag, parts: 0 });
+        Ok(Box::pin(settings::write(buckets, &self.name, &name, Some(text.into()), &unchanged)).await?)
     }
     pub async fn is_remote_empty(&self) -> Result<bool, Failure> {
         let page = self.any_remote().await?.list("", "", 1).await;

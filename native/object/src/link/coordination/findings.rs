@@ -5,7 +5,6 @@ use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::record::health::Health;
 use crate::link::record::stored;
-use crate::link::record::tally::Tally;
 use crate::link::record::wire::encode;
 
 const RACES: u32 = 8;
@@ -54,30 +53,4 @@ impl Health {
             (_, unchanged) => stored::remove(link.coordinator(), &record_name(link), &unchanged).await,
         }
     }
-}
-
-/// Why an import stops, and the remedies.
-pub(crate) fn hold_text(link: &Link, prefix: &str, tally: &Tally) -> String {
-    let name = if prefix.is_empty() {
-        link.name.clone()
-    } else {
-        format!("{}/{prefix}", link.name)
-    };
-    let forced = if tally.replaced > 0 {
-        ", with --force also over newer objects"
-    } else {
-        ""
-    };
-    let fetched = match link.settings.guards_fetched {
-        Some(true) => "",
-        _ => " (fetched copies only if they are guarded, as with --guard All)",
-    };
-    let keep = match link.view.mode.uploads() {
-        true => format!("run 'openlake remote verify {name} --repair' to upload them again{forced}{fetched}"),
-        false => "restore them at the remote, or unlink the bucket with --force to keep what is local".to_owned(),
-    };
-    format!(
-        "The remote differs in {}. The local objects are kept. Either {keep}, or run 'openlake remote sync {name} --force' to drop them.",
-        tally.in_words()
-    )
 }

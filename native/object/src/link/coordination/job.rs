@@ -8,7 +8,7 @@
 //!          7 report   with reads u8                      8 complete     stub 16
 //!          9 room     bytes u64, drives are full u8  10 read back    origin 16, number u16
 //!         11 checksum head, first u64, end u64       12 upload part  as 2, for outcome 9
-//!         13 upload range  as 12, first u64, length u64
+//!         13 upload range  as 12, first u64, length u64     14 revalidate  stub 16
 //! outcome  1 done                                        2 failed       cause u8, in doubt u8, text
 //!          3 deleted  head                               4 sent         etag text
 //!          5 fetched  write id 16, metadata bytes        6 flushing     round u64, done u8
@@ -17,7 +17,7 @@
 //! ```
 //!
 //! Nodes of 0.3.0 give no outcome for tasks 8 to 12, so the node that asked does 8 to 11 itself, and sends 2 for 12.
-//! Nodes of 0.4.0 give none for 13 either.
+//! Nodes of 0.4.0 give none for 13 either, and those of 0.5.0 none for 14, which the node that asked then does itself.
 
 use crate::link::record::failure::Failure;
 use bytes::Bytes;
@@ -109,6 +109,10 @@ pub(crate) enum Task {
         origin: Ballot,
         number: u16,
     },
+    /// Precedes a read of a stub's fetched parts. `Superseded`: the key has another record now.
+    Revalidate {
+        stub: Ballot,
+    },
 }
 
 impl Task {
@@ -170,7 +174,7 @@ wire_enum!(Task {
     4 => Refresh {}, 5 => Fetch { stub, number }, 6 => Flush { term, round }, 7 => Report { with_reads },
     8 => Complete { stub }, 9 => MakeRoom { bytes, are_drives_full }, 10 => ReadBack { origin, number },
     11 => Checksum { head, first, end }, 12 => UploadHashedPart { listed, upload, number },
-    13 => UploadRange { listed, upload, number, first, length },
+    13 => UploadRange { listed, upload, number, first, length }, 14 => Revalidate { stub },
 });
 wire_enum!(Outcome {
     1 => Done {}, 2 => Failed { failure }, 3 => Deleted { tombstone }, 4 => Sent { etag }, 5 => Fetched { write_id, metadata },

@@ -19,8 +19,10 @@ pub struct Ours<'text> {
     pub is_damaged: bool,
     /// A request for its key has had an unknown outcome.
     pub was_in_doubt: bool,
-    /// The remote's lifecycle rules are known to delete it by now.
+    /// The link has declared that the remote's lifecycle rules delete it by now.
     pub is_due_to_expire: bool,
+    /// It has declared or confirmed that for its present mode.
+    pub is_expiration_confirmed: bool,
 }
 
 #[derive(Clone, Default)]
@@ -52,13 +54,32 @@ pub enum Comparison {
     Newer,
     Missing,
     /// Missing, as the link has declared.
-    Expired,
+    Expired {
+        is_confirmed: bool,
+    },
+}
+
+impl Comparison {
+    pub const ALL: [Comparison; 11] = [
+        Comparison::Same,
+        Comparison::Touched,
+        Comparison::HeadersChanged,
+        Comparison::HeadersLost,
+        Comparison::Damaged,
+        Comparison::LateUpload,
+        Comparison::Older,
+        Comparison::Newer,
+        Comparison::Missing,
+        Comparison::Expired { is_confirmed: true },
+        Comparison::Expired { is_confirmed: false },
+    ];
 }
 
 pub fn compare(ours: &Ours<'_>, theirs: Option<&Theirs<'_>>) -> Comparison {
     let Some(theirs) = theirs else {
+        let is_confirmed = ours.is_expiration_confirmed;
         return if ours.is_due_to_expire {
-            Comparison::Expired
+            Comparison::Expired { is_confirmed }
         } else {
             Comparison::Missing
         };

@@ -3,7 +3,11 @@
 use crate::link::coordination::context::Link;
 use crate::link::coordination::records::{has_pair, headers_of};
 use crate::link::decision::compare::{Comparison, Headers, Ours, Theirs, compare};
-use crate::link::decision::table::{Case, Origin};
+use crate::link::decision::table::{Case, Circumstances, Contents, Guard, Losses, Origin};
+use crate::link::record::failure::Failure;
+use crate::link::record::health::Health;
+use crate::link::record::settings::{Expiration, is_due};
+use crate::link::record::tally::Tally;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::link_mark::{DAMAGED, LinkMark, UPLOADED, is_of_unknown_source, is_stub, lacks_headers, seen_ms, source_of};
 use crate::metadata::value_of;
@@ -16,26 +20,86 @@ fn comparable(mut headers: Headers<'_>) -> Headers<'_> {
     headers
 }
 
+/// A pass over the keys with a prefix.
+pub(crate) fn losses_of(tally: &Tally, prefix: &str) -> Losses {
+    Losses {
+        missing: tally.missing,
+        missing_bytes: tally.missing_bytes,
+        replaced: tally.replaced,
+        has_rollbacks: false,
+        out_of: Some((tally.local, tally.local_bytes)),
+        is_whole_bucket: prefix.is_empty(),
+    }
+}
+
 impl Link {
-    pub fn case(&self, head: &Head, guards_all: bool) -> Case {
-        let origin = match is_stub(head) {
+    pub fn guard(&self) -> Guard {
+        match self.settings.guards_fetched {
+            Some(true) if self.binding.is_guard_inherited => Guard::InheritedAll,
+            Some(true) => Guard::All,
+            _ => Guard::Uploads,
+        }
+    }
+
+    pub fn origin(&self, head: &Head) -> Origin {
+        match is_stub(head) {
             _ if has_pair(head, UPLOADED) || !self.view.mode.imports() => Origin::Uploaded,
             false if source_of(head) != self.binding.moved_ms => Origin::FormerEndpoint,
             _ if is_of_unknown_source(head) && !lacks_headers(head) => Origin::Unknown,
             _ => Origin::Fetched,
-        };
+        }
+    }
+
+    /// It takes a listing.
+    pub async fn contents(&self) -> Result<Contents, Failure> {
+        Ok(if self.is_remote_empty().await? {
+            Contents::Empty
+        } else {
+            Contents::Objects
+        })
+    }
+
+    pub fn case(&self, head: &Head, contents: Contents) -> Case {
         Case {
-            origin,
+            origin: self.origin(head),
             has_data: !is_stub(head),
             uploads: self.view.mode.uploads(),
-            guards_fetched: self.settings.guards_fetched == Some(true),
-            guards_all,
+            imports: self.view.mode.imports(),
+            guard: self.guard(),
+            contents,
         }
+    }
+
+    pub fn circumstances(&self, health: &Health, contents: Contents) -> Circumstances {
+        Circumstances {
+            guard: self.guard(),
+            contents,
+            is_held: !health.hold.is_empty(),
+            is_wary: health.is_wary,
+            is_reported: health.found.losses() > 0,
+            recently_dropped: health.recently_dropped(self.coordinator().wall_ms()),
+        }
+    }
+
+    /// The declared expirations by which the remote has deleted this object by now.
+    pub fn due_expirations(&self, key: &[u8], head: &Head) -> impl Iterator<Item = &Expiration> {
+        let age_ms = self.coordinator().wall_ms().saturating_sub(seen_ms(head));
+        self.settings
+            .remote_expirations
+            .iter()
+            .filter(move |rule| is_due(rule, key, age_ms))
+    }
+
+    /// The expirations that hold an import until they are confirmed.
+    pub fn unconfirmed_expirations(&self) -> impl Iterator<Item = &Expiration> {
+        let may_delete = self.view.mode.imports() && self.guard() != Guard::All;
+        let rules = self.settings.remote_expirations.iter();
+        rules.filter(move |rule| may_delete && !self.binding.is_confirmed(rule))
     }
 
     pub fn ours<'head>(&self, key: &[u8], head: &'head Head) -> Ours<'head> {
         let mark = value_of(&head.metadata, LINK_MARK).and_then(LinkMark::parse);
-        let (is_object, age_ms) = (head.kind == Kind::Data, self.coordinator().wall_ms().saturating_sub(seen_ms(head)));
+        let is_object = head.kind == Kind::Data;
         let given = mark.filter(|mark| !mark.etag.is_empty()).map(|mark| parse_etag(mark.etag));
         Ours {
             size: head.size,
@@ -47,7 +111,8 @@ impl Link {
             is_pending: self.is_pending(head),
             is_damaged: has_pair(head, DAMAGED),
             was_in_doubt: false,
-            is_due_to_expire: self.settings.is_due_to_expire(key, age_ms),
+            is_due_to_expire: self.due_expirations(key, head).next().is_some(),
+            is_expiration_confirmed: self.due_expirations(key, head).any(|rule| self.binding.is_confirmed(rule)),
         }
     }
 

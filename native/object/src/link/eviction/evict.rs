@@ -5,7 +5,7 @@ use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work};
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::{PAGE, has_pair};
-use crate::link::decision::table::{Action, Case, Purpose};
+use crate::link::decision::table::{Action, Case, Contents, Purpose};
 use crate::link::inspection::examine::examine;
 use crate::link::inspection::read_back::{
     STEP_BYTES, is_proven_by_checksum, known_damage, parts_to_prove, prove_parts, prove_readable, stated_checksum,
@@ -56,10 +56,10 @@ impl Victim {
     }
 
     /// Returns whether it gave way.
-    async fn evict(&self, link: &Link, guards_all: bool) -> Result<bool, Failure> {
+    async fn evict(&self, link: &Link, contents: Contents) -> Result<bool, Failure> {
         let evicted = match &self.head {
             None => link.upload_of(&self.key, self.origin).await?.abort().await.map_err(Failure::from),
-            Some(head) => self.evict_object(link, head, link.case(head, guards_all)).await,
+            Some(head) => self.evict_object(link, head, link.case(head, contents)).await,
         };
         match evicted {
             Err(failure) if failure.cause == Cause::Superseded => Ok(false),
@@ -69,7 +69,7 @@ impl Victim {
 
     async fn evict_object(&self, link: &Link, head: &Head, case: Case) -> Result<(), Failure> {
         let prove = async {
-            if !case.is_guarded() {
+            if case.always_proceeds(Purpose::Evict) {
                 return Ok(());
             }
             let (comparison, theirs) = examine(link, &*link.remote().await?, (&self.key, head), 0).await?;
@@ -108,10 +108,14 @@ pub(crate) struct Evicted {
 pub(crate) async fn evict_all(link: &Link, victims: &[Victim], skipped: &Skipped<'_>) -> Result<Evicted, Failure> {
     // Nothing gives way unless the link's own store answers.
     let has_objects = victims.iter().any(|victim| victim.head.is_some());
-    let is_empty = async || link.remote().await.and(link.is_remote_empty().await);
-    let guards_all = has_objects && link.context.retrying(is_empty).await?;
+    let list = async || link.remote().await.and(link.contents().await);
+    let contents = if has_objects {
+        link.context.retrying(list).await?
+    } else {
+        Contents::Unknown
+    };
     let evict = async |victim: &Victim| {
-        let evicted = Box::pin(victim.evict(link, guards_all)).await;
+        let evicted = Box::pin(victim.evict(link, contents)).await;
         skipped.sift(&victim.key, victim.head.as_deref(), evicted).await
     };
     let outcomes: Vec<Option<bool>> = stream::iter(victims).map(evict).buffered(KEYS_AT_ONCE).try_collect().await?;

@@ -78,8 +78,8 @@ async fn object_limit(link: &Link) -> u64 {
 }
 
 /// Whether a miss is stored. In epochs over more than fits, eviction by age would drop each object just before it is read again.
-/// `bytes`: what the request reads of it.
-pub(crate) async fn admits_miss(link: &Link, size: u64, bytes: u64) -> bool {
+/// `bytes`: what it would store, which is an object or the missing parts of a range.
+pub(crate) async fn admits_miss(link: &Link, bytes: u64) -> bool {
     if !link.settings.keeps_cached {
         return true;
     }
@@ -92,7 +92,7 @@ pub(crate) async fn admits_miss(link: &Link, size: u64, bytes: u64) -> bool {
     let (limit, max_objects) = (size_limit(link).await, object_limit(link).await);
     let (used, objects, until) = known.get();
     // Other cores admit misses at the same time.
-    let fits = used + size <= limit - limit / 50 && objects < max_objects - max_objects / 50 && link.context.node.fill() < KEPT_FILL;
+    let fits = used + bytes <= limit - limit / 50 && objects < max_objects - max_objects / 50 && link.context.node.fill() < KEPT_FILL;
     if fits {
         known.set((used + bytes, objects + 1, until));
     }

@@ -12,13 +12,13 @@ use crate::link::coordination::faults::refuse_if_damaged;
 use crate::link::coordination::job::Outcome;
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::with_headers;
+use crate::link::fetch::fetched_parts::newest_parts;
 use crate::link::import::refresh::{Occasion, refresh};
 use crate::link::inspection::checksum::{Check, Checked};
 use crate::link::record::failure::{Cause, Failure};
 use crate::metadata::encryption::{ENCRYPTION, SERVICE_KEY};
 use crate::metadata::link_mark::{Residency, as_fetched, fetched_after, is_stub, lacks_headers, seen_at, seen_ms};
 use crate::metadata::{Metadata, value_of, with_pairs, without_pairs};
-use crate::multipart::part::PartRange;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::read::locate::{Need, locate};
@@ -178,11 +178,9 @@ impl Link {
         let id = self.upload_of(key, stub.origin).await?;
         let metadata = self.open_upload(key, stub, &id).await?;
         let stored = async || {
-            let after = number.saturating_sub(1);
-            let stored = id.parts_in(PartRange { after, limit: 1 }).await?.into_iter();
-            let newest = stored.filter(|(part, _)| part.number == number).max_by_key(|(part, _)| part.origin);
-            Ok::<_, Failure>(newest.map(|(_, head)| Outcome::Fetched {
-                write_id: head.write_id,
+            let newest = newest_parts(&id, number..=number).await?.remove(&number);
+            Ok::<_, Failure>(newest.map(|write_id| Outcome::Fetched {
+                write_id,
                 metadata: metadata.clone(),
             }))
         };

@@ -10,17 +10,50 @@ use crate::link::coordination::job::Task;
 use crate::link::inspection::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::record::failure::Failure;
 use crate::metadata::link_mark::is_stub;
+use crate::multipart::list_uploads::is_in_progress;
 use crate::multipart::manifest::{Excerpt, ManifestPart};
-use crate::multipart::part::CompletePart;
+use crate::multipart::part::{CompletePart, PartRange};
 use crate::multipart::part_reader::PartReader;
 use crate::multipart::upload::UploadId;
+use crate::read::locate::{Need, locate};
 use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::store::object_body::{ObjectBody, Source};
 use crate::store::object_key;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, WriteId};
 use openlake_remote::Parts;
-use std::ops::Range;
+use std::collections::BTreeMap;
+use std::ops::{Range, RangeInclusive};
+
+/// Some of the parts that are stored for a stub.
+#[derive(Default)]
+pub(crate) struct CachedParts {
+    pub write_ids: BTreeMap<u16, WriteId>,
+    /// Of their upload.
+    pub metadata: Bytes,
+}
+
+/// Those with these numbers.
+pub(crate) async fn cached_parts(link: &Link, key: &Bytes, stub: Ballot, numbers: RangeInclusive<u16>) -> Result<CachedParts, Failure> {
+    let id = link.upload_of(key, stub).await?;
+    let upload = locate(&id.record()?, Need::Head).await?;
+    let Some(upload) = upload.filter(|upload| is_in_progress(&upload.head)) else {
+        return Ok(CachedParts::default());
+    };
+    Ok(CachedParts {
+        write_ids: newest_parts(&id, numbers).await?,
+        metadata: upload.head.metadata,
+    })
+}
+
+/// Two nodes may have fetched one part.
+pub(crate) async fn newest_parts(id: &UploadId<'_>, numbers: RangeInclusive<u16>) -> Result<BTreeMap<u16, WriteId>, Failure> {
+    let (after, limit) = (numbers.start().saturating_sub(1), numbers.len());
+    let mut stored = id.parts_in(PartRange { after, limit }).await?;
+    stored.retain(|(part, _)| numbers.contains(&part.number));
+    stored.sort_unstable_by_key(|(part, _)| part.origin);
+    Ok(stored.iter().map(|(part, head)| (part.number, head.write_id)).collect())
+}
 
 /// Opens a range within fetched parts, which are consecutive. `metadata`: that of their upload.
 pub(crate) async fn open_parts(

@@ -9,7 +9,7 @@ use crate::link::coordination::job::{Outcome, Task};
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::{has_same_bytes, with_headers};
 use crate::link::eviction::room::admits_miss;
-use crate::link::fetch::fetched_parts::{distrust, open_parts};
+use crate::link::fetch::fetched_parts::{CachedParts, cached_parts, distrust, open_parts};
 use crate::link::import::refresh::ABSENT_FOR;
 use crate::link::inspection::checksum::{Check, checked_span, has_checked_parts};
 use crate::link::record::failure::{Cause, Failure};
@@ -27,6 +27,7 @@ use openlake_drive::{Ballot, Head, Kind};
 use openlake_encryption::encrypted_length;
 use openlake_remote::Parts;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 /// How often a read begins again at one place, because the key's record has changed.
@@ -44,6 +45,8 @@ struct Reader {
     /// The record that was seen last.
     head: Head,
     end: u64,
+    /// The parts of the range that the stub had when the response began.
+    cached: CachedParts,
     fetches: BTreeMap<(Ballot, u16), oneshot::Receiver<Result<Outcome, Failure>>>,
     /// The bytes that were left at the last call, and how often in a row.
     stalled: (u64, u32),
@@ -96,13 +99,11 @@ impl Context {
                 continue;
             }
             let (head, first, length, body) = opened?;
-            let is_miss = is_stub(&head) && length > 0;
-            if is_miss {
-                count = Count::Misses;
-            } else if bucket.imports() {
+            let reads_stub = is_stub(&head) && length > 0;
+            if !reads_stub && bucket.imports() {
                 self.note_read(bucket, key, count);
             }
-            if !is_miss && is_inline(&head) && !head.coding.manifest {
+            if !reads_stub && is_inline(&head) && !head.coding.manifest {
                 return Ok((head, first, length, body));
             }
             let mut reader = Box::new(Reader {
@@ -112,6 +113,7 @@ impl Context {
                 version,
                 head,
                 end: first + length,
+                cached: CachedParts::default(),
                 fetches: BTreeMap::new(),
                 stalled: (0, 0),
                 memory: None,
@@ -121,9 +123,9 @@ impl Context {
                 check_end: 0,
                 check: None,
             });
-            let body = match is_miss {
+            let body = match reads_stub {
                 false => body,
-                true => match Box::pin(reader.begin(first)).await {
+                true => match Box::pin(reader.begin(first, &mut count)).await {
                     Err(failure) if failure.cause == Cause::Superseded => continue,
                     body => body.inspect(|_| self.note_read(bucket, key, count))?,
                 },
@@ -136,9 +138,16 @@ impl Context {
 
 impl Reader {
     /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
-    async fn begin(&mut self, first: u64) -> Result<ObjectBody, Failure> {
+    async fn begin(&mut self, first: u64, count: &mut Count) -> Result<ObjectBody, Failure> {
         let link = self.context.link_of(self.bucket).await?;
-        self.passes_through = !link.settings.is_pinned(&self.key) && !admits_miss(&link, self.head.size, self.end - first).await;
+        let missing_bytes = match Parts::of(self.head.size) {
+            Some(parts) => self.find_cached(&link, parts, first).await?,
+            None => self.head.size,
+        };
+        if missing_bytes > 0 {
+            *count = Count::Misses;
+            self.passes_through = !link.settings.is_pinned(&self.key) && !admits_miss(&link, missing_bytes).await;
+        }
         let body = self.open_stub(first).await?;
         if self.purpose != Purpose::Copy {
             return Ok(body);
@@ -150,6 +159,31 @@ impl Reader {
         let needed = MIN_READER_BYTES + needed_to_store(&operation, encrypted_length(self.end - first));
         self.memory = Some(store.coordinator.admit(needed).await?);
         Ok(ObjectBody::empty())
+    }
+
+    /// Looks up the parts of the range, and returns the size of those that are missing.
+    async fn find_cached(&mut self, link: &Link, parts: Parts, first: u64) -> Result<u64, Failure> {
+        let (stub, numbers) = (self.head.origin, parts.number_at(first)..=parts.number_at(self.end - 1));
+        // The remote can serve what the drives cannot.
+        self.cached = Box::pin(cached_parts(link, &self.key, stub, numbers.clone()))
+            .await
+            .unwrap_or_default();
+        // A download of the first part is conditional, and finds another version itself.
+        if self.cached.write_ids.contains_key(numbers.start()) {
+            let revalidated = link.run_joined(&self.key, Task::Revalidate { stub }).await;
+            if let Some(failure) = revalidated.err().filter(|failure| failure.cause == Cause::Superseded) {
+                return Err(failure);
+            }
+        }
+        let missing = numbers.filter(|number| !self.cached.write_ids.contains_key(number));
+        Ok(missing.map(|number| parts.span(number)).map(|span| span.end - span.start).sum())
+    }
+
+    /// Where the first cached part after this offset begins.
+    fn next_cached(&self, offset: u64) -> Option<u64> {
+        let parts = Parts::of(self.head.size)?;
+        let (number, _) = self.cached.write_ids.range(parts.number_at(offset) + 1..).next()?;
+        Some(parts.span(*number).start)
     }
 
     /// Decides how the next bytes are checked, up to `check_end`, before any are read that no fetch has checked.
@@ -191,8 +225,9 @@ impl Reader {
     /// `Superseded`: the key has another record, as it has after the fetch of a small object.
     async fn open_stub(&mut self, first: u64) -> Result<ObjectBody, Failure> {
         let (link, stub) = (self.context.link_of(self.bucket).await?, self.head.origin);
+        let is_cached = |parts: Parts| self.cached.write_ids.contains_key(&parts.number_at(first));
         let opened = match Parts::of(self.head.size) {
-            _ if self.passes_through => {
+            parts if self.passes_through && !parts.is_some_and(is_cached) => {
                 let key = self.key.clone();
                 return blamed(&link, &key, self.stream(&link, first).await).await;
             }
@@ -212,7 +247,27 @@ impl Reader {
     async fn open_part(&mut self, link: &Rc<Link>, parts: Parts, first: u64) -> Result<ObjectBody, Failure> {
         self.choose_check(link, first, true).await?;
         let (stub, number) = (self.head.origin, parts.number_at(first));
-        for number in number..=parts.number_at(self.end - 1).min(number + PARTS_AHEAD - 1) {
+        if !self.passes_through {
+            self.fetch_ahead(link, number..=parts.number_at(self.end - 1).min(number + PARTS_AHEAD - 1));
+        }
+        let (write_id, metadata) = match self.cached.write_ids.get(&number) {
+            Some(write_id) => (*write_id, self.cached.metadata.clone()),
+            None => {
+                let outcome = self.fetches.remove(&(stub, number)).ok_or_else(Failure::superseded)?.await;
+                let Outcome::Fetched { write_id, metadata } = outcome.map_err(|_| Failure::superseded())?? else {
+                    return Err(Failure::superseded());
+                };
+                (write_id, metadata)
+            }
+        };
+        let end = self.end.min(parts.span(number).end);
+        let place = self.admit(end - first).await?;
+        open_parts(link, (&self.key, &self.head), (&[(number, write_id)], &metadata), first..end, place).await
+    }
+
+    fn fetch_ahead(&mut self, link: &Rc<Link>, numbers: RangeInclusive<u16>) {
+        let stub = self.head.origin;
+        for number in numbers.filter(|number| !self.cached.write_ids.contains_key(number)) {
             self.fetches.entry((stub, number)).or_insert_with(|| {
                 let ((done, outcome), link, key) = (oneshot::channel(), link.clone(), self.key.clone());
                 let fetch = async move { drop(done.send(link.run_joined(&key, Task::Fetch { stub, number }).await)) };
@@ -220,13 +275,6 @@ impl Reader {
                 outcome
             });
         }
-        let outcome = self.fetches.remove(&(stub, number)).ok_or_else(Failure::superseded)?.await;
-        let Outcome::Fetched { write_id, metadata } = outcome.map_err(|_| Failure::superseded())?? else {
-            return Err(Failure::superseded());
-        };
-        let end = self.end.min(parts.span(number).end);
-        let place = self.admit(end - first).await?;
-        open_parts(link, (&self.key, &self.head), (&[(number, write_id)], &metadata), first..end, place).await
     }
 
     /// Passes the next bytes through without storing them.
@@ -237,7 +285,8 @@ impl Reader {
         if !is_whole {
             self.choose_check(link, first, false).await?;
         }
-        let range = first..if is_whole { self.end } else { self.check_end };
+        let end = if is_whole { self.end } else { self.check_end };
+        let range = first..end.min(self.next_cached(first).unwrap_or(end));
         let download = async || {
             link.download(&self.key, &self.head, Some(range.clone()).filter(|_| !is_whole))
                 .await
@@ -257,6 +306,8 @@ impl Reader {
 
     /// Opens the rest from whatever record has these bytes now, or else from the remote.
     async fn reopen(&mut self, first: u64) -> Result<ObjectBody, Failure> {
+        // They may have been evicted, or belong to a stub that is gone.
+        self.cached = CachedParts::default();
         let read = (Some(Range::FromTo(first, self.end - 1)), Purpose::Reply);
         let found = self.context.store.open(self.bucket, (&self.key, self.version), read).await;
         match found {

@@ -4,24 +4,26 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work, name_last};
-use crate::link::coordination::findings::hold_text;
 use crate::link::coordination::records::PAGE;
 use crate::link::decision::compare::Comparison;
-use crate::link::decision::table::Action;
+use crate::link::decision::facts::losses_of;
+use crate::link::decision::hold_text::hold_text;
+use crate::link::decision::table::{Action, Contents, Losses, Trigger};
 use crate::link::import::pairs::{Pair, pairs};
 use crate::link::import::position::Position;
-use crate::link::import::refresh::{Loss, Occasion, Refreshed, refresh};
+use crate::link::import::refresh::{Loss, Occasion, Refreshed, note_verified, refresh};
 use crate::link::inspection::examine::before_upload;
 use crate::link::record::difference::DifferenceKind;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::{Health, Verification};
 use crate::link::record::state::Import;
-use crate::link::record::tally::{BULK_OBJECTS, Tally};
+use crate::link::record::tally::Tally;
 use crate::list::page::{Listing, list_heads};
 use crate::metadata::link_mark::Residency;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
+use openlake_remote::RemoteBucket;
 use std::time::Duration;
 
 const KEYS_AT_ONCE: usize = 64;
@@ -32,20 +34,11 @@ const LIST_WAIT: Duration = Duration::from_secs(10);
 /// Beyond so many losses, the listing alone counts further ones: asking for each key of an emptied remote would cost two requests.
 const MAX_CONFIRMED: u64 = 1000;
 
-/// The losses that an administrator has agreed to.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Consent {
-    /// A few are followed, unless a verification has reported them, or one is a rollback.
-    Unasked,
-    Few,
-    All,
-}
-
 /// An import of the keys with a prefix.
 pub(crate) struct Importer<'link> {
     pub link: &'link Link,
     pub prefix: &'link str,
-    pub consent: Consent,
+    pub trigger: Trigger,
 }
 
 /// How far it has come.
@@ -79,7 +72,7 @@ struct Page {
 
 impl Importer<'_> {
     fn is_forced(&self) -> bool {
-        self.consent == Consent::All
+        self.trigger == Trigger::ForcedSync
     }
 
     /// Imports a page. After an error, the same `pass` repeats it.
@@ -88,16 +81,21 @@ impl Importer<'_> {
         let confirms = self.is_forced() || tally.is_second_pass || tally.losses() < MAX_CONFIRMED;
         let page = self.compare_page(&import.after, confirms, refusal).await?;
         let (mut next, count) = (tally.clone(), page.losses.len() as u64);
+        let needs_force = page.losses.iter().any(Loss::needs_force);
         let imported = if self.is_forced() {
+            self.confirm_expirations(&page.losses).await?;
             self.accept(&page.losses).await?;
             page.end.as_ref().map_or(Imported::Wholly, |_| Imported::Partly)
         } else if !tally.is_second_pass {
             count_losses(&mut next, &page, &import.after);
+            if needs_force {
+                Health::update(self.link, &|health| health.is_wary = true).await?;
+            }
             match page.end {
                 Some(_) => Imported::Partly,
                 None => self.decide(&mut next, &page).await?,
             }
-        } else if count <= tally.losses() {
+        } else if count <= tally.losses() && !needs_force {
             self.accept(&page.losses).await?;
             // What remains of the losses that the first pass has allowed.
             (next.missing, next.replaced) = (tally.losses() - count, 0);
@@ -139,8 +137,16 @@ impl Importer<'_> {
             *tally = Tally::default();
             return Ok(Imported::Partly);
         }
-        let is_empty = tally.missing > 0 && link.is_remote_empty().await?;
-        if is_empty || self.is_too_much(tally).await? {
+        let contents = if tally.missing > 0 {
+            link.contents().await?
+        } else {
+            Contents::Objects
+        };
+        let losses = Losses {
+            has_rollbacks: tally.others > 0,
+            ..losses_of(tally, self.prefix)
+        };
+        if losses.are_held(self.trigger, link.circumstances(&Health::read(link).await?, contents)) {
             let text = hold_text(link, self.prefix, tally);
             let hold = |health: &mut Health| {
                 // The hold of the whole bucket says more than that of a prefix.
@@ -161,19 +167,20 @@ impl Importer<'_> {
         Ok(Imported::Partly)
     }
 
-    async fn is_too_much(&self, tally: &Tally) -> Result<bool, Failure> {
-        let (link, health) = (self.link, Health::read(self.link).await?);
-        // The few objects of a prefix are often replaced together.
-        let replaced = if self.prefix.is_empty() || tally.losses() >= BULK_OBJECTS {
-            tally.replaced
+    /// Before a forced import drops objects for their expiration. One that reaches beyond the import's prefix stays unconfirmed.
+    async fn confirm_expirations(&self, losses: &[Loss]) -> Result<(), Failure> {
+        let (link, mut binding) = (self.link, self.link.binding.clone());
+        let expired = losses.iter().filter(|loss| loss.case.confirms_expiration(loss.comparison));
+        for rule in expired.flat_map(|loss| link.due_expirations(&loss.key, &loss.head)) {
+            if rule.0.starts_with(self.prefix) && !binding.is_confirmed(rule) {
+                binding.confirmed_expirations.push(rule.clone());
+            }
+        }
+        if binding == link.binding {
+            Ok(())
         } else {
-            0
-        };
-        let is_bulk = Tally { replaced, ..tally.clone() }.is_bulk();
-        let is_reported = self.consent == Consent::Unasked && (health.found.losses() > 0 || tally.others > 0);
-        let adds_up = tally.missing > 0 && health.recently_dropped(link.coordinator().wall_ms()) + tally.missing >= BULK_OBJECTS;
-        // While an import is held, a repair or a restore may be on its way, and leave only a few differences.
-        Ok(is_bulk || !health.hold.is_empty() || health.is_wary || is_reported || adds_up)
+            link.rebind(&binding).await
+        }
     }
 
     /// The bucket has followed the remote, so only the differences that no import follows remain.
@@ -196,12 +203,17 @@ impl Importer<'_> {
     async fn accept(&self, losses: &[Loss]) -> Result<(), Failure> {
         let unlisted = Occasion::Import {
             listed_ms: 0,
-            guards_all: false,
+            contents: Contents::Unknown,
         };
-        let accept = async |loss: &Loss| match loss.accept(self.link).await {
+        // The next import holds a loss that has come to need force since it was counted.
+        let follow = async |loss: &Loss| match self.is_forced() || !loss.needs_force() {
+            true => loss.accept(self.link).await,
+            false => Ok(()),
+        };
+        let accept = async |loss: &Loss| match follow(loss).await {
             // It was written, evicted or tagged meanwhile.
             Err(failure) if failure.cause == Cause::Superseded => match refresh(self.link, &loss.key, unlisted).await? {
-                Refreshed::Loss(loss) => loss.accept(self.link).await,
+                Refreshed::Loss(loss) => follow(&loss).await,
                 Refreshed::Absent | Refreshed::Followed => Ok(()),
             },
             accepted => accepted,
@@ -214,10 +226,11 @@ impl Importer<'_> {
         let link = self.link;
         let compare = async {
             let (skipped, mut page) = (Skipped::new(link, Work::Compare), Page::default());
-            let pairs = pairs(link, &*link.remote().await?, self.prefix, after, &skipped).await?;
-            let (mut to_compare, guards_all) = (Vec::new(), pairs.guards_all);
+            let remote = link.remote().await?;
+            let pairs = pairs(link, &*remote, self.prefix, after, &skipped).await?;
+            let (mut to_compare, contents) = (Vec::new(), pairs.contents);
             for (key, pair) in &pairs.keys {
-                let is_guarded = |head: &&Head| !link.is_pending(head) && link.case(head, guards_all).is_guarded();
+                let is_guarded = |head: &&Head| !link.is_pending(head) && link.case(head, contents).is_guarded();
                 let ours = pair.ours.as_ref().filter(is_guarded);
                 page.local += u64::from(ours.is_some());
                 page.local_bytes += ours.map_or(0, |head| head.size);
@@ -229,7 +242,7 @@ impl Importer<'_> {
                 }
             }
             let compared = stream::iter(to_compare).map(async |(key, pair)| {
-                let compared = self.compare(key, pair, guards_all).await;
+                let compared = self.compare(&*remote, (key, pair), contents).await;
                 skipped.sift(key, pair.ours.as_ref(), compared).await
             });
             let losses: Vec<_> = compared.buffer_unordered(KEYS_AT_ONCE).try_collect().await?;
@@ -254,12 +267,20 @@ impl Importer<'_> {
     }
 
     /// A difference only leads to a look at the key itself. A new key needs none.
-    async fn compare(&self, key: &Bytes, pair: &Pair, guards_all: bool) -> Result<Option<Box<Loss>>, Failure> {
+    async fn compare(
+        &self,
+        remote: &dyn RemoteBucket,
+        (key, pair): (&Bytes, &Pair),
+        contents: Contents,
+    ) -> Result<Option<Box<Loss>>, Failure> {
         let link = self.link;
         match (&pair.ours, &pair.theirs) {
             (Some(head), Some(_)) if link.is_pending(head) && self.is_forced() => return self.take_newer(key, head).await.map(|()| None),
             (Some(head), _) if link.is_pending(head) => return Ok(None),
-            (Some(head), Some(listed)) if link.is_untouched(head, listed) => return Ok(None),
+            (Some(head), Some(listed)) if link.is_untouched(head, listed) => {
+                note_verified(link, remote, (key, head), listed).await;
+                return Ok(None);
+            }
             (None, Some(listed)) => match link.put_stub_of(key, None, listed, Residency::Listed).await {
                 Err(failure) if failure.cause == Cause::Superseded => {
                     let current = link.current(key).await?;
@@ -275,7 +296,7 @@ impl Importer<'_> {
             _ => {}
         }
         let listed_ms = pair.theirs.as_ref().map_or(0, |listed| listed.last_modified_ms);
-        match refresh(link, key, Occasion::Import { listed_ms, guards_all }).await? {
+        match refresh(link, key, Occasion::Import { listed_ms, contents }).await? {
             Refreshed::Loss(loss) => Ok(Some(loss)),
             Refreshed::Absent | Refreshed::Followed => Ok(None),
         }
@@ -320,7 +341,7 @@ pub(crate) async fn await_import(link: &Link, listing: &Listing) -> Result<(), S
     let importer = Importer {
         link,
         prefix: &prefix,
-        consent: Consent::Unasked,
+        trigger: Trigger::Automatic,
     };
     // Longer than the client's page, which reaches further if keys are deleted meanwhile.
     let longer = Listing {

@@ -2,6 +2,7 @@
 
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::Skipped;
+use crate::link::decision::table::Contents;
 use crate::link::import::position::Position;
 use crate::link::record::failure::Failure;
 use bytes::Bytes;
@@ -19,8 +20,7 @@ pub(crate) struct Pair {
 pub(crate) struct Pairs {
     pub keys: BTreeMap<Bytes, Pair>,
     pub start: Position,
-    /// Every local copy counts as guarded, because the remote is empty.
-    pub guards_all: bool,
+    pub contents: Contents,
     /// The text of the next position; `None`: this is the last page.
     pub end: Option<String>,
 }
@@ -36,7 +36,11 @@ pub(crate) async fn pairs(
     let mut start = Position::parse(after);
     let mut ours = link.page(prefix, &start.after).await?;
     let theirs = start.list(link, remote, prefix).await?;
-    let guards_all = theirs.objects.is_empty() && !ours.rows.is_empty() && link.is_remote_empty().await?;
+    let contents = match (theirs.objects.is_empty(), ours.rows.is_empty()) {
+        (false, _) => Contents::Objects,
+        (true, false) => link.contents().await?,
+        (true, true) => Contents::Unknown,
+    };
     let their_keys = theirs.objects.iter().map(|listed| &listed.key);
     let their_end = their_keys.clone().max().filter(|_| theirs.is_truncated).cloned();
     start.is_unsorted |= !std::iter::once(start.page_after())
@@ -85,7 +89,7 @@ pub(crate) async fn pairs(
     Ok(Pairs {
         keys,
         start,
-        guards_all,
+        contents,
         end,
     })
 }

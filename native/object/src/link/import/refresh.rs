@@ -1,18 +1,19 @@
 //! Brings the record of one key in line with the remote. The record is read before the remote is asked, and replaced only if it is unchanged.
 
 use crate::link::coordination::context::Link;
-use crate::link::coordination::records::with_headers;
+use crate::link::coordination::records::{has_pair, with_headers};
 use crate::link::decision::compare::{Comparison, lacks_any};
-use crate::link::decision::table::{Action, Purpose};
+use crate::link::decision::table::{Action, Case, Contents, Losses, Origin, Purpose, Trigger};
 use crate::link::inspection::examine::examine;
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
-use crate::link::record::tally::BULK_OBJECTS;
-use crate::metadata::link_mark::{DAMAGED, LinkMark, Residency, UPLOADED, is_of_unknown_source, is_stub, lacks_headers, seen_at, seen_ms};
+use crate::metadata::link_mark::{
+    DAMAGED, LinkMark, Residency, UPLOADED, fetched_after, is_of_unknown_source, is_stub, lacks_headers, seen_at, seen_ms,
+};
 use crate::metadata::with_pairs;
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
-use openlake_remote::RemoteObject;
+use openlake_remote::{RemoteBucket, RemoteObject};
 use std::time::Duration;
 
 const RACES: u32 = 4;
@@ -26,8 +27,7 @@ pub(crate) enum Occasion {
     Import {
         /// The time that the listing shows for the key, or 0.
         listed_ms: u64,
-        /// Whether all local copies are guarded.
-        guards_all: bool,
+        contents: Contents,
     },
 }
 
@@ -46,9 +46,13 @@ pub(crate) struct Loss {
     /// `None`: the remote lacks the key.
     pub theirs: Option<RemoteObject>,
     pub comparison: Comparison,
+    pub case: Case,
 }
 
 impl Loss {
+    pub fn needs_force(&self) -> bool {
+        self.case.action(Purpose::Import, self.comparison) == Action::Hold
+    }
     pub async fn accept(&self, link: &Link) -> Result<(), Failure> {
         match &self.theirs {
             Some(theirs) => link.put_stub_of(&self.key, Some(&self.head), theirs, Residency::Stub).await,
@@ -58,11 +62,16 @@ impl Loss {
 }
 
 /// A read follows the remote at once, unless that would return an older version, or erase the evidence of a loss in bulk.
-async fn admit_loss_of_stub(link: &Link, comparison: Comparison) -> Result<(), Failure> {
-    let is_missing = comparison == Comparison::Missing;
+async fn admit_loss_of_stub(link: &Link, loss: &Loss) -> Result<(), Failure> {
+    let is_missing = loss.theirs.is_none();
+    let losses = Losses {
+        missing: is_missing.into(),
+        replaced: (!is_missing).into(),
+        has_rollbacks: loss.comparison == Comparison::Older,
+        ..Losses::default()
+    };
     let (health, now_ms) = (Health::read(link).await?, link.coordinator().wall_ms());
-    let is_bulk = is_missing && (health.recently_dropped(now_ms) + 1 >= BULK_OBJECTS || link.is_remote_empty().await?);
-    if is_bulk || matches!(comparison, Comparison::Older | Comparison::LateUpload) || health.is_wary || !health.hold.is_empty() {
+    if losses.are_held(Trigger::Read, link.circumstances(&health, loss.case.contents)) {
         let text = format!(
             "the object was evicted, and the remote has lost it. Restore it there, delete the key, or run 'openlake remote sync {} --force'",
             link.name
@@ -100,25 +109,33 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
         link.put_stub_of(key, found.as_ref(), &theirs, Residency::Stub).await?;
         return Ok(Refreshed::Followed);
     };
-    let (listed_ms, guards_all) = match occasion {
-        Occasion::Import { listed_ms, guards_all } => (listed_ms, guards_all),
-        // A read cannot tell, so it drops no data.
-        Occasion::Read => (0, !is_stub(head)),
+    let (purpose, listed_ms, contents) = match occasion {
+        Occasion::Import { listed_ms, contents } => (Purpose::Import, listed_ms, contents),
+        Occasion::Read => (Purpose::Read, 0, Contents::Unknown),
     };
     let (comparison, theirs) = examine(link, &*remote, (key, head), listed_ms).await?;
+    let contents = match contents {
+        _ if theirs.is_some() => Contents::Objects,
+        Contents::Unknown if link.case(head, contents).is_guarded() => link.contents().await?,
+        known => known,
+    };
     let loss = Loss {
         key: key.clone(),
         head: head.clone(),
         theirs,
         comparison,
+        case: link.case(head, contents),
     };
-    match (link.case(head, guards_all).action(Purpose::Import, comparison), &loss.theirs) {
-        (Action::Adopt, Some(theirs)) => adopt(link, key, head, theirs).await?,
+    match (loss.case.action(purpose, comparison), &loss.theirs) {
+        (Action::Adopt, Some(theirs)) => {
+            adopt(link, key, head, theirs).await?;
+            note_verified(link, &*remote, (key, head), theirs).await;
+        }
         (Action::MarkDamaged, _) => link.set_flag((key, head), DAMAGED, true).await?,
         (Action::Upload, _) => link.upload_again(key, head).await?,
         (Action::Follow, _) => loss.accept(link).await?,
-        _ if occasion == Occasion::Read && is_stub(head) => {
-            admit_loss_of_stub(link, comparison).await?;
+        (Action::Count | Action::Hold, _) if purpose == Purpose::Read => {
+            admit_loss_of_stub(link, &loss).await?;
             loss.accept(link).await?;
         }
         _ if link.current(key).await?.is_some_and(|current| current.origin == head.origin) => return Ok(Refreshed::Loss(Box::new(loss))),
@@ -126,6 +143,16 @@ async fn try_refresh(link: &Link, key: &Bytes, occasion: Occasion) -> Result<Ref
         _ => return Err(Failure::superseded()),
     }
     Ok(Refreshed::Followed)
+}
+
+/// Ends the precaution for a copy from a former endpoint, if the link's own store serves its bytes as `theirs`. After a failure, the copy
+/// stays guarded until the next comparison.
+pub(crate) async fn note_verified(link: &Link, remote: &dyn RemoteBucket, (key, head): (&Bytes, &Head), theirs: &RemoteObject) {
+    let is_served = !theirs.is_archived && !has_pair(head, DAMAGED) && link.check_endpoint(remote).is_ok();
+    if is_served && link.origin(head) == Origin::FormerEndpoint {
+        let verified = |metadata: &Bytes| fetched_after(metadata, link.binding.moved_ms);
+        let _ = Box::pin(link.rewrite(key, head, verified)).await;
+    }
 }
 
 /// For an object whose bytes the remote has. Its headers, its time or even its ETag may be new.

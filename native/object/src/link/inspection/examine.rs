@@ -4,7 +4,7 @@ use crate::error::StoreError;
 use crate::link::coordination::context::{Context, Link};
 use crate::link::coordination::faults::known_fault;
 use crate::link::decision::compare::Comparison;
-use crate::link::decision::table::{Action, Purpose};
+use crate::link::decision::table::{Action, Contents, Purpose};
 use crate::link::inspection::read_back::{STEP_BYTES, compare_bytes};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
@@ -81,7 +81,7 @@ pub(crate) async fn before_upload(
         theirs => theirs?,
     };
     let comparison = link.compare(&link.ours(key, head), theirs.as_ref());
-    Ok((link.case(head, false).action(Purpose::FirstUpload, comparison), theirs))
+    Ok((link.case(head, Contents::Unknown).action(Purpose::FirstUpload, comparison), theirs))
 }
 
 /// Tells lifecycle rules whether they may remove an object only here. It asks for no proof of the bytes, which may be archived.
@@ -96,7 +96,7 @@ pub(crate) async fn is_backed_up(context: Rc<Context>, bucket: BucketView, key: 
         let (comparison, theirs) = examine(&link, &*remote, (&key, &head), 0).await?;
         // A restore misses a key that is not listed. That takes a page to find out, so only once a verification has met one.
         let may_be_unlisted = theirs.is_some() && Health::read(&link).await?.found.others > 0;
-        let proceeds = link.case(&head, false).action(Purpose::ExpireLocally, comparison) == Action::Proceed;
+        let proceeds = link.case(&head, Contents::Unknown).action(Purpose::ExpireLocally, comparison) == Action::Proceed;
         Ok::<_, Failure>(proceeds && (!may_be_unlisted || link.is_in_listing(&*remote, &key).await?))
     };
     match ask.await {

@@ -4,7 +4,7 @@ use crate::link::coordination::context::Link;
 use crate::link::coordination::job::Task;
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::has_pair;
-use crate::link::decision::table::Origin;
+use crate::link::decision::table::{Contents, Origin};
 use crate::link::inspection::checksum::Check;
 use crate::link::record::failure::{Cause, Failure};
 use crate::metadata::link_mark::{DAMAGED, is_stub};
@@ -30,7 +30,7 @@ pub(crate) fn known_damage() -> Failure {
 
 /// A fetched object has been read from this remote once.
 fn may_be_upload(link: &Link, head: &Head) -> bool {
-    link.case(head, false).origin != Origin::Fetched
+    link.origin(head) != Origin::Fetched
 }
 
 /// Whether the remote has the object's bytes, or its first ones. Those of a stub only have to arrive, and those of an object that
@@ -54,7 +54,7 @@ async fn prove_range(link: &Link, remote: &dyn RemoteBucket, (key, head): (&Byte
 
 /// The parts that have to be read back before an eviction, unless a checksum is proof: those of a large upload.
 pub(crate) fn parts_to_prove(link: &Link, head: &Head) -> Option<Parts> {
-    Parts::of(head.size).filter(|_| may_be_upload(link, head) && link.case(head, false).is_guarded())
+    Parts::of(head.size).filter(|_| may_be_upload(link, head) && link.case(head, Contents::Objects).is_guarded())
 }
 
 /// The checksum of the whole object that the remote has computed, if the link relies on it.

@@ -51,7 +51,8 @@ pub(crate) struct Health {
     pub link: u64,
     /// Why imports drop and replace no local data; empty: they may.
     pub hold: String,
-    /// No loss of a guarded object is followed: the link has a new endpoint, has just begun to import, or its remote may have been empty.
+    /// No loss of a guarded object is followed: the link has a new endpoint, has just begun to import, its remote may have been empty, or
+    /// an import has met a loss that needs force.
     pub is_wary: bool,
     /// The missing objects that were dropped since this time.
     pub dropped: u64,

@@ -7,6 +7,28 @@ use openlake_io::line_format::{get, lines, unescape};
 use openlake_remote::{Mode, Target};
 use std::fmt::Write;
 
+/// A prefix, and the seconds after which the remote deletes its objects on purpose.
+pub(crate) type Expiration = (String, u64);
+
+/// A twentieth earlier, because S3 counts the age of a multipart object from the start of its upload.
+pub(crate) fn is_due((prefix, seconds): &Expiration, key: &[u8], age_ms: u64) -> bool {
+    key.starts_with(prefix.as_bytes()) && age_ms >= seconds.saturating_mul(950)
+}
+
+fn expiration_text((prefix, seconds): &Expiration) -> String {
+    format!("{seconds}:{prefix}")
+}
+
+fn parse_expiration(text: &str) -> Option<Expiration> {
+    let (seconds, prefix) = text.split_once(':')?;
+    Some((prefix.to_owned(), seconds.parse().ok()?))
+}
+
+fn values_of(text: &str, keyword: &str) -> Vec<String> {
+    let named = lines(text).filter(|(known, _)| *known == keyword);
+    named.map(|(_, value)| unescape(value)).collect()
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkSettings {
     pub target: Target,
@@ -27,36 +49,47 @@ pub struct LinkSettings {
     pub keeps_cached: bool,
     /// A checksum is no proof for an eviction.
     pub proves_by_download: bool,
-    /// Prefixes, and the seconds after which the remote deletes their objects on purpose.
-    pub remote_expirations: Vec<(String, u64)>,
+    pub remote_expirations: Vec<Expiration>,
 }
 
-/// What a link has recorded about its remote, in the same setting. Nodes of 0.3.0 ignore these lines.
+/// What a link has recorded about its remote and its options, in the same setting. Older nodes ignore and drop the lines that they lack.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Binding {
     /// The store that has the clean objects. Empty: not recorded yet.
     pub endpoint: String,
     /// A version from before this time is not sent over a newer object. 0: all are.
     pub compare_before_ms: u64,
-    /// When the endpoint last changed or an upload found it emptied, or 0. The local copies from before are guarded.
+    /// When the endpoint last changed or an upload found it emptied, or 0. The local copies from before are guarded until they are verified.
     pub moved_ms: u64,
+    /// The expirations that were declared or confirmed for the link's mode.
+    pub confirmed_expirations: Vec<Expiration>,
+    /// Nobody has chosen a guard for this `WriteBack` link of 0.4.0 or older. It may be in the middle of a migration or a restore.
+    pub is_guard_inherited: bool,
 }
 
 impl Binding {
-    pub fn decode(text: &str) -> Binding {
+    pub fn decode(text: &str, mode: Mode) -> Binding {
+        let for_mode = |text: &String| parse_expiration(text.strip_prefix(mode.name())?.strip_prefix(':')?);
         let time = |keyword| get(text, keyword).and_then(|text| text.parse().ok()).unwrap_or(0);
         Binding {
             endpoint: get(text, "endpoint").map(unescape).unwrap_or_default(),
             compare_before_ms: time("compare-before-ms"),
             moved_ms: time("moved-ms"),
+            confirmed_expirations: values_of(text, "confirmed-expiration").iter().filter_map(for_mode).collect(),
+            is_guard_inherited: mode == Mode::WriteBack && get(text, "guards-fetched").is_none(),
         }
     }
-    pub fn with_endpoint(&self, endpoint: &str, compare_before_ms: u64, now_ms: u64) -> Binding {
+    pub fn is_confirmed(&self, expiration: &Expiration) -> bool {
+        self.confirmed_expirations.contains(expiration)
+    }
+    /// `moved_ms` applies only if the endpoint is another one.
+    pub fn with_endpoint(&self, endpoint: &str, compare_before_ms: u64, moved_ms: u64) -> Binding {
         let has_moved = !self.endpoint.is_empty() && self.endpoint != endpoint;
         Binding {
             endpoint: endpoint.to_owned(),
             compare_before_ms,
-            moved_ms: if has_moved { now_ms } else { self.moved_ms },
+            moved_ms: if has_moved { moved_ms } else { self.moved_ms },
+            ..self.clone()
         }
     }
 }
@@ -74,7 +107,6 @@ impl LinkSettings {
             ("sync-seconds", self.sync_interval_seconds.to_string()),
             ("compare-before-ms", binding.compare_before_ms.to_string()),
             ("moved-ms", binding.moved_ms.to_string()),
-            ("guards-fetched", self.guards_fetched.unwrap_or(false).to_string()),
             ("keeps-cached", self.keeps_cached.to_string()),
             ("proves-by-download", self.proves_by_download.to_string()),
             ("remote", self.target.remote.clone()),
@@ -84,10 +116,24 @@ impl LinkSettings {
         ];
         let lasts = self.upload_last.iter().map(|suffix| ("last", suffix.clone()));
         let pins = self.pins.iter().map(|prefix| ("pin", prefix.clone()));
-        let rules = self.remote_expirations.iter();
-        let rules = rules.map(|(prefix, seconds)| ("expiration", format!("{seconds}:{prefix}")));
+        let guard = (!binding.is_guard_inherited).then(|| ("guards-fetched", self.guards_fetched.unwrap_or(false).to_string()));
+        let rules = self.remote_expirations.iter().map(|rule| ("expiration", expiration_text(rule)));
+        let with_mode = |rule| {
+            (
+                "confirmed-expiration",
+                format!("{}:{}", self.target.mode.name(), expiration_text(rule)),
+            )
+        };
+        let confirmed = binding.confirmed_expirations.iter().map(with_mode);
         let mut text = String::new();
-        for (keyword, value) in texts.into_iter().chain(lasts).chain(pins).chain(rules) {
+        for (keyword, value) in texts
+            .into_iter()
+            .chain(guard)
+            .chain(lasts)
+            .chain(pins)
+            .chain(rules)
+            .chain(confirmed)
+        {
             let _ = writeln!(
                 text,
                 "{keyword} {}",
@@ -97,21 +143,11 @@ impl LinkSettings {
         text
     }
     pub(crate) fn decode(text: &str, view: LinkView) -> Option<LinkSettings> {
-        let all = |keyword| -> Vec<String> {
-            lines(text)
-                .filter(|(known, _)| *known == keyword)
-                .map(|(_, value)| unescape(value))
-                .collect()
-        };
         let (word, number) = (
             |keyword| get(text, keyword).map(unescape),
             |keyword| get(text, keyword)?.parse().ok(),
         );
         let flag = |keyword| get(text, keyword).map(|value| value == "true");
-        let rule = |text: &String| {
-            text.split_once(':')
-                .and_then(|(seconds, prefix)| Some((prefix.to_owned(), seconds.parse().ok()?)))
-        };
         Some(LinkSettings {
             target: Target {
                 remote: word("remote")?,
@@ -123,13 +159,15 @@ impl LinkSettings {
             max_bytes: number("max-bytes")?,
             max_pending_bytes: number("max-pending-bytes")?,
             sync_interval_seconds: number("sync-seconds")?,
-            upload_last: all("last"),
-            pins: all("pin"),
-            // A link of an earlier release may be in the middle of a migration or a restore.
+            upload_last: values_of(text, "last"),
+            pins: values_of(text, "pin"),
             guards_fetched: flag("guards-fetched").or(Some(view.mode == Mode::WriteBack)),
             keeps_cached: flag("keeps-cached") == Some(true),
             proves_by_download: flag("proves-by-download") == Some(true),
-            remote_expirations: all("expiration").iter().filter_map(rule).collect(),
+            remote_expirations: values_of(text, "expiration")
+                .iter()
+                .filter_map(|text| parse_expiration(text))
+                .collect(),
         })
     }
     pub(crate) fn is_last(&self, key: &[u8]) -> bool {
@@ -137,11 +175,6 @@ impl LinkSettings {
     }
     pub(crate) fn is_pinned(&self, key: &[u8]) -> bool {
         self.pins.iter().any(|prefix| key.starts_with(prefix.as_bytes()))
-    }
-    /// A twentieth earlier, because S3 counts the age of a multipart object from the start of its upload.
-    pub(crate) fn is_due_to_expire(&self, key: &[u8], age_ms: u64) -> bool {
-        let is_due = |(prefix, seconds): &(String, u64)| key.starts_with(prefix.as_bytes()) && age_ms >= seconds.saturating_mul(950);
-        self.remote_expirations.iter().any(is_due)
     }
     /// The key as the remote gets it. A proxy could resolve dot segments to a key outside the link's prefix.
     pub(crate) fn remote_key<'key>(&self, key: &'key [u8]) -> Result<&'key str, Failure> {

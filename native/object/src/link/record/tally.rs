@@ -1,12 +1,9 @@
-//! What a pass over both listings has found, and whether that is a loss in bulk (linked-buckets.md, "Imports").
+//! What a pass over both listings has found (linked-buckets.md, "Imports").
 
 use crate::link::record::difference::is_loss;
 use crate::link::record::state::KeyNote;
 use openlake_peer::wire_struct;
 
-pub(crate) const BULK_OBJECTS: u64 = 10;
-/// Fewer bytes say nothing about the worth of an object.
-const BULK_BYTES: u64 = 1 << 20;
 const MAX_EXAMPLES: usize = 10;
 /// A continuation token carries the examples.
 const MAX_EXAMPLE_BYTES: usize = 1024;
@@ -65,11 +62,6 @@ impl Tally {
             self.examples.push(KeyNote::new(key, text));
         }
     }
-    pub fn is_bulk(&self) -> bool {
-        let losses = self.losses();
-        let is_most = losses >= 3 && losses * 2 > self.local || self.missing >= 2 && self.missing * 2 >= self.local;
-        losses >= BULK_OBJECTS || is_most || self.missing_bytes >= BULK_BYTES && self.missing_bytes * 2 > self.local_bytes
-    }
     /// Such as "3 of 9 objects, such as a/b: it lacks 2, and has other versions of 1".
     pub fn in_words(&self) -> String {
         let example = self.examples.first().map(|note| format!(", such as {}", note.key));
@@ -81,25 +73,5 @@ impl Tally {
             self.missing,
             self.replaced
         )
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bulk_is_many_objects_or_most_of_a_few() {
-        let is_bulk = |local, missing, replaced| {
-            let tally = Tally {
-                local,
-                missing,
-                replaced,
-                ..Tally::default()
-            };
-            tally.is_bulk()
-        };
-        assert_eq!([is_bulk(1, 0, 1), is_bulk(2, 1, 1), is_bulk(19, 9, 0)], [false; 3]);
-        assert_eq!([is_bulk(4, 2, 0), is_bulk(5, 0, 3), is_bulk(5000, 5, 5)], [true; 3]);
     }
 }

@@ -12,9 +12,10 @@ use crate::error::{BodyError, StoreError};
 use crate::lifecycle::daily;
 use crate::lifecycle::rules::Rules;
 use crate::link::coordination::context::{Context, Link};
+use crate::link::decision::table::is_confirmed_after_change;
 use crate::link::record::failure::Cause;
 use crate::link::record::health::{Health, Verification};
-use crate::link::record::settings::{Binding, LinkSettings, setting_name};
+use crate::link::record::settings::{Binding, Expiration, LinkSettings, setting_name};
 use crate::list::page::{Listing, list_heads};
 use crate::set::bucket_view::{BucketView, LinkView, Versioning};
 use bytes::Bytes;
@@ -47,6 +48,8 @@ impl Context {
                     }
                     binding = binding.with_endpoint(remote.endpoint(), 0, buckets.coordinator.wall_ms());
                 }
+                binding.confirmed_expirations = confirmed_expirations(&known, &wanted, &binding.endpoint);
+                binding.is_guard_inherited &= wanted.guards_fetched.is_none();
                 wanted.guards_fetched = wanted.guards_fetched.or(known.settings.guards_fetched);
                 if known.settings == wanted && known.binding == binding && !view.is_unlinking {
                     return bring_into_force(buckets, name, first).await;
@@ -73,7 +76,9 @@ impl Context {
                 let endpoint = self.probe(name, &wanted.target).await?;
                 let ballot = buckets.coordinator.next_ballot(first.revision);
                 let compare_before_ms = if is_forced { 0 } else { ballot.time_ms() };
-                (ballot.clock, Binding::default().with_endpoint(&endpoint, compare_before_ms, 0))
+                let mut binding = Binding::default().with_endpoint(&endpoint, compare_before_ms, 0);
+                binding.confirmed_expirations.clone_from(&wanted.remote_expirations);
+                (ballot.clock, binding)
             }
         };
         if mode == Mode::WriteBack && !is_forced && first.link.is_none_or(|view| view.mode != mode) {
@@ -172,6 +177,21 @@ impl Context {
             format!("{remote}/{bucket} is a cache bucket, which may drop any object, expected a durable one for the mode {mode}.");
         Err(StoreError::Body(BodyError::new("InvalidRequest", message)))
     }
+}
+
+/// Those of `wanted` that are confirmed once it has replaced the options of `known`.
+fn confirmed_expirations(known: &Link, wanted: &LinkSettings, endpoint: &str) -> Vec<Expiration> {
+    let keeps_endpoint = known.binding.endpoint.is_empty() || known.binding.endpoint == endpoint;
+    let keeps_both = keeps_endpoint && known.view.mode == wanted.target.mode;
+    let is_confirmed = |rule: &&Expiration| {
+        let was_confirmed = known
+            .settings
+            .remote_expirations
+            .contains(rule)
+            .then(|| known.binding.is_confirmed(rule));
+        is_confirmed_after_change(was_confirmed, keeps_both)
+    };
+    wanted.remote_expirations.iter().filter(is_confirmed).cloned().collect()
 }
 
 /// Cores learn of a new endpoint one after the other. One that still has the old one would accept that instead.

@@ -3,8 +3,9 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::{Context, Link, Reports, not_linked};
 use crate::link::coordination::lease::Lease;
+use crate::link::decision::table::Trigger;
 use crate::link::eviction::room::{RELIEF_TAKES, keep_below_limit};
-use crate::link::import::importer::{Consent, Imported, Importer, Pass};
+use crate::link::import::importer::{Imported, Importer, Pass};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
 use crate::link::record::state::Import;
@@ -257,7 +258,7 @@ impl Leader {
             let importer = Importer {
                 link: &link,
                 prefix: "",
-                consent: Consent::Unasked,
+                trigger: Trigger::Automatic,
             };
             pass.import = import;
             let imported = Box::pin(importer.advance(&mut pass)).await;

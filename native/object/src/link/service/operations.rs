@@ -4,34 +4,42 @@ use crate::bucket::quota_ledger::Amount;
 use crate::error::StoreError;
 use crate::link::coordination::context::{Context, Link, not_linked};
 use crate::link::coordination::faults::forget_damage;
-use crate::link::decision::table::Purpose;
+use crate::link::decision::table::{Purpose, Trigger};
 use crate::link::eviction::evict::evict_page;
 use crate::link::eviction::room::check_fits;
-use crate::link::import::importer::{Consent, Imported, Importer, Pass};
+use crate::link::import::importer::{Imported, Importer, Pass};
 use crate::link::record::difference::Difference;
 use crate::link::record::failure::Cause;
 use crate::link::record::health::Health;
 use crate::link::record::state::Import;
 use crate::link::record::step::{LinkOperation, Progress, STEP, Step};
 use crate::link::record::tally::Tally;
+use crate::link::verification::audit::check_for_empty_remote;
 use crate::link::verification::verify::{Verifier, note_result};
 use openlake_remote::Mode;
 use std::rc::Rc;
+
+fn is_repair(operation: LinkOperation) -> bool {
+    matches!(
+        operation,
+        LinkOperation::Verify { repairs: true, .. } | LinkOperation::ForcedRepair { .. }
+    )
+}
 
 /// The first and the last phase of an operation.
 fn phases(operation: LinkOperation) -> [LinkOperation; 2] {
     match operation {
         LinkOperation::Warm => [LinkOperation::Sync, operation],
-        LinkOperation::Verify { repairs: true, .. } | LinkOperation::ForcedRepair { .. } => [operation, LinkOperation::Flush],
+        _ if is_repair(operation) => [operation, LinkOperation::Flush],
         _ => [operation; 2],
     }
 }
 
 fn check_mode(link: &Link, operation: LinkOperation) -> Result<(), StoreError> {
-    use LinkOperation::{Evict, ForcedRepair, ForcedSync, Sync, Verify, Warm};
+    use LinkOperation::{Evict, ForcedSync, Sync, Warm};
     let expected = match (operation, link.view.mode) {
         (Sync | ForcedSync | Warm | Evict, Mode::Backup) => "ReadOnly or WriteBack for this operation",
-        (Verify { repairs: true, .. } | ForcedRepair { .. }, Mode::ReadOnly) => "Backup or WriteBack for a repair",
+        (_, Mode::ReadOnly) if is_repair(operation) => "Backup or WriteBack for a repair",
         _ => return Ok(()),
     };
     let (name, mode) = (&link.name, link.view.mode.name());
@@ -53,6 +61,12 @@ pub(crate) async fn step(
     let parsed = token.map(|token| Progress::parse(token, link.view.id)).transpose()?;
     // A token must not lend the permission for one operation to another.
     let parsed = parsed.filter(|progress| [first, last].contains(&progress.phase));
+    if parsed.is_none() && is_repair(operation) {
+        // The uploads for a repair's first page would hide from the others that the remote was empty.
+        link.remote().await?;
+        Box::pin(check_for_empty_remote(&link)).await?;
+        link = context.link(bucket).await?;
+    }
     let (mut progress, until) = (
         parsed.unwrap_or_else(|| Progress::new(link.view.id, first)),
         coordinator.after(STEP),
@@ -151,13 +165,13 @@ async fn import(link: &Link, operation: LinkOperation, prefix: &str, progress: &
     let (tally, refusal) = (progress.tally.clone(), progress.refusal.clone());
     let mut import = Import::default();
     (import.after, import.objects, import.bytes) = (progress.after.clone(), progress.objects, progress.bytes);
-    let consent = match operation {
-        LinkOperation::ForcedSync => Consent::All,
-        LinkOperation::Sync => Consent::Few,
-        _ => Consent::Unasked,
+    let trigger = match operation {
+        LinkOperation::ForcedSync => Trigger::ForcedSync,
+        LinkOperation::Sync => Trigger::Sync,
+        _ => Trigger::Automatic,
     };
     let mut pass = Pass { import, tally, refusal };
-    let imported = Importer { link, prefix, consent }.advance(&mut pass).await?;
+    let imported = Importer { link, prefix, trigger }.advance(&mut pass).await?;
     (progress.after, progress.objects, progress.bytes) = (pass.import.after, pass.import.objects, pass.import.bytes);
     (progress.tally, progress.refusal) = (pass.tally, pass.refusal);
     match &imported {

@@ -6,7 +6,7 @@ use crate::link::coordination::node::LinkCounters;
 use crate::link::record::failure::Cause;
 use crate::link::record::health::Health;
 use crate::link::record::link_status::LinkStatus;
-use crate::link::record::settings::LinkSettings;
+use crate::link::record::settings::{Expiration, LinkSettings};
 use crate::link::record::state::Backlog;
 use std::time::Duration;
 
@@ -20,6 +20,10 @@ pub struct LinkReport {
     pub name: String,
     pub settings: LinkSettings,
     pub status: LinkStatus,
+    /// The expirations that hold an import before it deletes a guarded object.
+    pub unconfirmed_expirations: Vec<Expiration>,
+    /// The guard reads as `All` only because the link is from 0.4.0 or older.
+    pub is_guard_inherited: bool,
     /// Of all nodes that answer.
     pub counters: Option<LinkCounters>,
 }
@@ -52,6 +56,8 @@ impl Link {
             name: self.name.clone(),
             settings: self.settings.clone(),
             status: LinkStatus::of((&self.name, self.view), &state, &health, self.coordinator().wall_ms()),
+            unconfirmed_expirations: self.unconfirmed_expirations().cloned().collect(),
+            is_guard_inherited: self.binding.is_guard_inherited,
             counters,
         })
     }

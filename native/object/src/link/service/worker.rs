@@ -8,6 +8,7 @@ use crate::link::coordination::node::Queued;
 use crate::link::eviction::room::make_room_for;
 use crate::link::fetch::fetched_parts::complete_fetch;
 use crate::link::fetch::range_checksum::RangeChecksums;
+use crate::link::fetch::revalidation::Revalidations;
 use crate::link::import::refresh::{ABSENT_FOR, Occasion, Refreshed, refresh};
 use crate::link::inspection::read_back::prove_part;
 use crate::link::record::failure::{Cause, Failure};
@@ -35,6 +36,7 @@ pub(crate) struct Worker {
     /// The stubs whose parts are about to be counted.
     completions: RefCell<HashSet<Ballot>>,
     range_checksums: RangeChecksums,
+    revalidations: Revalidations,
 }
 
 impl Worker {
@@ -46,6 +48,7 @@ impl Worker {
             absent: RefCell::default(),
             completions: RefCell::default(),
             range_checksums: RangeChecksums::default(),
+            revalidations: Revalidations::default(),
         });
         while let Some((job, done)) = queue.next().await {
             let flight = match job.task {
@@ -138,6 +141,14 @@ impl Worker {
                 }
                 Ok(outcome)
             }
+            Task::Revalidate { stub } => {
+                self.revalidations.revalidate(&link, key).await;
+                let current = link.current(key).await?;
+                current.filter(|head| head.origin == stub).ok_or_else(Failure::superseded)?;
+                // An earlier attempt may have failed after the last part was fetched.
+                self.complete_soon(link, key.clone(), stub);
+                Ok(Outcome::Done)
+            }
             Task::Flush { term, round } => self.flush(&link, term, round).await,
             Task::Report { with_reads } => Ok(Outcome::Report {
                 counters: node.counted(link.view.id).to_vec(),
@@ -160,6 +171,8 @@ impl Worker {
                 absent.clear();
             }
             absent.insert((name.0, Bytes::copy_from_slice(key)), now.after(ABSENT_FOR));
+        } else {
+            self.revalidations.note_success(link, key, now);
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use crate::link::coordination::context::Link;
 use crate::link::coordination::job::{Choice, Outcome};
 use crate::link::coordination::node::Count;
 use crate::link::decision::compare::Ours;
-use crate::link::decision::table::{self, Action};
+use crate::link::decision::table::{self, Action, Contents};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::upload::receipt::{Receipt, check_stored};
 use crate::metadata::Metadata;
@@ -192,7 +192,7 @@ impl Link {
             seen_ms: seen_ms + MAX_SKEW_MS,
             ..Ours::default()
         };
-        self.case(tombstone, false)
+        self.case(tombstone, Contents::Objects)
             .action(table::Purpose::ExpireRemotely, self.compare(&ours, Some(theirs)))
             == Action::Proceed
     }

@@ -1,14 +1,14 @@
 //! The leader's watch over the remote: paced verifications, the end of keys' faults, and a changed endpoint.
 
-use crate::bucket::settings;
-use crate::commit::condition::Condition;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::lease::Lease;
+use crate::link::decision::facts::losses_of;
+use crate::link::decision::table::{Circumstances, Contents, Trigger};
 use crate::link::inspection::read_back::prove_readable;
 use crate::link::record::difference::{Difference, DifferenceKind};
 use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::{Doubted, Health, KeyFault, Verification};
-use crate::link::record::settings::{Binding, setting_name};
+use crate::link::record::settings::Binding;
 use crate::link::record::step::{LinkOperation, Progress};
 use crate::link::record::tally::Tally;
 use crate::link::verification::verify::{Verifier, note_result};
@@ -44,7 +44,7 @@ pub(crate) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
         after: progress.after,
         objects: progress.objects,
         tally: progress.tally,
-    } = health.running.unwrap_or_default();
+    } = health.running.clone().unwrap_or_default();
     let mut compared = Ok(false);
     while compared == Ok(false) && coordinator.runtime.now() < until {
         let advance = async { Verifier::of_all(link, &*link.remote().await?).advance(&mut progress).await };
@@ -62,10 +62,8 @@ pub(crate) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
     if Health::read(link).await?.verified_ms != health.verified_ms {
         return Ok(false);
     }
-    let found = match health.hold.is_empty() {
-        true => without_ordinary_changes(link, &progress.tally),
-        false => progress.tally.clone(),
-    };
+    let circumstances = link.circumstances(&health, Contents::Objects);
+    let found = without_ordinary_changes(link, &progress.tally, circumstances);
     if compared == Ok(true) {
         return Ok(note_result(link, true, progress.objects, &found).await.map(|()| false)?);
     }
@@ -84,9 +82,14 @@ pub(crate) async fn verify_if_due(link: &Link) -> Result<bool, Failure> {
 }
 
 /// A few changes at the remote are no fault where the next import follows them within a day.
-fn without_ordinary_changes(link: &Link, tally: &Tally) -> Tally {
+fn without_ordinary_changes(link: &Link, tally: &Tally, circumstances: Circumstances) -> Tally {
     let is_followed = link.view.mode.imports() && (1..=86_400).contains(&link.settings.sync_interval_seconds);
-    match is_followed && !tally.is_bulk() {
+    // This verification replaces the report of the previous one.
+    let circumstances = Circumstances {
+        is_reported: false,
+        ..circumstances
+    };
+    match is_followed && !losses_of(tally, "").are_held(Trigger::Automatic, circumstances) {
         true => tally.without_losses(),
         false => tally.clone(),
     }
@@ -98,11 +101,8 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
     let Err(suspension) = link.check_endpoint(&*remote) else {
         // A link of 0.3.0 has not recorded it.
         if link.binding.endpoint.is_empty() {
-            let _ = rebind(
-                link,
-                &link.binding.with_endpoint(remote.endpoint(), link.binding.compare_before_ms, 0),
-            )
-            .await;
+            let binding = link.binding.with_endpoint(remote.endpoint(), link.binding.compare_before_ms, 0);
+            let _ = link.rebind(&binding).await;
         }
         return Ok(());
     };
@@ -111,8 +111,11 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
         return Err(suspension);
     }
     let mut progress = Progress::new(link.view.id, LinkOperation::Sync);
+    // The verification passes over fetched copies that may have expired.
+    let mut is_all_verified = link.unconfirmed_expirations().next().is_none();
     loop {
         let (differences, is_done) = Box::pin(Verifier::of_all(link, &*remote).advance(&mut progress)).await?;
+        is_all_verified &= differences.iter().all(|found| found.kind != DifferenceKind::Archived);
         // Stubs count too: the old store may be the only one that has their bytes.
         let is_unproven = |found: &Difference| found.kind.is_loss() || found.kind == DifferenceKind::Unreadable;
         if let Some(example) = differences.into_iter().find(is_unproven) {
@@ -127,12 +130,13 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
         }
         if is_done {
             let now_ms = link.coordinator().wall_ms();
-            return rebind(link, &link.binding.with_endpoint(remote.endpoint(), now_ms, now_ms)).await;
+            let moved_ms = if is_all_verified { link.binding.moved_ms } else { now_ms };
+            return link.rebind(&link.binding.with_endpoint(remote.endpoint(), now_ms, moved_ms)).await;
         }
     }
 }
 
-/// Before a round of uploads, after which no import could tell that the remote was empty. An emptied remote counts as another store.
+/// Before a round of uploads or a repair, after which no import could tell that the remote was empty. An emptied remote counts as another store.
 pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
     if !link.view.mode.imports() {
         return Ok(());
@@ -147,25 +151,18 @@ pub(crate) async fn check_for_empty_remote(link: &Link) -> Result<(), Failure> {
         let page = link.page("", &after).await?;
         let heads = page.rows.iter().map(|(_, head)| head);
         let lost: Vec<_> = heads
-            .filter(|head| !link.is_pending(head) && link.case(head, true).is_guarded())
+            .filter(|head| !link.is_pending(head) && link.case(head, Contents::Empty).is_guarded())
             .collect();
         if !lost.is_empty() {
             beware().await?;
         }
-        if lost.iter().any(|head| !link.case(head, false).is_guarded()) {
+        if lost.iter().any(|head| !link.case(head, Contents::Objects).is_guarded()) {
             let (known, moved_ms) = (link.binding.clone(), link.coordinator().wall_ms());
-            return rebind(link, &Binding { moved_ms, ..known }).await;
+            return link.rebind(&Binding { moved_ms, ..known }).await;
         }
         next = page.end;
     }
     Ok(())
-}
-
-/// Fails if the link's options have changed meanwhile.
-async fn rebind(link: &Link, binding: &Binding) -> Result<(), Failure> {
-    let (text, etag, buckets) = (link.settings.encode(binding), link.setting_etag, &link.store().buckets);
-    let (name, unchanged) = (setting_name(link.view.id), Condition::Matches { etag, parts: 0 });
-    Ok(Box::pin(settings::write(buckets, &link.name, &name, Some(text.into()), &unchanged)).await?)
 }
 
 /// Records the keys whose requests were in doubt, and forgets the faults that have ended. `asked_ms`: when each key was last tried.
@@ -218,7 +215,7 @@ async fn has_ended(link: &Link, fault: &KeyFault, asks: bool) -> Result<bool, Fa
         Some(head) if fault.is_damage && is_stub(&head) => Ok(link.coordinator().wall_ms() > fault.since_ms + HOUR_MS),
         // The look spares a download of an object that the remote still lacks.
         Some(head) if asks && link.observe(&*link.remote().await?, &key).await?.is_some() => {
-            Ok(!is_stub(&head) && !link.case(&head, false).is_guarded() || prove_readable(link, &key, &head).await.is_ok())
+            Ok(!is_stub(&head) && !link.case(&head, Contents::Objects).is_guarded() || prove_readable(link, &key, &head).await.is_ok())
         }
         Some(_) => Ok(false),
         None => Ok(true),

@@ -3,12 +3,13 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::faults::{Skipped, Work};
-use crate::link::coordination::findings::hold_text;
 use crate::link::coordination::records::has_pair;
 use crate::link::decision::compare::Comparison;
-use crate::link::decision::table::{Action, Purpose};
+use crate::link::decision::facts::losses_of;
+use crate::link::decision::hold_text::hold_text;
+use crate::link::decision::table::{Action, Case, Contents, Purpose};
 use crate::link::import::pairs::{Pair, pairs};
-use crate::link::import::refresh::adopt;
+use crate::link::import::refresh::{adopt, note_verified};
 use crate::link::inspection::examine::{Examined, examine};
 use crate::link::inspection::read_back::{STEP_BYTES, compare_bytes, prove_readable};
 use crate::link::record::difference::{Difference, DifferenceKind};
@@ -75,7 +76,7 @@ impl<'link> Verifier<'link> {
             keys.push((key, pair));
         }
         let compare = async |(key, pair): &(&Bytes, &Pair)| {
-            let compared = Box::pin(self.compare(key, pair, offset)).await;
+            let compared = Box::pin(self.compare((key, pair), page.contents, offset)).await;
             // In an order of its own, the remote can list the key on any page.
             let is_real = |found: &Difference| found.kind != DifferenceKind::Unlisted || !page.start.is_unsorted;
             let compared = compared.map(|found| found.filter(is_real));
@@ -89,8 +90,7 @@ impl<'link> Verifier<'link> {
             (progress.version, progress.partial_bytes) = (begun, next_offset);
             return Ok((differences, false));
         }
-        // A repair is the decision to do without the other copies.
-        let is_guarded = |head: &Head| link.case(head, page.guards_all && self.purpose == Purpose::Verify).is_guarded();
+        let is_guarded = |head: &Head| link.case(head, page.contents).is_guarded();
         let ours = keys.iter().filter_map(|(_, pair)| pair.ours.as_ref());
         for head in ours.filter(|head| !link.is_pending(head)) {
             tally.local += u64::from(is_guarded(head));
@@ -111,7 +111,7 @@ impl<'link> Verifier<'link> {
     }
 
     /// `offset`: where the comparison of bytes continues.
-    async fn compare(&self, key: &Bytes, pair: &Pair, offset: u64) -> Result<Found, Failure> {
+    async fn compare(&self, (key, pair): (&Bytes, &Pair), contents: Contents, offset: u64) -> Result<Found, Failure> {
         let link = self.link;
         let Some(head) = &pair.ours else {
             let is_expected = !link.view.mirrors_deletes && !link.view.mode.imports();
@@ -124,17 +124,18 @@ impl<'link> Verifier<'link> {
                 };
             return Ok(is_remote_only.then(|| Difference::new(DifferenceKind::RemoteOnly, "")));
         };
-        let listed = pair.theirs.as_ref();
-        if link.is_pending(head) || listed.is_none() && link.compare(&link.ours(key, head), None) == Comparison::Expired {
+        let (listed, case) = (pair.theirs.as_ref(), link.case(head, contents));
+        let is_excused = || case.action(self.purpose, link.compare(&link.ours(key, head), None)) == Action::Proceed;
+        if link.is_pending(head) || listed.is_none() && is_excused() {
             return Ok(None);
         }
         // A listing shows no headers, which a gateway may have dropped from an upload.
         let checks_headers = (self.reads_data && has_pair(head, UPLOADED) || has_pair(head, LACKS_HEADERS)) && !is_stub(head);
         let mut difference = match listed.is_some_and(|listed| link.is_untouched(head, listed)) && !checks_headers {
             true => (has_pair(head, DAMAGED) && !self.reads_data)
-                .then(|| self.finding(head, (Comparison::Damaged, None)))
+                .then(|| self.finding(case, (Comparison::Damaged, None)))
                 .flatten(),
-            false => self.examine(key, head, listed).await?,
+            false => self.examine((key, head), case, listed).await?,
         };
         if difference.is_none() && listed.is_some_and(|listed| listed.is_archived) {
             return Ok(Some(Difference::new(DifferenceKind::Archived, "")));
@@ -149,9 +150,9 @@ impl<'link> Verifier<'link> {
             difference = match compared {
                 Err(failure) if failure.is_damage && !is_stub(head) => {
                     link.set_flag((key, head), DAMAGED, true).await?;
-                    self.finding(head, (Comparison::Damaged, None))
+                    self.finding(case, (Comparison::Damaged, None))
                 }
-                Err(failure) if failure.cause == Cause::Superseded => self.examine(key, head, listed).await?,
+                Err(failure) if failure.cause == Cause::Superseded => self.examine((key, head), case, listed).await?,
                 // The local object may be the one that cannot be read.
                 Err(failure) if failure.cause == Cause::Local => {
                     link.check_uploadable(key, head)?;
@@ -161,18 +162,22 @@ impl<'link> Verifier<'link> {
                 compared => compared.map(|()| None)?,
             };
         }
+        let is_complete = !self.reads_data || offset + STEP_BYTES >= head.size;
+        if let Some(listed) = listed.filter(|_| difference.is_none() && is_complete) {
+            note_verified(link, self.remote, (key, head), listed).await;
+        }
         // The remote may have answered with a client's later write or delete.
         let is_unchanged = |current: Head| link.is_same_object(&current, head) && !link.is_pending(&current);
         let is_real = difference.is_some() && link.current(key).await?.is_some_and(is_unchanged);
         Ok(difference.filter(|_| is_real))
     }
 
-    async fn examine(&self, key: &Bytes, head: &Head, listed: Option<&RemoteObject>) -> Result<Found, Failure> {
+    async fn examine(&self, (key, head): (&Bytes, &Head), case: Case, listed: Option<&RemoteObject>) -> Result<Found, Failure> {
         let (link, listed_ms) = (self.link, listed.map_or(0, |listed| listed.last_modified_ms));
         // A download decides again whether it is damaged.
         let metadata = without_pairs(&head.metadata, if self.reads_data { &[DAMAGED] } else { &[] });
         let (comparison, theirs) = examine(link, self.remote, (key, &Head { metadata, ..head.clone() }), listed_ms).await?;
-        match (link.case(head, false).action(self.purpose, comparison), &theirs, listed) {
+        match (case.action(self.purpose, comparison), &theirs, listed) {
             (Action::Report, ..) if comparison == Comparison::HeadersLost && !is_stub(head) => {
                 link.set_flag((key, head), LACKS_HEADERS, true).await?
             }
@@ -185,11 +190,10 @@ impl<'link> Verifier<'link> {
             }
             _ => {}
         }
-        Ok(self.finding(head, (comparison, theirs)))
+        Ok(self.finding(case, (comparison, theirs)))
     }
 
-    fn finding(&self, head: &Head, (comparison, theirs): Examined) -> Found {
-        let case = self.link.case(head, false);
+    fn finding(&self, case: Case, (comparison, theirs): Examined) -> Found {
         let mut difference = match (comparison, theirs) {
             (Comparison::Damaged, _) => Difference::new(DifferenceKind::Different, "its bytes differ under the same ETag"),
             (Comparison::HeadersChanged | Comparison::HeadersLost, _) => Difference::new(DifferenceKind::Different, "its headers differ"),
@@ -270,7 +274,7 @@ pub(crate) async fn note_result(link: &Link, is_whole: bool, objects: u64, tally
         if tally.losses() == 0 {
             health.hold.clear();
             health.is_wary = false;
-        } else if link.view.mode.imports() && (!health.hold.is_empty() || uploads && tally.is_bulk()) {
+        } else if link.view.mode.imports() && (!health.hold.is_empty() || uploads && losses_of(tally, "").is_bulk()) {
             health.hold = hold_text(link, "", tally);
         }
     };
