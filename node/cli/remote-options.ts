@@ -34,19 +34,19 @@ Links a bucket to a prefix in another S3 service, which the administrator has de
                        (default: .metadata, _SUCCESS, .index.json, /config.json)
   --pin PREFIX         link: never evict keys with this prefix; repeatable, '' for none (default)
   --guard OBJECTS      link: which local copies are defended against losses at the remote: Uploads (default) or All.
-                       Other copies follow the remote. A WriteBack link of release 0.4.0 or older has All
+                       Other copies follow the remote. With All, only sync --force follows a loss or an expiration
   --eviction POLICY    link: LeastRecentlyUsed (default), or KeepCached: a full bucket serves misses without storing them
   --proof METHOD       link: how a guarded object is checked before its eviction: by the remote's Checksum, if it states
                        one (default), or always by a Download
   --remote-expiration [PREFIX=]TIME
                        link: the remote deletes objects at this age, which is then no loss: 30d, logs/=12h; repeatable,
-                       '' for none (default)
+                       '' for none (default). It deletes guarded objects here only in the mode for which it was added
   --no-wait            link: do not wait for the first import
   --timeout TIME       flush, verify: fail after this time: 90s, 10m (default: no limit)
   --repair             verify: upload the guarded objects again that the remote lacks, has damaged or has rolled back, and wait
   --download           verify: also download the objects that have local data, and compare their bytes
   --force              link: let the bucket's objects replace newer ones at the remote, and accept a changed endpoint
-                       sync: import even if that deletes or replaces many guarded objects
+                       sync: complete a held import, and confirm the remote expiration for which it was held
                        verify --repair: also replace objects that another writer has changed at the remote
                        unlink: leave pending writes in the bucket only, and drop the keys whose data is only at the remote`;
 

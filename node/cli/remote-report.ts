@@ -26,10 +26,11 @@ function keyRows(title: string, total: number, keys: readonly KeyFault[]): strin
 }
 
 /** Nodes of 0.4.0 have none of these options. */
-function copyRows({ guardsFetched, keepsCached, provesByDownload }: Link): string[][] {
+function copyRows({ guardsFetched, keepsCached, provesByDownload }: Link, { guardInherited }: RemoteStatus): string[][] {
   if (guardsFetched === undefined) return [];
   return [
     ['Guard:', guardsFetched ? 'All' : 'Uploads'],
+    ...(guardInherited ? [['', 'from release 0.4.0 or older: imports follow a few losses, until you set --guard All']] : []),
     ['Eviction:', keepsCached ? 'KeepCached' : 'LeastRecentlyUsed'],
     ['Proof:', provesByDownload ? 'Download' : 'Checksum'],
   ];
@@ -49,9 +50,10 @@ export function describeLink({ name, link, status }: Named): string {
     ['Reads:', `${status.hits} local, ${status.misses} from the remote; ${formatSize(status.downloadedBytes)} downloaded`],
     ['Evicted:', `${count(status.evictions, 'object')} (size limit: ${limit(link.maxBytes)})`],
     ['Pins:', link.pins.join(', ') || 'none'],
-    ...copyRows(link),
+    ...copyRows(link, status),
   ];
   const expirations = link.remoteExpirations.map(formatExpiration).join(', ');
+  const unconfirmed = status.unconfirmedExpirations.join(', ');
   const rows = [
     ['Bucket:', name],
     ['Remote:', targetOf(link)],
@@ -60,6 +62,7 @@ export function describeLink({ name, link, status }: Named): string {
     ...(uploads(link) ? ofUploads : []),
     ...(imports(link) ? ofImports : []),
     ...(expirations === '' ? [] : [['Expiration:', `${expirations} (at the remote)`]]),
+    ...(unconfirmed === '' ? [] : [['Unconfirmed:', `${unconfirmed}: an import is held before it deletes a guarded object at this age`]]),
     ...(uploads(link) || status.lastVerification !== null ? [['Last verified:', status.lastVerification ?? 'not yet']] : []),
     ...keyRows('Stuck:', status.stuckCount, status.stuckKeys),
     ...keyRows('Different:', status.differenceCount, status.differentKeys),
@@ -75,6 +78,15 @@ export function describeLinks(buckets: readonly Named[]): string {
     return [name, targetOf(link), link.mode, ...backlog, status.lastVerification ?? '-', stateOf(status)];
   });
   return printable(textTable([['BUCKET', 'REMOTE', 'MODE', 'PENDING', 'LAG', 'VERIFIED', 'STATE'], ...rows]));
+}
+
+/** Before a whole bucket is warmed. Without a size limit, that is how a migration or a restore begins, whose copies must outlive the originals. */
+export function noteOnUnguardedCopies(bucket: string, link: Link): string | undefined {
+  if (link.guardsFetched !== false || link.maxBytes !== 0) return undefined;
+  return (
+    'Note: the copies follow the remote, so an import deletes those that it loses. ' +
+    `For a migration or a restore, run: openlake remote link ${bucket} --guard All`
+  );
 }
 
 export function describeImport(status: RemoteStatus): string {

@@ -20,7 +20,7 @@ import { messageOf } from '../text/message-of.ts';
 import { mapConcurrently, runEndpointCommand } from './endpoint-command.ts';
 import { progressLine } from './progress-line.ts';
 import { checkLinkOptions, type Invocation, parseRemoteArguments, REMOTE_HELP } from './remote-options.ts';
-import { describeImport, describeLink, describeLinks, describeProgress, describeResult } from './remote-report.ts';
+import { describeImport, describeLink, describeLinks, describeProgress, describeResult, noteOnUnguardedCopies } from './remote-report.ts';
 import { describeDifference, Verification } from './remote-verification.ts';
 import { errorResponseOf, listBucketNames, type S3Access, sendS3 } from './s3-request.ts';
 
@@ -148,6 +148,13 @@ async function operate(invocation: Invocation, operation: LinkOperation): Promis
   return json ? JSON.stringify({ name: operation.bucket, operation: operation.operation, ...figures }) : describeResult(operation, result);
 }
 
+async function warnOfUnguardedCopies({ access }: Invocation, bucket: string): Promise<void> {
+  // The caller may lack s3:GetBucketRemote.
+  const found = await readLink(sessionOf(access).send, bucket).catch(() => undefined);
+  const note = found && noteOnUnguardedCopies(bucket, found.link);
+  if (note !== undefined) console.error(note);
+}
+
 /** What the error code means if an older node sent it. */
 function unsupportedPart({ command, isForced }: Invocation, code: string | undefined): string | undefined {
   if (code === 'MalformedXML' && command === 'link') return '--guard, --eviction, --proof and --remote-expiration';
@@ -162,6 +169,7 @@ async function run(invocation: Invocation): Promise<string> {
     if (command === 'status' || bucket === undefined) return await status(invocation);
     if (command === 'link') return await link(invocation, bucket);
     if (command === 'verify') return await verify(invocation, { bucket, operation: command, prefix, repairs, downloads, isForced });
+    if (command === 'warm' && prefix === '') await warnOfUnguardedCopies(invocation, bucket);
     return await operate(invocation, { bucket, operation: command, prefix, isForced });
   } catch (error) {
     const lacking = unsupportedPart(invocation, errorResponseOf(error)?.code);

@@ -73,6 +73,10 @@ export type RemoteStatus = Readonly<Record<(typeof STATUS_NUMBERS)[number], numb
   readonly stuckKeys: readonly KeyFault[];
   readonly differentKeys: readonly KeyFault[];
   readonly unreadableKeys: readonly KeyFault[];
+  /** The remote expirations that hold an import before it deletes a guarded object. */
+  readonly unconfirmedExpirations: readonly string[];
+  /** The guard is All only because the link is from 0.4.0 or older. */
+  readonly guardInherited: boolean;
 };
 
 /** `kind`: Missing, Different, Unlisted, Unreadable, Archived or RemoteOnly. */
@@ -102,5 +106,7 @@ export function readStatus(status: XmlElement): RemoteStatus {
     stuckKeys: status.all('StuckKey').map(readKeyFault),
     differentKeys: status.all('DifferentKey').map(readKeyFault),
     unreadableKeys: status.all('UnreadableKey').map(readKeyFault),
+    unconfirmedExpirations: status.texts('UnconfirmedExpiration'),
+    guardInherited: status.boolean('GuardInherited') ?? false,
   };
 }

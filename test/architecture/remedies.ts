@@ -105,6 +105,7 @@ export const REMEDIES: Readonly<Record<string, Readonly<Record<string, readonly 
       lost('a read-only link holds an import too'),
     ],
     'The change at the remote': [lost('sync --force accepts what a held import found')],
+    'The reason names an expiration': [['test/linked/guard-cases.ts', 'until the command in its status confirms that']],
     'A repair leaves': [lost('can be restored there or deleted')],
     'Keys are `Unlisted`': [lost('until the object with the name of their folder is gone')],
   },

@@ -1,6 +1,7 @@
 /** What a link guards: its uploads always, fetched copies on request, and other writers' objects against its own repairs and deletes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Objects, randomObjects } from './bucket.ts';
 import { refuse } from './faulty-proxy.ts';
 import { isRead, isUpload, type LinkedCluster, Pair, remoteAt } from './linked-cluster.ts';
@@ -103,6 +104,24 @@ export function guardCases(linked: LinkedCluster): void {
     await pair.remote.delete(later);
     await pair.run('sync');
     await pair.local.assertHolds({ ...theirs, ...readme });
+  });
+
+  test('a Backup that becomes WriteBack keeps what the remote has expired, until the command in its status confirms that', async () => {
+    const [first, second, readme] = [randomObjects('logs/1/', 2, 100), randomObjects('logs/2/', 12, 100), { readme: 'stays' }];
+    const pair = await Pair.create(linked, 'expired-backup');
+    await pair.link('Backup', '--remote-expiration', 'logs/=1s');
+    await pair.local.put({ ...first, ...second, ...readme });
+    await pair.run('flush');
+    await sleep(1000);
+    await pair.remote.delete(first);
+    assert.match(await pair.run('link', '--mode', 'WriteBack'), /^Unconfirmed: +logs\/=1s/m);
+    assert.match(await pair.refused('sync'), /not confirmed for the mode WriteBack.*sync \S+ --force' confirms it/s);
+    await pair.local.assertHolds({ ...first, ...second, ...readme });
+    await pair.run('sync', '--force');
+    await pair.remote.delete(second);
+    await pair.run('sync');
+    await pair.local.assertHolds(readme);
+    assert.doesNotMatch(await pair.run('status'), /Unconfirmed/);
   });
 
   test("the commands of 0.4.0's manual, which name no guard, still migrate a bucket", async () => {

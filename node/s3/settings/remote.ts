@@ -13,7 +13,7 @@ import {
   STEP_ROOT,
 } from '../../client/link-documents.ts';
 import type { LinkReport, LinkStatus, RawStep, RawStepRequest } from '../../engine/addon.ts';
-import { type Link, LinkOptionError, optionsOf, readLinkOptions } from '../../text/link-options.ts';
+import { formatExpiration, type Link, LinkOptionError, optionsOf, readLinkOptions } from '../../text/link-options.ts';
 import { replaceUnprintable, type XmlContent } from '../../xml/writer.ts';
 import { linkIfAdmitted, requireObjectActions } from '../access/link-admission.ts';
 import { invalidArgument, S3Error } from '../errors.ts';
@@ -28,6 +28,8 @@ const STATUS = {
   StuckKey: KEYS,
   DifferentKey: KEYS,
   UnreadableKey: KEYS,
+  UnconfirmedExpiration: [TEXT],
+  GuardInherited: TEXT,
 } as const;
 const LISTS = { UploadLast: [TEXT], Pin: [TEXT], RemoteExpiration: [TEXT] } as const;
 /** A PUT ignores Status, so that a client can send back what it has read. */
@@ -45,7 +47,7 @@ function differenceElements(difference: RawStep['differences'][number]): XmlCont
   return { ...keyElements(difference), Kind: difference.kind, Repaired: difference.isRepaired };
 }
 
-function statusElements({ status, counters }: LinkReport): XmlContent {
+function statusElements({ status, counters, unconfirmedExpirations = [], isGuardInherited }: LinkReport): XmlContent {
   const numbers = { ...counters, ...status };
   return {
     State: status.state,
@@ -58,6 +60,8 @@ function statusElements({ status, counters }: LinkReport): XmlContent {
     StuckKey: status.stuckKeys.map(keyElements),
     DifferentKey: status.differentKeys.map(keyElements),
     UnreadableKey: status.unreadableKeys.map(keyElements),
+    UnconfirmedExpiration: unconfirmedExpirations.map(formatExpiration),
+    GuardInherited: isGuardInherited || undefined,
   };
 }
 

@@ -74,7 +74,7 @@ export async function applyLink(pass: BucketPass, hasUnwantedRules: boolean): Pr
     if (problems !== '') return { status: known, waitsFor: no('SettingRefused', problems), isStalled: true };
     if (wanted === undefined) return await unlinkUnlessKept(found && removesAny ? describeLink(found, pass) : known, pass);
     // Linking again cancels an unlink that has begun.
-    if (found !== undefined && isInEffect(wanted, found.link) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
+    if (found !== undefined && isInEffect(wanted, found) && found.status.state !== 'Unlinking') return outcomeOf(found, pass);
     const refusal = findConflict(pass, { wanted, stored: found?.link, hasUnwantedRules });
     if (refusal !== undefined) return { status: known, waitsFor: refusal, isStalled: true, requeueAfterMs: REFUSED_MS };
     await sender(pass)(putLinkRequest(name, optionsOf(wanted)));
@@ -129,7 +129,11 @@ export function deletesMore(link: Link, other: Link | undefined): boolean {
 }
 
 /** A spec without `guard` accepts either value, and its requests leave that to the nodes. */
-const isInEffect = (wanted: Link, stored: Link): boolean => isDeepStrictEqual(withStoredGuard(wanted, stored), stored);
+function isInEffect(wanted: Link, { link: stored, status }: LinkedBucket): boolean {
+  // An inherited All follows a few losses, which the one that a spec asks for does not.
+  if (status.guardInherited && wanted.guardsFetched !== undefined) return false;
+  return isDeepStrictEqual(withStoredGuard(wanted, stored), stored);
+}
 
 /** An upgrade of the operator must not change a link whose resource has not changed. */
 function wantedLink(spec: LinkSpec, found: LinkedBucket | undefined): Link {

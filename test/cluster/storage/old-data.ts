@@ -55,6 +55,8 @@ type Wanted = {
   }[];
   /** Calls about versions, locks, encryption, settings and identities, with their replies. */
   readonly answers?: readonly unknown[];
+  /** Texts that the document of each linked bucket contains. */
+  readonly links?: Readonly<Record<string, readonly string[]>>;
 };
 
 export function clientOf({ env }: TestCluster): S3Client {
@@ -128,6 +130,15 @@ export async function isCounted(client: S3Client, cluster: TestCluster, { bucket
       },
       `bucket ${Bucket} to be counted: ${wanted.join(' objects, ')} bytes`,
     );
+  }
+}
+
+export async function hasLinks(cluster: TestCluster, { links = {} }: Wanted): Promise<void> {
+  using raw = rawClient(cluster.env);
+  for (const [bucket, texts] of Object.entries(links)) {
+    const document = String((await raw.send('GET', `/${bucket}`, { query: 'remote' })).body);
+    for (const text of texts) assert.ok(document.includes(text), `${document} lacks ${text}`);
+    assert.doesNotMatch(document, /GuardInherited/);
   }
 }
 

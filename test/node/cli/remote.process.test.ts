@@ -50,6 +50,27 @@ test('link keeps the guard, the policies and the expirations until they are name
   assert.partialDeepStrictEqual(JSON.parse(reset.stdout), { buckets: [{ link: sampleLink() }] });
 });
 
+test('status names an unconfirmed expiration and an inherited guard', async () => {
+  const link = sampleLink({ guard: 'All', remoteExpirations: ['30d', 'logs/=2h'] });
+  const linkReport = { isGuardInherited: true, unconfirmedExpirations: link.remoteExpirations.slice(1) };
+  await using endpoint = await serve(new Map([['data', { ...emptyBucket(), link, linkReport }]]));
+  const { stdout } = await endpoint.run('remote status data');
+  assert.match(stdout, /^Guard: +All\n +from release 0\.4\.0 .* --guard All$/m);
+  assert.match(stdout, /^Unconfirmed: +logs\/=2h: /m);
+});
+
+test('warm names --guard All where it may begin a migration or a restore, and nowhere else', async () => {
+  const links = { migrated: {}, restored: { mode: 'ReadOnly' }, guarded: { guard: 'All' }, cache: { maxBytes: '1GiB' } };
+  const buckets = Object.entries(links).map(([name, options]) => [name, { ...emptyBucket(), link: sampleLink(options) }] as const);
+  await using endpoint = await serve(new Map(buckets));
+  for (const name of ['migrated', 'restored'])
+    assert.match((await endpoint.run(`remote warm ${name}`)).stderr, new RegExp(`openlake remote link ${name} --guard All\n`));
+  for (const place of ['guarded', 'cache', 'migrated/train/']) {
+    const { code, stderr } = await endpoint.run(`remote warm ${place}`);
+    assert.deepEqual([code, stderr], [0, ''], place);
+  }
+});
+
 test('link outlasts a 503, ignores a size for Backup, and leaves a change of the mode to the server', async () => {
   const buckets = new Map<string, MemoryBucket>([['data', { ...emptyBucket(), link: sampleLink({ maxBytes: '1GiB', pins: ['a'] }) }]]);
   const modes: string[] = [];

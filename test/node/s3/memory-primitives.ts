@@ -2,7 +2,7 @@
  * The engine's primitives over a map in memory: what the documents of S3 operations are tested against, and the model that
  * the real engine's lists are compared with.
  */
-import type { CacheCounters, LinkCounters, LinkStatus, RawCache, RawLink } from '../../../node/engine/addon.ts';
+import type { CacheCounters, LinkCounters, LinkReport, LinkStatus, RawCache, RawLink } from '../../../node/engine/addon.ts';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { ChecksumKind, ListRow } from '../../../node/engine/list-page.ts';
 import type {
@@ -47,6 +47,7 @@ export type MemoryBucket = {
   /** It is only noted: nothing is transferred. */
   link?: RawLink | undefined;
   linkStatus?: Partial<LinkStatus>;
+  linkReport?: Pick<LinkReport, 'unconfirmedExpirations' | 'isGuardInherited'>;
   readonly linkCounters?: Partial<LinkCounters>;
 };
 
@@ -205,12 +206,13 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     async linkBucket(bucket, link) {
       const found = find(bucket);
       found.link = { ...link, guardsFetched: link.guardsFetched ?? found.link?.guardsFetched ?? false };
+      if (link.guardsFetched !== undefined && found.linkReport) found.linkReport = { ...found.linkReport, isGuardInherited: false };
     },
     async readLinks(bucket) {
       const wanted = bucket === undefined ? [...buckets] : [[bucket, find(bucket)] as const];
       return wanted.flatMap(([name, { link, ...own }]) => {
         const counters = bucket === undefined ? undefined : linkCounters(own.linkCounters);
-        return link === undefined ? [] : [{ name, link, status: linkStatus(own.linkStatus), counters }];
+        return link === undefined ? [] : [{ name, link, status: linkStatus(own.linkStatus), counters, ...own.linkReport }];
       });
     },
     /** A step takes one object, and its token is the number of objects so far. */

@@ -44,6 +44,12 @@ for (const guard of ['Uploads', 'All'] as const)
     assert.deepEqual(stored.link, sampleLink({ guard, pins: ['a'] }));
   });
 
+test('a spec that names the guard All replaces an inherited one, once', async () => {
+  const { stored, pass } = bucketWith(sampleLink({ guard: 'All' }));
+  stored.linkReport = { isGuardInherited: true };
+  assert.deepEqual([await pass(), await pass({ guard: 'All' }), await pass({ guard: 'All' })], [undefined, 'BucketLinked', undefined]);
+});
+
 test('each option is applied once, and only the guard outlasts its removal', async () => {
   const { stored, pass } = bucketWith(undefined);
   const options = { guard: 'All', eviction: 'KeepCached', proof: 'Download' } as const;

@@ -381,7 +381,7 @@ spec:
                       enum:
                         - Uploads
                         - All
-                      description: "Which local copies are defended against losses at the remote: `Uploads`, or `All`, including fetched ones. If omitted, the link keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link of release 0.4.0 or older. Not for `Backup`."
+                      description: "Which local copies are defended against losses at the remote: `Uploads`, or `All`, including fetched ones. `All` follows no loss or expiration without `openlake remote sync --force`. If omitted, the link keeps its value: `Uploads` for a new link, `All` for a `WriteBack` link of release 0.4.0 or older. Not for `Backup`."
                     eviction:
                       type: string
                       enum:
@@ -411,7 +411,7 @@ spec:
                         required:
                           - days
                       maxItems: 32
-                      description: The remote's own expiration rules. An object that they have removed is neither reported nor repaired.
+                      description: The remote's own expiration rules. An object that they have removed is neither reported nor repaired, and `ReadOnly` and `WriteBack` delete it here too. After a change of the mode, a rule holds such deletions until it is confirmed.
                   description: Links the bucket to a remote bucket. Removing it unlinks the bucket, unless that would leave data behind.
                   required:
                     - name
