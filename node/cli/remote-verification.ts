@@ -62,7 +62,7 @@ export class Verification {
     if (remaining === 0) return undefined;
     const kinds = this.#remainingKinds;
     const remedies = [
-      ...(kinds.has('Missing') || kinds.has('Different') ? [this.#remedyForLoss(linked?.link.mode)] : []),
+      ...(kinds.has('Missing') || kinds.has('Different') ? [this.#remedyForLoss(linked?.link)] : []),
       ...(kinds.has('Unlisted')
         ? ['A restore would miss the unlisted keys: delete or rename the object that has the name of their folder, on both sides.']
         : []),
@@ -71,7 +71,8 @@ export class Verification {
     return [`${count(remaining, 'difference')} ${remaining === 1 ? 'remains' : 'remain'}.`, ...remedies].join(' ');
   }
 
-  #remedyForLoss(mode: string | undefined): string {
+  #remedyForLoss(link: LinkedBucket['link'] | undefined): string {
+    const { mode, remoteExpirations = [] } = link ?? {};
     const place = shellQuote(this.#place());
     const { repairs = false, downloads = false, isForced = false } = this.#operation;
     const repair = `openlake remote verify ${place} --repair${downloads ? ' --download' : ''}`;
@@ -86,7 +87,10 @@ export class Verification {
         `To replace guarded objects that another writer has changed, run: ${repair} --force.`,
       mode !== 'Backup' &&
         `To delete or replace them here as at the remote, run: openlake remote sync ${place} (with --force if that is held).`,
-      !repairs && this.#remainingKinds.has('Missing') && 'If the remote expires objects on purpose, link with --remote-expiration.',
+      !repairs &&
+        this.#remainingKinds.has('Missing') &&
+        remoteExpirations.length === 0 &&
+        'If the remote expires objects on purpose, link with --remote-expiration.',
     ];
     return remedies.filter((remedy) => typeof remedy === 'string').join(' ');
   }

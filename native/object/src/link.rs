@@ -69,6 +69,7 @@ mod verification {
 /// Makes room.
 mod eviction {
     pub mod evict;
+    pub mod kept_misses;
     pub mod room;
 }
 

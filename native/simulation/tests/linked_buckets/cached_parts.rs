@@ -73,9 +73,10 @@ fn cached_parts_are_served_while_the_remote_is_slow_or_down() {
     for fate in [Fate::SlowAnswer(seconds(8)), Fate::Refused(Fault::Unavailable)] {
         let mut scene = with_cached_tail();
         scene.remote.set_rule(move |_| fate);
-        let began = scene.cluster.now();
+        let (began, heads) = (scene.cluster.now(), scene.remote.count(Operation::Head));
         assert_eq!([read_tail(&mut scene), read_tail(&mut scene)], [Some(1); 2]);
         assert!(scene.cluster.now().since(began) < seconds(3) / 2, "{fate:?}");
+        assert!(scene.remote.count(Operation::Head) <= heads + 3, "one request with its retries");
         scene.remote.repair();
         scene.remote.write("b/large", 2, SIZE);
         scene.cluster.run_for(seconds(10));
@@ -106,8 +107,8 @@ fn a_full_bucket_serves_the_parts_that_it_keeps() {
             let (key, range) = (format!("shard-{value}"), Some(Range::FromTo(first, first + 999)));
             let read = scene.on(number % NODES, async move |client| client.get(&key, range).await);
             assert_eq!(read, Ok(Some(value)));
-            scene.cluster.run_for(seconds(1) / 2);
         }
+        scene.cluster.run_for(seconds(3));
         (hits_and_misses(scene).0, scene.remote.downloaded_bytes())
     };
     let (first, second) = (epoch(&mut scene), epoch(&mut scene));

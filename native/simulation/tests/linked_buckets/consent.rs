@@ -146,6 +146,16 @@ fn an_expiration_does_not_excuse_what_a_new_endpoint_never_had() {
 }
 
 #[test]
+fn a_new_endpoint_that_lacks_only_old_objects_deletes_none() {
+    let mut scene = with_old_uploads(expiring(Mode::WriteBack));
+    scene.remote.set_endpoint("https://moved");
+    delete_at_remote(&scene, 0..30);
+    scene.await_status("the new endpoint", |status| status.state == LinkState::Synced);
+    assert_held(&mut scene);
+    assert!(has_all(&mut scene, 0..30));
+}
+
+#[test]
 fn a_restore_with_the_guard_all_follows_no_expiration() {
     let mut scene = with_old_copies(guarding_all(expiring(Mode::ReadOnly)));
     delete_at_remote(&scene, 0..15);
@@ -200,7 +210,8 @@ fn an_inherited_guard_follows_a_few_losses_until_it_is_asked_for() {
 
 #[test]
 fn a_cache_follows_the_remote_after_its_new_endpoint_was_verified() {
-    let mut scene = with_old_copies(settings(BUCKET, Mode::ReadOnly));
+    let mut scene = with_old_copies(expiring(Mode::ReadOnly));
+    store_without(&mut scene, "confirmed-expiration");
     scene.remote.set_endpoint("https://moved");
     assert_eq!(scene.status().state, LinkState::Suspended);
     scene.await_status("the new endpoint", |status| status.state == LinkState::Synced);

@@ -88,8 +88,19 @@ pub(crate) struct Evictions {
     pub awaits_uploads_until: Cell<Option<Instant>>,
     /// The last eviction for full drives.
     pub relieved_at: Cell<Option<Instant>>,
-    /// The bucket's bytes and objects with this core's later fetches, and when to read them again.
-    pub usage: Cell<(u64, u64, Option<Instant>)>,
+    pub kept_misses: Mutex<KeptMisses>,
+}
+
+/// The bucket's usage with the misses that were admitted since it was read.
+#[derive(Default)]
+pub(crate) struct KeptMisses {
+    pub bytes: u64,
+    pub objects: u64,
+    pub admitted: BTreeSet<u64>,
+    /// When to read the usage again.
+    pub known_until: Instant,
+    /// Until then, it may lack some of them.
+    pub fetching_until: Instant,
 }
 
 /// Of all nodes that answer.

@@ -9,6 +9,7 @@
 //!          9 room     bytes u64, drives are full u8  10 read back    origin 16, number u16
 //!         11 checksum head, first u64, end u64       12 upload part  as 2, for outcome 9
 //!         13 upload range  as 12, first u64, length u64     14 revalidate  stub 16
+//!         15 admit    hash of the key and part u64, bytes u64
 //! outcome  1 done                                        2 failed       cause u8, in doubt u8, text
 //!          3 deleted  head                               4 sent         etag text
 //!          5 fetched  write id 16, metadata bytes        6 flushing     round u64, done u8
@@ -17,7 +18,7 @@
 //! ```
 //!
 //! Nodes of 0.3.0 give no outcome for tasks 8 to 12, so the node that asked does 8 to 11 itself, and sends 2 for 12.
-//! Nodes of 0.4.0 give none for 13 either, and those of 0.5.0 none for 14, which the node that asked then does itself.
+//! Nodes of 0.4.0 give none for 13 either, and those of 0.5.0 none for 14 and 15, which the node that asked then does itself.
 
 use crate::link::record::failure::Failure;
 use bytes::Bytes;
@@ -113,6 +114,11 @@ pub(crate) enum Task {
     Revalidate {
         stub: Ballot,
     },
+    /// Decides whether a bucket that keeps its objects stores a miss. `Rejected`: it is full.
+    Admit {
+        miss: u64,
+        bytes: u64,
+    },
 }
 
 impl Task {
@@ -174,7 +180,7 @@ wire_enum!(Task {
     4 => Refresh {}, 5 => Fetch { stub, number }, 6 => Flush { term, round }, 7 => Report { with_reads },
     8 => Complete { stub }, 9 => MakeRoom { bytes, are_drives_full }, 10 => ReadBack { origin, number },
     11 => Checksum { head, first, end }, 12 => UploadHashedPart { listed, upload, number },
-    13 => UploadRange { listed, upload, number, first, length }, 14 => Revalidate { stub },
+    13 => UploadRange { listed, upload, number, first, length }, 14 => Revalidate { stub }, 15 => Admit { miss, bytes },
 });
 wire_enum!(Outcome {
     1 => Done {}, 2 => Failed { failure }, 3 => Deleted { tombstone }, 4 => Sent { etag }, 5 => Fetched { write_id, metadata },

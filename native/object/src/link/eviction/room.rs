@@ -26,9 +26,6 @@ const RECENT_MS: u64 = 600_000;
 const HOPELESS_FOR: Duration = Duration::from_secs(3);
 /// The same for writes that wait for uploads.
 const UPLOADS_AWAITED_FOR: Duration = Duration::from_millis(200);
-const USAGE_KNOWN_FOR: Duration = Duration::from_secs(1);
-/// In thousandths of a drive, and below the use at which eviction begins.
-const KEPT_FILL: u32 = 800;
 
 #[derive(Clone, Copy)]
 enum Unit {
@@ -70,33 +67,11 @@ pub(crate) async fn size_limit(link: &Link) -> u64 {
 }
 
 /// The same for the number of objects.
-async fn object_limit(link: &Link) -> u64 {
+pub(crate) async fn object_limit(link: &Link) -> u64 {
     match link.store().quotas.quota_of(link.bucket, Some(&link.name)).await.objects {
         u64::MAX => u64::MAX,
         quota => quota - quota / 10,
     }
-}
-
-/// Whether a miss is stored. In epochs over more than fits, eviction by age would drop each object just before it is read again.
-/// `bytes`: what it would store, which is an object or the missing parts of a range.
-pub(crate) async fn admits_miss(link: &Link, bytes: u64) -> bool {
-    if !link.settings.keeps_cached {
-        return true;
-    }
-    let (coordinator, known) = (link.coordinator(), &link.room.usage);
-    if known.get().2.is_none_or(|until| coordinator.runtime.now() >= until) {
-        let usage = sum(coordinator, Some(link.bucket.id)).await.of(link.bucket.id);
-        let until = Some(coordinator.after(USAGE_KNOWN_FOR));
-        known.set((usage.bytes + usage.loose_parts().1, Amount::of_usage(&usage).objects, until));
-    }
-    let (limit, max_objects) = (size_limit(link).await, object_limit(link).await);
-    let (used, objects, until) = known.get();
-    // Other cores admit misses at the same time.
-    let fits = used + bytes <= limit - limit / 50 && objects < max_objects - max_objects / 50 && link.context.node.fill() < KEPT_FILL;
-    if fits {
-        known.set((used + bytes, objects + 1, until));
-    }
-    fits
 }
 
 /// Evicts until the bucket is below its limits and has given up `pressure` thousandths. False: that was needed, and nothing gave way.

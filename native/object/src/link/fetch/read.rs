@@ -8,7 +8,7 @@ use crate::link::coordination::faults::{blamed, refuse_if_damaged};
 use crate::link::coordination::job::{Outcome, Task};
 use crate::link::coordination::node::Count;
 use crate::link::coordination::records::{has_same_bytes, with_headers};
-use crate::link::eviction::room::admits_miss;
+use crate::link::eviction::kept_misses::admits_miss;
 use crate::link::fetch::fetched_parts::{CachedParts, cached_parts, distrust, open_parts};
 use crate::link::import::refresh::ABSENT_FOR;
 use crate::link::inspection::checksum::{Check, checked_span, has_checked_parts};
@@ -140,13 +140,14 @@ impl Reader {
     /// Opens the first bytes of a stub before the response begins, so that a failure can still become its status.
     async fn begin(&mut self, first: u64, count: &mut Count) -> Result<ObjectBody, Failure> {
         let link = self.context.link_of(self.bucket).await?;
-        let missing_bytes = match Parts::of(self.head.size) {
+        let (first_missing, missing_bytes) = match Parts::of(self.head.size) {
             Some(parts) => self.find_cached(&link, parts, first).await?,
-            None => self.head.size,
+            None => (0, self.head.size),
         };
         if missing_bytes > 0 {
             *count = Count::Misses;
-            self.passes_through = !link.settings.is_pinned(&self.key) && !admits_miss(&link, missing_bytes).await;
+            self.passes_through =
+                !link.settings.is_pinned(&self.key) && !admits_miss(&link, (&self.key, first_missing), missing_bytes).await;
         }
         let body = self.open_stub(first).await?;
         if self.purpose != Purpose::Copy {
@@ -161,8 +162,8 @@ impl Reader {
         Ok(ObjectBody::empty())
     }
 
-    /// Looks up the parts of the range, and returns the size of those that are missing.
-    async fn find_cached(&mut self, link: &Link, parts: Parts, first: u64) -> Result<u64, Failure> {
+    /// Looks up the parts of the range, and returns the first one that is missing and the size of all those.
+    async fn find_cached(&mut self, link: &Link, parts: Parts, first: u64) -> Result<(u16, u64), Failure> {
         let (stub, numbers) = (self.head.origin, parts.number_at(first)..=parts.number_at(self.end - 1));
         // The remote can serve what the drives cannot.
         self.cached = Box::pin(cached_parts(link, &self.key, stub, numbers.clone()))
@@ -175,8 +176,13 @@ impl Reader {
                 return Err(failure);
             }
         }
-        let missing = numbers.filter(|number| !self.cached.write_ids.contains_key(number));
-        Ok(missing.map(|number| parts.span(number)).map(|span| span.end - span.start).sum())
+        let mut missing = numbers.filter(|number| !self.cached.write_ids.contains_key(number));
+        let bytes = missing
+            .clone()
+            .map(|number| parts.span(number))
+            .map(|span| span.end - span.start)
+            .sum();
+        Ok((missing.next().unwrap_or(0), bytes))
     }
 
     /// Where the first cached part after this offset begins.

@@ -17,6 +17,7 @@ use std::time::Duration;
 const VALID_FOR: Duration = Duration::from_secs(10);
 /// How long after the request readers wait for the answer. A slow remote must not stop the reads of cached bytes.
 const AWAITED_FOR: Duration = Duration::from_secs(1);
+const RETRIED_AFTER: Duration = Duration::from_secs(1);
 const MAX_KEYS: usize = 64 << 10;
 
 #[derive(Clone)]
@@ -36,7 +37,7 @@ impl Revalidations {
         let runtime = &link.coordinator().runtime;
         let is_usable = |known: &Revalidation| {
             let has_failed = known.succeeds.clone().now_or_never() == Some(false);
-            runtime.now() < known.asked_at.after(VALID_FOR) && !has_failed
+            runtime.now() < known.asked_at.after(if has_failed { RETRIED_AFTER } else { VALID_FOR })
         };
         let known = self.0.borrow().get(&(link.view.id, key.clone())).cloned();
         let Revalidation { asked_at, succeeds } = known.filter(is_usable).unwrap_or_else(|| self.ask(link, key));

@@ -131,11 +131,10 @@ async fn advance(
             };
             let remote = link.remote().await?;
             let verifier = Verifier {
-                link,
-                remote: &*remote,
                 prefix,
                 purpose,
                 reads_data,
+                ..Verifier::of_all(link, &*remote)
             };
             let compared = Box::pin(verifier.advance(progress)).await;
             // An idle link would not notice that for hours.

@@ -5,6 +5,7 @@ use crate::link::coordination::context::{Context, Link};
 use crate::link::coordination::faults::blamed;
 use crate::link::coordination::job::{Job, Outcome, Task};
 use crate::link::coordination::node::Queued;
+use crate::link::eviction::kept_misses::admit;
 use crate::link::eviction::room::make_room_for;
 use crate::link::fetch::fetched_parts::complete_fetch;
 use crate::link::fetch::range_checksum::RangeChecksums;
@@ -149,6 +150,10 @@ impl Worker {
                 self.complete_soon(link, key.clone(), stub);
                 Ok(Outcome::Done)
             }
+            Task::Admit { miss, bytes } => match Box::pin(admit(&link, miss, bytes)).await {
+                true => Ok(Outcome::Done),
+                false => Err(Failure::new(Cause::Rejected, "the bucket is full")),
+            },
             Task::Flush { term, round } => self.flush(&link, term, round).await,
             Task::Report { with_reads } => Ok(Outcome::Report {
                 counters: node.counted(link.view.id).to_vec(),

@@ -111,11 +111,10 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
         return Err(suspension);
     }
     let mut progress = Progress::new(link.view.id, LinkOperation::Sync);
-    // The verification passes over fetched copies that may have expired.
-    let mut is_all_verified = link.unconfirmed_expirations().next().is_none();
+    let (verifier, mut has_archived) = (Verifier::of_all(link, &*remote), false);
     loop {
-        let (differences, is_done) = Box::pin(Verifier::of_all(link, &*remote).advance(&mut progress)).await?;
-        is_all_verified &= differences.iter().all(|found| found.kind != DifferenceKind::Archived);
+        let (differences, is_done) = Box::pin(verifier.advance(&mut progress)).await?;
+        has_archived |= differences.iter().any(|found| found.kind == DifferenceKind::Archived);
         // Stubs count too: the old store may be the only one that has their bytes.
         let is_unproven = |found: &Difference| found.kind.is_loss() || found.kind == DifferenceKind::Unreadable;
         if let Some(example) = differences.into_iter().find(is_unproven) {
@@ -129,11 +128,24 @@ pub(crate) async fn follow_endpoint(link: &Link) -> Result<(), Failure> {
             return Err(Failure { text, ..suspension });
         }
         if is_done {
-            let now_ms = link.coordinator().wall_ms();
-            let moved_ms = if is_all_verified { link.binding.moved_ms } else { now_ms };
-            return link.rebind(&link.binding.with_endpoint(remote.endpoint(), now_ms, moved_ms)).await;
+            return adopt_endpoint(link, remote.endpoint(), has_archived, verifier.has_excused.get()).await;
         }
     }
+}
+
+/// The link goes on as before only if the new endpoint serves every object. What looks expired there may never have been in this store.
+async fn adopt_endpoint(link: &Link, endpoint: &str, has_archived: bool, has_expired: bool) -> Result<(), Failure> {
+    let now_ms = link.coordinator().wall_ms();
+    let moved_ms = if has_archived || has_expired {
+        now_ms
+    } else {
+        link.binding.moved_ms
+    };
+    let mut binding = link.binding.with_endpoint(endpoint, now_ms, moved_ms);
+    if has_expired {
+        binding.confirmed_expirations.clear();
+    }
+    link.rebind(&binding).await
 }
 
 /// Before a round of uploads or a repair, after which no import could tell that the remote was empty. An emptied remote counts as another store.

@@ -23,6 +23,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_drive::{Head, Kind};
 use openlake_remote::{RemoteBucket, RemoteObject};
+use std::cell::Cell;
 
 const KEYS_AT_ONCE: usize = 32;
 
@@ -32,6 +33,8 @@ pub(crate) struct Verifier<'link> {
     pub prefix: &'link str,
     pub purpose: Purpose,
     pub reads_data: bool,
+    /// It has passed over a missing object, because that may have expired.
+    pub has_excused: Cell<bool>,
 }
 
 /// A difference without its key. `is_repaired`: it is to be.
@@ -46,6 +49,7 @@ impl<'link> Verifier<'link> {
             prefix: "",
             purpose: Purpose::Verify,
             reads_data: false,
+            has_excused: Cell::new(false),
         }
     }
 
@@ -126,7 +130,11 @@ impl<'link> Verifier<'link> {
         };
         let (listed, case) = (pair.theirs.as_ref(), link.case(head, contents));
         let is_excused = || case.action(self.purpose, link.compare(&link.ours(key, head), None)) == Action::Proceed;
-        if link.is_pending(head) || listed.is_none() && is_excused() {
+        if link.is_pending(head) {
+            return Ok(None);
+        }
+        if listed.is_none() && is_excused() {
+            self.has_excused.set(true);
             return Ok(None);
         }
         // A listing shows no headers, which a gateway may have dropped from an upload.
