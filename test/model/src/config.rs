@@ -71,6 +71,10 @@ pub struct Config {
     /// Readers may write back at the record's own ballot.
     pub same_ballot: bool,
     pub commit_marks: bool,
+    /// GETs read a range, which needs no further holders of a committed version.
+    pub reads_ranges: bool,
+    /// Operation 0 writes a small object, of which a read quorum has enough shards.
+    pub starts_narrow: bool,
     /// Pairs: the second operation begins after the first ended.
     pub order: Vec<(usize, usize)>,
     pub bugs: Bugs,
@@ -100,6 +104,8 @@ impl Config {
             restarts: 0,
             same_ballot: true,
             commit_marks: true,
+            reads_ranges: false,
+            starts_narrow: false,
             order: Vec::new(),
             bugs: Bugs::default(),
         })
@@ -129,6 +135,8 @@ impl Config {
             'f' => self.same_ballot = false,
             'v' => self.restarts = 1,
             'b' => self.blanks += 1,
+            'q' => self.reads_ranges = true,
+            'n' => self.starts_narrow = true,
             _ => return letter == '-',
         }
         true
@@ -149,6 +157,7 @@ impl Config {
     pub fn shards_needed(&self, write_id: WriteId) -> usize {
         match self.writer(write_id) {
             Some(Kind::Delete) => 1,
+            _ if self.starts_narrow && write_id == self.write_id(0) => self.data.min(self.read_quorum),
             _ => self.data,
         }
     }

@@ -31,7 +31,8 @@ impl Config {
             self.finish(state, operation, Outcome::Value, NOTHING);
             return Some(());
         };
-        if found.holders < self.shards_of(&record) {
+        let needs_holders = !self.reads_ranges || !found.committed && !self.bugs.no_writeback();
+        if needs_holders && found.holders < self.shards_of(&record) {
             return None;
         }
         let origin = record.value();

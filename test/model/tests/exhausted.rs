@@ -30,3 +30,14 @@ fn small_histories_have_no_violation() {
     (restarted.clocks, restarted.rounds) = (vec![1, 2], 2);
     assert_eq!(explore(&restarted), 11_154);
 }
+
+/// With 3 + 1, a read quorum has fewer drives than a version needs shards.
+#[test]
+fn a_read_quorum_decides_a_range_and_a_small_object() {
+    let explored = [("PG", "iq"), ("PG", "in"), ("IG", "nq"), ("DG", "iq")].map(|(operations, flags)| {
+        let mut config = Config::new(4, 3, operations).expect("operations");
+        assert!(flags.chars().all(|flag| config.flag(flag)));
+        explore(&config)
+    });
+    assert_eq!(explored, [734, 889, 2456, 889]);
+}

@@ -59,6 +59,7 @@ const CASES: &[Case] = &[
 #[rustfmt::skip]
 const SHORT: &[Case] = &[
     (4, 2, "PGG", &[1], 1, "is", "no_writeback", &[(1, 2)], 0),
+    (4, 3, "PGG", &[1], 1, "isq", "no_writeback", &[(1, 2)], 0),
     (4, 2, "PGG", &[1], 1, "is", "r_equal", &[(1, 2)], 0),
     (3, 1, "PIG", &[1], 1, "s", "fail_unresolved", &[(1, 2)], 0),
 ];
