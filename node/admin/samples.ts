@@ -30,6 +30,7 @@ export function engineSamples(status: EngineStatus): Sample[] {
       sample('responseBytes', { operation }, counters.responseBytes),
     ]),
     ...requestLatencies(status),
+    ...(['read', 'write', 'other'] as const).map((kind) => sample('slotCalls', { kind }, status.slotCalls[kind])),
     sample('hedgedReads', {}, status.degradedReads.hedged),
     sample('failedDriveReads', {}, status.degradedReads.failed),
     sample('readRepairs', {}, status.degradedReads.repairs),

@@ -423,6 +423,7 @@ export type EngineStatus = {
   /** Bytes of buffers, in use and pooled. Drives report their own memory. */
   readonly memory: readonly Counter[];
   readonly degradedReads: DegradedReadCounters;
+  readonly slotCalls: SlotCallCounters;
   readonly work: WorkCounters;
 };
 
@@ -1120,6 +1121,13 @@ export type SetRebalance = {
   readonly liftedSeals: number;
   readonly sealedMs: number;
   readonly stuck: readonly StuckKey[];
+};
+
+/** `SlotCalls` of native/object, summed over all cores. */
+export type SlotCallCounters = {
+  readonly read: number;
+  readonly write: number;
+  readonly other: number;
 };
 
 /** The drive that fills a slot. */

@@ -76,6 +76,11 @@ export const metricDefinitions = {
     ['operation'],
     'S3 requests that waited for the node longer than `log.slow_request_ms`. Some are logged.',
   ),
+  slotCalls: counter(
+    'openlake_slot_calls_total',
+    ['kind'],
+    'Calls that the node sent to slots, its own too: `read` for keys and their bytes, `write`, and `other` for listings, healing and moves.',
+  ),
   hedgedReads: counter('openlake_hedged_reads_total', [], 'Reads sent to another drive because the first exceeded the hedge delay.'),
   failedDriveReads: counter('openlake_failed_drive_reads_total', [], 'Reads for which a drive returned an error or was unreachable.'),
   readRepairs: counter('openlake_read_repairs_total', [], 'Reads that first had to resolve a version whose commit was in doubt.'),

@@ -88,6 +88,9 @@ Nodes write the records of a format only once the [cluster version](protocol.md#
 | 3 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0048-opaque-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\`; handoff records (feature 2); [cache buckets](cache.md) |
 | 4 | [\`openlake-lost\`](protocol.md#unrecoverable-versions); further pages of unrecoverable keys; [linked buckets](#linked-buckets) |
 
+From cluster version 7, the records of [small objects](protocol.md#small-objects) have fewer data shards than their set. That is no new format,
+because every record names its own coding.
+
 Earlier releases ignore a drive's [sync point](protocol.md#catching-up), and the records \`cluster-revocations\` and \`revoked/...\` of a
 [revocation](protocol.md#revocation-during-an-outage). They refuse the [layout record](#layout-record) of a pool with a minimal write quorum.
 `;

@@ -15,7 +15,7 @@ use napi_derive::napi;
 use openlake_http::LATENCY_BOUNDS_US;
 use openlake_io::{DurabilityClass, WorkCounts};
 use openlake_node::{DriveReport, NodeStatus};
-use openlake_object::{DegradedReads, HealStatus};
+use openlake_object::{DegradedReads, HealStatus, SlotCalls};
 use openlake_peer::Urgency;
 
 /// State and counters of the node.
@@ -50,6 +50,7 @@ pub struct EngineStatus {
     /// Bytes of buffers, in use and pooled. Drives report their own memory.
     pub memory: Vec<Counter>,
     pub degraded_reads: DegradedReadCounters,
+    pub slot_calls: SlotCallCounters,
     pub work: WorkCounters,
 }
 
@@ -80,6 +81,14 @@ pub struct DegradedReadCounters {
     pub repairs: f64,
     pub damaged_blocks: f64,
     pub reconstructed_blocks: f64,
+}
+
+/// `SlotCalls` of native/object, summed over all cores.
+#[napi(object)]
+pub struct SlotCallCounters {
+    pub read: f64,
+    pub write: f64,
+    pub other: f64,
 }
 
 /// S3 over RDMA on this node.
@@ -247,6 +256,12 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
         read_bytes: counts.read_bytes as f64,
         reasons: reasons.collect(),
     };
+    let calls = |count: fn(&SlotCalls) -> u64| status.slot_calls.iter().map(count).sum::<u64>() as f64;
+    let slot_calls = SlotCallCounters {
+        read: calls(|calls| calls.reads),
+        write: calls(|calls| calls.writes),
+        other: calls(|calls| calls.others),
+    };
     let total = |count: fn(&DegradedReads) -> u64| status.degraded_reads.iter().map(count).sum::<u64>() as f64;
     let work = |count: fn(&WorkCounts) -> u64| status.work.iter().map(count).sum::<u64>() as f64;
     let memory = [("buffers", status.buffers.in_use.max(0) as u64), ("kept", status.buffers.kept)];
@@ -282,6 +297,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
             operations: latencies.collect(),
         },
         memory: memory.map(counter_object).into(),
+        slot_calls,
         degraded_reads: DegradedReadCounters {
             hedged: total(|reads| reads.hedged),
             failed: total(|reads| reads.failed),

@@ -96,9 +96,9 @@ pub use protocol::placement::{Move, Placement, Placements, place_among};
 pub use protocol::state_codec;
 pub use protocol::{
     ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, IssuedWatermarks, Key, KeyState, Kind, LOCAL_BUCKET,
-    MAX_INLINE_SHARDS, MAX_READ_NAMES, RESERVED_BUCKET, RESTORED_MARK, Record, Request, RowView, SMALL_PAYLOAD_BYTES, ScanRow, ScanRows,
-    SetView, Shard, ShardBytes, ShardName, Shows, SlotOwner, Space, StagePart, Step, Want, Watermark, WitnessReport, WriteId,
-    behind_prefix, common_prefix_bytes, may_be_delete_marker,
+    MAX_INLINE_SHARDS, MAX_READ_NAMES, NARROW_OBJECT_BYTES, RESERVED_BUCKET, RESTORED_MARK, Record, Request, RowView, SMALL_PAYLOAD_BYTES,
+    ScanRow, ScanRows, SetView, Shard, ShardBytes, ShardName, Shows, Slice, SliceBytes, SlotOwner, Space, StagePart, Step, Want, Watermark,
+    WitnessReport, WriteId, behind_prefix, common_prefix_bytes, may_be_delete_marker,
 };
 pub use repair::change_log::{Change, ChangePage, LogPosition};
 pub use repair::dirty_keys::{DirtyKeys, DirtySet};

@@ -16,6 +16,7 @@ pub mod placement;
 pub mod record;
 pub mod scan_rows;
 pub mod shows;
+mod slice;
 pub mod slot_owner;
 pub mod state_codec;
 pub mod usage;
@@ -38,6 +39,7 @@ pub use record::{ADDITION_MARK, Coding, Kind, Record, Shard, may_be_delete_marke
 pub(crate) use scan_rows::RowPacker;
 pub use scan_rows::{RowView, ScanRows};
 pub use shows::Shows;
+pub use slice::{NARROW_OBJECT_BYTES, Slice, SliceBytes};
 pub use slot_owner::{SetView, SlotOwner, Step, WitnessReport};
 pub(crate) use state_codec::{put_state, take_array};
 pub use usage::{BucketUsage, RESTORED_MARK};

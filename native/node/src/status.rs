@@ -9,7 +9,7 @@ use openlake_drive::{CacheUsage, DriveState, DriveStatus, Neighbor, shared_stora
 use openlake_fabric::{Device, PinnedMemory};
 use openlake_http::{DirectCounters, Latency, PathCounters, RdmaCounters, ServerCounters};
 use openlake_io::{BufferMemory, WorkCounts};
-use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, RebalanceStatus, Store};
+use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, RebalanceStatus, SlotCalls, Store};
 use openlake_peer::{Mesh, PeerStatus, PortStatus, SlotId, TransferBytes};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -60,6 +60,8 @@ pub struct NodeStatus {
     /// One entry per core.
     pub degraded_reads: Vec<DegradedReads>,
     /// One entry per core.
+    pub slot_calls: Vec<SlotCalls>,
+    /// One entry per core.
     pub work: Vec<WorkCounts>,
 }
 
@@ -94,6 +96,7 @@ struct Part {
     hints_held: u64,
     buffers: BufferMemory,
     degraded_reads: DegradedReads,
+    slot_calls: SlotCalls,
     work: WorkCounts,
 }
 
@@ -160,6 +163,7 @@ fn part_of_core() -> Part {
         hints_held: store.map_or(0, |store| store.drives.hints_held() as u64),
         buffers: openlake_io::buffer_memory(),
         degraded_reads: store.map(Store::degraded_reads).unwrap_or_default(),
+        slot_calls: store.map(Store::slot_calls).unwrap_or_default(),
         work: openlake_io::work_counts(),
     }
 }
@@ -196,6 +200,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         latencies: BTreeMap::new(),
         buffers: BufferMemory::default(),
         degraded_reads: parts.iter().map(|part| part.degraded_reads).collect(),
+        slot_calls: parts.iter().map(|part| part.slot_calls).collect(),
         work: parts.iter().map(|part| part.work).collect(),
     };
     let (mut peers, mut drives, mut healing, mut hints_held) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new(), 0);

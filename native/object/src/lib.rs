@@ -111,13 +111,15 @@ pub use set::bucket_view::{Access, BucketView, CacheLimits, LinkView, RESERVED_B
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;
 pub use set::degraded_reads::DegradedReads;
 pub use set::placement::place;
+pub use set::slot_calls::SlotCalls;
 pub use set::slots::{Slots, TouchedListener};
 pub use sizing::{MemoryShares, choose_cores};
 pub use store::change_metadata::MetadataChange;
 pub use store::encryption::opens as opens_object;
-pub use store::get::{PartQuery, Purpose, Range, clip};
+pub use store::get::PartQuery;
 pub use store::granted_shard::{GrantedShard, ShardRefusal, ShardRequest};
 pub use store::object_body::ObjectBody;
+pub use store::read_request::{Purpose, Range, clip};
 pub use store::remains::RemainsKind;
 pub use store::small_objects::{SMALL_OBJECTS_AT_ONCE, SmallObject};
 pub use store::{PutTarget, Store, StoreOptions};

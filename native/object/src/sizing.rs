@@ -20,6 +20,11 @@ pub fn choose_cores(available: usize, drives: usize) -> usize {
     own.min((drives * CORES_PER_DRIVE).clamp(FEWEST_CORES, MAX_CORES))
 }
 
+/// The memory for a core's cache of manifests, which it has beside that for bodies.
+pub(crate) fn manifest_cache_bytes(body_bytes: usize) -> usize {
+    body_bytes / 8
+}
+
 /// The parts of a node's memory budget, in bytes.
 pub struct MemoryShares {
     /// For small records in the cache of each drive.
@@ -63,7 +68,7 @@ impl MemoryShares {
 
 #[cfg(test)]
 mod tests {
-    use super::{MemoryShares, choose_cores};
+    use super::{MemoryShares, choose_cores, manifest_cache_bytes};
 
     #[test]
     fn rdma_endpoints_fit_in_the_budget_without_shrinking_the_index() {
@@ -71,7 +76,8 @@ mod tests {
         let [none, one, rails] = [0, 1, 8].map(|nics| MemoryShares::of(budget, 0, drives, cores, nics));
         for shares in [&one, &rails] {
             let of_drives = (shares.drive_cache + shares.drive_index) * drives as u64;
-            let of_cores = (shares.core_peers + shares.core_bodies + shares.core_kept_buffers) * cores as u64;
+            let manifests = manifest_cache_bytes(shares.core_bodies as usize) as u64;
+            let of_cores = (shares.core_peers + shares.core_bodies + manifests + shares.core_kept_buffers) * cores as u64;
             assert!(of_drives + of_cores + shares.queue_pairs + shares.rdma_endpoints <= budget);
             assert_eq!(shares.drive_index, none.drive_index);
         }

@@ -7,12 +7,14 @@ mod direct_read;
 pub(crate) mod encryption;
 mod etag;
 mod exists;
+mod first_round;
 pub(crate) mod get;
 pub(crate) mod granted_shard;
 mod multipart;
 pub(crate) mod object_body;
 mod object_lock;
 mod object_parts;
+pub(crate) mod read_request;
 mod reads;
 pub(crate) mod remains;
 pub(crate) mod small_objects;
@@ -51,6 +53,7 @@ use crate::set::destination::Destination;
 use crate::set::operation::Operation;
 use crate::set::redirect::{across_layouts, following};
 use crate::set::slots::Slots;
+use crate::sizing::manifest_cache_bytes;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Drive, Key, Space};
 use openlake_io::Runtime;
@@ -125,6 +128,7 @@ impl Store {
                 boot: options.boot,
                 deadline: options.deadline,
                 body_bytes: options.body_bytes,
+                manifest_bytes: manifest_cache_bytes(options.body_bytes),
                 ballots: state.ballots.clone(),
                 keys: state.keys.clone(),
                 cluster_version: state.cluster_version.clone(),

@@ -17,7 +17,6 @@ const FULL: [u16; 2] = [6400, 6401];
 
 struct Object {
     world: Rc<World>,
-    store: Store,
     bucket: BucketView,
     slots: u8,
     size_of: fn(u16) -> u64,
@@ -37,7 +36,6 @@ impl Object {
         assert_eq!(completed.expect("complete").size, (1..=PARTS).map(size_of).sum::<u64>());
         Object {
             world,
-            store,
             bucket,
             slots,
             size_of,
@@ -51,11 +49,15 @@ impl Object {
         let of_slot = |slot| self.world.drive(slot, |drive| drive.manifest_bytes_sent.take());
         (0..self.slots).map(of_slot).sum()
     }
+    /// A store that has cached no manifest.
+    fn store(&self) -> Store {
+        self.world.store(0)
+    }
     /// Reads and checks a range. Returns its cost.
-    async fn read(&self, first: u64, expected: &[u8]) -> u64 {
+    async fn read(&self, store: &Store, first: u64, expected: &[u8]) -> u64 {
         self.take_cost();
         let range = Range::FromTo(first, first + expected.len() as u64 - 1);
-        let (_, _, _, body) = self.store.get(self.bucket, &KEY, None, Some(range)).await.expect("get");
+        let (_, _, _, body) = store.get(self.bucket, &KEY, None, Some(range)).await.expect("get");
         assert_eq!(collect(body).await.expect("body"), expected, "{range:?}");
         self.take_cost()
     }
@@ -64,9 +66,9 @@ impl Object {
         let mut costs = Vec::new();
         for number in (1..PARTS).step_by(97).chain([64, 65, 9984, 9985, PARTS]) {
             let first = self.start_of(number);
-            costs.push(self.read(first, &pattern(number.into(), HELD)).await);
+            costs.push(self.read(&self.store(), first, &pattern(number.into(), HELD)).await);
             let (_, span) = self
-                .store
+                .store()
                 .part_span(self.bucket, &KEY, None, part_query(number))
                 .await
                 .expect("span");
@@ -76,9 +78,9 @@ impl Object {
         }
         let [before, after] = FULL.map(|number| pattern(number.into(), (self.size_of)(number) as usize));
         let across = [&before[before.len() - 9..], &after[..9]].concat();
-        costs.push(self.read(self.start_of(FULL[1]) - 9, &across).await);
+        costs.push(self.read(&self.store(), self.start_of(FULL[1]) - 9, &across).await);
         let (_, span) = self
-            .store
+            .store()
             .part_span(self.bucket, &KEY, None, part_query(PARTS + 1))
             .await
             .expect("span");
@@ -104,6 +106,18 @@ fn a_range_reads_one_block_of_the_manifest_or_two_at_their_border() {
             object.costs().await;
         });
     }
+}
+
+#[test]
+fn a_core_reads_a_block_of_the_manifest_once() {
+    run(async move |runtime| {
+        let object = Object::upload(World::new(&runtime, 1, 1, 2, 1), 3, |_| PART).await;
+        let (store, mut costs) = (object.store(), Vec::new());
+        for number in [5000, 5001] {
+            costs.push(object.read(&store, object.start_of(number), &pattern(number.into(), HELD)).await);
+        }
+        assert_eq!(costs, [128 << 10, 0]);
+    });
 }
 
 #[test]

@@ -30,6 +30,7 @@ mod primitives;
 mod record;
 mod region;
 mod request;
+mod slice;
 mod stage;
 mod state;
 #[cfg(test)]
@@ -42,6 +43,7 @@ pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
 pub use handoff::HANDOFFS_SINCE;
 pub use intake::DIRECT_SINCE;
 pub use node::JOBS_SINCE;
+pub use slice::SLICES_SINCE;
 pub use writer::Writer;
 
 use openlake_drive::{Ballot, WriteId};

@@ -82,6 +82,7 @@ export function healthyStatus(): EngineStatus {
     port: { windowBytes: 2 ** 21, inFlightBytes: 0, grants: [{ urgency: 'read', bytes: 2 ** 30, waited: 7, waitSeconds: 0.25 }] },
     operations: [{ name: 'GetObject', requests: 4, errors: 1, requestBytes: 0, responseBytes: 4096, microseconds: 2_000_000 }],
     latencies: { boundsUs: [100, 250], operations: [{ operation: 'GetObject', buckets: [1, 2, 1], microseconds: 2_000_000, slow: 1 }] },
+    slotCalls: { read: 6, write: 7, other: 8 },
     degradedReads: { hedged: 1, failed: 2, repairs: 3, damagedBlocks: 4, reconstructedBlocks: 5 },
     work: { allocations: 900, submissions: 80, ringEnters: 70, registeredBytes: 8192, zeroCopyBytes: 65536, zeroCopyFallbacks: 3 },
     memory: [

@@ -318,6 +318,7 @@ test('histograms are typed as histograms, and renamed metrics have both names', 
     'openlake_read_repairs_total 3',
     'openlake_damaged_blocks_read_total 4',
     'openlake_reconstructed_blocks_total 5',
+    'openlake_slot_calls_total{kind="read"} 6',
   ];
   assert.deepEqual(
     expected.filter((line) => !body.split('\n').includes(line)),

@@ -45,7 +45,7 @@ impl Drive {
         let parts = self.parts();
         if let Request::Read {
             key,
-            want: Want::Blocks { .. },
+            want: Want::Blocks { .. } | Want::Slice(_),
         }
         | Request::Blocks { key, .. }
         | Request::StageCopy { source: key, .. } = request

@@ -25,6 +25,10 @@ impl Block {
             verified: true,
         }
     }
+    /// Drives of this process have verified the checksum in the same memory.
+    pub fn is_intact(&self) -> bool {
+        self.verified || crc64(&self.bytes) == self.checksum
+    }
 }
 
 /// Consecutive blocks of one shard. The drive stores their checksums as they are, so these protect the bytes from the coordinator's memory

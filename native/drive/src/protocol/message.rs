@@ -10,6 +10,7 @@ use crate::protocol::key_state::KeyState;
 use crate::protocol::record::Record;
 use crate::protocol::scan_rows::ScanRows;
 use crate::protocol::shows::Shows;
+use crate::protocol::slice::{Slice, SliceBytes};
 use crate::protocol::slot_owner::{SetView, Step};
 use crate::protocol::usage::BucketUsage;
 use bytes::Bytes;
@@ -24,6 +25,10 @@ pub enum Want {
     Blocks { first: u32, count: u32 },
     /// Nothing, for a conditional write to a cache bucket. It finds whatever a GET would, and neither pins nor counts it.
     Base,
+    /// A slice of the newest record's shard.
+    Slice(Slice),
+    /// The same, but only if the block is whole and has the object's own bytes, as its reader has assumed. Of a small object: its shard.
+    GuessedSlice(Slice),
 }
 
 /// Names the shard that a drive holds of one version.
@@ -219,6 +224,11 @@ pub enum Answer {
         state: KeyState,
         shard: Option<ShardBytes>,
     },
+    /// Answers a `Read` of a slice. A damaged block comes as a `State`.
+    Slice {
+        state: KeyState,
+        slice: Box<SliceBytes>,
+    },
     /// What `State` has, in the order of the names. `None`: the key needs a `Read` of its own.
     States(Vec<Option<(KeyState, Option<ShardBytes>)>>),
     Blocks(ShardBytes),
@@ -328,6 +338,7 @@ impl Answer {
             | Answer::Redirect(_)
             | Answer::Sealed => true,
             Answer::State { .. }
+            | Answer::Slice { .. }
             | Answer::States(_)
             | Answer::Blocks(_)
             | Answer::InlineShards(_)

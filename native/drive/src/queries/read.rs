@@ -5,6 +5,7 @@ use crate::protocol::{
     Answer, Key, KeyState, Kind, MAX_INLINE_SHARDS, SMALL_PAYLOAD_BYTES, ShardBytes, ShardName, Verifier, Want, WriteId,
 };
 use crate::queries::Queries;
+use crate::queries::slice::settle_guess;
 use crate::versions::Entry;
 use futures_util::future::join_all;
 use std::rc::Rc;
@@ -26,7 +27,9 @@ impl Queries {
             None if self.index.borrow().is_resident(key) => (self.nothing_of(key), None),
             None => return None,
         };
+        let want = newest.as_ref().map_or(want, |entry| settle_guess(want, entry));
         let shard = match (want, newest) {
+            (Want::Slice(_), Some(entry)) if comes_with_head(&entry) => return None,
             (Want::Blocks { .. }, Some(entry)) if comes_with_head(&entry) => {
                 if entry.extents.is_some() {
                     return None;
@@ -53,7 +56,9 @@ impl Queries {
                 self.look_up(key).unwrap_or_else(|| (self.nothing_of(key), None))
             }
         };
+        let want = newest.as_ref().map_or(want, |entry| settle_guess(want, entry));
         let shard = match (want, newest) {
+            (Want::Slice(slice), Some(entry)) if comes_with_head(&entry) => return self.read_slice(state, &entry, slice).await,
             (Want::Blocks { first, count }, Some(entry)) if comes_with_head(&entry) => {
                 Some(self.reader.read_blocks(&entry, (first, count), Verifier::Drive).await)
             }

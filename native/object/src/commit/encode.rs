@@ -23,7 +23,8 @@ pub(crate) fn inline_draft(
     condition: &Condition,
 ) -> Result<Proposal, StoreError> {
     let length = payload.len() as u64;
-    let coding = operation.coding(length, label.manifest_of.is_some());
+    let sizes = (label.size.unwrap_or(length), length);
+    let coding = operation.coding_of(&operation.key, write_id, sizes, label.manifest_of.is_some());
     let template = template(operation, write_id, coding, length, label, condition);
     operation.note_storing();
     let is_full = |slot: &u8| operation.coordinator.slot_health.is_full(operation.slot_id(*slot));

@@ -203,8 +203,11 @@ impl ManifestPart {
 
 /// Reads the manifest of a version.
 pub(crate) async fn read_manifest(operation: &Rc<Operation>, located: Located) -> Result<Manifest, ReadError> {
-    let payload = read_all(operation, located).await?;
-    Manifest::decode(&payload).ok_or_else(|| {
+    decode_manifest(&read_all(operation, located).await?)
+}
+
+pub(super) fn decode_manifest(payload: &[u8]) -> Result<Manifest, ReadError> {
+    Manifest::decode(payload).ok_or_else(|| {
         let text = format!("the manifest of {} bytes cannot be read", payload.len());
         ReadError::Failed(StoreError::Unavailable(text))
     })

@@ -2,14 +2,13 @@
 
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
-use crate::body::memory::Hold;
 use crate::error::StoreError;
 use crate::multipart::manifest::Excerpt;
-use crate::multipart::part_ranges::{PartRange, find_part, part_ranges};
+use crate::multipart::part_ranges::{FoundPart, PartRange, find_part, find_slices, part_ranges};
 use crate::read::payload_reader::PayloadReader;
 use crate::read::rdma::{MIN_DELIVERED_BYTES, Piece};
 use crate::read::retry::with_retries;
-use crate::read::version::{Located, ReadError, Version};
+use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use bytes::Bytes;
@@ -20,8 +19,6 @@ use std::rc::Rc;
 
 /// The next part is looked up when this much is left of the current one, which is when that has no more to read ahead.
 const LOOKUP_AHEAD_BYTES: u64 = 2 << 20;
-
-type FoundPart = (Rc<Operation>, Located, Option<Hold>);
 
 pub(crate) struct PartReader {
     operation: Rc<Operation>,
@@ -161,22 +158,30 @@ impl PartReader {
         if self.ahead.is_some() || self.taken + LOOKUP_AHEAD_BYTES < current.length {
             return;
         }
-        let (operation, upload, part) = (self.operation.clone(), self.upload, next.part);
-        let (first, blocks) = (next.first, self.first_blocks(next.length));
+        let lookup = self.look_up(*next, true);
         let (sender, receiver) = oneshot::channel();
         self.ahead = Some(receiver);
         // A failure is reported by the lookup that repeats this one.
         self.operation.coordinator.runtime.spawn(async move {
-            if let Ok(found) = find_part(&operation, upload, &part, first, blocks).await {
+            if let Ok(found) = lookup.await {
                 drop(sender.send(found));
             }
         });
     }
 
-    /// How many blocks of each shard come with the head of a part, of which `length` bytes are read.
-    fn first_blocks(&self, length: u64) -> u32 {
-        let is_delivered = self.to_region && self.opening.is_none() && length >= MIN_DELIVERED_BYTES;
-        u32::from(!is_delivered)
+    /// Finds a part with its first bytes, unless its holders will deliver them.
+    fn look_up(&self, range: PartRange, tries_slices: bool) -> impl Future<Output = Result<FoundPart, ReadError>> + use<> {
+        let (operation, upload, is_encrypted) = (self.operation.clone(), self.upload, self.opening.is_some());
+        let is_delivered = self.to_region && !is_encrypted && range.length >= MIN_DELIVERED_BYTES;
+        async move {
+            if tries_slices
+                && !is_delivered
+                && let Some(found) = find_slices(&operation, upload, &range, is_encrypted).await
+            {
+                return Ok(found);
+            }
+            Box::pin(find_part(&operation, upload, &range.part, range.first, u32::from(!is_delivered))).await
+        }
     }
 
     /// Finds a part, unless it was `found` ahead, and opens it, behind what the caller got of it. `Vanished`: the object was replaced, and its parts were removed.
@@ -188,11 +193,11 @@ impl PartReader {
     }
     async fn find_and_open(&self, range: &PartRange, mut found: Option<FoundPart>) -> Result<PayloadReader, ReadError> {
         let (first, length) = (range.first + self.taken, range.length - self.taken);
-        for _ in 0..4 {
+        for attempt in 0..4 {
             let opening = self.opening.clone().map(|opening| (opening, Some(range.part.write_id)));
             let (operation, located, brought) = match found.take() {
                 Some(found) => found,
-                None => find_part(&self.operation, self.upload, &range.part, first, self.first_blocks(length)).await?,
+                None => self.look_up(PartRange { first, length, ..*range }, attempt == 0).await?,
             };
             operation.deadline.restart();
             let version = Version::new(&operation, located);

@@ -54,7 +54,7 @@ impl Fetches {
             let result = operation.ask(slot, &request).await;
             if matches!(
                 &result,
-                Ok(Answer::Blocks(_) | Answer::States(_) | Answer::State { shard: Some(_), .. })
+                Ok(Answer::Blocks(_) | Answer::States(_) | Answer::Slice { .. } | Answer::State { shard: Some(_), .. })
             ) {
                 grant.arrived();
             }

@@ -18,7 +18,7 @@ pub(crate) async fn find(
 ) -> Result<(Rc<Operation>, Located), StoreError> {
     let newest = match locate(operation, need).await {
         // An older version does not need the shards of the newest one.
-        Err(error) if version.is_some() && error.is_outage() && matches!(need, Need::Data { .. }) => {
+        Err(error) if version.is_some() && error.is_outage() && !matches!(need, Need::Head | Need::Peek) => {
             let is_other = |newest: &Located| VersionPlace::of(&newest.head).is_some_and(|place| Some(place.id) != version);
             let newest = Box::pin(locate(operation, Need::Head)).await.ok().flatten();
             newest.filter(is_other).map(Some).ok_or(error)

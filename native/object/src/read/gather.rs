@@ -1,10 +1,11 @@
 //! Queries the slots of a set for their state of a key, and collects the answers.
 
+use crate::body::stripe::shards_needed;
 use crate::protocol::evaluate::{Finding, evaluate};
 use crate::read::fetches::Fetches;
 use crate::set::operation::Operation;
-use crate::set::slot_mask::{SlotMask, bit};
-use crate::set::slot_order::{quorum_order, read_order};
+use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::set::slot_order::{quorum_order, read_order, small_object_order};
 use openlake_drive::{Answer, KeyState, Request, ShardBytes, Want};
 use smallvec::SmallVec;
 use std::rc::Rc;
@@ -48,8 +49,8 @@ impl Gather {
             return;
         }
         let bytes = match self.want {
-            Want::Heads | Want::Base | Want::Blocks { count: 0, .. } => 0,
-            Want::Blocks { .. } => self.operation.target().first_bytes(&self.operation.coordinator).mean(),
+            Want::Blocks { count: 1.., .. } => self.operation.target().first_bytes(&self.operation.coordinator).mean(),
+            _ => 0,
         };
         self.pending.ask(&self.operation, slot, request, bytes);
     }
@@ -58,7 +59,7 @@ impl Gather {
         let mut count = 0;
         let order = match self.want {
             Want::Blocks { .. } => read_order(&self.operation),
-            Want::Heads | Want::Base => quorum_order(&self.operation),
+            _ => quorum_order(&self.operation),
         };
         for slot in order {
             if count < most && self.asked & bit(slot) == 0 {
@@ -67,6 +68,20 @@ impl Gather {
             }
         }
         count
+    }
+    /// Asks the M slots that suffice for a small object.
+    pub fn ask_for_small_object(&mut self) {
+        for slot in small_object_order(&self.operation).into_iter().take(self.operation.quorum.read()) {
+            self.ask(slot);
+        }
+    }
+    /// Asks further slots if the newest version of the last answer needs more shards than were asked for.
+    pub fn ask_for_enough_shards(&mut self) {
+        let newest = self.answers.last().and_then(|(_, state)| state.records.first());
+        let lacking = newest.map_or(0, shards_needed).saturating_sub(count(self.asked));
+        if lacking > 0 {
+            self.ask_more(lacking);
+        }
     }
     pub fn is_idle(&self) -> bool {
         self.pending() == 0

@@ -1,7 +1,7 @@
 //! Finds the version of a key that a reader may return, and resolves it first if it is in doubt (protocol.md, "Reads").
 //!
 //! ```text
-//!   ask M drives (HEAD), or R drives (GET, with the first blocks)
+//!   ask M drives (HEAD, small object), or R drives (GET, with the first blocks)
 //!        |
 //!        v            answers show a committed version, or that there is none
 //!   wait for answers -----------------------------------------------------------> return it
@@ -13,12 +13,15 @@
 //!   resolve the key, then return what that found
 //! ```
 
+use crate::body::byte_span::ByteSpan;
 use crate::body::memory::Hold;
 use crate::body::stripe::{BLOCK_SHIFT, shards_needed};
 use crate::error::StoreError;
 use crate::protocol::evaluate::{Finding, Found};
 use crate::read::gather::{Gather, STRAGGLER_FACTOR};
+use crate::read::locate_range::locate_range;
 use crate::read::resolve::resolve;
+use crate::read::slices::Slices;
 use crate::read::version::Located;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::count;
@@ -36,22 +39,28 @@ pub(crate) enum Need {
     Peek,
     /// Its bytes, these blocks at once.
     Data { first: u32, count: u32 },
+    /// The same from the first block, of an object that may be small. More than M slots are asked only once an answer shows that it is not.
+    Small { count: u32 },
+    /// At most a stripe of its bytes. Only M slots need to answer.
+    Range(ByteSpan),
 }
 
 impl Need {
     /// Whether enough of the version was found.
     fn is_met_by(self, found: &Found) -> bool {
-        matches!(self, Need::Head | Need::Peek) || count(found.holders) >= shards_needed(&found.head)
+        matches!(self, Need::Head | Need::Peek | Need::Range(_)) || count(found.holders) >= shards_needed(&found.head)
     }
     /// Without memory to spare, blocks do not come with the head.
     pub fn as_memory_allows(self, operation: &Operation) -> (Need, Option<Hold>) {
-        let Need::Data { first, count: count @ 1.. } = self else {
-            return (self, None);
+        let stripes = |count: u32| (count as usize * operation.quorum.data()) << BLOCK_SHIFT;
+        let (bytes, without_blocks) = match self {
+            Need::Data { first, count } => (stripes(count), Need::Data { first, count: 0 }),
+            Need::Small { count } => (stripes(count), Need::Small { count: 0 }),
+            Need::Range(span) => (span.length as usize, Need::Range(ByteSpan { length: 0, ..span })),
+            Need::Head | Need::Peek => (0, self),
         };
-        let bytes = (count as usize * operation.quorum.data()) << BLOCK_SHIFT;
-        let hold = operation.coordinator.body_budget.take(bytes);
-        let count = if hold.is_some() { count } else { 0 };
-        (Need::Data { first, count }, hold)
+        let hold = (bytes > 0).then(|| operation.coordinator.body_budget.take(bytes)).flatten();
+        (if hold.is_some() { self } else { without_blocks }, hold)
     }
 }
 
@@ -65,22 +74,46 @@ pub(crate) async fn head(operation: &Rc<Operation>) -> Result<Head, StoreError> 
 
 /// The version to return; `None` if the key does not exist. A tombstone is returned as such.
 pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Option<Located>, StoreError> {
-    let quorum = operation.quorum;
-    let (want, at_first) = match need {
-        Need::Peek => (operation.target().properties().peek, quorum.read()),
-        Need::Head => (Want::Heads, quorum.read()),
-        Need::Data { first, count } => (Want::Blocks { first, count }, quorum.read_data()),
-    };
-    let mut gather = Gather::new(operation, want);
-    gather.ask_more(at_first);
+    if let Need::Range(range) = need
+        && let Some(located) = Box::pin(locate_range(operation, range)).await
+    {
+        return Ok(located);
+    }
+    let mut incomplete = None;
+    loop {
+        let mut gather = ask_first_slots(operation, need);
+        let finding = collect_answers(&mut gather, need).await?;
+        // Answers are no snapshot: a late one can show a version that the others had not received yet.
+        if let Finding::Committed(found) = &finding
+            && !need.is_met_by(found)
+            && gather.answers.len() >= shards_needed(&found.head)
+            && incomplete.replace((found.head.ballot, found.holders)) != Some((found.head.ballot, found.holders))
+            && !operation.deadline.remaining().is_zero()
+        {
+            continue;
+        }
+        let located = conclude(operation, &mut gather, finding, need).await?;
+        return Ok(match need {
+            Need::Range(_) => located.map(|located| Located::for_slices(operation, located.head, Slices::default())),
+            _ => located,
+        });
+    }
+}
+
+/// Asks further slots until the answers are final, or none is left.
+async fn collect_answers(gather: &mut Gather, need: Need) -> Result<Finding, StoreError> {
+    let (operation, quorum) = (gather.operation.clone(), gather.operation.quorum);
     let mut all_asked = false;
     let finding = loop {
-        let reply = gather.next(time_to_wait(&gather, need, all_asked)).await;
+        let reply = gather.next(time_to_wait(gather, need, all_asked)).await;
         if reply == Some(true) && gather.answers.len() >= quorum.read() {
             let finding = gather.evaluate();
             if is_final(&finding, need) {
                 break finding;
             }
+        }
+        if reply == Some(true) && matches!(need, Need::Small { .. }) {
+            gather.ask_for_enough_shards();
         }
         match reply {
             _ if operation.router.has_moved() => return Err(StoreError::Moved),
@@ -100,7 +133,23 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
             Some(_) => {}
         }
     };
-    conclude(operation, &mut gather, finding, need).await
+    Ok(finding)
+}
+
+fn ask_first_slots(operation: &Rc<Operation>, need: Need) -> Gather {
+    let want = match need {
+        Need::Peek => operation.target().properties().peek,
+        Need::Head | Need::Range(_) => Want::Heads,
+        Need::Data { first, count } => Want::Blocks { first, count },
+        Need::Small { count } => Want::Blocks { first: 0, count },
+    };
+    let mut gather = Gather::new(operation, want);
+    match need {
+        Need::Peek | Need::Head | Need::Range(_) => drop(gather.ask_more(operation.quorum.read())),
+        Need::Data { .. } => drop(gather.ask_more(operation.quorum.read_data())),
+        Need::Small { .. } => gather.ask_for_small_object(),
+    }
+    gather
 }
 
 /// How long the next answer is worth waiting for.
@@ -131,9 +180,8 @@ fn is_final(finding: &Finding, need: Need) -> bool {
 async fn conclude(operation: &Rc<Operation>, gather: &mut Gather, finding: Finding, need: Need) -> Result<Option<Located>, StoreError> {
     let shards = std::mem::take(&mut gather.shards);
     let located = |found: Found, shards| Located {
-        head: found.head,
-        holders: found.holders,
         shards,
+        ..Located::new(found.head, found.holders)
     };
     match finding {
         Finding::Absent => Ok(None),

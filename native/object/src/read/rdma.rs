@@ -178,6 +178,7 @@ impl Delivery {
             operation.slot_id(slot),
             operation.caller().fence(),
         );
+        operation.caller().count_call(&request);
         let blocks = mesh.deliver(id, fence, request, (&self.client, places), holders).await?;
         let lengths = blocks.iter().map(|block| u64::from(block.length));
         let is_complete = lengths.eq(wanted.iter().map(|part| part.end - part.start));

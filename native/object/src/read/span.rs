@@ -1,11 +1,11 @@
 //! Reads several stripes at once: one request to each drive for all its blocks. If a drive is unavailable, others are asked the same way,
 //! so that reconstruction costs no more round trips.
 //!
-//! Blocks that are damaged or missing here are asked for again, stripe by stripe (`version.rs`).
+//! Blocks that are damaged or missing here are asked for again, stripe by stripe (`stripe_blocks.rs`).
 
 use crate::body::stripe::shards_needed;
 use crate::read::fetches::Fetches;
-use crate::read::version::{Version, is_intact};
+use crate::read::version::Version;
 use crate::set::slot_mask::{SlotMask, bit, count};
 use crate::set::slot_order::{MAX_DATA_SHARDS, likeliest_first};
 use openlake_drive::{Answer, ShardBytes};
@@ -58,7 +58,7 @@ impl Version {
             {
                 // Now, because the bytes will have left the CPU's cache when the whole span has come.
                 for block in shard.blocks.iter_mut().flatten() {
-                    block.verified = is_intact(block);
+                    block.verified = block.is_intact();
                 }
                 span.have |= bit(slot);
                 span.fetched.push((slot, shard));

@@ -82,8 +82,21 @@ impl StripeReader {
 
     /// Like `new`, and reads the first bytes at once: if the version is gone, the request can still start again. `brought`: memory of
     /// blocks that came with the head.
-    pub async fn open(version: Version, first: u64, length: u64, brought: Option<Hold>) -> Result<StripeReader, ReadError> {
+    pub async fn open(mut version: Version, first: u64, length: u64, mut brought: Option<Hold>) -> Result<StripeReader, ReadError> {
         version.check_not_lost(first, length)?;
+        if version.takes_slices(length) {
+            let needs_memory = length > MIN_READER_BYTES;
+            if needs_memory && brought.is_none() {
+                brought = version.operation.coordinator.body_budget.take(length as usize);
+            }
+            if (!needs_memory || brought.is_some())
+                && let Some(pieces) = version.read_slices(first..first + length).await
+            {
+                let mut reader = StripeReader::new(version, first, length);
+                (reader.position, reader.ready, reader.held) = (reader.end, pieces.into(), brought);
+                return Ok(reader);
+            }
+        }
         let is_inline = version.geometry.shard_length(0) <= INLINE_BYTES as u64;
         let stripe = version.geometry.stripe();
         let mut reader = StripeReader::new(version, first, length);

@@ -1,18 +1,14 @@
-//! Reads the blocks of one version from the slots that hold them, and verifies their checksums. Missing blocks are reconstructed from k
-//! others of the same stripe.
+//! One version and the slots that hold it: reads byte ranges of its payload.
 
-use crate::body::stripe::{Geometry, geometry_of, shards_needed};
+use crate::body::stripe::{Geometry, geometry_of};
 use crate::error::StoreError;
 use crate::metadata::lost::LostRanges;
-use crate::read::fetches::Fetches;
+use crate::read::slices::Slices;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
-use crate::set::slot_order::{likeliest_first, substitution};
+use crate::set::slot_order::substitution;
 use bytes::Bytes;
-use openlake_drive::{Answer, Block, Head, Request, ShardBytes};
-use openlake_io::AlignedBuffer;
-use openlake_peer::CallError;
-use smallvec::{SmallVec, smallvec};
+use openlake_drive::{Head, ShardBytes};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
@@ -25,13 +21,33 @@ pub(crate) struct Located {
     pub holders: SlotMask,
     /// Blocks that came with the head.
     pub shards: Vec<(u8, ShardBytes)>,
+    /// Of a short range. All slots that have not failed then count as holders, because only a few were asked.
+    pub slices: Option<Slices>,
 }
 
 impl Located {
     /// A version of which no blocks have been read yet.
     pub fn new(head: Head, holders: SlotMask) -> Located {
-        let shards = Vec::new();
-        Located { head, holders, shards }
+        let (shards, slices) = (Vec::new(), None);
+        Located {
+            head,
+            holders,
+            shards,
+            slices,
+        }
+    }
+    pub fn for_slices(operation: &Operation, head: Head, slices: Slices) -> Located {
+        let all = operation.slots().fold(0, |mask, slot| mask | bit(slot));
+        let holders = all & !slices.unusable;
+        Located {
+            slices: Some(slices),
+            ..Located::new(head, holders)
+        }
+    }
+    /// Drops the bytes that came with the head.
+    pub fn release_bytes(&mut self) {
+        self.shards.clear();
+        self.slices = self.slices.take().map(|_| Slices::default());
     }
 }
 
@@ -44,6 +60,7 @@ pub(crate) struct Version {
     pub holders: SlotMask,
     /// Blocks that came along with the head.
     pub shards: Vec<(u8, ShardBytes)>,
+    slices: Option<Slices>,
     /// For healing: no client waits for the bytes. If a slot is slow because of healing itself, asking others too would only add load.
     pub unhurried: bool,
     /// What the mark of its head names.
@@ -60,31 +77,14 @@ pub(crate) enum ReadError {
     Failed(StoreError),
 }
 
-/// Blocks of one stripe with their slots.
-pub(crate) type Blocks = SmallVec<[(u8, Bytes); 4]>;
-
-/// Requests for one stripe, and their results.
-#[derive(Default)]
-struct Stripe {
-    index: u64,
-    have: SmallVec<[Option<Bytes>; 4]>,
-    asked: SlotMask,
-    /// Slots that took too long. They may still answer.
-    late: SlotMask,
-    in_flight: SlotMask,
-    damaged: SlotMask,
-    pending: Fetches,
-    gone: bool,
-}
-
-/// Drives of this process have verified the checksum in the same memory.
-pub(crate) fn is_intact(block: &Block) -> bool {
-    block.verified || openlake_checksum::crc64(&block.bytes) == block.checksum
-}
-
 impl Version {
     pub fn new(operation: &Rc<Operation>, located: Located) -> Version {
-        let Located { head, holders, mut shards } = located;
+        let Located {
+            head,
+            holders,
+            mut shards,
+            slices,
+        } = located;
         shards.retain(|(_, shard)| shard.write_id == head.write_id);
         let geometry = geometry_of(head.coding, head.payload_size);
         Version {
@@ -95,6 +95,7 @@ impl Version {
             geometry,
             holders,
             shards,
+            slices,
             unhurried: false,
         }
     }
@@ -128,6 +129,19 @@ impl Version {
             return self.operation.coordinator.deadline / 8;
         }
         self.operation.hedge_delay()
+    }
+
+    /// Whether so many bytes are read as slices. The chunks of an encrypted range can reach beyond a stripe.
+    pub fn takes_slices(&self, length: u64) -> bool {
+        self.slices.is_some() && length <= self.geometry.stripe() + 2 * self.geometry.block()
+    }
+
+    /// The same as [`Version::read`], without the rest of the blocks. `None`: use that, which then does without the slots that have failed.
+    pub async fn read_slices(&mut self, bytes: Range<u64>) -> Option<Vec<Bytes>> {
+        let mut slices = self.slices.take()?;
+        let pieces = slices.read(&self.operation, &self.head, bytes).await;
+        self.holders &= !slices.unusable;
+        pieces
     }
 
     /// Payload bytes `first..first + length`. If that is more than a stripe, each drive gets one request for all its blocks.
@@ -185,215 +199,5 @@ impl Version {
             }
         }
         Ok(())
-    }
-
-    /// The payload of a version of one stripe, if the blocks that came with its head are enough.
-    pub fn payload_at_hand(&self) -> Option<Vec<Bytes>> {
-        let length = self.head.payload_size;
-        self.check_not_lost(0, length).ok().filter(|()| length <= self.geometry.stripe())?;
-        let wanted = self
-            .geometry
-            .blocks_of_range(0, 0, length)
-            .fold(0, |mask, slot| mask | bit(slot as u8));
-        let blocks = self.finished(&self.start(0, &[]), wanted, shards_needed(&self.head)).ok()??;
-        Some(blocks.into_iter().map(|(_, block)| block).collect())
-    }
-
-    /// Blocks of one stripe, for the slots in `wanted`, in order of slot.
-    pub async fn blocks(&self, index: u64, wanted: SlotMask) -> Result<Blocks, ReadError> {
-        self.blocks_with(index, wanted, &[]).await
-    }
-
-    /// The same. `ahead`: blocks that were read already.
-    pub async fn blocks_with(&self, index: u64, wanted: SlotMask, ahead: &[(u8, ShardBytes)]) -> Result<Blocks, ReadError> {
-        let mut stripe = self.start(index, ahead);
-        let needed = shards_needed(&self.head);
-        let mut hedged = false;
-        loop {
-            if let Some(blocks) = self.finished(&stripe, wanted, needed)? {
-                return Ok(blocks);
-            }
-            self.ask(&mut stripe, wanted, needed, hedged);
-            if stripe.in_flight == 0 {
-                return Err(self.failed(&stripe, needed));
-            }
-            match stripe.pending.next(&self.operation, self.hedge_delay()).await {
-                Some((slot, result)) => self.take(&mut stripe, slot, result),
-                None if self.operation.deadline.remaining().is_zero() => return Err(self.failed(&stripe, needed)),
-                None => {
-                    hedged = true;
-                    stripe.late |= stripe.in_flight;
-                }
-            }
-        }
-    }
-
-    /// The stripe with the blocks that are known without asking: those that came before, and empty ones.
-    fn start(&self, index: u64, ahead: &[(u8, ShardBytes)]) -> Stripe {
-        let mut have: SmallVec<[Option<Bytes>; 4]> = smallvec![None; self.geometry.slots()];
-        for (slot, held) in have.iter_mut().enumerate() {
-            if !self.head.coding.replicated && self.geometry.block_length(slot, index) == 0 {
-                *held = Some(Bytes::new());
-            }
-        }
-        let mut stripe = Stripe {
-            index,
-            have,
-            ..Stripe::default()
-        };
-        for (slot, shard) in self.shards.iter().chain(ahead) {
-            let offset = index
-                .checked_sub(u64::from(shard.first))
-                .and_then(|offset| usize::try_from(offset).ok());
-            if let Some(block) = offset.and_then(|offset| shard.blocks.get(offset)) {
-                self.keep(&mut stripe, *slot, block.as_ref());
-            }
-        }
-        stripe
-    }
-
-    /// Keeps a block if its length and checksum are correct.
-    fn keep(&self, stripe: &mut Stripe, slot: u8, block: Option<&Block>) {
-        let expected = self.geometry.block_length(usize::from(slot), stripe.index);
-        let Some(block) = block.filter(|block| block.bytes.len() as u64 == expected && is_intact(block)) else {
-            // A damaged block is requested a second time, but counted once.
-            let is_new = stripe.damaged & bit(slot) == 0;
-            stripe.damaged |= bit(slot);
-            return self
-                .operation
-                .caller()
-                .count_degraded(|reads| reads.damaged_blocks += u64::from(is_new));
-        };
-        if let Some(held) = stripe.have.get_mut(usize::from(slot)) {
-            *held = Some(block.bytes.clone());
-            stripe.asked |= bit(slot);
-        }
-    }
-
-    fn take(&self, stripe: &mut Stripe, slot: u8, result: Result<Answer, CallError>) {
-        stripe.in_flight &= !bit(slot);
-        stripe.late &= !bit(slot);
-        match result {
-            Ok(Answer::Blocks(shard)) if shard.write_id == self.head.write_id => {
-                if let Some(block) = shard.blocks.first() {
-                    self.keep(stripe, slot, block.as_ref());
-                }
-            }
-            Ok(Answer::Gone) => stripe.gone |= self.holders & bit(slot) != 0,
-            _ => {}
-        }
-    }
-
-    /// Asks for the wanted blocks. If one is late or missing, or no slot is known to have it, asks as many others as reconstruction needs.
-    fn ask(&self, stripe: &mut Stripe, wanted: SlotMask, needed: usize, hedged: bool) {
-        let slots = self.geometry.slots() as u8;
-        let has = |stripe: &Stripe, slot: u8| stripe.have.get(usize::from(slot)).is_some_and(Option::is_some);
-        let replicated = self.head.coding.replicated;
-        if !hedged && !replicated {
-            for slot in (0..slots).filter(|slot| wanted & self.holders & bit(*slot) != 0) {
-                if !has(stripe, slot)
-                    && stripe.asked & bit(slot) == 0
-                    && !self.operation.coordinator.slot_health.is_down(self.operation.slot_id(slot))
-                {
-                    self.send(stripe, slot);
-                }
-            }
-            let on_the_way = |slot: &u8| has(stripe, *slot) || stripe.in_flight & bit(*slot) != 0;
-            if (0..slots).filter(|slot| wanted & bit(*slot) != 0).all(|slot| on_the_way(&slot)) {
-                return;
-            }
-        }
-        let sure = (0..slots)
-            .filter(|slot| has(stripe, *slot) || stripe.in_flight & !stripe.late & bit(*slot) != 0)
-            .count();
-        let others = likeliest_first(
-            &self.operation,
-            (0..slots).filter(|slot| stripe.asked & bit(*slot) == 0 && !has(stripe, *slot)),
-            self.holders,
-        );
-        for slot in others.into_iter().take(needed.saturating_sub(sure)) {
-            self.send(stripe, slot);
-        }
-    }
-
-    fn send(&self, stripe: &mut Stripe, slot: u8) {
-        if stripe.late != 0 {
-            self.operation.caller().count_degraded(|reads| reads.hedged += 1);
-        }
-        stripe.asked |= bit(slot);
-        stripe.in_flight |= bit(slot);
-        self.fetch_blocks(&mut stripe.pending, slot, stripe.index..stripe.index + 1);
-    }
-
-    /// Asks a slot for its blocks of some stripes.
-    pub fn fetch_blocks(&self, fetches: &mut Fetches, slot: u8, stripes: Range<u64>) {
-        let request = Request::Blocks {
-            key: self.operation.key.clone(),
-            write_id: self.head.write_id,
-            first: u32::try_from(stripes.start).unwrap_or(u32::MAX),
-            count: u32::try_from(stripes.end - stripes.start).unwrap_or(u32::MAX),
-        };
-        let bytes = stripes.map(|index| self.geometry.block_length(usize::from(slot), index)).sum();
-        fetches.ask(&self.operation, slot, request, bytes);
-    }
-
-    /// The wanted blocks, if they have come or can be reconstructed.
-    fn finished(&self, stripe: &Stripe, wanted: SlotMask, needed: usize) -> Result<Option<Blocks>, ReadError> {
-        let wanted: SmallVec<[u8; 16]> = (0..self.geometry.slots() as u8).filter(|slot| wanted & bit(*slot) != 0).collect();
-        let held: Option<Blocks> = wanted
-            .iter()
-            .map(|slot| stripe.have.get(usize::from(*slot))?.clone().map(|bytes| (*slot, bytes)))
-            .collect();
-        if held.is_some() {
-            return Ok(held);
-        }
-        let present: SmallVec<[(u8, &[u8]); 8]> = (0u8..)
-            .zip(&stripe.have)
-            .filter_map(|(slot, bytes)| bytes.as_ref().map(|bytes| (slot, &bytes[..])))
-            .take(needed)
-            .collect();
-        if present.len() < needed {
-            return Ok(None);
-        }
-        if self.head.coding.replicated {
-            let any = stripe.have.iter().flatten().next().cloned().unwrap_or_default();
-            return Ok(Some(wanted.into_iter().map(|slot| (slot, any.clone())).collect()));
-        }
-        let code = self
-            .operation
-            .coordinator
-            .code(self.head.coding.data, self.head.coding.parity)
-            .map_err(ReadError::Failed)?;
-        let mut blocks = Blocks::with_capacity(wanted.len());
-        for slot in wanted {
-            if let Some(Some(bytes)) = stripe.have.get(usize::from(slot)) {
-                blocks.push((slot, bytes.clone()));
-                continue;
-            }
-            let is_planned = self.skipped_slot() & !stripe.asked & !stripe.damaged & bit(slot) != 0;
-            self.operation
-                .caller()
-                .count_degraded(|reads| reads.reconstructed_blocks += u64::from(!is_planned));
-            // Reconstruction writes every byte.
-            let length = self.geometry.block_span(stripe.index) as usize;
-            let mut bytes = AlignedBuffer::with_stale_capacity(length);
-            bytes.set_len(length);
-            if let Err(error) = code.rebuild(&present, slot, bytes.as_mut_slice()) {
-                let text = format!("rebuild of slot {slot} from {needed} blocks: {error:?}");
-                return Err(ReadError::Failed(self.operation.unavailable(&text)));
-            }
-            bytes.set_len(self.geometry.block_length(usize::from(slot), stripe.index) as usize);
-            blocks.push((slot, bytes.freeze()));
-        }
-        Ok(Some(blocks))
-    }
-
-    fn failed(&self, stripe: &Stripe, needed: usize) -> ReadError {
-        if stripe.gone {
-            return ReadError::Vanished;
-        }
-        let had = stripe.have.iter().flatten().count();
-        let text = format!("read of stripe {}: {had} of the {needed} intact blocks needed", stripe.index);
-        ReadError::Failed(self.operation.unavailable(&text))
     }
 }

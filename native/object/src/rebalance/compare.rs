@@ -50,6 +50,7 @@ struct Difference {
     target: u32,
     /// The payload bytes that it adds to the target: none if it has a duplicate.
     size: u64,
+    in_source: Option<Head>,
     fingerprint: Option<Fingerprint>,
     in_target: Finding,
 }
@@ -172,6 +173,7 @@ impl<'run> Pass<'run> {
                         key,
                         target,
                         size: if has_duplicate { 0 } else { size },
+                        in_source: in_source.found().map(|found| found.head.clone()),
                         fingerprint,
                         in_target,
                     }),
@@ -184,11 +186,12 @@ impl<'run> Pass<'run> {
     async fn copy_batch(&self, batch: &[Difference]) -> Result<(), Halt> {
         let (mover, running) = (self.mover, self.running);
         if self.seal.is_none() {
-            let mut sizes: BTreeMap<u32, Vec<u64>> = BTreeMap::new();
+            let mut added: BTreeMap<u32, Vec<_>> = BTreeMap::new();
             for difference in batch {
-                sizes.entry(difference.target).or_default().push(difference.size);
+                let head = difference.in_source.as_ref().filter(|_| difference.size > 0);
+                added.entry(difference.target).or_default().push((&difference.key, head));
             }
-            try_join_all(sizes.iter().map(|(target, sizes)| mover.check_target(running, *target, sizes))).await?;
+            try_join_all(added.iter().map(|(target, added)| mover.check_target(running, *target, added))).await?;
         }
         let (mut waiting, mut copies, mut result) = (batch.iter(), FuturesUnordered::new(), Ok(()));
         // After an error, the copies in flight are still finished, so that they leave no staged bytes.

@@ -1,5 +1,6 @@
 //! Asks the drives of a set for their handoff status, and checks that targets can take more.
 
+use crate::body::stripe::geometry_of;
 use crate::rebalance::mover::Mover;
 use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::{Halt, TARGET_DEGRADED, TARGET_FULL};
@@ -8,7 +9,7 @@ use futures_channel::oneshot;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
-use openlake_drive::{Answer, HandoffState, HandoffStatus, Request};
+use openlake_drive::{Answer, HandoffState, HandoffStatus, Head, Key, Request};
 use openlake_peer::SlotId;
 use std::rc::Rc;
 
@@ -16,6 +17,11 @@ use std::rc::Rc;
 const FULL_PERCENT: u128 = 90;
 /// An estimate of what a key takes on a drive besides its payload.
 const RECORD_BYTES: u64 = 512;
+
+/// What a copy of a version takes on each drive of a set.
+fn shard_bytes(set: &Operation, key: &Key, head: &Head) -> u64 {
+    geometry_of(set.coding_of_copy(key, head), head.payload_size).shard_length(0)
+}
 
 /// Sends `Handoff` to all slots, and returns the statuses that `counts` accepts. Once it has `enough`, it waits only briefly for more.
 pub(super) async fn ask_drives(
@@ -56,8 +62,8 @@ impl Mover {
         try_join_all(checks).await.map(drop)
     }
 
-    /// The same for one target, which must also have room for payloads of these sizes.
-    pub async fn check_target(&self, running: &RunningMove, target: u32, sizes: &[u64]) -> Result<(), Halt> {
+    /// The same for one target, which must also have room for these records. One without a head adds no payload.
+    pub async fn check_target(&self, running: &RunningMove, target: u32, added: &[(&Key, Option<&Head>)]) -> Result<(), Halt> {
         let set = self.set_operation(&running.layout, target)?;
         let needed = set.quorum.handoff();
         let statuses = ask_drives(&set, None, needed, |_| true).await;
@@ -65,12 +71,11 @@ impl Mover {
             let message = format!("set {target} has {} available slots, {needed} needed", statuses.len());
             return Err(Halt::Waiting(TARGET_DEGRADED, message));
         }
-        let shard_bytes = |size: &u64| match set.coding(*size, false).replicated {
-            true => RECORD_BYTES + size,
-            false => RECORD_BYTES + size.div_ceil(set.quorum.data() as u64),
-        };
-        let added_bytes: u64 = sizes.iter().map(shard_bytes).sum();
-        for (slot, status) in statuses.iter().filter(|_| !sizes.is_empty()) {
+        let added_bytes: u64 = added
+            .iter()
+            .map(|(key, head)| RECORD_BYTES + head.map_or(0, |head| shard_bytes(&set, key, head)))
+            .sum();
+        for (slot, status) in statuses.iter().filter(|_| !added.is_empty()) {
             let percent = (u128::from(status.used_bytes + added_bytes) * 100).div_ceil(u128::from(status.capacity_bytes.max(1)));
             if percent > FULL_PERCENT {
                 let message = format!("set {target} slot {slot} would be {percent}% full, at most {FULL_PERCENT}% allowed");

@@ -11,7 +11,11 @@ use crate::set::cluster_version::RecordedVersion;
 use crate::set::degraded_reads::DegradedReads;
 use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
+use crate::set::manifest_cache::ManifestCache;
+use crate::set::narrow_coding::{self, NARROW_SINCE};
+use crate::set::recent_reads::RecentReads;
 use crate::set::routing::Routing;
+use crate::set::slot_calls::SlotCalls;
 use crate::set::slot_health::SlotHealth;
 use crate::set::slots::Slots;
 use foldhash::HashMap;
@@ -42,6 +46,7 @@ pub(crate) struct CoordinatorOptions {
     pub deadline: Duration,
     /// Memory for bodies on their way.
     pub body_bytes: usize,
+    pub manifest_bytes: usize,
     pub ballots: Arc<Ballots>,
     pub keys: Arc<KeyRing>,
     pub cluster_version: Arc<RecordedVersion>,
@@ -86,6 +91,9 @@ pub(crate) struct Coordinator {
     pub first_cache_bytes: RunningMean,
     pub cache_records: CacheRecords,
     pub degraded_reads: RefCell<DegradedReads>,
+    pub slot_calls: RefCell<SlotCalls>,
+    pub recent_reads: RecentReads,
+    pub manifests: ManifestCache,
     pub keys: WrappingKeys,
     pub node: u32,
     boot: u32,
@@ -116,6 +124,9 @@ impl Coordinator {
             first_cache_bytes: RunningMean::default(),
             cache_records: CacheRecords::default(),
             degraded_reads: RefCell::default(),
+            slot_calls: RefCell::default(),
+            recent_reads: RecentReads::default(),
+            manifests: ManifestCache::new(options.manifest_bytes),
             keys: WrappingKeys::new(runtime, options.keys),
             node: options.node,
             boot,
@@ -179,11 +190,11 @@ impl Coordinator {
     pub fn learn_min_ballot(&self, min_ballot: Ballot) {
         self.ballots.learn_min_ballot(self.wall_ms(), min_ballot);
     }
-    /// 128 random bits.
+    /// It is random, but says whether a small object gets the narrow coding.
     pub fn new_write_id(&self) -> WriteId {
         let mut bytes = [0; 16];
         self.runtime.fill_random(&mut bytes);
-        WriteId(bytes)
+        narrow_coding::marked(WriteId(bytes), self.cluster_version() >= NARROW_SINCE)
     }
     /// Waits before another round, so that writers who race each other part: a random time up to twice as long each round. It starts at 4
     /// ms, or at what a round usually takes if that is more, and ends at half a second.

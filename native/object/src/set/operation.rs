@@ -8,6 +8,7 @@ use crate::set::client_terms::ClientTerms;
 use crate::set::coordinator::Coordinator;
 use crate::set::deadline::Deadline;
 use crate::set::destination::Destination;
+use crate::set::narrow_coding::{allows_narrow, narrow_data};
 use crate::set::quorum::Quorum;
 use crate::set::router::Router;
 use crate::set::silence::Silences;
@@ -16,7 +17,7 @@ use crate::set::slot_mask::{SlotMask, bit};
 use crate::set::target::Target;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-use openlake_drive::{Answer, Ballot, Coding, Key, Request};
+use openlake_drive::{Answer, Ballot, Coding, Head, Key, NARROW_OBJECT_BYTES, RESERVED_BUCKET, Request, Space, WriteId};
 use openlake_peer::{CallError, ClusterLayout, SetLayout, SlotId, Urgency};
 use std::cell::Cell;
 use std::rc::Rc;
@@ -148,6 +149,24 @@ impl Operation {
             replicated: length > 0 && length / u64::from(data) < REPLICATE_BELOW_BYTES && self.target().properties().has_redundancy,
             manifest,
         }
+    }
+    /// The same for a payload that may be a small object's. `size`: that of the object, which encryption makes shorter than its payload.
+    pub fn coding_of(&self, key: &Key, write_id: WriteId, (size, length): (u64, u64), manifest: bool) -> Coding {
+        let coding = self.coding(length, manifest);
+        let is_object = matches!(key.space, Space::Object | Space::Version) && key.bucket != RESERVED_BUCKET && !manifest;
+        if !is_object || coding.replicated || length == 0 || size > NARROW_OBJECT_BYTES || !allows_narrow(write_id) {
+            return coding;
+        }
+        let data = narrow_data(self.quorum);
+        Coding {
+            data: data as u8,
+            parity: (self.quorum.slots() - data) as u8,
+            ..coding
+        }
+    }
+    /// How this set stores a version of another one.
+    pub fn coding_of_copy(&self, key: &Key, head: &Head) -> Coding {
+        self.coding_of(key, head.write_id, (head.size, head.payload_size), head.coding.manifest)
     }
     pub fn slots(&self) -> std::ops::Range<u8> {
         0..self.quorum.slots() as u8

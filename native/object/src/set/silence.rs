@@ -66,7 +66,7 @@ pub(super) fn describe(error: &CallError, limit: Duration) -> String {
 /// Whether the answering drive is being backfilled.
 pub(super) fn is_backfilling(answer: &Answer) -> bool {
     match answer {
-        Answer::State { state, .. } | Answer::Promise(state) => state.backfilling.is_some(),
+        Answer::State { state, .. } | Answer::Slice { state, .. } | Answer::Promise(state) => state.backfilling.is_some(),
         Answer::Refuse { backfilling, .. } => backfilling.is_some(),
         Answer::Page { backfilling, .. } => *backfilling,
         _ => false,

@@ -46,6 +46,7 @@ impl Caller<'_> {
         if is_miss || matches!(answer, Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. }) {
             return None;
         }
+        self.count_call(request);
         self.hear(slot, request, &answer);
         Some(answer)
     }
@@ -89,6 +90,7 @@ impl Caller<'_> {
             return Err(CallError::Timeout);
         }
         let id = self.slot_id(slot);
+        self.count_call(request);
         let result = coordinator.slots.call(id, fence, route, request.clone(), limit).await;
         // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
         let set = self.router.destination.set();
@@ -135,6 +137,10 @@ impl Caller<'_> {
             self.count_degraded(|reads| reads.failed += 1);
         }
         self.silences.note(slot, reason);
+    }
+
+    pub fn count_call(&self, request: &Request) {
+        self.coordinator.slot_calls.borrow_mut().add(request, self.urgency);
     }
 
     /// Updates the counters of degraded reads, unless this is a healing operation.

@@ -13,10 +13,33 @@ pub(crate) fn quorum_order(operation: &Operation) -> SlotOrder {
     let mut order: SlotOrder = operation.slots().collect();
     let first = operation.turn as usize % order.len();
     order.rotate_left(first);
+    local_first(operation, &mut order);
+    late_last(operation, order)
+}
+
+fn local_first(operation: &Operation, order: &mut [u8]) {
     let (set, node) = (operation.set(), operation.coordinator.node);
     let is_local = |slot: &u8| set.slots.get(usize::from(*slot)).is_some_and(|place| place.node == node);
     if let Some(local) = order.iter().position(is_local).filter(|_| set.data <= MAX_DATA_SHARDS) {
         order[..=local].rotate_right(1);
+    }
+}
+
+/// The [`read_order`] for a read that asks M slots first. The first R take turns, and are all of use if the object is not small.
+pub(crate) fn small_object_order(operation: &Operation) -> SlotOrder {
+    let (mut order, quorum) = (read_order(operation), operation.quorum);
+    if quorum.read() < quorum.read_data() {
+        // The low bits choose the substitution.
+        let (first, turn) = (&mut order[..quorum.read_data()], (operation.turn >> 12) as usize);
+        let has_parity = usize::from(first[0]) >= quorum.data();
+        let data_slots = &mut first[usize::from(has_parity)..];
+        let choices = data_slots.len();
+        data_slots.rotate_left(turn % choices);
+        // The parity slots together get their share of the M calls.
+        if has_parity && turn / choices % quorum.slots() >= quorum.read() * quorum.parity() {
+            first.rotate_left(1);
+        }
+        local_first(operation, first);
     }
     late_last(operation, order)
 }

@@ -4,7 +4,7 @@ use crate::admission::{Intent, operation_on};
 use crate::body::byte_span::ByteSpan;
 use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
-use crate::body::stripe::{BLOCK_SHIFT, INLINE_BYTES, geometry_of};
+use crate::body::stripe::{INLINE_BYTES, geometry_of};
 use crate::error::StoreError;
 use crate::metadata::link_mark::{is_fetched, is_stub};
 use crate::metadata::version_id::VersionId;
@@ -15,14 +15,15 @@ use crate::multipart::part_reader::PartReader;
 use crate::read::find::find;
 use crate::read::locate::{self, Need};
 use crate::read::payload_reader::PayloadReader;
-use crate::read::rdma::MIN_DELIVERED_BYTES;
 use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::store::direct_read::offer_range;
+use crate::store::first_round::{first_need, note_found};
 use crate::store::object_body::{ObjectBody, Source};
+use crate::store::read_request::{Purpose, Range, clip};
 use crate::write::put::needed_to_store;
 use openlake_drive::{Head, Key};
 use openlake_encryption::encrypted_length;
@@ -32,44 +33,6 @@ use std::rc::Rc;
 const RESTARTS: u32 = 8;
 /// Blocks of each shard that come with a head that is read for its list of parts.
 const MANIFEST_BLOCKS: u32 = 2;
-
-/// A byte range as a client asks for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Range {
-    /// Both ends included.
-    FromTo(u64, u64),
-    From(u64),
-    Last(u64),
-}
-
-/// The range in an object of `size` bytes: (first, length).
-pub fn clip(range: Option<Range>, size: u64) -> Result<(u64, u64), StoreError> {
-    let (first, last) = match range {
-        None => return Ok((0, size)),
-        Some(Range::FromTo(first, last)) => (first, last.min(size.saturating_sub(1))),
-        Some(Range::From(first)) => (first, size.saturating_sub(1)),
-        Some(Range::Last(length)) if length > 0 => (size.saturating_sub(length), size.saturating_sub(1)),
-        Some(Range::Last(_)) => return Err(StoreError::InvalidRange { size }),
-    };
-    if first >= size || last < first {
-        return Err(StoreError::InvalidRange { size });
-    }
-    Ok((first, last - first + 1))
-}
-
-/// What an object is read for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
-    Reply,
-    /// Its body goes into a client's memory region, so no blocks come here that their holders can deliver. It is read with
-    /// [`ObjectBody::next_into`]. If the version is overwritten, even its first read may fail.
-    Region,
-    /// Its client can read the shards itself, if [`ObjectBody::shard_maps`] has any. Otherwise as for a reply.
-    Direct,
-    /// Its body is stored again at once. It brings the memory for that too: a write that waited for memory while it holds some could
-    /// wait for another one that does the same. So its [`crate::Body::brings_memory`] must be true.
-    Copy,
-}
 
 /// A version's head, the range that is read of it as first byte and length, and its bytes.
 pub(crate) type Opened = (Head, u64, u64, ObjectBody);
@@ -82,18 +45,12 @@ pub(crate) async fn get(
     range: Option<Range>,
     purpose: Purpose,
 ) -> Result<Opened, StoreError> {
-    let to_region = purpose == Purpose::Region;
-    let is_short = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) < MIN_DELIVERED_BYTES - 1);
-    let is_long = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) >= openlake_direct::MIN_BYTES - 1);
-    for _ in 0..RESTARTS {
+    for attempt in 0..RESTARTS {
         let operation = operation_on(coordinator, key.clone(), bucket.terms(), Intent::Read).await?;
-        let need = if to_region && !is_short || purpose == Purpose::Direct && is_long {
-            Need::Data { first: 0, count: 0 }
-        } else {
-            first_blocks(&operation, range, operation.target().properties().first_blocks)
-        };
-        let (need, brought) = need.as_memory_allows(&operation);
-        let (operation, located) = find(&operation, version, need).await?;
+        let (need, brought) = first_need(&operation, range, purpose, attempt > 0).as_memory_allows(&operation);
+        let found = find(&operation, version, need).await;
+        note_found(&operation, range, found.as_ref().ok().map(|(_, located)| &located.head));
+        let (operation, located) = found?;
         let head = located.head.clone();
         let (first, length) = clip(range, head.size)?;
         match open_range(&operation, (located, brought), ByteSpan { first, length }, purpose).await {
@@ -135,7 +92,7 @@ pub(crate) async fn open_range(
         Some(place) => place,
         None => {
             // A request that waits for memory must hold none that others wait for.
-            located.shards.clear();
+            located.release_bytes();
             brought = None;
             let place = coordinator.admit(needed).await.map_err(ReadError::Failed)?;
             operation.deadline.restart();
@@ -179,7 +136,8 @@ pub(crate) async fn part_span(
     PartQuery { number, with_checksum }: PartQuery,
 ) -> Result<(Head, Option<ByteSpan>), StoreError> {
     for _ in 0..RESTARTS {
-        let (operation, located) = find(newest, version, first_blocks(newest, None, MANIFEST_BLOCKS)).await?;
+        let (first, count) = (0, MANIFEST_BLOCKS);
+        let (operation, located) = find(newest, version, Need::Data { first, count }).await?;
         let mut head = located.head.clone();
         if !head.coding.manifest || is_fetched(&head) {
             return Ok((head.clone(), (number == 1).then_some(ByteSpan::whole(head.size))));
@@ -206,23 +164,6 @@ pub(crate) async fn part_span(
     )))
 }
 
-/// The first blocks of the range, guessed before the object's size is known.
-fn first_blocks(operation: &Operation, range: Option<Range>, most: u32) -> Need {
-    let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
-    let (first, last) = match range {
-        None => (0, u64::MAX),
-        Some(Range::FromTo(first, last)) => (first / stripe, last / stripe),
-        Some(Range::From(first)) => (first / stripe, u64::MAX),
-        // The start is unknown. Small objects are returned entirely anyway.
-        Some(Range::Last(_)) => return Need::Data { first: 0, count: 0 },
-    };
-    let count = last.saturating_sub(first).saturating_add(1).min(u64::from(most)) as u32;
-    Need::Data {
-        first: u32::try_from(first).unwrap_or(u32::MAX),
-        count,
-    }
-}
-
 /// Memory that a reader needs to make progress.
 fn needed_bytes(head: &Head, length: u64) -> u64 {
     if head.coding.manifest {
@@ -243,24 +184,4 @@ async fn open_parts(
 ) -> Result<PartReader, ReadError> {
     let excerpt = parts_of_range(operation, located, range).await?;
     PartReader::open(operation, (excerpt, opening), range, to_region).await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ranges_are_clipped_or_refused_as_http_specifies() {
-        assert_eq!(clip(None, 10), Ok((0, 10)));
-        assert_eq!(clip(None, 0), Ok((0, 0)));
-        assert_eq!(clip(Some(Range::FromTo(2, 4)), 10), Ok((2, 3)));
-        assert_eq!(clip(Some(Range::FromTo(2, 400)), 10), Ok((2, 8)));
-        assert_eq!(clip(Some(Range::From(9)), 10), Ok((9, 1)));
-        assert_eq!(clip(Some(Range::Last(3)), 10), Ok((7, 3)));
-        assert_eq!(clip(Some(Range::Last(30)), 10), Ok((0, 10)));
-        for range in [Range::FromTo(10, 11), Range::FromTo(4, 3), Range::From(10), Range::Last(0)] {
-            assert_eq!(clip(Some(range), 10), Err(StoreError::InvalidRange { size: 10 }), "{range:?}");
-        }
-        assert_eq!(clip(Some(Range::From(0)), 0), Err(StoreError::InvalidRange { size: 0 }));
-    }
 }

@@ -5,7 +5,6 @@ use crate::error::Pending;
 use crate::read::stripe_reader::MIN_READER_BYTES;
 use crate::store::Store;
 use futures_util::future::LocalBoxFuture;
-use openlake_checksum::crc64;
 use openlake_direct::MAX_REQUEST_BYTES;
 use openlake_drive::{Answer, Block, ClientRequest, Request, ShardBytes, SuppliedBlocks, Verifier};
 use openlake_io::Runtime;
@@ -125,8 +124,7 @@ impl GrantedShard {
             if self.stored_bytes() > MIN_READER_BYTES {
                 self.runtime.bulk_turn().await;
             }
-            let is_intact = |block: &Block| block.verified || crc64(&block.bytes) == block.checksum;
-            if !shard.blocks.iter().flatten().all(is_intact) {
+            if !shard.blocks.iter().flatten().all(Block::is_intact) {
                 // So that the drive finds the damage, and has it healed.
                 shard = self.read_stored(Verifier::Drive).await?;
             }

@@ -6,8 +6,9 @@ use crate::metadata::link_mark::is_stub;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::BucketView;
 use crate::set::redirect::following;
-use crate::store::get::{self, Opened, Purpose, Range};
+use crate::store::get::{self, Opened};
 use crate::store::object_body::ObjectBody;
+use crate::store::read_request::{Purpose, Range};
 use crate::store::{Store, object_key};
 use bytes::Bytes;
 

@@ -15,8 +15,8 @@ use futures_util::future::{LocalBoxFuture, join_all};
 use openlake_drive::{Head, MAX_READ_NAMES, SMALL_PAYLOAD_BYTES};
 use std::collections::BTreeMap;
 
-/// The number of keys that [`Store::get_small`] reads with one request to each drive.
-pub const SMALL_OBJECTS_AT_ONCE: usize = MAX_READ_NAMES;
+/// The number of keys that [`Store::get_small`] should get at once, so that those of one set share requests even if there are dozens of sets.
+pub const SMALL_OBJECTS_AT_ONCE: usize = 4 * MAX_READ_NAMES;
 
 /// The newest version of an object with all of its bytes.
 pub struct SmallObject<Reader = ObjectBody> {
@@ -33,8 +33,7 @@ impl Store {
         Box::pin(async move {
             let mut objects: Vec<Option<SmallObject>> = keys.iter().map(|_| None).collect();
             let coordinator = &self.coordinator;
-            let room = coordinator.body_budget.take(keys.len() * SMALL_PAYLOAD_BYTES as usize);
-            if room.is_none() || !bucket.properties().has_commit_marks {
+            if !bucket.properties().has_commit_marks {
                 return objects;
             }
             coordinator.note_client();
@@ -45,13 +44,21 @@ impl Store {
                     sets.entry(home.set().id).or_insert((home, Vec::new())).1.push(index);
                 }
             }
-            let reads = sets.into_values().filter_map(|(home, indexes)| {
-                let operation = Operation::at(coordinator, object_key(bucket, &keys[indexes[0]]), Some(bucket.terms()), home).ok()?;
+            let groups = sets
+                .values()
+                .flat_map(|(home, indexes)| indexes.chunks(MAX_READ_NAMES).map(move |indexes| (home, indexes)));
+            let reads = groups.filter_map(|(home, indexes)| {
+                let room = coordinator.body_budget.take(indexes.len() * SMALL_PAYLOAD_BYTES as usize)?;
+                let first = object_key(bucket, &keys[indexes[0]]);
+                let operation = Operation::at(coordinator, first, Some(bucket.terms()), home.clone()).ok()?;
                 let names = indexes.iter().map(|index| keys[*index].clone()).collect();
-                Some(async move { indexes.into_iter().zip(read_many(&operation, names).await) })
+                Some(async move {
+                    let read = read_many(&operation, names).await;
+                    drop(room);
+                    indexes.iter().copied().zip(read)
+                })
             });
             let found = join_all(reads).await;
-            drop(room);
             for (index, read) in found.into_iter().flatten() {
                 objects[index] = read.and_then(|(head, pieces)| self.small_object(&head, pieces));
             }

@@ -8,6 +8,7 @@ use crate::multipart::open_parts::open_part_bytes;
 use crate::multipart::open_uploads::count_open_uploads;
 use crate::set::bucket_view::Versioning;
 use crate::set::degraded_reads::DegradedReads;
+use crate::set::slot_calls::SlotCalls;
 use crate::store::{PutTarget, Store};
 
 pub(super) const UPLOAD_COUNTERS: UploadCounters = UploadCounters {
@@ -26,5 +27,9 @@ impl Store {
     /// This core's counters of degraded reads.
     pub fn degraded_reads(&self) -> DegradedReads {
         *self.coordinator.degraded_reads.borrow()
+    }
+    /// This core's calls to slots.
+    pub fn slot_calls(&self) -> SlotCalls {
+        *self.coordinator.slot_calls.borrow()
     }
 }

@@ -57,11 +57,11 @@ pub(crate) async fn transfer(
     candidates: &Candidates,
     pacer: Option<&dyn Pacer>,
 ) -> Result<Transferred, ReadError> {
-    let (found, size) = (located.head.clone(), located.head.payload_size);
+    let found = located.head.clone();
     source.deadline.restart();
     target.deadline.restart();
     target.note_storing();
-    let coding = target.coding(size, found.coding.manifest);
+    let coding = target.coding_of_copy(&target.key, &found);
     let (shards, staged, transferred) = match copy_payload(source, located, target, coding, candidates, pacer).await {
         Ok(copied) => copied,
         // The bytes of an overwritten version are retained only briefly.

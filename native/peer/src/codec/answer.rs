@@ -32,6 +32,8 @@
 //! 29 supplied      shard digests                                                              (version 4)
 //! 30 states        list option (state, option shard)                                          (version 4)
 //! 31 witnessed     the fields of a set view, watermark, confirmed by u64                      (version 6)
+//! 32 slice         state, write id 16, block u32, offset u32, the stored checksum of the block u64,
+//!                  those of its bytes before and after the slice 2 u64, bytes bulk            (version 7)
 //! 40 declined                                                                                 (version 4; before: ack)
 //! ```
 
@@ -114,6 +116,11 @@ impl Wire for Answer {
                 writer.u8(1);
                 state.encode(writer);
                 shard.encode(writer);
+            }
+            Answer::Slice { state, slice } => {
+                writer.u8(32);
+                state.encode(writer);
+                slice.as_ref().encode(writer);
             }
             Answer::Blocks(shard) => {
                 writer.u8(2);
@@ -309,6 +316,10 @@ impl Wire for Answer {
             },
             29 => Answer::Supplied(Box::new(Wire::decode(cursor)?)),
             30 => Answer::States(Wire::decode(cursor)?),
+            32 => Answer::Slice {
+                state: Wire::decode(cursor)?,
+                slice: Box::new(Wire::decode(cursor)?),
+            },
             40 => Answer::Declined,
             value => {
                 return Err(DecodeError::Unknown {

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  1 read        key, want u8: 0 heads | 1 blocks: first u32, count u32 | 2 base (cache buckets)
+//!                    | 3 slice | 4 guessed slice: block u32, offset u32, length u32                (version 7; before: blocks)
 //!  2 blocks      key, write id 16, first u32, count u32
 //!  3 stage       key, write id 16, block shift u8, shard length u64, offset u64, bytes bulk
 //!  4 unstage     write id 16
@@ -37,7 +38,7 @@ use super::list::{LIST, LIST_PENDING, LIST_VERSIONS, SCAN, decode_range, encode_
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::stage::{decode_stage, encode_stage};
 use super::{Cursor, DIRECT_SINCE, DecodeError, HANDOFFS_SINCE, Wire, Writer, cache};
-use openlake_drive::{Key, Request, ShardName, Space, Step, Want, WriteId};
+use openlake_drive::{Key, Request, ShardName, Space, Step, WriteId};
 
 /// The protocol versions that added `stage copy`, `usage`, `stage share`, `inline shards` and `witness`.
 const COPIES_SINCE: u8 = 2;
@@ -61,7 +62,6 @@ fn nobodys_blocks(key: &Key, write_id: WriteId) -> Request {
     }
 }
 
-wire_enum!(Want { 0 => Heads {}, 1 => Blocks { first, count }, 2 => Base {} }, field = "want");
 wire_enum!(Step { 0 => Ask {}, 1 => Announce { round }, 2 => Take { round, owner }, 3 => Filled { slot, generation }, 4 => Witness { owner, watermark, witnessed } }, field = "step");
 
 impl Wire for Request {

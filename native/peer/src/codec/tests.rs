@@ -6,6 +6,7 @@ mod first_version;
 mod golden;
 mod handoff;
 mod healing;
+mod slice;
 mod slot_ownership;
 mod stage;
 mod usage;
@@ -214,6 +215,7 @@ fn request() -> impl Strategy<Value = Request> {
         usage::request(),
         healing::request(),
         direct::request(),
+        slice::request(),
         handoff::request(),
         cache::request(),
     ]
@@ -263,6 +265,7 @@ fn answer() -> impl Strategy<Value = Answer> {
         usage::answer(),
         healing::answer(),
         direct::answer(),
+        slice::answer(),
         handoff::answer(),
         cache::answer(),
         (vec(row, 0..3), covers, any::<bool>()).prop_map(|(rows, covers, backfilling)| Answer::Page {

@@ -3,6 +3,7 @@
 //! Requests with bulk queue here, before the link's own limit, until enough earlier requests to the slot have finished or were canceled.
 
 use crate::SlotId;
+use crate::codec::SLICES_SINCE;
 use crate::codec::frame::{MAX_BULK_BYTES, SEALED_REGIONS_SINCE};
 use foldhash::HashMap;
 use openlake_drive::{Request, SMALL_PAYLOAD_BYTES, Shard, Want};
@@ -80,6 +81,14 @@ pub fn answer_bytes(request: &Request, version: u8) -> usize {
             want: Want::Blocks { count, .. },
             ..
         } => (*count as usize).saturating_mul(LARGEST_BLOCK_BYTES).min(MAX_BULK_BYTES),
+        Request::Read {
+            want: Want::Slice(slice) | Want::GuessedSlice(slice),
+            ..
+        } if slice.length > 0 => match version >= SLICES_SINCE {
+            // A small object comes whole.
+            true => (slice.length as usize).max(SMALL_PAYLOAD_BYTES as usize).min(LARGEST_BLOCK_BYTES),
+            false => LARGEST_BLOCK_BYTES,
+        },
         Request::ReadMany { names, .. } if version >= SEALED_REGIONS_SINCE => {
             (names.len() * SMALL_PAYLOAD_BYTES as usize).min(MAX_BULK_BYTES)
         }

@@ -14,7 +14,7 @@ pub struct Versions {
 
 impl Versions {
     /// The versions that this build supports.
-    pub const SPOKEN: Versions = Versions { oldest: 1, newest: 6 };
+    pub const SPOKEN: Versions = Versions { oldest: 1, newest: 7 };
 
     /// The newest version that both nodes support, if any.
     pub fn agree(self, other: Versions) -> Option<u8> {

@@ -46,7 +46,7 @@ impl Session {
     ) -> bool {
         if !matches!(
             message.1,
-            Answer::Blocks(_) | Answer::States(_) | Answer::State { shard: Some(_), .. }
+            Answer::Blocks(_) | Answer::States(_) | Answer::Slice { .. } | Answer::State { shard: Some(_), .. }
         ) {
             return false;
         }

@@ -8,8 +8,8 @@ use crate::link::decision::table::{Contents, Origin};
 use crate::link::inspection::checksum::Check;
 use crate::link::record::failure::{Cause, Failure};
 use crate::metadata::link_mark::{DAMAGED, is_stub};
-use crate::store::get::{self, Purpose};
 use crate::store::object_body::ObjectBody;
+use crate::store::read_request::{self, Purpose};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_checksum::{Algorithm, Hasher, base64};
@@ -89,7 +89,7 @@ pub(crate) async fn is_proven_by_checksum(link: &Link, key: &Bytes, head: &Head,
     }
 }
 
-async fn open_local(link: &Link, key: &Bytes, head: &Head, range: Option<get::Range>) -> Result<ObjectBody, Failure> {
+async fn open_local(link: &Link, key: &Bytes, head: &Head, range: Option<read_request::Range>) -> Result<ObjectBody, Failure> {
     let (current, .., body) = Box::pin(link.store().open(link.bucket, (key, None), (range, Purpose::Reply))).await?;
     (link.is_same_object(&current, head) && !is_stub(&current))
         .then_some(body)
@@ -147,7 +147,7 @@ pub(crate) async fn compare_bytes(
             }
             return Ok(check.is_none_or(|check| check.finish().is_ok()));
         }
-        let ours = open_local(link, key, head, Some(get::Range::FromTo(range.start, range.end - 1))).await?;
+        let ours = open_local(link, key, head, Some(read_request::Range::FromTo(range.start, range.end - 1))).await?;
         are_equal(&mut *download.content, ours).await
     };
     match link.context.retrying(&is_equal).await? || link.context.retrying(&is_equal).await? {

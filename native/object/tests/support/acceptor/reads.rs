@@ -18,6 +18,11 @@ impl Acceptor {
         let newest = self.keys.get(key).and_then(|versions| versions.records.first());
         let newest = newest.filter(|Version { record, .. }| !record.coding.is_large_manifest(record.payload_size));
         let shard = match (want, newest) {
+            // As a node of 0.5.0 is asked for it.
+            (Want::Slice(slice) | Want::GuessedSlice(slice), Some(_)) => {
+                let (first, count) = (slice.block, u32::from(slice.length > 0));
+                return self.read(key, Want::Blocks { first, count });
+            }
             (Want::Blocks { first, count }, Some(version)) if !version.bytes.is_empty() => match version.record.shard {
                 Shard::Inline(_) | Shard::Copied(_) => Some(self.blocks(version, 0, 1)),
                 _ => Some(self.blocks(version, first, count)),

@@ -1,0 +1,64 @@
+//! Small objects have fewer data shards than their set, so that a read quorum can decode them (protocol.md, "Small objects").
+//!
+//! Several nodes may encode one write id, as when a version is kept or moved, and their shards must agree although they learn of a new
+//! cluster version at different times. So the write id says whether the narrow coding applies: its last three bytes are then the three
+//! before them, XORed with a constant. Its complement, which names a noncurrent copy, has that property too.
+
+use crate::set::quorum::Quorum;
+use openlake_drive::WriteId;
+
+/// The cluster version from which write ids get the mark.
+pub(crate) const NARROW_SINCE: u8 = 7;
+/// Shards take at most so many times the object's size, unless the set's own coding takes more.
+const MAX_EXPANSION: usize = 6;
+const MARK: [u8; 3] = [0x6e, 0x61, 0x72];
+
+fn mark_of(write_id: WriteId) -> [u8; 3] {
+    std::array::from_fn(|index| write_id.0[10 + index] ^ MARK[index])
+}
+
+pub(crate) fn allows_narrow(write_id: WriteId) -> bool {
+    write_id.0[13..] == mark_of(write_id)
+}
+
+/// A random write id with or without the mark.
+pub(crate) fn marked(mut random: WriteId, is_marked: bool) -> WriteId {
+    if is_marked {
+        let mark = mark_of(random);
+        random.0[13..].copy_from_slice(&mark);
+    } else if allows_narrow(random) {
+        random.0[15] ^= 1;
+    }
+    random
+}
+
+/// The data shards of a small object.
+pub(crate) fn narrow_data(quorum: Quorum) -> usize {
+    quorum.data().min(quorum.read().max(quorum.slots().div_ceil(MAX_EXPANSION)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::set::noncurrent_key::twin;
+
+    #[test]
+    fn a_write_id_and_its_twin_agree_on_the_coding() {
+        for byte in 0..=u8::MAX {
+            let random = WriteId(std::array::from_fn(|index| byte.wrapping_mul(index as u8 + 1)));
+            for (write_id, is_marked) in [(random, true), (random, false), (marked(random, true), false)] {
+                let write_id = marked(write_id, is_marked);
+                assert_eq!([allows_narrow(write_id), allows_narrow(twin(write_id))], [is_marked; 2]);
+            }
+        }
+    }
+
+    #[test]
+    fn a_read_quorum_has_enough_shards_unless_that_takes_too_much_space() {
+        let shapes = [(1, 1), (2, 2), (3, 1), (4, 2), (8, 4), (12, 4), (14, 2), (15, 1)];
+        assert_eq!(
+            shapes.map(|(data, parity)| narrow_data(Quorum::new(data, parity))),
+            [1, 2, 2, 2, 3, 3, 3, 3]
+        );
+    }
+}

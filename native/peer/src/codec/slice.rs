@@ -1,0 +1,78 @@
+//! The wire format of what a read wants, and of a slice of a block.
+
+use super::{Cursor, DecodeError, Wire, Writer};
+use openlake_drive::{Slice, SliceBytes, Want};
+
+/// The protocol version that added slices. An older node is asked for the whole block.
+pub const SLICES_SINCE: u8 = 7;
+
+wire_struct!(Slice { block, offset, length }, min_bytes = 12);
+
+impl Wire for Want {
+    const MIN_BYTES: usize = 1;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        match *self {
+            Want::Heads => writer.u8(0),
+            Want::Blocks { first, count } => {
+                writer.u8(1);
+                writer.u32(first);
+                writer.u32(count);
+            }
+            Want::Base => writer.u8(2),
+            Want::Slice(slice) | Want::GuessedSlice(slice) if writer.version() < SLICES_SINCE => {
+                let (first, count) = (slice.block, u32::from(slice.length > 0));
+                Want::Blocks { first, count }.encode(writer);
+            }
+            Want::Slice(slice) => {
+                writer.u8(3);
+                slice.encode(writer);
+            }
+            Want::GuessedSlice(slice) => {
+                writer.u8(4);
+                slice.encode(writer);
+            }
+        }
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Want, DecodeError> {
+        Ok(match cursor.u8()? {
+            0 => Want::Heads,
+            1 => Want::Blocks {
+                first: cursor.u32()?,
+                count: cursor.u32()?,
+            },
+            2 => Want::Base,
+            3 => Want::Slice(Wire::decode(cursor)?),
+            4 => Want::GuessedSlice(Wire::decode(cursor)?),
+            value => {
+                return Err(DecodeError::Unknown {
+                    field: "want",
+                    value: value.into(),
+                });
+            }
+        })
+    }
+}
+
+impl Wire for SliceBytes {
+    const MIN_BYTES: usize = 52;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        self.write_id.encode(writer);
+        writer.u32(self.block);
+        writer.u32(self.offset);
+        writer.u64(self.checksum);
+        writer.u64(self.checksum_before);
+        writer.u64(self.checksum_after);
+        writer.bulk(&self.bytes);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<SliceBytes, DecodeError> {
+        Ok(SliceBytes {
+            write_id: Wire::decode(cursor)?,
+            block: cursor.u32()?,
+            offset: cursor.u32()?,
+            checksum: cursor.u64()?,
+            checksum_before: cursor.u64()?,
+            checksum_after: cursor.u64()?,
+            bytes: cursor.bulk()?,
+        })
+    }
+}
