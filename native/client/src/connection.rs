@@ -64,6 +64,13 @@ enum Wire {
 }
 
 impl Wire {
+    fn stream(&self) -> &Stream {
+        match self {
+            Wire::Plain(stream) => stream,
+            Wire::Tls(_, stream) => stream.get_ref(),
+        }
+    }
+
     /// Whether `read` has nothing to return or to process.
     fn is_silent(&self) -> bool {
         match self {
@@ -193,6 +200,19 @@ impl Connection {
         self.unread.is_empty() && self.receive_pending() && self.unread.is_empty()
     }
 
+    /// Waits until one of `connections` has received bytes or has ended, and returns the index of the first that has.
+    pub(crate) fn first_with_input(connections: &mut [&mut Connection], wait: Wait<'_>) -> Result<usize> {
+        let find = |connections: &mut [&mut Connection]| connections.iter_mut().position(|connection| !connection.is_reusable());
+        wait.until(|| {
+            // TLS or an earlier read may have buffered a response, which the socket no longer shows.
+            if let Some(index) = find(connections) {
+                return Ok(index);
+            }
+            Stream::await_any(connections.iter().map(|connection| connection.wire.stream()))?;
+            find(connections).ok_or(io::ErrorKind::WouldBlock.into())
+        })
+    }
+
     pub(crate) fn unpark(parked: Parked<Connection>) -> Option<Connection> {
         let mut connection = parked.take()?;
         connection.is_reusable().then_some(connection)
@@ -255,9 +275,6 @@ impl Connection {
 
     /// Ends the connection at once, so that the server stops working on its request.
     pub(crate) fn abort(self) {
-        match &self.wire {
-            Wire::Plain(stream) => stream.shutdown(),
-            Wire::Tls(_, stream) => stream.get_ref().shutdown(),
-        }
+        self.wire.stream().shutdown();
     }
 }

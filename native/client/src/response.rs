@@ -12,7 +12,7 @@ use std::time::Duration;
 const SLICE_BYTES: usize = 256 << 10;
 const MAX_DOCUMENT_BYTES: usize = 16 << 20;
 /// 100 Continue may never come through a proxy, so a long timeout does not apply to it.
-const MAX_CONTINUE_WAIT: Duration = Duration::from_secs(10);
+pub(crate) const MAX_CONTINUE_WAIT: Duration = Duration::from_secs(10);
 
 fn read_head(connection: &mut Connection, wait: Wait<'_>, method: &str, is_wanted: impl Fn(&Head) -> bool) -> Result<Head> {
     let mut text = Vec::with_capacity(1024);

@@ -171,6 +171,21 @@ impl Stream {
         count < 0 && io::Error::last_os_error().kind() == io::ErrorKind::WouldBlock
     }
 
+    /// Waits for at most one [`TICK`] until one of `streams` is no longer silent.
+    pub fn await_any<'a>(streams: impl Iterator<Item = &'a Stream>) -> io::Result<()> {
+        let entry = |stream: &Stream| libc::pollfd {
+            fd: stream.0.as_raw_fd(),
+            events: libc::POLLIN,
+            revents: 0,
+        };
+        let mut entries: Vec<libc::pollfd> = streams.map(entry).collect();
+        // SAFETY: the descriptors are open, and the entries are writable for the call's duration.
+        match unsafe { libc::poll(entries.as_mut_ptr(), entries.len() as libc::nfds_t, TICK.as_millis() as libc::c_int) } {
+            ..0 => Err(io::Error::last_os_error()),
+            _ => Ok(()),
+        }
+    }
+
     /// Ends the connection, even if a forked child still has its descriptor. Dropping the stream then resets it.
     pub fn shutdown(&self) {
         let linger = libc::linger { l_onoff: 1, l_linger: 0 };

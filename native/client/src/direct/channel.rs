@@ -6,7 +6,7 @@ use crate::connection::{Connection, Wait};
 use crate::error::{Error, Kind, Result};
 use crate::nodes::Target;
 use crate::pool::{Pool, Reuse};
-use crate::response::{Response, read_continue, read_final_head};
+use crate::response::{MAX_CONTINUE_WAIT, Response, read_continue, read_final_head};
 use crate::session::Session;
 use openlake_codec::Head;
 use openlake_direct::{BLOCKS_HEADER, GRANT_HEADER, Holder, SHARD_PATH, ShardMap};
@@ -134,8 +134,7 @@ impl<'a> Channel<'a> {
                 self.send_on_new_connection(&request)?;
                 return self.response(status);
             }
-            (Err(error), _) if error.kind == Kind::TimedOut && status == 100 => return Err(self.blame(Error::no_continue(&error))),
-            (head, _) => head.map_err(|error| self.blame(error))?,
+            (head, _) => head.map_err(|error| self.blame_for_response(status, error))?,
         };
         if head.status == status {
             self.body = (!head.is_interim()).then(|| Body::new(&head));
@@ -147,6 +146,20 @@ impl<'a> Channel<'a> {
             self.connect(true)?;
         }
         Err(self.blame(refusal))
+    }
+
+    /// The index of the first channel whose response has begun. Each comes with the status that it expects, and the first has waited
+    /// longest.
+    pub(super) fn first_to_respond(channels: &mut [(&mut Channel<'_>, u16)]) -> Result<usize> {
+        let (oldest, status) = (&channels[0].0, channels[0].1);
+        let (call, timeout) = match status {
+            100 => (oldest.wait.call, oldest.start_timeout.min(MAX_CONTINUE_WAIT)),
+            _ => (oldest.wait.call, oldest.start_timeout),
+        };
+        let connections = channels.iter_mut().map(|(channel, _)| channel.connection.as_mut());
+        let mut connections: Vec<&mut Connection> = connections.collect::<Option<_>>().ok_or_else(Error::closed)?;
+        Connection::first_with_input(&mut connections, Wait { call, timeout })
+            .map_err(|error| channels[0].0.blame_for_response(status, error))
     }
 
     pub(super) fn send(&mut self, slices: &[&[u8]]) -> Result<()> {
@@ -182,6 +195,13 @@ impl<'a> Channel<'a> {
     fn with_connection<T>(&mut self, transfer: impl FnOnce(&mut Connection, Wait<'_>) -> Result<T>) -> Result<T> {
         let result = transfer(self.connection.as_mut().ok_or_else(Error::closed)?, self.wait);
         result.map_err(|error| self.blame(error))
+    }
+
+    fn blame_for_response(&self, status: u16, error: Error) -> Error {
+        match (status, error.kind) {
+            (100, Kind::TimedOut) => self.blame(Error::no_continue(&error)),
+            _ => self.blame(error),
+        }
     }
 
     fn blame(&self, error: Error) -> Error {

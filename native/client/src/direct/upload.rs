@@ -14,10 +14,14 @@ use openlake_codec::Head;
 use openlake_direct::{Encoder, SHARD_MAP_HEADER, ShardMap};
 use openlake_io::blocking;
 use std::cell::{Cell, RefCell};
+use std::ops::Range;
 use std::sync::atomic::Ordering;
 
 /// What one request brings to a holder: one drive write. A few longer ones would exhaust the arena of its core.
 const REQUEST_BYTES: u64 = 2 << 20;
+/// The holders that a part asks at once, so that their round trips overlap with sending. Each reserves memory and a share of its receive
+/// window until its blocks arrive.
+const WINDOW_HOLDERS: usize = 8;
 /// Until a shard map has told.
 const USUAL_SHARDS: usize = 16;
 
@@ -76,28 +80,83 @@ fn send_shards<'a>(session: &'a Session, call: &Call<'_>, map: &ShardMap, slices
         *connections = permit(session, call, geometry.slots() + 1)?;
     }
     connections.shrink_to(geometry.slots() + 1);
-    let open = |shard| Channel::new(session, call, map, shard).map(|channel| (channel, false));
-    let mut channels: Vec<(Channel<'_>, bool)> = (0..geometry.slots()).map(open).collect::<Result<_>>()?;
+    let open = |shard| Channel::new(session, call, map, shard).map(ShardUpload::new);
+    let mut shards: Vec<ShardUpload<'_>> = (0..geometry.slots()).map(open).collect::<Result<_>>()?;
     let (mut encoder, count) = (Encoder::new(geometry), (REQUEST_BYTES / geometry.block()).max(1));
     for first in (0..geometry.stripes()).step_by(count as usize) {
         let stripes = first..geometry.stripes().min(first + count);
-        // One holder at a time, so that its permission to send is used at once. It stages the blocks while the others get theirs.
-        for ((channel, is_staging), blocks) in channels.iter_mut().zip(encoder.encode(slices, stripes.clone())) {
-            let length = map.span.shard_bytes(channel.shard, stripes.clone());
-            if length == 0 {
-                continue;
+        send_stripes(map, &stripes, &mut shards, &encoder.encode(slices, stripes.clone()))?;
+    }
+    for mut shard in shards.into_iter().filter(|shard| shard.stage == Stage::Staging) {
+        shard.channel.response(200)?;
+        shard.channel.release();
+    }
+    // Another part can be sent while this one is committed.
+    connections.shrink_to(1);
+    Ok(())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Idle,
+    /// The holder has the head of a request, and answers with 100 Continue when it admits the blocks.
+    Asking,
+    /// The holder has blocks, and answers with 200 when they are staged.
+    Staging,
+}
+
+struct ShardUpload<'a> {
+    channel: Channel<'a>,
+    stage: Stage,
+}
+
+impl<'a> ShardUpload<'a> {
+    fn new(channel: Channel<'a>) -> ShardUpload<'a> {
+        let stage = Stage::Idle;
+        ShardUpload { channel, stage }
+    }
+
+    fn ask(&mut self, map: &ShardMap, stripes: &Range<u64>) -> Result<()> {
+        self.stage = Stage::Asking;
+        let length = map.span.shard_bytes(self.channel.shard, stripes.clone());
+        self.channel.request(map, stripes, Some(length))
+    }
+
+    /// Its channel, and the status of the next response.
+    fn awaited(&mut self) -> (&mut Channel<'a>, u16) {
+        (&mut self.channel, if self.stage == Stage::Asking { 100 } else { 200 })
+    }
+}
+
+/// Sends each holder its `blocks` of `stripes`, and leaves it staging them.
+///
+/// The holders are served in the order of their responses. One that has answered 100 Continue has reserved memory, so uploads that left
+/// it waiting until another answers could deadlock.
+fn send_stripes(map: &ShardMap, stripes: &Range<u64>, shards: &mut [ShardUpload<'_>], blocks: &[Vec<&[u8]>]) -> Result<()> {
+    let mut left = shards
+        .iter_mut()
+        .filter(|shard| map.span.shard_bytes(shard.channel.shard, stripes.clone()) > 0);
+    let mut window: Vec<&mut ShardUpload<'_>> = Vec::with_capacity(WINDOW_HOLDERS);
+    loop {
+        for shard in left.by_ref().take(WINDOW_HOLDERS - window.len()) {
+            if shard.stage == Stage::Idle {
+                shard.ask(map, stripes)?;
             }
-            if std::mem::replace(is_staging, true) {
-                channel.response(200)?;
-            }
-            channel.request(map, &stripes, Some(length))?;
-            channel.response(100)?;
-            channel.send(&blocks)?;
+            window.push(shard);
+        }
+        if window.is_empty() {
+            return Ok(());
+        }
+        let index = Channel::first_to_respond(&mut window.iter_mut().map(|shard| shard.awaited()).collect::<Vec<_>>())?;
+        let shard = window.remove(index);
+        if shard.stage == Stage::Staging {
+            shard.channel.response(200)?;
+            shard.ask(map, stripes)?;
+            window.push(shard);
+        } else {
+            shard.channel.response(100)?;
+            shard.channel.send(&blocks[shard.channel.shard])?;
+            shard.stage = Stage::Staging;
         }
     }
-    for (mut channel, _) in channels.into_iter().filter(|(_, is_staging)| *is_staging) {
-        channel.response(200)?;
-        channel.release();
-    }
-    Ok(())
 }
