@@ -5,6 +5,11 @@ use openlake_arena::{Buffer, BufferMut, Gpu};
 /// Reads are cut at multiples of this offset, and the size of uploaded parts is a multiple of it. It is 96 blocks of 128 KiB: whole
 /// stripes with 2, 3, 4, 6, 8, 12 or 16 data shards.
 pub(crate) const PIECE_BYTES: u64 = 12 << 20;
+/// A cluster commits each part on all drives of a set, which is about half of the CPU time of 12 MiB. Beyond this size, little is saved.
+const LARGE_PART_BYTES: u64 = 4 * PIECE_BYTES;
+/// Parts grow only while this many remain, because a relayed part is bound by one connection and one core.
+const MIN_LARGE_PARTS: u64 = 16;
+const MAX_PARTS: u64 = 10_000;
 /// Receiving and discarding this much costs about as much as another request.
 const MAX_GAP_BYTES: u64 = 64 << 10;
 
@@ -96,6 +101,13 @@ pub(crate) fn plan_reads<'a>(ranges: &'a mut [(u64, BufferMut<'_>)], piece_bytes
     pieces
 }
 
+/// The size of the parts of an object. Its ETag depends on them, so neither the transport nor a setting may.
+pub(crate) fn part_bytes(object_bytes: u64, is_openlake: bool) -> u64 {
+    let needed = object_bytes.div_ceil(MAX_PARTS).next_multiple_of(PIECE_BYTES);
+    let preferred = (object_bytes / MIN_LARGE_PARTS / PIECE_BYTES * PIECE_BYTES).min(LARGE_PART_BYTES);
+    if is_openlake { needed.max(preferred) } else { needed }
+}
+
 /// Cuts the concatenation of `slices` into parts of `part_bytes`. The last may be shorter.
 pub(crate) fn plan_parts<'a>(slices: &[Buffer<'a>], part_bytes: usize) -> Vec<Vec<Buffer<'a>>> {
     let mut parts = Vec::new();
@@ -134,6 +146,22 @@ mod tests {
             .map(|piece| (piece.start, piece.length, piece.wanted_bytes()))
             .collect();
         assert_eq!(shapes, [(0, 40, 20), (1 << 20, 10, 10)]);
+    }
+
+    #[test]
+    fn parts_grow_with_the_object_only_on_a_cluster() {
+        let part_mib = |object_mib: u64| [true, false].map(|is_openlake| part_bytes(object_mib << 20, is_openlake) >> 20);
+        let expected = [
+            (1, [12, 12]),
+            (383, [12, 12]),
+            (384, [24, 12]),
+            (576, [36, 12]),
+            (767, [36, 12]),
+            (768, [48, 12]),
+            (120_001, [48, 24]),
+            (480_001, [60, 60]),
+        ];
+        assert_eq!(expected.map(|(object_mib, _)| (object_mib, part_mib(object_mib))), expected);
     }
 
     fn concat(part: &[Buffer<'_>]) -> Vec<u8> {

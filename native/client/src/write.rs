@@ -4,7 +4,7 @@ use crate::call::Call;
 use crate::discovery;
 use crate::error::{Error, Result};
 use crate::object::{CRC64_HEADER, Location, ObjectInfo, check_stored, encode_crc64};
-use crate::pieces::{PIECE_BYTES, plan_parts};
+use crate::pieces::{PIECE_BYTES, part_bytes, plan_parts};
 use crate::request::Request;
 use crate::session::Session;
 use crate::upload::upload;
@@ -17,7 +17,8 @@ use openlake_io::blocking;
 use std::sync::Arc;
 use std::time::Duration;
 
-const MAX_PARTS: u64 = 10_000;
+/// Each part from a GPU passes through pinned host memory of its size, so fewer run at once if they are large.
+const LARGE_GPU_PARTS_IN_FLIGHT: usize = 8;
 /// An abort delays the error or the Ctrl-C that caused it.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -60,11 +61,14 @@ pub(crate) fn put(
             slices,
         );
     }
+    let part_bytes = part_bytes(size, discovery::features(session, call)?.is_openlake);
+    let width = match part_bytes > PIECE_BYTES && slices.iter().any(|slice| slice.gpu().is_some()) {
+        true => session.config.concurrency.min(LARGE_GPU_PARTS_IN_FLIGHT),
+        false => session.config.concurrency,
+    };
     let upload_id = create(session, call, location, headers)?;
-    // The ETag depends on the parts, so nothing but the size may decide on them.
-    let part_bytes = size.div_ceil(MAX_PARTS).next_multiple_of(PIECE_BYTES);
     let parts: Vec<(u32, Vec<Buffer<'_>>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
-    let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
+    let uploaded = call.parallel(width, parts, |call, (number, part)| {
         upload_part(session, call, (location, &upload_id), number, &part)
     });
     let completed = uploaded.and_then(|parts| complete(session, call, (location, &upload_id), &parts, existing, &[]));

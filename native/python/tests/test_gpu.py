@@ -73,6 +73,14 @@ def test_memory_is_allocated_and_pinned_once(cuda, client, bucket_url):
     assert (cuda.count("allocations"), cuda.count("pageable_copies")) == before
 
 
+def test_large_parts_pin_at_most_eight_slots(cuda, bucket_url):
+    tensor = Tensor(cuda, NEEDS_FLUSH, 24 * MIB)
+    with Client("direct", concurrency=32) as client:
+        before = cuda.count("allocations")
+        assert client.put_from(f"{bucket_url}/object", [tensor] * 16).etag.endswith("-16")
+        assert 0 < cuda.count("allocations") - before <= 8
+
+
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
 def test_corruption_on_the_way_to_a_gpu_is_found(cuda, proxy, proxied, bucket_url):
     url = proxied.put_from(f"{bucket_url}/object", DATA[: 3 * MIB]).url

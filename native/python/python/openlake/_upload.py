@@ -18,7 +18,8 @@ from ._threads import Workers, result_of
 
 _log = logging.getLogger("openlake")
 
-# That of `put_from`, so that the same bytes get the same ETag. It doubles after each 1,000 parts, so that 10,000 hold any object of S3.
+# That of `put_from` below 384 MiB, so that the same bytes get the same ETag. Larger ones would multiply the buffers of each open file.
+# It doubles after each 1,000 parts, so that 10,000 hold any object of S3.
 _PART_BYTES = 12 << 20
 _MIN_PART_BYTES = 5 << 20
 _MAX_DOUBLINGS = 8
