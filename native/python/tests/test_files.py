@@ -74,6 +74,25 @@ def test_sequential_reads_share_requests_and_a_single_one_reads_little(client, u
     assert client.stats()["requests"] - before < 60
 
 
+@pytest.mark.parametrize("size", [10, 4096, 100_000, MIB + 1])
+def test_a_random_read_requests_only_its_bytes(cluster, url, size):
+    with Client("http") as client, client.open(client.put_from(url, DATA)) as file:
+        before, buffer = client.stats()["requests"], bytearray(size)
+        for offset in (7 * MIB + 1, 5, 3 * MIB):
+            assert file.seek(offset) and file.read(size) == DATA[offset : offset + size]
+        assert file.seek(11 * MIB - size) and file.readinto(buffer) == size and buffer == DATA[11 * MIB - size : 11 * MIB]
+        assert client.stats()["requests"] - before == 4
+        assert client.stats()["transports"]["http"]["received_bytes"] == 4 * max(size, 4096)
+
+
+def test_reads_that_skip_little_share_requests(cluster, url):
+    with Client("http") as client, client.open(client.put_from(url, DATA)) as file:
+        before = client.stats()["requests"]
+        for offset in range(MIB, 11 * MIB, 100_000):
+            assert file.seek(offset) and file.read(512) == DATA[offset : offset + 512]
+        assert client.stats()["requests"] - before < 20
+
+
 def test_a_file_never_mixes_versions_and_works_after_a_fork(client, url):
     with client.open(client.put_from(url, DATA)) as file:
         assert file.read(MIB) + file.read(MIB) == DATA[: 2 * MIB]

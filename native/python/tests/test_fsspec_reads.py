@@ -57,6 +57,20 @@ def test_reads_of_s3fs(fs, bucket):
         assert (file.readuntil(b","), file.loc, file.bucket, file.key) == (b"ab,", 3, bucket, "d/a")
 
 
+def test_small_reads_request_only_their_bytes(fs, bucket):
+    def received_bytes():
+        return sum(each["received_bytes"] for each in fs.client.stats()["transports"].values())
+
+    fs.pipe(path := f"{bucket}/a", bytes(2 << 20))
+    before, start = received_bytes(), 1 << 20
+    fs.cat_file(path, start, start + 4096)
+    fs.cat_ranges([path, path], [0, -4096], [4096, None])
+    with fs.open(path) as file:
+        file.seek(start)
+        file.read(4096)
+    assert received_bytes() - before == 4 * 4096
+
+
 def test_a_deleted_file_remains_only_as_a_version(fs, s3, bucket):
     fs.make_bucket_versioned(bucket)
     version_id = s3.put_object(Bucket=bucket, Key="d/a")["VersionId"]

@@ -17,7 +17,7 @@ from ._engine import Engine, KnownNodes, Progress
 from ._local_files import download_file, upload_file
 from ._object_info import ObjectInfo
 from ._put_mode import put_mode
-from ._reader import READ_AHEAD_BYTES, ObjectReader
+from ._reader import READ_AHEAD_BYTES, BufferedObjectReader
 from ._settings import Options
 from ._stats import complete_stats
 from ._transports import TRUST_VARIABLE, trusts_rdma_networks
@@ -210,7 +210,7 @@ class Client:
         """
         if mode == "rb":
             info = obj if isinstance(obj, ObjectInfo) else self.stat(obj)
-            return io.BufferedReader(ObjectReader(self._engine, info, _byte_count("read_ahead_bytes", read_ahead_bytes)), 64 << 10)
+            return BufferedObjectReader(self._engine, info, _byte_count("read_ahead_bytes", read_ahead_bytes))
         if mode not in ("wb", "xb"):
             raise ValueError(f"mode is {mode!r}, expected 'rb', 'wb' or 'xb'; for text, wrap the file in io.TextIOWrapper")
         return ObjectWriter(self._engine, obj.url if isinstance(obj, ObjectInfo) else obj, is_exclusive=mode == "xb")

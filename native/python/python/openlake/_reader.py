@@ -1,4 +1,4 @@
-"""An object as a seekable file. Sequential reads start a read-ahead, which grows with what they have read."""
+"""An object as a seekable file. Sequential reads start a read-ahead, which grows with what they have read. Random ones start none."""
 
 import contextlib
 import errno
@@ -14,8 +14,11 @@ from ._object_info import ObjectInfo
 from ._threads import Workers, result_of
 
 READ_AHEAD_BYTES = 64 << 20
-# A shorter request would cost about as much.
+# For sequential reads. Shorter requests would each add a round trip.
 _MIN_BYTES = 256 << 10
+# After a jump. A header is often read in several small steps.
+_MIN_RANDOM_BYTES = 4 << 10
+_BUFFER_BYTES = 64 << 10
 _CHUNKS = 4
 
 
@@ -46,6 +49,8 @@ class ObjectReader(io.RawIOBase):
         self.info, self.name, self.mode = info, info.url, "rb"
         # Where the current run of sequential reads began, and where it has arrived.
         self._position = self._run_start = self._run_end = 0
+        # The bytes of the last random read.
+        self._random = range(0)
 
     def readable(self) -> bool:
         return True
@@ -60,8 +65,14 @@ class ObjectReader(io.RawIOBase):
         if position < 0:
             # As for a local file. zipfile relies on it.
             raise OSError(errno.EINVAL, f"the position is {position}, expected 0 or more")
-        self._position = position
+        self._position, self._random = position, range(0)
         return position
+
+    def expect(self, count: int) -> None:
+        """Announces a read of `count` bytes. After a jump, only they are requested."""
+        position = self._position
+        if not 0 <= position - self._run_end < _MIN_BYTES:
+            self._random = range(position, min(position + max(count, _MIN_RANDOM_BYTES), self.info.size))
 
     def readall(self) -> bytes:
         data = bytearray(max(self.info.size - self._position, 0))
@@ -73,6 +84,8 @@ class ObjectReader(io.RawIOBase):
 
     def readinto(self, buffer: Any) -> int:
         target = memoryview(buffer).cast("B")[: max(self.info.size - self._position, 0)]
+        if self._position in (random := self._random):
+            target = target[: random.stop - self._position]
         if not target:
             return 0
         self._drop_passed()
@@ -123,9 +136,12 @@ class ObjectReader(io.RawIOBase):
         most = max(self._read_ahead_bytes // _CHUNKS, 1)
         length = min(max(ahead, needed_end - self._position, _MIN_BYTES), most)
         wanted_end, start = min(needed_end + ahead, self.info.size), chunks[-1].end if chunks else self._position
+        limit, random = self.info.size, self._random
+        if self._position in random:
+            length, wanted_end, limit = most, random.stop, random.stop
         while start < wanted_end and len(chunks) < _CHUNKS:
             self._workers = self._workers or Workers(2)
-            end, data = min(start + length, self.info.size), self._spare.pop() if self._spare else None
+            end, data = min(start + length, limit), self._spare.pop() if self._spare else None
             chunks.append(_Chunk(start, end, self._workers.submit(self._read_chunk, start, end - start, data)))
             start = end
 
@@ -133,3 +149,20 @@ class ObjectReader(io.RawIOBase):
         self._spare.clear()
         super().close()
         self._drop_all()
+
+
+class BufferedObjectReader(io.BufferedReader):
+    """Tells its `ObjectReader` the length of each read, which that cannot infer from requests to fill the buffer."""
+
+    def __init__(self, engine: Callable[[], Engine], info: ObjectInfo, read_ahead_bytes: int) -> None:
+        self._object = ObjectReader(engine, info, read_ahead_bytes)
+        super().__init__(self._object, _BUFFER_BYTES)
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        if size is not None and size > 0:
+            self._object.expect(size)
+        return super().read(size)
+
+    def readinto(self, buffer: Any, /) -> int:
+        self._object.expect(memoryview(buffer).nbytes)
+        return super().readinto(buffer)

@@ -1,7 +1,6 @@
 """Files for reading. Each keeps to the version that it has opened, also through a pickle and through `blockcache::`."""
 
 import fcntl
-import io
 import mmap
 import os
 from collections.abc import Callable
@@ -12,7 +11,7 @@ from fsspec.spec import AbstractBufferedFile
 
 from .._local_io import replacing
 from .._object_info import ObjectInfo
-from .._reader import READ_AHEAD_BYTES, ObjectReader, read_bytes
+from .._reader import READ_AHEAD_BYTES, BufferedObjectReader, read_bytes
 from .._threads import in_parallel
 from .entries import Entry
 from .folders import THREADS
@@ -96,10 +95,10 @@ class _OfObject:
         return self.fs.url(self.path, **{"version_id": self._named_version, **options})
 
 
-class Reader(io.BufferedReader, _OfObject):
+class Reader(BufferedObjectReader, _OfObject):
     def __init__(self, fs: Any, info: ObjectInfo, details: Entry, block_size: int | None, named_version: str | None = None) -> None:
         self._named_version = named_version
-        super().__init__(ObjectReader(fs.client._engine, info, READ_AHEAD_BYTES), 64 << 10)
+        super().__init__(fs.client._engine, info, READ_AHEAD_BYTES)
         self.fs, self.details, self.size, self.path, self.version_id = fs, details, info.size, details["name"], info.version_id
         self.blocksize, self.full_name, self._info = block_size or fs.blocksize, fs.unstrip_protocol(self.path), info
 
