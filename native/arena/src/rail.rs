@@ -13,7 +13,7 @@ use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-/// The capacity of a slot is a multiple of this, which is the size of the client's ranges and parts.
+/// The capacity of a slot is a multiple of this, as are the sizes of the client's ranges and parts.
 const SLOT_BYTES: usize = 12 << 20;
 /// Concurrent requests without a NIC.
 pub(crate) const SOFTWARE_SLOTS: usize = 16;

@@ -5,7 +5,7 @@ use openlake_arena::{Buffer, BufferMut, Gpu};
 /// Reads are cut at multiples of this offset, and the size of uploaded parts is a multiple of it. It is 96 blocks of 128 KiB: whole
 /// stripes with 2, 3, 4, 6, 8, 12 or 16 data shards.
 pub(crate) const PIECE_BYTES: u64 = 12 << 20;
-/// A cluster commits each part on all drives of a set, which is about half of the CPU time of 12 MiB. Beyond this size, little is saved.
+/// A cluster commits each part on all drives of a set, which is two fifths of the CPU time of 12 MiB. Beyond this size, little is saved.
 const LARGE_PART_BYTES: u64 = 4 * PIECE_BYTES;
 /// Parts grow only while this many remain, because a relayed part is bound by one connection and one core.
 const MIN_LARGE_PARTS: u64 = 16;
