@@ -18,7 +18,7 @@ const QUICK = testFiles('cluster', 's3/javascript-sdk');
 const STANDARD = [
   'seeds that have failed',
   ...testFiles('simulation', 'seeds'),
-  ...processes('node/cli', 'bench-checkpoint', 'bench-rates', 'openlake', 'serve'),
+  ...processes('node/cli', 'bench-checkpoint', 'bench-ranges', 'bench-rates', 'openlake', 'serve'),
   ...processes('node/engine', 'access', 'error-codes', 'queue'),
   ...processes('node', 'iam/authorization', 'iam/sessions', 'policy/decisions'),
   ...processes('node', 's3/forbidden-deletes', 's3/log-targets', 'main/faults', 'main/lost-core', 'main/listeners/console-listener'),

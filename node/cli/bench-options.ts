@@ -2,10 +2,10 @@
 
 import { isIP } from 'node:net';
 import { parseArgs } from 'node:util';
-import type { BenchCheckpoint, BenchConfig } from '../engine/addon.ts';
+import type { BenchCheckpoint, BenchConfig, BenchRanges } from '../engine/addon.ts';
 import { durationOption, numberOption, sizeOption } from '../text/option-values.ts';
 
-export const OPERATIONS: readonly string[] = ['put', 'get', 'head', 'delete', 'list', 'mixed', 'prepare', 'checkpoint'];
+export const OPERATIONS: readonly string[] = ['put', 'get', 'head', 'delete', 'list', 'mixed', 'prepare', 'checkpoint', 'range'];
 
 const PAYLOADS = ['signed', 'unsigned', 'chunked'] as const;
 const PHASES = ['save', 'restore', 'both'] as const;
@@ -25,6 +25,8 @@ export type BenchRequest = {
   readonly payload: BenchConfig['payload'];
   /** Only for the operation `checkpoint`. */
   readonly checkpoint: BenchCheckpoint | undefined;
+  /** Only for the operation `range`. */
+  readonly ranges: BenchRanges | undefined;
   readonly objects: number;
   readonly concurrency: number;
   readonly threads: number;
@@ -50,7 +52,8 @@ Measures the throughput and latency of any S3 endpoint from this machine. To mea
 single drive, see 'openlake bench cluster --help' and 'openlake bench drive --help'.
 OPERATION is one of ${OPERATIONS.join(', ')}. mixed is 45 % get, 30 % put, 15 % head, 5 % delete
 and 5 % list; prepare writes every object once, for runs with --prepared. checkpoint saves a large object as a
-multipart upload and restores it with ranged GETs, as a training job does.
+multipart upload and restores it with ranged GETs, as a training job does. range reads small random ranges of large
+objects, as readers of rows, columns and tensor slices do.
 
   --endpoint URL     the S3 endpoint; repeatable (default: $AWS_ENDPOINT_URL)
   --ca FILE          CA certificates in PEM (default: $AWS_CA_BUNDLE, then the public CAs)
@@ -81,6 +84,13 @@ copies of a part per connection in memory, and cleans up when it is interrupted.
   --phase NAME       save, restore or both (default: both). restore reads what an earlier run with --keep saved, and
                      needs its --size and --count; with --verify, also its --part-size and --seed
 
+range defaults to --size 64MiB and --objects 8. All connections read all objects, at offsets that are not aligned, and
+--verify checks only those reads. --prepared reuses the objects of an earlier range or prepare with --keep, and needs its
+--size and --objects; with --verify, also its --seed. Its own options are:
+
+  --range-size SIZE  size of each range (default: 4KiB)
+  --part-size SIZE   upload the objects in parts of this size, from 5MiB to 5GiB (default: each with one PUT, from memory)
+
 Credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a local cluster, '. .openlake/env' sets them.
 Exit codes: 0 success, 1 an operation or a verification failed, 2 usage error.`;
 
@@ -103,19 +113,20 @@ function oneOf<Name extends string>(option: string, text: string, names: readonl
   return name;
 }
 
-type Values = Readonly<Record<string, unknown>> & Readonly<Partial<Record<'size' | 'part-size' | 'phase' | 'seed', string>>>;
+type Values = Readonly<Record<string, unknown>> & Readonly<Partial<Record<'size' | 'part-size' | 'range-size' | 'phase' | 'seed', string>>>;
 
-function refuseOptions(operation: string, values: Values, names: readonly string[]): void {
+const REFUSED_OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  checkpoint: ['duration', 'objects', 'folder-keys', 'prepared', 'rdma', 'range-size'],
+  range: ['folder-keys', 'rdma', 'phase'],
+};
+
+function refuseOptions(operation: string, values: Values): void {
+  const names = REFUSED_OPTIONS[operation] ?? ['part-size', 'phase', 'range-size'];
   const given = names.find((name) => values[name] !== undefined);
   if (given !== undefined) throw new Error(`--${given} does not apply to the operation ${operation}`);
 }
 
-function checkpointOf(operation: string, values: Values, sizeBytes: number): BenchCheckpoint | undefined {
-  const isCheckpoint = operation === 'checkpoint';
-  refuseOptions(operation, values, isCheckpoint ? ['duration', 'objects', 'folder-keys', 'prepared', 'rdma'] : ['part-size', 'phase']);
-  if (!isCheckpoint) return undefined;
-  if (sizeBytes === 0) throw new Error(`--size is '${values.size}': expected at least 1 byte`);
-  const partText = values['part-size'] ?? '32MiB';
+function partBytesOf(partText: string, sizeBytes: number): number {
   const partBytes = sizeOption('--part-size', partText);
   if (partBytes < PARTS.minimumBytes || partBytes > PARTS.maximumBytes) {
     throw new Error(`--part-size is '${partText}': expected 5MiB to 5GiB`);
@@ -124,6 +135,27 @@ function checkpointOf(operation: string, values: Values, sizeBytes: number): Ben
   if (parts > PARTS.maximumCount) {
     throw new Error(`--part-size is '${partText}', which makes ${parts} parts: expected at most ${PARTS.maximumCount}`);
   }
+  return partBytes;
+}
+
+function rangesOf(values: Values, sizeBytes: number): BenchRanges {
+  const rangeText = values['range-size'] ?? '4KiB';
+  const rangeBytes = sizeOption('--range-size', rangeText);
+  if (rangeBytes === 0 || rangeBytes > sizeBytes) {
+    throw new Error(`--range-size is '${rangeText}': expected at least 1 byte, and at most the ${sizeBytes} bytes of --size`);
+  }
+  const isPrepared = values['prepared'] === true;
+  if (isPrepared && values['verify'] === true && values.seed === undefined) {
+    throw new Error('--seed is missing: to verify prepared objects, expected the seed of the run that wrote them');
+  }
+  if (values['part-size'] !== undefined) return { rangeBytes, partBytes: partBytesOf(values['part-size'], sizeBytes) };
+  if (!isPrepared && sizeBytes > PARTS.maximumBytes) throw new Error(`--size is '${values.size}': expected at most 5GiB, or --part-size`);
+  return { rangeBytes };
+}
+
+function checkpointOf(values: Values, sizeBytes: number): BenchCheckpoint {
+  if (sizeBytes === 0) throw new Error(`--size is '${values.size}': expected at least 1 byte`);
+  const partBytes = partBytesOf(values['part-size'] ?? '32MiB', sizeBytes);
   const phase = oneOf('--phase', values.phase ?? 'both', PHASES);
   if (phase === 'restore' && values['verify'] === true && values.seed === undefined) {
     throw new Error('--seed is missing: to verify a restore, expected the seed that the save printed');
@@ -131,8 +163,13 @@ function checkpointOf(operation: string, values: Values, sizeBytes: number): Ben
   return { partBytes, save: phase !== 'restore', restore: phase !== 'save' };
 }
 
-const DEFAULTS = { size: '4KiB', concurrency: '16', count: undefined } as const;
-const CHECKPOINT_DEFAULTS = { size: '1GiB', concurrency: '8', count: '1' } as const;
+type Defaults = Readonly<Record<'size' | 'concurrency' | 'objects' | 'folder-keys', string>> & { readonly count?: string };
+
+const DEFAULTS: Defaults = { size: '4KiB', concurrency: '16', objects: '1000', 'folder-keys': '0' };
+const OWN_DEFAULTS: Readonly<Record<string, Defaults>> = {
+  checkpoint: { ...DEFAULTS, size: '1GiB', concurrency: '8', count: '1' },
+  range: { ...DEFAULTS, size: '64MiB', objects: '8' },
+};
 
 /** Parses the arguments of `openlake bench`. Throws an Error that names the invalid option and the expected value. */
 export function parseBenchArguments(
@@ -149,6 +186,7 @@ export function parseBenchArguments(
       size: { type: 'string' },
       payload: { type: 'string', default: 'signed' },
       'part-size': { type: 'string' },
+      'range-size': { type: 'string' },
       phase: { type: 'string' },
       concurrency: { type: 'string' },
       threads: { type: 'string', default: '1' },
@@ -179,7 +217,8 @@ export function parseBenchArguments(
   if (urls.length === 0) {
     throw new Error("no endpoint: expected --endpoint URL or AWS_ENDPOINT_URL (try '. .openlake/env')");
   }
-  const given = { objects: '1000', 'folder-keys': '0', ...(operation === 'checkpoint' ? CHECKPOINT_DEFAULTS : DEFAULTS), ...values };
+  refuseOptions(operation, values);
+  const given = { ...(OWN_DEFAULTS[operation] ?? DEFAULTS), ...values };
   const sizeBytes = sizeOption('--size', given.size);
   const count = given.count === undefined ? undefined : numberOption('--count', given.count, 1);
   const durationText = values.duration ?? (count === undefined ? '10s' : undefined);
@@ -192,7 +231,8 @@ export function parseBenchArguments(
     keysPerFolder: numberOption('--folder-keys', given['folder-keys']),
     sizeBytes,
     payload: oneOf('--payload', values.payload, PAYLOADS),
-    checkpoint: checkpointOf(operation, values, sizeBytes),
+    checkpoint: operation === 'checkpoint' ? checkpointOf(values, sizeBytes) : undefined,
+    ranges: operation === 'range' ? rangesOf(values, sizeBytes) : undefined,
     objects: numberOption('--objects', given.objects, 1),
     concurrency: numberOption('--concurrency', given.concurrency, 1),
     threads: numberOption('--threads', values.threads, 1),

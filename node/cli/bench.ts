@@ -26,6 +26,11 @@ function caBundleFor({ endpoints, caFile }: BenchRequest): { readonly caBundle?:
   return { caBundle: caFile === undefined ? rootCertificates.join('\n') : readTextLossily(caFile) };
 }
 
+/** These runs have no mix of operations, and may upload in parts. */
+function hasLargeObjects({ checkpoint, ranges }: BenchRequest): boolean {
+  return checkpoint !== undefined || ranges !== undefined;
+}
+
 async function measure(request: BenchRequest, keys: { readonly access: string; readonly secret: string }): Promise<BenchReport> {
   prepareFabricEnvironment();
   const showProgress = process.stderr.isTTY && !request.json;
@@ -39,8 +44,9 @@ async function measure(request: BenchRequest, keys: { readonly access: string; r
       bucket: request.bucket,
       prefix: request.prefix,
       keysPerFolder: request.keysPerFolder,
-      mix: request.checkpoint === undefined ? request.operation : 'prepare',
-      ...(request.checkpoint === undefined ? {} : { checkpoint: request.checkpoint }),
+      mix: hasLargeObjects(request) ? 'prepare' : request.operation,
+      checkpoint: request.checkpoint,
+      ranges: request.ranges,
       payload: request.payload,
       sizeBytes: request.sizeBytes,
       objects: request.objects,
@@ -95,7 +101,7 @@ async function main(): Promise<number> {
   if (access === undefined || secret === undefined) {
     throw new UsageError("no credentials: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
   }
-  const receivedSignal = request.checkpoint === undefined ? undefined : cleanUpOnSignal();
+  const receivedSignal = hasLargeObjects(request) ? cleanUpOnSignal() : undefined;
   const report = await measure(request, { access, secret });
   const finished = { asked: request.operation, report };
   const errors = report.operations.reduce((sum, figures) => sum + figures.errors, 0);

@@ -51,6 +51,8 @@ export type BenchConfig = {
   readonly mix: string;
   /** Runs `count` checkpoints of `size_bytes` instead of the mix. */
   readonly checkpoint?: BenchCheckpoint | undefined;
+  /** Reads random ranges of `objects` objects of `size_bytes` instead of the mix. */
+  readonly ranges?: BenchRanges | undefined;
   readonly payload: 'signed' | 'unsigned' | 'chunked';
   readonly sizeBytes: number;
   readonly objects: number;
@@ -97,6 +99,13 @@ export type BenchProgress = {
   readonly operations: number;
   readonly bytes: number;
   readonly errors: number;
+};
+
+/** The size of each random range, and how the objects are uploaded. */
+export type BenchRanges = {
+  readonly rangeBytes: number;
+  /** Absent: each object is one PUT. */
+  readonly partBytes?: number | undefined;
 };
 
 /** The results of a run. `violations`: responses that no correct store could have returned. */
@@ -1361,7 +1370,7 @@ export type NativeModule = {
   inspectDrive(path: string): Promise<DriveInspection>;
   /** Loads and queries libfabric. Takes up to a second. */
   inspectFabric(): FabricTools;
-  /** Makes a run of checkpoints finish its requests in flight, clean up and return. */
+  /** Makes a run of checkpoints or ranges finish its requests in flight, clean up and return. */
   interruptCheckpoints(): void;
   /** Disables these instruction set extensions in all SIMD kernels. Names are separated by commas. */
   leaveOutInstructions(names: string): void;

@@ -6,6 +6,8 @@
 //! ```
 //! `mix` is the last step of SplitMix64 (Steele, Lea, Flood 2014).
 
+use std::ops::{Range, RangeInclusive};
+
 const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// The last step of SplitMix64.
@@ -23,26 +25,30 @@ fn start(seed: u64, key: u64, version: u64) -> u64 {
 
 /// The body of a version of a key.
 pub fn body(seed: u64, key: u64, version: u64, size_bytes: u64) -> Vec<u8> {
-    let size = size_bytes as usize;
-    let mut bytes = Vec::with_capacity(size + 8);
+    slice(seed, key, version, size_bytes, 0..size_bytes)
+}
+
+/// The bytes in `range` of that body, without computing the others.
+pub fn slice(seed: u64, key: u64, version: u64, size_bytes: u64, range: Range<u64>) -> Vec<u8> {
+    let (skipped, length) = ((range.start % 8) as usize, (range.end - range.start) as usize);
+    let mut bytes = Vec::with_capacity(skipped + length + 8);
     let start = start(seed, key, version);
-    let mut index = 0u64;
-    while bytes.len() < size {
-        let word = if index == 0 && size >= 16 {
+    for index in range.start / 8..range.end.div_ceil(8) {
+        let word = if index == 0 && size_bytes >= 16 {
             version
         } else {
             mix(start.wrapping_add(index.wrapping_mul(GOLDEN)))
         };
         bytes.extend_from_slice(&word.to_le_bytes());
-        index += 1;
     }
-    bytes.truncate(size);
+    bytes.drain(..skipped);
+    bytes.truncate(length);
     bytes
 }
 
 /// Verifies a complete body and returns its version, or the mismatch. Bodies under 16 bytes contain no version, so each of `versions` is
 /// tried.
-pub fn verify(seed: u64, key: u64, bytes: &[u8], size_bytes: u64, versions: std::ops::RangeInclusive<u64>) -> Result<u64, String> {
+pub fn verify(seed: u64, key: u64, bytes: &[u8], size_bytes: u64, versions: RangeInclusive<u64>) -> Result<u64, String> {
     if bytes.len() as u64 != size_bytes {
         return Err(format!("key {key}: received {} bytes, expected {size_bytes}", bytes.len()));
     }
@@ -81,6 +87,14 @@ mod tests {
             let at = at.index(bytes.len());
             bytes[at] ^= 0x40;
             prop_assert!(verify(seed, key, &bytes, size, 1..=100).is_err());
+        }
+
+        #[test]
+        fn a_slice_is_that_part_of_the_body(seed: u64, key: u64, size in 1usize..200, one: prop::sample::Index, other: prop::sample::Index) {
+            let (one, other) = (one.index(size + 1), other.index(size + 1));
+            let (from, to) = (one.min(other), one.max(other));
+            let whole = body(seed, key, 1, size as u64);
+            prop_assert_eq!(&slice(seed, key, 1, size as u64, from as u64..to as u64), &whole[from..to]);
         }
     }
 

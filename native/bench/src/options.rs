@@ -93,6 +93,16 @@ pub struct Checkpoint {
     pub interrupted: &'static AtomicBool,
 }
 
+/// What a run of random ranges needs besides [`BenchOptions`], whose `size_bytes` and `objects` are those of the large objects.
+#[derive(Clone, Copy, Debug)]
+pub struct Ranges {
+    pub range_bytes: u64,
+    /// The objects are multipart uploads with parts of this size. `None`: each is one PUT.
+    pub part_bytes: Option<u64>,
+    /// Once set, no further request begins, and the run cleans up.
+    pub interrupted: &'static AtomicBool,
+}
+
 /// A run.
 #[derive(Clone, Debug)]
 pub struct BenchOptions {

@@ -1,6 +1,8 @@
 //! A complete run: create the bucket, write the objects, measure, verify, clean up.
 
 pub mod checkpoint;
+mod large_objects;
+pub mod ranges;
 pub mod threads;
 
 use crate::options::{BenchOptions, Rdma};

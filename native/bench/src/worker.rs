@@ -2,6 +2,7 @@
 
 pub mod caller;
 pub mod parts;
+pub mod ranges;
 
 use crate::client::Call;
 use crate::content;

@@ -1,4 +1,4 @@
-/** The options of `openlake bench checkpoint`, and its progress line. */
+/** The options of `openlake bench checkpoint` and `range`, and the progress line. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type BenchRequest, parseBenchArguments } from '../../../node/cli/bench-options.ts';
@@ -22,6 +22,18 @@ test('a checkpoint has its own defaults, and the other operations keep theirs', 
   ]);
 });
 
+test('range has its own defaults, and uploads in parts only if it is asked to', () => {
+  const lines = ['range', 'range --size 6GiB --part-size 8MiB --range-size 100', 'get'];
+  assert.deepEqual(
+    lines.map(parse).map((it) => [it.sizeBytes, it.objects, it.durationMs, it.ranges]),
+    [
+      [64 * MIB, 8, 10_000, { rangeBytes: 4096 }],
+      [6144 * MIB, 8, 10_000, { rangeBytes: 100, partBytes: 8 * MIB }],
+      [4096, 1000, 10_000, undefined],
+    ],
+  );
+});
+
 test('invalid options are refused by name', () => {
   for (const [line, message] of [
     ['checkpoint --part-size 1MiB', /--part-size is '1MiB': expected 5MiB to 5GiB/],
@@ -31,6 +43,13 @@ test('invalid options are refused by name', () => {
     ['checkpoint --phase restore --verify', /--seed is missing/],
     ['checkpoint --duration 1s', /--duration does not apply to the operation checkpoint/],
     ['put --part-size 8MiB', /--part-size does not apply to the operation put/],
+    ['get --range-size 1KiB', /--range-size does not apply to the operation get/],
+    ['range --size 4095', /--range-size is '4KiB': expected at least 1 byte, and at most the 4095 bytes of --size/],
+    ['range --range-size 0', /--range-size is '0'/],
+    ['range --part-size 1MiB', /--part-size is '1MiB': expected 5MiB to 5GiB/],
+    ['range --size 6GiB', /--size is '6GiB': expected at most 5GiB, or --part-size/],
+    ['range --prepared --verify', /--seed is missing/],
+    ['range --rdma shm', /--rdma does not apply to the operation range/],
     ['put --payload none', /--payload is 'none': expected one of signed, unsigned, chunked/],
   ] as const) {
     assert.throws(() => parse(line), message);

@@ -7,8 +7,8 @@ use napi::threadsafe_function::ThreadsafeFunctionCallMode;
 use napi::{Error, Result};
 use napi_derive::napi;
 use openlake_bench::{
-    BenchOptions, CaBundle, Checkpoint, DriveBenchOptions, DriveReport, Endpoint, OperationMix, OperationReport, Payload, Progress, Rdma,
-    Report,
+    BenchOptions, CaBundle, Checkpoint, DriveBenchOptions, DriveReport, Endpoint, OperationMix, OperationReport, Payload, Progress, Ranges,
+    Rdma, Report,
 };
 use openlake_io::Runtime;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,6 +34,14 @@ pub struct BenchCheckpoint {
     pub restore: bool,
 }
 
+/// The size of each random range, and how the objects are uploaded.
+#[napi(object)]
+pub struct BenchRanges {
+    pub range_bytes: f64,
+    /// Absent: each object is one PUT.
+    pub part_bytes: Option<f64>,
+}
+
 /// A run of the load generator.
 #[napi(object)]
 pub struct BenchConfig {
@@ -48,6 +56,8 @@ pub struct BenchConfig {
     pub mix: String,
     /// Runs `count` checkpoints of `size_bytes` instead of the mix.
     pub checkpoint: Option<BenchCheckpoint>,
+    /// Reads random ranges of `objects` objects of `size_bytes` instead of the mix.
+    pub ranges: Option<BenchRanges>,
     #[napi(ts_type = "'signed' | 'unsigned' | 'chunked'")]
     pub payload: String,
     pub size_bytes: f64,
@@ -206,17 +216,23 @@ pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>)
         restore: checkpoint.restore,
         interrupted: &INTERRUPTED,
     });
+    let ranges = config.ranges.map(|ranges| Ranges {
+        range_bytes: ranges.range_bytes as u64,
+        part_bytes: ranges.part_bytes.map(|bytes| bytes as u64),
+        interrupted: &INTERRUPTED,
+    });
     Ok(blocking(move || {
         let (engine, _reason) = Runtime::probe();
-        let report = match checkpoint {
-            Some(checkpoint) => openlake_bench::run_checkpoint(options, checkpoint, engine, report_progress),
-            None => openlake_bench::run(options, engine, report_progress),
+        let report = match (checkpoint, ranges) {
+            (Some(checkpoint), _) => openlake_bench::run_checkpoint(options, checkpoint, engine, report_progress),
+            (None, Some(ranges)) => openlake_bench::run_ranges(options, ranges, engine, report_progress),
+            (None, None) => openlake_bench::run(options, engine, report_progress),
         };
         report.map(bench_report).map_err(Error::from_reason)
     }))
 }
 
-/// Makes a run of checkpoints finish its requests in flight, clean up and return.
+/// Makes a run of checkpoints or ranges finish its requests in flight, clean up and return.
 #[napi]
 pub fn interrupt_checkpoints() {
     INTERRUPTED.store(true, Ordering::Relaxed);
