@@ -78,6 +78,25 @@ panels:
         legend: reconstructed blocks
       - expr: sum(rate(openlake_read_repairs_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: read repairs
+  - title: Drive bytes read per byte served
+    unit: short
+    queries:
+      # Healing, scrubs and compaction read too, so this is high while clients read little.
+      - expr: |
+          sum(rate(openlake_drive_transfer_bytes_total{direction="read", namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+            / (sum(rate(openlake_s3_response_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: read amplification
+  - title: Calls to slots per request
+    unit: short
+    queries:
+      - expr: |
+          sum(rate(openlake_slot_calls_total{kind="read", namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+            / (sum(rate(openlake_s3_requests_total{operation=~"GetObject|HeadObject|GetObjects|HeadObjects", namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: reads per GET, HEAD or batch
+      - expr: |
+          sum(rate(openlake_slot_calls_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+            / (sum(rate(openlake_s3_requests_total{operation!~"Live|Refused", namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0)
+        legend: all calls per request
   - title: Capacity and usage
     unit: bytes
     queries:
