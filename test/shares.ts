@@ -22,7 +22,7 @@ export const SHARES = [
   {
     name: 'clients',
     folders: [
-      ...below('native', 'arena', 'direct', 'fabric', 'http'),
+      ...below('native', 'arena', 'direct', 'fabric', 'http', 'object/src/read'),
       ...below('node', 'rdma', 's3', 'xml'),
       'test/clients',
       'test/conformance',

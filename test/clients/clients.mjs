@@ -21,6 +21,7 @@ import { AWS_CLI, BOTO3 } from '../provision/python-clients.mjs';
  */
 
 const AWSCRT = 'awscrt==0.38.3';
+const PYARROW = 'pyarrow==26.0.1';
 const CONNECTOR = 's3torchconnector[dcp]==1.5.0';
 const STREAMER = 'runai-model-streamer-s3==0.18.0';
 const LMCACHE = 'lmcache==0.5.7.post1';
@@ -29,6 +30,9 @@ const SPARK = 'org.apache.spark:spark-sql_2.13:4.3.0';
 
 /** These share an environment, as each brings PyTorch: 6 GB. */
 export const withTorch = [CONNECTOR, STREAMER, LMCACHE, 'runai-model-streamer==0.18.0', 'torch==2.16.0', BOTO3];
+
+/** small-ranges.test.ts runs all its programs in this environment. */
+export const withLance = ['pylance==14.0.2', PYARROW, 'safetensors==0.8.0'];
 
 /** Spark brings Hadoop; the others are what S3A uses of AWS. */
 const withHadoop = [HADOOP, SPARK, ...['s3', 's3-transfer-manager', 'sts'].map((part) => `software.amazon.awssdk:${part}:2.35.4`)];
@@ -184,10 +188,26 @@ export const clients = [
   {
     name: 'Apache Arrow (pyarrow)',
     when: 'always',
-    from: { python: ['pyarrow==26.0.1'] },
+    from: { python: [PYARROW] },
     program: 'pyarrow_dataset.py',
     job: 'partitioned Parquet dataset written and read, file moved',
     settings: '`endpoint_override`; `scheme=http` for plain HTTP',
+  },
+  {
+    name: 'Parquet reader of pyarrow',
+    when: 'always',
+    from: { python: [PYARROW] },
+    program: 'parquet_column.py',
+    job: 'one narrow column of a wide file, compared byte by byte',
+    settings: '`endpoint_override`; `tls_ca_file_path` for a private CA',
+  },
+  {
+    name: 'Lance (pylance)',
+    when: 'always',
+    from: { python: withLance },
+    program: 'lance_rows.py',
+    job: 'table of vectors written; 1,000 random rows taken, compared byte by byte',
+    settings: `${PLAIN_HTTP}; \`SSL_CERT_FILE\` for a private CA`,
   },
   {
     name: 'Polars',
