@@ -1,5 +1,5 @@
 /** Draws the main ratios to MinIO of `npm run bench` as SVG, on one scale. Pure. */
-import { formatSpread, type Summary } from './summary.ts';
+import { formatSpread, type Samples, type Summary } from './summary.ts';
 
 const WIDTH = 760;
 const MARGIN = 20;
@@ -51,7 +51,7 @@ function drawRow(row: Summary, top: number, largest: number): readonly string[] 
 }
 
 /** Omits rows without a ratio. `subtitle` names the cluster and the machine. */
-export function formatChart(rows: readonly Summary[], subtitle: string): string {
+export function formatChart(rows: readonly Summary[], subtitle: string, samples: Samples = 'runs'): string {
   const title = 'Large objects: bytes per server CPU second, relative to MinIO';
   const parts = [text(MARGIN, 30, title, 'font-size="17" font-weight="bold"'), text(MARGIN, 50, subtitle, 'font-size="12"')];
   const charted = rows.filter(isCharted);
@@ -63,7 +63,7 @@ export function formatChart(rows: readonly Summary[], subtitle: string): string 
   // Rows differ in their number of runs after a failure or the time limit.
   const runs = [...new Set(charted.map((row) => row.runs))].toSorted((one, other) => one - other).join(' or ');
   if (runs !== '1')
-    parts.push(range(BARS_LEFT + 230, top + 16, 14), text(BARS_LEFT + 250, top + 21, `Range of ${runs} runs; bars are medians`));
+    parts.push(range(BARS_LEFT + 230, top + 16, 14), text(BARS_LEFT + 250, top + 21, `Range of ${runs} ${samples}; bars are medians`));
   const size = `width="${WIDTH}" height="${top + 40}" viewBox="0 0 ${WIDTH} ${top + 40}"`;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" role="img" ${size} font-family="sans-serif" font-size="13" fill="${COLORS.text}">`,

@@ -7,10 +7,11 @@ import { LinkedRounds } from './linked-rounds.ts';
 import { type Figures, medians } from './measure.ts';
 import { NEEDED_DISK_GIB, type Options } from './options.ts';
 import { cancellation } from './processes.ts';
+import { selectWorkloads } from './selection.ts';
 import { type Role, Side } from './side.ts';
 import { type RunningStore, startMinio, startOpenLake } from './stores.ts';
 import type { Row } from './table.ts';
-import { hasShortRounds, selectWorkloads, type Workload } from './workloads.ts';
+import { hasShortRounds, isPrimary, type Workload } from './workloads.ts';
 
 type Run = {
   readonly options: Options;
@@ -48,25 +49,35 @@ async function measureRow(
     });
   }
   const isShort = hasShortRounds(workload);
-  const seconds = isShort ? options.seconds / 2 : options.seconds;
+  const length = { seconds: isShort ? options.seconds / 2 : options.seconds, minRequests: options.minRequests };
   const baseRounds: Figures[] = [];
-  const kind = ['client', 'main', 'production'].includes(workload.table) ? 'main' : 'others';
+  const kind = isPrimary(workload) ? 'main' : 'others';
   for (let round = 0; round < options.rounds[base === undefined ? kind : 'pairs']; round += 1) {
     for (const [side, seen] of rounds) {
-      const figures = await attempt(failures, side.store.name, () => side.round(own(side), seconds, folder));
+      const figures = await attempt(failures, side.store.name, async () => {
+        // Right before its round: MinIO closes idle connections between its servers.
+        if (round === 0 && isPrimary(workload)) await side.warmUp(own(side), length, folder);
+        return await side.round(own(side), length, folder);
+      });
       if (figures === undefined) rounds.delete(side);
       else seen.push(figures);
-      const baseFigures = base && side.role === 'ours' && (await attempt(failures, base.work, () => side.round(base, seconds, folder)));
+      const baseFigures = base && side.role === 'ours' && (await attempt(failures, base.work, () => side.round(base, length, folder)));
       if (baseFigures) baseRounds.push(baseFigures);
     }
   }
   // The model of the floors assumes erasure coding, and no remote.
   const floor = costs && !isShort ? await attempt(failures, 'floor', () => floorOf(workload, costs)) : undefined;
-  const of = (role: Role): Figures | undefined => {
-    const seen = [...rounds].find(([side]) => side.role === role)?.[1];
-    return seen && medians(seen);
+  const roundsOf = (role: Role): readonly Figures[] | undefined => [...rounds].find(([side]) => side.role === role)?.[1];
+  const [ours, peer, other] = [roundsOf('ours'), roundsOf('peer'), roundsOf('other')];
+  const row = {
+    workload,
+    ours: ours && medians(ours),
+    peer: peer && medians(peer),
+    other: other && medians(other),
+    rounds: (ours ?? []).map((figures, round) => ({ ours: figures, peer: peer?.[round], other: other?.[round] })),
+    floor,
+    failures,
   };
-  const row = { workload, ours: of('ours'), peer: of('peer'), other: of('other'), floor, failures };
   return baseRounds.length === 0 ? row : { ...row, base: medians(baseRounds) };
 }
 
@@ -88,7 +99,8 @@ export async function* compare(run: Run, selected: readonly Workload[]): AsyncGe
       say(`${store.name} is running, process IDs ${store.pids.join(',')}`);
     };
     add('ours', await startOpenLake(folder, setup, { remotes: links?.remotes }));
-    if (options.addon !== undefined && links === undefined) add('other', await startOpenLake(folder, setup, { addon: options.addon }));
+    const { addon, addonPython: pythonPackage } = options;
+    if (addon !== undefined && links === undefined) add('other', await startOpenLake(folder, setup, { addon, pythonPackage }));
     const startFailures: string[] = [];
     if (options.peer && group.some(({ withoutPeer }) => withoutPeer !== true)) {
       await attempt(startFailures, 'MinIO', async () => add('peer', await startMinio(folder, setup)));

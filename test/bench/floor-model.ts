@@ -31,7 +31,8 @@ export function totalUs({ clientUs, peersUs, drivesUs, digestsUs }: Floor): numb
 }
 
 export async function floorOf(workload: Workload, costs: Costs): Promise<Floor> {
-  const { operation, sizeBytes, unit, setup } = workload;
+  const { operation, unit, setup } = workload;
+  const sizeBytes = workload.rangeBytes ?? workload.sizeBytes;
   if (operation === 'list' || operation === 'head') {
     return { clientUs: await costs.exchangeUs('get', operation === 'list' ? PAGE_BYTES : 0), peersUs: 0, drivesUs: 0, digestsUs: 0 };
   }
@@ -42,7 +43,7 @@ export async function floorOf(workload: Workload, costs: Costs): Promise<Floor> 
   const shardMib = unitMib / setup.data;
   const shardsMib = method === 'put' ? shardMib * (setup.data + setup.parity) : unitMib;
   const remoteMib = Math.max(0, shardsMib - (shardMib * (setup.data + setup.parity)) / setup.nodes);
-  const isCached = method === 'get' && workload.uncached !== true && sizeBytes / setup.data <= CACHED_SHARD_BYTES;
+  const isCached = method === 'get' && workload.uncached !== true && workload.sizeBytes / setup.data <= CACHED_SHARD_BYTES;
   const lanes = { md5: Math.min(MD5_LANES, Math.max(1, workload.concurrency / setup.nodes)), sha256: 1 };
   let digestsUs = 0;
   for (const algorithm of workload.digests ?? []) {

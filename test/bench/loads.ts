@@ -7,7 +7,7 @@ export const DEFAULT_BUCKET = 'openlake-bench';
 export type Load = {
   readonly work: string;
   /** `save` and `restore` are the phases of a checkpoint. */
-  readonly operation: 'get' | 'put' | 'head' | 'list' | 'save' | 'restore';
+  readonly operation: 'get' | 'range' | 'put' | 'head' | 'list' | 'save' | 'restore';
   /** Options of `openlake bench`. */
   readonly words: readonly string[];
   /** It reads objects, which are written outside the measured time. */
@@ -16,6 +16,8 @@ export type Load = {
   readonly fills?: readonly (readonly string[])[];
   /** Ends a round after this number of requests instead of its duration. */
   readonly count?: number;
+  /** Of each request of the operation `range`. */
+  readonly rangeBytes?: number;
   readonly unit: 'request' | 'MiB' | 'key';
   /** Units per operation: 16 for 16 MiB. */
   readonly unitsEach: number;
@@ -38,6 +40,15 @@ export function load(work: string, operation: Load['operation'], objects: Object
     unit: isLarge ? 'MiB' : 'request',
     unitsEach: isLarge ? objects.sizeBytes / MIB : 1,
   };
+}
+
+/** Random ranges of `rangeBytes`. With `partBytes`, the objects are multipart uploads. */
+export function rangeLoad(work: string, objects: Objects, rangeBytes: number, partBytes?: number): Load & Objects {
+  // `prepare` writes at least one object for each connection.
+  const writing = [...wordsOf({ ...objects, concurrency: objects.objects }), '--payload', 'unsigned', '--keep'];
+  const fill = partBytes === undefined ? ['prepare'] : ['range', '--count', '1', '--part-size', String(partBytes)];
+  const ranges = load(work, 'range', objects, ['--range-size', String(rangeBytes)]);
+  return { ...ranges, rangeBytes, unit: 'request', unitsEach: 1, fills: [[...fill, ...writing]] };
 }
 
 export function fillsOf({ prepared, fills, words }: Load): readonly (readonly string[])[] {

@@ -18,6 +18,8 @@ export type Store = {
   readonly env: Readonly<Record<string, string>>;
   /** Processes whose CPU time counts. */
   readonly pids: readonly number[];
+  /** The folder with its Python client, unless that is this checkout's. */
+  readonly pythonPackage?: string | undefined;
 };
 
 /** The result of one round, or the medians of several. */
@@ -33,6 +35,8 @@ export type Figures = {
   readonly p99Us: number;
   /** CPU time of the client per unit, if it reports that. */
   readonly clientUs?: number;
+  /** The requests, MiB or keys of the round. */
+  readonly units?: number;
 };
 
 /** What a client reports about a round. */
@@ -100,7 +104,8 @@ export async function prepare(store: Store, load: Load): Promise<void> {
 /** Divides the store's CPU time during `client` by the units that it reports. Writes are also charged with the work that they defer. */
 export async function measureClient(store: Store, load: Load, client: () => Promise<ClientReport>): Promise<Figures> {
   const [processorBeforeUs, busyBeforeUs] = [processorTimeUs(store.pids), busyTimeUs(SERVER_PROCESSOR)];
-  const { units, ...reported } = await client();
+  const reported = await client();
+  const { units } = reported;
   if (load.operation === 'put' || load.operation === 'save') await settle(store, 1000);
   return {
     ...reported,
@@ -134,17 +139,19 @@ export function measure(store: Store, load: Load, seconds: number): Promise<Figu
   });
 }
 
-type SdkRound = { readonly program: string; readonly seconds: number; readonly maxAttempts: number };
+/** A round of small requests lasts until it has both, so that a slow store's background work and new connections weigh little. */
+export type RoundLength = { readonly seconds: number; readonly minRequests: number };
+type SdkRound = RoundLength & { readonly program: string; readonly maxAttempts: number };
+
+/** Several times what eight MinIO servers on one CPU take. */
+const SLOWEST_REQUEST_SECONDS = 0.1;
 
 /** One round of sdk-client.go. */
 export function measureSdk(store: Store, load: Load & Objects, round: SdkRound): Promise<Figures> {
   const argument = JSON.stringify({ ...load, ...round, bucket: DEFAULT_BUCKET, endpoints: store.endpoints });
   const command = ['env', `SSL_CERT_FILE=${store.env['AWS_CA_BUNDLE'] ?? ''}`, round.program, argument];
-  return measureClient(
-    store,
-    load,
-    async () => JSON.parse(await runClient(store, command, round.seconds + OVERRUN_SECONDS)) as ClientReport,
-  );
+  const limitSeconds = round.seconds + round.minRequests * SLOWEST_REQUEST_SECONDS + OVERRUN_SECONDS;
+  return measureClient(store, load, async () => JSON.parse(await runClient(store, command, limitSeconds)) as ClientReport);
 }
 
 /** The median of each figure. */
@@ -153,6 +160,7 @@ export function medians(rounds: readonly Figures[]): Figures {
   const client = rounds[0]?.clientUs === undefined ? {} : { clientUs: of('clientUs') };
   return {
     ...client,
+    ...(rounds[0]?.units === undefined ? {} : { units: of('units') }),
     perSecond: of('perSecond'),
     processorUs: of('processorUs'),
     busyUs: of('busyUs'),

@@ -28,5 +28,7 @@ async function run(store: Store, workload: Workload, seconds: number, limitSecon
   const { operation, objects, count, sizeBytes: size_bytes } = workload;
   const [transport, prefix] = [workload.transport ?? 'auto', `s3://${DEFAULT_BUCKET}/${workload.prefix}`];
   const round = JSON.stringify({ operation, transport, endpoint: store.endpoints[0], prefix, size_bytes, objects, seconds, count });
-  return JSON.parse(await runClient(store, ['env', `PYTHONPATH=${packageFolder}`, packagePython, DRIVER, round], limitSeconds)) as Report;
+  return JSON.parse(
+    await runClient(store, ['env', `PYTHONPATH=${store.pythonPackage ?? packageFolder}`, packagePython, DRIVER, round], limitSeconds),
+  ) as Report;
 }

@@ -7,6 +7,7 @@ import sys
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Any
 
 from openlake import Client
 
@@ -34,17 +35,17 @@ def content(size_bytes: int) -> bytes:
     return random.Random(1).randbytes(MIB) * (size_bytes // MIB)
 
 
-def transfer_of(client: Client, spec: Round) -> tuple[Callable[[int], object], Callable[[], bool]]:
-    """The measured call, and the check of the last one's result."""
+def transfer_of(client: Client, spec: Round) -> tuple[Callable[[int], Any], Callable[[Any], bool]]:
+    """The measured call, and the check of the last one's result. A check transfers no object, as the servers' time would count."""
     urls = spec.urls
     if spec.size_bytes < MIB:
-        return lambda _: client.get_many(urls), lambda: all(len(body) == spec.size_bytes for body in client.get_many(urls))
+        return lambda _: client.get_many(urls), lambda bodies: [len(body) for body in bodies] == [spec.size_bytes] * len(urls)
     data = content(spec.size_bytes)
     if spec.operation == "put":
-        return lambda number: client.put_from(urls[number % len(urls)], data), lambda: client.stat(urls[0]).size == len(data)
+        return lambda number: client.put_from(urls[number % len(urls)], data), lambda _: client.stat(urls[0]).size == len(data)
     # Not zeros, so that its pages exist.
     buffer = bytearray(b"x") * len(data)
-    return lambda number: client.get_into(urls[number % len(urls)], buffer), lambda: buffer == data
+    return lambda number: client.get_into(urls[number % len(urls)], buffer), lambda _: buffer == data
 
 
 def main() -> None:
@@ -55,11 +56,11 @@ def main() -> None:
         processor_began = time.process_time()
         while len(calls) < spec.count if spec.count else sum(calls) < spec.seconds:
             began = time.perf_counter()
-            transfer(len(calls))
+            result = transfer(len(calls))
             calls.append(time.perf_counter() - began)
         processor_seconds = time.process_time() - processor_began
         transports = {name: sum(counts.values()) for name, counts in client.stats()["transports"].items()}
-        if not is_correct():
+        if not is_correct(result):
             sys.exit("the client returned wrong bytes")
     units = len(calls) * (spec.size_bytes // MIB or spec.objects)
     report = {

@@ -5,12 +5,15 @@ import { parseBenchArguments } from '../../node/cli/bench-options.ts';
 import { parseXml } from '../../node/xml/reader.ts';
 import { formatChart } from './chart.ts';
 import { type Costs, floorOf } from './floor-model.ts';
+import { formatHeadline } from './headline.ts';
 import { fillsOf } from './loads.ts';
 import type { Figures } from './measure.ts';
 import { parseOptions } from './options.ts';
-import { formatSummary, summarize } from './summary.ts';
+import { formatOtherBuild } from './other-build.ts';
+import { selectWorkloads } from './selection.ts';
+import { formatSummary, splitRounds, summarize } from './summary.ts';
 import { formatHeader, formatMarkdown, formatRow, type Row } from './table.ts';
-import { selectWorkloads, type Workload } from './workloads.ts';
+import type { Workload } from './workloads.ts';
 
 function select(...words: readonly string[]): readonly Workload[] {
   const options = parseOptions(words);
@@ -30,16 +33,16 @@ function row(work: string, oursUs: number, peerUs?: number): Row {
 test('--only prefers a whole name to a part of other names, and refuses what matches nothing', () => {
   assert.deepEqual(names('GET 4 KiB'), ['GET 4 KiB']);
   assert.deepEqual(names('Checkpoint'), ['Checkpoint save', 'Checkpoint restore']);
-  assert.equal(names('main').length, 8);
+  assert.equal(names('main').length, 10);
   assert.throws(() => names('GOT'), /--only is 'GOT'/);
   assert.throws(() => select('--seconds', 'long'), /--seconds is 'long'/);
   assert.throws(() => select('--keys', '10'), /--keys is '10'/);
 });
 
-test('12 + 4 has six loads on eight nodes, with and without TLS', () => {
+test('12 + 4 has nine loads on eight nodes, with and without TLS', () => {
   const shapes = select('--only', '12 + 4').map(({ setup }) => [setup.nodes, setup.drivesPerNode, setup.data, setup.parity, setup.tls]);
   const counts = Array.from(Map.groupBy(shapes, String), ([shape, rows]) => `${rows.length} of ${shape}`);
-  assert.deepEqual(counts, ['6 of 8,2,12,4,false', '6 of 8,2,12,4,true']);
+  assert.deepEqual(counts, ['9 of 8,2,12,4,false', '9 of 8,2,12,4,true']);
 });
 
 test('one node has all the drives', () => {
@@ -76,6 +79,7 @@ test('a floor counts the bytes that the shape must move', async () => {
   assert.deepEqual(await floor('PUT 16 MiB, unsigned, 8 + 4'), [300, 1.125 * 400, 1.5 * 20, 1000 / 2]);
   assert.deepEqual((await floor('PUT 16 MiB, unsigned, 12 + 4')).map(Math.round), [300, 467, 27, 1000]);
   assert.deepEqual(await floor('GET 4 KiB'), [7, (0.5 * 400) / 256, 0, 0]);
+  assert.deepEqual(await floor('Range 4 KiB'), [7, (0.5 * 400) / 256, 10 / 256, 0]);
 });
 
 test('a row lines up with the header, and never rounds a ratio up', () => {
@@ -138,17 +142,17 @@ test('the chart is well-formed, and its bars are on one scale across the tables'
   assert.equal(first, 2 * (second ?? 0));
 });
 
-test('--headline has six loads on each of three clusters, in three runs of one round without floors', () => {
+test('--headline has eight loads on each of three clusters, in one run of three rounds without floors', () => {
   const shapes = select('--headline').map(({ setup }) => String([setup.nodes, setup.data, setup.parity, setup.tls]));
   assert.deepEqual(
     shapes,
-    ['8,12,4,true', '8,12,4,false', '4,2,2,false'].flatMap((shape) => Array.from({ length: 6 }, () => shape)),
+    ['8,12,4,true', '8,12,4,false', '4,2,2,false'].flatMap((shape) => Array.from({ length: 8 }, () => shape)),
   );
-  assert.equal(select('--headline', '--only', 'TLS').length, 6);
+  assert.equal(select('--headline', '--only', 'TLS').length, 8);
   const settings = [[], ['--headline'], ['--headline', '--runs', '5', '--rounds', '2', '--floors']].map(parseOptions);
   assert.deepEqual(
     settings.map(({ runs, rounds, floors }) => String([runs, rounds.main, floors])),
-    ['1,3,true', '3,1,false', '5,2,true'],
+    ['1,3,true', '1,3,false', '5,2,true'],
   );
   assert.throws(() => select('--runs', '0'), /--runs is '0'/);
 });
@@ -176,4 +180,45 @@ test('the chart draws the range on the scale of the median, and says how many ru
   const svg = formatChart(summarize([100, 400, 200].map((peerUs) => row('Read, 12 + 4, TLS', 100, peerUs))), 'A machine');
   assert.match(svg, /12 \+ 4, TLS: Python client, read.*2\.0 x \(1\.0 to 4\.0\).*Range of 3 runs/s);
   assert.match(svg, /<rect x="270" y="70" width="170".*\n<path d="M355 73v8m0 -4h255/);
+});
+
+test('the headline has objects of 1 GiB for the Python client, and thousands of small requests in a round', () => {
+  const large = select('--headline').filter(({ client, unit }) => client === 'python' && unit === 'MiB');
+  assert.deepEqual([large.length, [...new Set(large.map(({ sizeBytes }) => sizeBytes))]], [6, [1024 ** 3]]);
+  const minimums = [['--headline'], ['--quick'], ['--requests', '5']].map((words) => parseOptions(words).minRequests);
+  assert.deepEqual(minimums, [2000, 0, 5]);
+});
+
+test('the headline has a column for each cluster, and a table only for the loads that have its figure', () => {
+  const rows = [pythonRead(100, 400), row('Range 4 KiB, 12 + 4, TLS', 200, 5000), row('Read 4 KiB in batches, 12 + 4', 50)];
+  assert.deepEqual(formatHeadline(summarize(rows)).match(/^\| \w.*/gm), [
+    '| Ratio to MinIO | 12 + 4 with TLS | 12 + 4 | 2 + 2 |',
+    '| Python client, read | - | - | 4.0 x |',
+    '| Range of 4 KiB | 25.0 x | - | - |',
+    "| With the client's CPU time | 12 + 4 with TLS | 12 + 4 | 2 + 2 |",
+    '| Python client, read | - | - | 2.2 x |',
+    "| Server CPU time (MinIO's) | 12 + 4 with TLS | 12 + 4 | 2 + 2 |",
+    '| Python client, read | - | - | 100 us/MiB (400 us) |',
+    '| Python client, 4 KiB in batches | - | 50.0 us | - |',
+    '| Range of 4 KiB | 200 us (5.00 ms) | - | - |',
+  ]);
+});
+
+test('a summary of rounds has the ratio within each round', () => {
+  const rounds = [pythonRead(100, 499), pythonRead(200, 400), pythonRead(300, 900)];
+  const summaries = summarize(splitRounds([{ ...row('Read', 1), rounds }]));
+  assert.match(formatSummary(summaries, 'rounds'), /Rounds \|\n.*\n\| Read \| 3\.0 x \(2\.0 to 4\.9\) .* 3 \|$/);
+  assert.match(formatChart(summaries, 'A machine', 'rounds'), /Range of 3 rounds/);
+});
+
+function compared(oursUs: readonly number[], otherUs: readonly number[]): Row {
+  const rounds = oursUs.map((us, round) => ({ ours: figures(us), peer: undefined, other: figures(otherUs[round] ?? 0) }));
+  return { ...row('Range 4 KiB', 1), rounds };
+}
+
+test('another build is compared round by round, over all runs', () => {
+  const lines = formatOtherBuild([compared([100, 200], [400, 250]), row('GET 4 KiB', 1), compared([300], [1000])]).split('\n');
+  assert.deepEqual(lines.slice(2), ['| Range 4 KiB | 0.30 x (0.25 to 0.80) | - | 1.00 x | request | 200 us | 400 us | 3 |']);
+  assert.equal(formatOtherBuild([row('GET 4 KiB', 1)]), '');
+  assert.throws(() => select('--addon-python', '.'), /--addon-python needs --addon/);
 });

@@ -35,6 +35,15 @@ test('a row is measured on new nodes in each run, and printed as JSON', async ()
   assert.ok(row?.ours !== undefined && row.ours.processorUs > 0 && row.ours.perSecond > 0 && row.ours.p99Us >= row.ours.p50Us);
 });
 
+test('a round of ranges lasts for its minimum of requests, and alternates with another checkout', async () => {
+  const checkout = join(import.meta.dirname, '../../node/main.ts');
+  await using run = start('--only', 'Range 4 KiB, multipart', '--seconds', '0.001', '--requests', '500', '--addon', checkout, '--json');
+  assert.equal(await run.ended, 0, run.output.stderr);
+  const [row] = (JSON.parse(run.output.stdout) as { readonly rows: readonly Row[] }).rows;
+  const requests = row?.rounds?.flatMap(({ ours, other }) => [ours?.units, other?.units]);
+  assert.deepEqual(requests, [500, 500]);
+});
+
 for (const [signal, code] of [
   ['SIGINT', 130],
   ['SIGTERM', 143],

@@ -1,17 +1,20 @@
 /** `npm run bench`: compares OpenLake with MinIO, prints each row when it is measured, and cleans up however it ends. See `--help`. */
-import { accessSync, constants, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { cpus, release, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../node/text/message-of.ts';
 import { sdkClient } from '../provision/bench-client.mjs';
 import { isPeerInstalled, MINIO_VERSION } from '../provision/bench-peer.mjs';
 import { formatChart, isCharted } from './chart.ts';
+import { formatHeadline } from './headline.ts';
 import { enterNetworkNamespace } from './network.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
+import { formatOtherBuild } from './other-build.ts';
 import { cancellation, exitCodeOf, SIGNAL_EXIT_BASE } from './processes.ts';
-import { formatSummary, summarize } from './summary.ts';
+import { selectWorkloads } from './selection.ts';
+import { formatSummary, splitRounds, summarize } from './summary.ts';
 import { formatHeader, formatMarkdown, formatRow, type Row } from './table.ts';
-import { hasShortRounds, selectWorkloads, type Workload } from './workloads.ts';
+import { hasShortRounds, type Workload } from './workloads.ts';
 
 /** The part of the time limit that is reserved for stopping the servers and removing their drives. */
 const CLEANUP_SHARE = 0.05;
@@ -21,7 +24,10 @@ function say(text: string): void {
 }
 
 /** Fails now, rather than after the measurements. */
-function checkFiles({ addon, chart, markdown }: Options): void {
+function checkFiles({ addon, addonPython, chart, markdown }: Options): void {
+  if (addonPython !== undefined && !existsSync(join(addonPython, 'openlake'))) {
+    throw new Error(`--addon-python is '${addonPython}': expected a directory that contains the package openlake`);
+  }
   for (const [option, file] of Object.entries({ addon, chart, markdown })) {
     if (file === undefined) continue;
     try {
@@ -36,8 +42,9 @@ function checkFiles({ addon, chart, markdown }: Options): void {
 
 function report(options: Options, runs: readonly (readonly Row[])[], cutOff: readonly string[]): void {
   const rows = runs.flat();
-  const summaries = summarize(rows);
-  const { seconds, rounds, keys, peerKeys } = options;
+  const samples = options.headline ? 'rounds' : 'runs';
+  const summaries = summarize(samples === 'rounds' ? splitRounds(rows) : rows);
+  const { seconds, minRequests, rounds, keys, peerKeys } = options;
   const shape = options.oneNode ? 'One server with four drives' : 'Four servers with one drive each';
   const machine = `over loopback, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
   const versions = `Linux ${release()}${options.peer ? `, MinIO ${MINIO_VERSION}` : ''}`;
@@ -46,22 +53,28 @@ function report(options: Options, runs: readonly (readonly Row[])[], cutOff: rea
     : '';
   const eightServers = rows.some(({ workload }) => workload.setup.nodes === 8) ? ' 12 + 4 has eight servers with two drives each.' : '';
   const method = options.headline
-    ? `Rounds of ${seconds} s: ${rounds.main} in each run. Read and Write are the Python client's, with objects of 256 MiB.`
+    ? `Medians and ranges of ${rounds.main * options.runs} rounds of ${seconds} s on warm servers. Read and Write are the Python client's.`
     : `Medians of rounds of ${seconds} s: ${rounds.main} in the tables client, main and production, otherwise ${rounds.others}.${shortRounds}`;
-  const conditions = `${shape}, 2 + 2, ${machine}.${eightServers} ${versions}.\n${method}`;
-  const summary = `${conditions}\n\n${formatSummary(summaries)}\n`;
-  if (options.json) console.log(JSON.stringify({ conditions, seconds, rounds, keys, peerKeys, rows, summaries, cutOff }, null, 2));
-  else if (options.runs > 1) console.log(`\n${summary}`);
+  const hasMinimum = minRequests > 0 && sdkClient !== undefined && rows.some(({ workload }) => workload.client === 'sdk');
+  const requests = hasMinimum ? ` Rounds of the Go SDK last for at least ${minRequests} requests.` : '';
+  const conditions = `${shape}, 2 + 2, ${machine}.${eightServers} ${versions}.\n${method}${requests}`;
+  const otherBuild = formatOtherBuild(rows);
+  const tables = [options.headline ? formatHeadline(summaries) : '', formatSummary(summaries, samples), otherBuild];
+  const summary = `${[conditions, ...tables.filter((table) => table !== '')].join('\n\n')}\n`;
+  const hasSummary = options.runs > 1 || options.headline || otherBuild !== '';
+  if (options.json)
+    console.log(JSON.stringify({ conditions, seconds, minRequests, rounds, keys, peerKeys, rows, summaries, cutOff }, null, 2));
+  else if (hasSummary) console.log(`\n${summary}`);
   if (options.markdown !== undefined) {
     const each = runs.map((own, index) => formatMarkdown(own, `## Run ${index + 1}`));
-    writeFileSync(options.markdown, options.runs > 1 ? [summary, ...each].join('\n') : formatMarkdown(rows, conditions));
+    writeFileSync(options.markdown, hasSummary ? [summary, ...each].join('\n') : formatMarkdown(rows, conditions));
   }
   if (options.chart === undefined) return;
   if (!summaries.some(isCharted)) {
     throw new Error(`${options.chart} was not written: none of its rows has a ratio to MinIO`);
   }
   const servers = options.oneNode ? 'One server' : 'Eight servers for 12 + 4, four for 2 + 2';
-  writeFileSync(options.chart, formatChart(summaries, `${servers}, ${machine}`));
+  writeFileSync(options.chart, formatChart(summaries, `${servers}, ${machine}`, samples));
 }
 
 /** Returns the exit code. */

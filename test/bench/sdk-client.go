@@ -28,6 +28,10 @@ var round struct {
 	Endpoints                                           []string
 	Seconds                                             float64
 	SizeBytes, Objects, Concurrency, Count, MaxAttempts int64
+	// Of the operation "range".
+	RangeBytes int64
+	// The round lasts beyond its seconds until this many requests have begun.
+	MinRequests int64
 }
 
 func must[T any](value T, err error) T {
@@ -44,17 +48,30 @@ func request(client minio.Core, body []byte) {
 		must(client.Client.PutObject(context.Background(), round.Bucket, key, bytes.NewReader(body), round.SizeBytes, minio.PutObjectOptions{}))
 		return
 	}
-	object, _, _, err := client.GetObject(context.Background(), round.Bucket, key, minio.GetObjectOptions{})
-	defer must(object, err).Close()
-	if size := must(io.Copy(io.Discard, object)); size != round.SizeBytes {
-		log.Fatalf("%s has %d bytes: expected %d", key, size, round.SizeBytes)
+	options, expectedBytes := minio.GetObjectOptions{}, round.SizeBytes
+	if round.Operation == "range" {
+		start := random.Int64N(round.SizeBytes - round.RangeBytes + 1)
+		must(0, options.SetRange(start, start+round.RangeBytes-1))
+		expectedBytes = round.RangeBytes
 	}
+	object, _, _, err := client.GetObject(context.Background(), round.Bucket, key, options)
+	defer must(object, err).Close()
+	if size := must(io.Copy(io.Discard, object)); size != expectedBytes {
+		log.Fatalf("%s returned %d bytes: expected %d", key, size, expectedBytes)
+	}
+}
+
+func mayBegin(number int64, elapsed time.Duration) bool {
+	return (elapsed.Seconds() < round.Seconds || number <= round.MinRequests) && (round.Count == 0 || number <= round.Count)
 }
 
 func main() {
 	must(0, json.Unmarshal([]byte(os.Args[1]), &round))
-	body := make([]byte, round.SizeBytes)
-	must(rand.Read(body))
+	var body []byte
+	if round.Operation == "put" {
+		body = make([]byte, round.SizeBytes)
+		must(rand.Read(body))
+	}
 	var workers sync.WaitGroup
 	var begun atomic.Int64
 	latenciesUs := make([][]int64, round.Concurrency)
@@ -66,7 +83,7 @@ func main() {
 			Transport: &http.Transport{DisableCompression: true}, MaxRetries: int(round.MaxAttempts),
 		}))
 		workers.Go(func() {
-			for time.Since(started).Seconds() < round.Seconds && (round.Count == 0 || begun.Add(1) <= round.Count) {
+			for mayBegin(begun.Add(1), time.Since(started)) {
 				sent := time.Now()
 				request(*client, body)
 				latenciesUs[worker] = append(latenciesUs[worker], time.Since(sent).Microseconds())

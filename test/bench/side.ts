@@ -4,8 +4,8 @@ import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
 import { sdkClient } from '../provision/bench-client.mjs';
 import { measureBeside, measureExists, measureStored } from './cache-rounds.ts';
 import type { LinkedRounds } from './linked-rounds.ts';
-import { DEFAULT_BUCKET, fillsOf } from './loads.ts';
-import { type Figures, fill, generate, measure, measureSdk, runClient, type Store, settle } from './measure.ts';
+import { DEFAULT_BUCKET, fillsOf, MIB } from './loads.ts';
+import { type Figures, fill, generate, measure, measureSdk, type RoundLength, runClient, type Store, settle } from './measure.ts';
 import { pause, waitForStart } from './processes.ts';
 import { fillWithPython, measurePython } from './python-client.ts';
 import { measureS5cmd } from './s5cmd.ts';
@@ -21,6 +21,11 @@ const ENCRYPTION = `<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEnc
 </ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>`;
 /** Random reads of a fifth of the objects repeat one in ten, which is the hit rate of a cache a tenth their size. */
 const UNCACHED_SHARE = 0.2;
+
+/** Enough for several requests on each connection, which open those between the servers and fill their caches and heaps. */
+const WARM_UP: RoundLength = { seconds: 1, minRequests: 256 };
+/** Of the Python client's upload, whose round is one object. */
+const WARM_UP_BYTES = 256 * MIB;
 
 /** By then both stores have noticed that a server is down. */
 const DETECTION_MS = 5000;
@@ -61,7 +66,17 @@ export class Side {
     if (workload.nodeDown) await this.#once('node down', () => this.#killLastServer());
   }
 
-  async round(row: Workload, seconds: number, folder: string): Promise<Figures> {
+  /** A short round that is not measured. */
+  async warmUp(row: Workload, { seconds, minRequests }: RoundLength, folder: string): Promise<void> {
+    const isUpload = row.client === 'python' && row.operation === 'put';
+    // Another key, so that the measured round does not pay for replacing it.
+    const shorter = isUpload ? { ...row, prefix: `warm-up/${row.prefix}`, sizeBytes: Math.min(row.sizeBytes, WARM_UP_BYTES) } : row;
+    const length = { seconds: Math.min(seconds, WARM_UP.seconds), minRequests: Math.min(minRequests, WARM_UP.minRequests) };
+    await this.round(shorter, length, folder);
+  }
+
+  async round(row: Workload, length: RoundLength, folder: string): Promise<Figures> {
+    const { seconds } = length;
     const env = row.asUser ? await (this.#userEnv ??= createUser(this.store, DEFAULT_BUCKET)) : this.store.env;
     const store: RunningStore = { ...this.store, env };
     await store.emptyTrash?.();
@@ -81,7 +96,7 @@ export class Side {
     }
     const load = startsCold ? { ...workload, count: Math.ceil(workload.objects * UNCACHED_SHARE) } : workload;
     if (workload.client !== 'sdk' || sdkClient === undefined) return await measure(store, load, seconds);
-    return await measureSdk(store, load, { program: sdkClient, seconds, maxAttempts: this.role === 'peer' ? 4 : 1 });
+    return await measureSdk(store, load, { ...length, program: sdkClient, maxAttempts: this.role === 'peer' ? 4 : 1 });
   }
 
   async #killLastServer(): Promise<void> {

@@ -37,10 +37,11 @@ export function clientEnvironment(accessKey: string, secretKey: string, ca: Cert
 type Extras = {
   /** Another build of the data plane, or the `node/main.ts` of another checkout. */
   readonly addon?: string;
+  readonly pythonPackage?: string | undefined;
   readonly remotes?: RemoteConfig[] | undefined;
 };
 
-export async function startOpenLake(parent: string, setup: Setup, { addon, remotes }: Extras = {}): Promise<RunningStore> {
+export async function startOpenLake(parent: string, setup: Setup, { addon, pythonPackage, remotes }: Extras = {}): Promise<RunningStore> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(mkdtempDisposableSync(join(parent, 'openlake-'))).path;
   const { nodes: count, drivesPerNode, data, parity } = setup;
@@ -58,6 +59,8 @@ export async function startOpenLake(parent: string, setup: Setup, { addon, remot
   };
   const checkout = addon?.endsWith('.ts') ? { main: addon } : undefined;
   const variables = [
+    // Another checkout loads its own data plane.
+    ...(checkout ? ['-u', 'OPENLAKE_DATA_PLANE'] : []),
     ...(setup.sha ? [] : ['OPENLAKE_WITHOUT_INSTRUCTIONS=sha']),
     ...(addon && !checkout ? [`OPENLAKE_DATA_PLANE=${addon}`] : []),
   ];
@@ -88,6 +91,7 @@ export async function startOpenLake(parent: string, setup: Setup, { addon, remot
     endpoints: configs.map(({ listen }) => `${setup.tls ? 'https' : 'http'}://${listen.s3}`),
     env: clientEnvironment(root?.access_key ?? '', root?.secret_key ?? '', ca),
     pids: nodes.map(({ pid }) => pid),
+    pythonPackage,
     admins: configs.map(({ listen }) => `${setup.tls ? 'https' : 'http'}://${listen.admin}`),
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };

@@ -1,30 +1,39 @@
-/** Combines the independent runs of `npm run bench` into medians and ranges. Pure. */
+/** Combines the independent runs of `npm run bench`, or its rounds, into medians and ranges. Pure. */
 import { median } from './median.ts';
 import { type Column, formatRatio, markdownTable, type Row, ratioOf, time, totalRatioOf } from './table.ts';
 import type { Workload } from './workloads.ts';
 
 export type Spread = { readonly median: number; readonly min: number; readonly max: number };
 
+/** What the medians and ranges are of. */
+export type Samples = 'runs' | 'rounds';
+
 export type Summary = {
   readonly workload: Workload;
-  /** The runs in which the row had no failure. Only they count. */
+  /** The runs or rounds in which the row had no failure. Only they count. */
   readonly runs: number;
-  /** Each ratio is from one run, because the machine's speed drifts. So their median need not be the ratio of the median times. */
+  /** Each ratio is from one of them, because the machine's speed drifts. So their median need not be the ratio of the median times. */
   readonly ratio: Spread | undefined;
   readonly totalRatio: Spread | undefined;
   readonly oursUs: Spread | undefined;
   readonly peerUs: Spread | undefined;
 };
 
+export function spreadOf(values: readonly number[]): Spread | undefined {
+  return values.length === 0 ? undefined : { median: median(values), min: Math.min(...values), max: Math.max(...values) };
+}
+
+/** A row for each round, in which the stores ran one right after the other. */
+export function splitRounds(rows: readonly Row[]): readonly Row[] {
+  return rows.flatMap(({ rounds = [], ...row }) => (rounds.length === 0 ? [row] : rounds.map((round) => ({ ...row, ...round }))));
+}
+
 /** `rows`: those of all runs. */
 export function summarize(rows: readonly Row[]): readonly Summary[] {
   const workloads = new Map(rows.map(({ workload }) => [workload.work, workload]));
   return Array.from(workloads.values(), (workload) => {
     const passed = rows.filter((row) => row.workload.work === workload.work && row.failures.length === 0);
-    const spread = (figure: (row: Row) => number | undefined): Spread | undefined => {
-      const values = passed.flatMap((row) => figure(row) ?? []);
-      return values.length === 0 ? undefined : { median: median(values), min: Math.min(...values), max: Math.max(...values) };
-    };
+    const spread = (figure: (row: Row) => number | undefined): Spread | undefined => spreadOf(passed.flatMap((row) => figure(row) ?? []));
     return {
       workload,
       runs: passed.length,
@@ -49,9 +58,8 @@ const COLUMNS: readonly Column<Summary>[] = [
   ['CPU per', 0, ({ workload }) => workload.unit],
   ['OpenLake', 0, ({ oursUs }) => time(oursUs?.median)],
   ['MinIO', 0, ({ peerUs }) => time(peerUs?.median)],
-  ['Runs', 0, ({ runs }) => String(runs)],
 ];
 
-export function formatSummary(summaries: readonly Summary[]): string {
-  return markdownTable(COLUMNS, summaries);
+export function formatSummary(summaries: readonly Summary[], samples: Samples = 'runs'): string {
+  return markdownTable([...COLUMNS, [samples === 'runs' ? 'Runs' : 'Rounds', 0, ({ runs }) => String(runs)]], summaries);
 }

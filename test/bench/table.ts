@@ -10,6 +10,8 @@ export type Row = {
   readonly peer: Figures | undefined;
   /** The build of `--addon`. */
   readonly other: Figures | undefined;
+  /** What the figures above are the medians of. */
+  readonly rounds?: readonly Pick<Row, 'ours' | 'peer' | 'other'>[];
   /** The row that it is compared with, measured again between its own rounds. */
   readonly base?: Figures;
   readonly floor: Floor | undefined;

@@ -1,6 +1,6 @@
 /** The rows of `npm run bench`: their loads, and the clusters that serve them. Pure. */
 import { type LinkedRow, type LinkedWork, linkedRows } from './linked-workloads.ts';
-import { KIB, type Load, load, MIB, type Objects, wordsOf } from './loads.ts';
+import { KIB, type Load, load, MIB, type Objects, rangeLoad, wordsOf } from './loads.ts';
 
 /** The shape of a cluster, the same for both stores. */
 export type Setup = {
@@ -76,6 +76,10 @@ const PRODUCTION: readonly (readonly [string, Partial<Setup>])[] = [
 const SMALL = { prefix: '4k/', sizeBytes: 4 * KIB, concurrency: 64, objects: 256 };
 const MEDIUM = { prefix: '128k/', sizeBytes: 128 * KIB, concurrency: 32, objects: 256 };
 const LARGE = { prefix: '16m/', sizeBytes: 16 * MIB, concurrency: 8, objects: 16 };
+/** OpenLake does not cache large objects, so a few suffice. */
+const TABLE_FILES = { prefix: 'rows/', sizeBytes: 64 * MIB, concurrency: 64, objects: 4 };
+/** With the AWS CLI's parts of 8 MiB, the manifest is too long to be copied to every slot. */
+const MULTIPART_FILE = { prefix: 'parts/', sizeBytes: 256 * MIB, concurrency: 64, objects: 1 };
 const NEW_KEYS = { prefix: 'put/', objects: 1_000_000 };
 const LARGE_PUT = { ...LARGE, prefix: '16m-put/' };
 const CHUNKED = ['--payload', 'chunked'];
@@ -98,6 +102,11 @@ export function hasShortRounds({ table }: Workload): boolean {
   return table === 'protection' || table === 'cache' || table === 'linked';
 }
 
+/** These tables have more rounds than the others, and an unmeasured one before them. */
+export function isPrimary({ table }: Workload): boolean {
+  return table === 'client' || table === 'main' || table === 'production';
+}
+
 export function isCache(feature: Workload['feature']): feature is CacheFeature {
   return feature !== undefined && feature in CACHE_BYTES;
 }
@@ -106,12 +115,20 @@ function inBucket(feature: NonNullable<Workload['feature']>, row: Unplaced): Unp
   return { ...row, feature, words: [...row.words, '--bucket', bucketOf(feature)] };
 }
 
+function rangeRows(suffix = ''): readonly Unplaced[] {
+  return [
+    { ...rangeLoad(`Range 4 KiB${suffix}`, TABLE_FILES, 4 * KIB), client: 'sdk' },
+    { ...rangeLoad(`Range 4 KiB, multipart${suffix}`, MULTIPART_FILE, 4 * KIB, 8 * MIB), client: 'sdk' },
+  ];
+}
+
 /** Signed uploads use signed chunks, as the Go and Java SDKs do over HTTP. */
 function mainRows(): readonly Unplaced[] {
   return [
     { ...load('GET 4 KiB', 'get', SMALL), client: 'sdk' },
     { ...load('GET 128 KiB', 'get', MEDIUM), client: 'sdk' },
     load('GET 16 MiB', 'get', LARGE),
+    ...rangeRows(),
     { ...load('PUT 4 KiB', 'put', { ...SMALL, ...NEW_KEYS }), client: 'sdk', digests: BOTH_DIGESTS },
     { ...load('PUT 128 KiB', 'put', { ...MEDIUM, ...NEW_KEYS, prefix: '128k-put/' }), client: 'sdk', digests: BOTH_DIGESTS },
     { ...load('PUT 16 MiB, signed', 'put', LARGE_PUT, CHUNKED), digests: BOTH_DIGESTS },
@@ -121,8 +138,8 @@ function mainRows(): readonly Unplaced[] {
 }
 
 /** The Python package. A round of writes is one object, because overwritten parts stay on the drives for a minute. */
-function clientRows(sizeBytes: number): readonly Workload[] {
-  const objects = { prefix: 'weights/', sizeBytes, concurrency: 8, objects: 2 };
+function clientRows({ quick }: Scale): readonly Workload[] {
+  const objects = { prefix: 'weights/', sizeBytes: (quick ? 256 : 1024) * MIB, concurrency: 8, objects: 2 };
   const read = (work: string, sent: NonNullable<Workload['sent']>): Unplaced => ({
     ...load(work, 'get', objects),
     client: 'python',
@@ -136,19 +153,26 @@ function clientRows(sizeBytes: number): readonly Workload[] {
     count: 1,
   });
   const samples = { ...SMALL, prefix: 'samples/', concurrency: 8, objects: 4000 };
+  const batches = (work: string): Unplaced => ({ ...load(work, 'get', samples), client: 'python', sent: 'relayed' });
   return [
     ...place('client', {}, [
       read('Read', 'direct'),
       { ...read('Read, relayed', 'relayed'), transport: 'http' },
       write('Write', 'direct'),
       { ...write('Write, relayed', 'relayed'), transport: 'http' },
-      { ...load('Read 4 KiB in batches', 'get', samples), client: 'python', sent: 'relayed' },
+      batches('Read 4 KiB in batches'),
       { ...read('Read, node down', 'direct'), nodeDown: true },
       { ...write('Write, node down', 'relayed'), nodeDown: true },
     ]),
     ...place('client', { tls: true }, [read('Read, TLS', 'direct'), write('Write, TLS', 'direct')]),
     ...place('client', WIDE, [read('Read, 8 + 4', 'direct'), write('Write, 8 + 4', 'direct')]),
-    ...PRODUCTION.flatMap(([name, setup]) => place('client', setup, [read(`Read, ${name}`, 'direct'), write(`Write, ${name}`, 'direct')])),
+    ...PRODUCTION.flatMap(([name, setup]) =>
+      place('client', setup, [
+        read(`Read, ${name}`, 'direct'),
+        write(`Write, ${name}`, 'direct'),
+        alone(batches(`Read 4 KiB in batches, ${name}`)),
+      ]),
+    ),
   ];
 }
 
@@ -165,6 +189,7 @@ function productionRows(): readonly Workload[] {
   return PRODUCTION.flatMap(([name, setup]) =>
     place('production', setup, [
       ...variants(name),
+      ...rangeRows(`, ${name}`),
       { ...load(`PUT 4 KiB, ${name}`, 'put', { ...SMALL, ...NEW_KEYS }), client: 'sdk', digests: BOTH_DIGESTS },
     ]),
   );
@@ -297,10 +322,11 @@ function cacheRows(): readonly Unplaced[] {
 }
 
 /** All rows, in the order in which they run. Neighbors with the same table and setup share a cluster. */
-export function workloads({ keys, quick }: Scale): readonly Workload[] {
+export function workloads(scale: Scale): readonly Workload[] {
+  const { keys, quick } = scale;
   const files = { ...LARGE, prefix: 's5cmd/', objects: quick ? 8 : 32 };
   return [
-    ...clientRows((quick ? 256 : 1024) * MIB),
+    ...clientRows(scale),
     ...place('main', {}, mainRows()),
     ...productionRows(),
     ...place('further', {}, [
@@ -325,41 +351,4 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
     ...place('linked', {}, linkedRows({ quick })),
     ...place('extra', {}, extraRows()),
   ];
-}
-
-/** The rows of the README, cluster by cluster. Writing Python's objects of 1 GiB to nine pairs of new clusters would take nine minutes. */
-function headlineRows(): readonly Workload[] {
-  const all = [...clientRows(256 * MIB), ...place('main', {}, mainRows()), ...productionRows()];
-  const loads = ['Read', 'Write', 'GET 4 KiB', 'GET 16 MiB', 'PUT 4 KiB', 'PUT 16 MiB, unsigned'];
-  return [', 12 + 4, TLS', ', 12 + 4', ''].flatMap((shape) => loads.flatMap((name) => matching(all, `${name}${shape}`)));
-}
-
-export type Selection = {
-  /** Selects among the rows of the README. Those with the same setup share a cluster, whatever their table. */
-  readonly headline: boolean;
-  /** Tables, names of rows, or parts of names. Empty: all tables but `extra`. */
-  readonly only: readonly string[];
-  readonly oneNode: boolean;
-  readonly withoutSha: boolean;
-};
-
-function matching(all: readonly Workload[], text: string): readonly Workload[] {
-  const exact = all.filter(({ work, table }) => work === text || table === text);
-  const found = exact.length > 0 ? exact : all.filter(({ work }) => work.includes(text));
-  if (found.length === 0) throw new Error(`--only is '${text}': expected ${TABLES.join(', ')}, or a part of a name in --list`);
-  return found;
-}
-
-export function selectWorkloads(scale: Scale, { headline, only, oneNode, withoutSha }: Selection): readonly Workload[] {
-  const all = headline ? headlineRows() : workloads(scale);
-  const wanted = new Set(only.length > 0 ? only.flatMap((text) => matching(all, text)) : all.filter(({ table }) => table !== 'extra'));
-  const rows = all.filter((row) => wanted.has(row));
-  const repeated = rows
-    .filter((row) => withoutSha && row.unit === 'MiB' && !hasShortRounds(row) && row.table !== 'client')
-    .map((row): Workload => ({ ...row, work: `${row.work}, no SHA`, table: 'extra', setup: { ...row.setup, sha: false } }));
-  if (!oneNode) return [...rows, ...repeated];
-  return [...rows.filter(({ nodeDown }) => nodeDown !== true), ...repeated].map((row) => ({
-    ...row,
-    setup: { ...row.setup, nodes: 1, drivesPerNode: row.setup.nodes * row.setup.drivesPerNode },
-  }));
 }
