@@ -1,5 +1,5 @@
 /**
- * Builds the previous release from the repository's history, for the test of a rolling upgrade; with `older`, those before it.
+ * Builds the recent releases from the repository's history, for the test of a rolling upgrade; with `older`, those before them.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { execFileSync } from 'node:child_process';
@@ -9,6 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { cache } from './cache.mjs';
 
 export const PREVIOUS_RELEASE = 'e84c7ed1';
+/** Nodes of these releases have linked buckets. */
+export const RECENT_RELEASES = [PREVIOUS_RELEASE, '9ace3e1b'];
 export const OLDER_RELEASES = ['54ac2d92', '8ff2a777', 'b19badb2'];
 
 /** These nodes serve little load, so compiling them would take longer than their tests. */
@@ -41,6 +43,6 @@ function build(commit) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const commits = process.argv[2] === 'older' ? OLDER_RELEASES : [PREVIOUS_RELEASE];
+  const commits = process.argv[2] === 'older' ? OLDER_RELEASES : RECENT_RELEASES;
   for (const commit of commits) if (!existsSync(join(releaseFolder(commit), 'ready'))) build(commit);
 }

@@ -72,6 +72,7 @@ pub struct Cluster {
     capacity_bytes: u64,
     segment_bytes: Option<u32>,
     healing: HealOptions,
+    body_bytes: usize,
     tls: Option<TlsOptions>,
     memory: Option<SimMemory>,
     interceptor: Option<Rc<Interceptor>>,
@@ -119,6 +120,7 @@ impl Cluster {
             capacity_bytes: 1 << 30,
             segment_bytes: None,
             healing: node::usual_healing(),
+            body_bytes: node::BODY_BYTES,
             tls: None,
             memory: None,
             interceptor: None,
@@ -194,6 +196,10 @@ impl Cluster {
     pub fn set_healing(&mut self, healing: HealOptions) {
         self.healing = healing;
     }
+    /// Each coordinator's memory for bodies, in nodes that start from now on.
+    pub fn set_body_bytes(&mut self, body_bytes: usize) {
+        self.body_bytes = body_bytes;
+    }
     /// Whom to notify from now on when a node begins to serve.
     pub fn on_serving(&mut self, listener: ServingListener) {
         self.listener = listener;
@@ -224,6 +230,7 @@ impl Cluster {
             drives: self.machines[node].drives.clone(),
             state: self.machines[node].state.clone(),
             healing: self.healing.clone(),
+            body_bytes: self.body_bytes,
             tls: self.tls.clone(),
             memory: self.memory.clone(),
             interceptor: self.interceptor.clone(),

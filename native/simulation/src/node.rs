@@ -75,6 +75,8 @@ pub struct NodeOptions {
     /// Receives the progress of joining.
     pub state: Rc<RefCell<Option<Arc<NodeState>>>>,
     pub healing: HealOptions,
+    /// Of each coordinator.
+    pub body_bytes: usize,
     /// Links run over TLS by it; none: without.
     pub tls: Option<TlsOptions>,
     /// The fabric for bulk transfers; none: they use the links.
@@ -201,7 +203,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
         node: options.node,
         boot,
         deadline: options.deadline,
-        body_bytes: BODY_BYTES,
+        body_bytes: options.body_bytes,
         state,
         slots,
         drives: drives.clone(),

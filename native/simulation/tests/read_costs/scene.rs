@@ -65,6 +65,8 @@ impl Scene {
             scrub_every: LIMIT * 100,
             ..usual_healing()
         });
+        // Readers that are short of memory make more calls.
+        cluster.set_body_bytes(32 << 20);
         equip(&mut cluster);
         cluster.start_all();
         assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
