@@ -7,8 +7,7 @@ use smallvec::SmallVec;
 
 type SlotOrder = SmallVec<[u8; 16]>;
 
-/// All slots, in the order to ask them for heads or pages, which any slot has: each is first in turn. A narrow set saves a good share of its
-/// calls by beginning with a slot of this node.
+/// All slots, in the order to ask them for heads or pages, which any slot has: each is first in turn.
 pub(crate) fn quorum_order(operation: &Operation) -> SlotOrder {
     let mut order: SlotOrder = operation.slots().collect();
     let first = operation.turn as usize % order.len();
@@ -17,10 +16,13 @@ pub(crate) fn quorum_order(operation: &Operation) -> SlotOrder {
     late_last(operation, order)
 }
 
+/// Begins with a slot of this node, which saves a message, in a narrow set or if this node has several of its slots. In other sets, one busy
+/// coordinator would put many times the mean load on a single drive.
 fn local_first(operation: &Operation, order: &mut [u8]) {
     let (set, node) = (operation.set(), operation.coordinator.node);
     let is_local = |slot: &u8| set.slots.get(usize::from(*slot)).is_some_and(|place| place.node == node);
-    if let Some(local) = order.iter().position(is_local).filter(|_| set.data <= MAX_DATA_SHARDS) {
+    let prefers_local = set.data <= MAX_DATA_SHARDS || operation.slots().filter(is_local).nth(1).is_some();
+    if prefers_local && let Some(local) = order.iter().position(is_local) {
         order[..=local].rotate_right(1);
     }
 }
