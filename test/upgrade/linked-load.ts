@@ -24,8 +24,8 @@ export type LinkedLoad = AsyncDisposable & {
   readonly verify: (env: Environment) => Promise<void>;
 };
 
-/** The remote listens on `address`, by default on loopback. */
-export async function startLinkedLoad(address?: string): Promise<LinkedLoad> {
+/** The remote listens on `address`, by default on loopback. `guard`: what a link of the older release has by default. */
+export async function startLinkedLoad(address?: string, guard = 'All'): Promise<LinkedLoad> {
   await using stack = new AsyncDisposableStack();
   const { endpoint, keys } = stack.use(await startOrigin(address));
   const originClient = stack.use(
@@ -63,8 +63,9 @@ export async function startLinkedLoad(address?: string): Promise<LinkedLoad> {
 
   const verify: LinkedLoad['verify'] = async (env) => {
     using client = rawClient(env);
-    // The previous release guarded every local copy of such a link, and a migration may depend on that.
-    assert.match((await new Bucket([client], 'writeback').must('GET', '', { query: 'remote' })).body.toString(), /<Guard>All<\/Guard>/);
+    // 0.4.0 guarded every local copy of such a link, and a migration may depend on that.
+    const { body } = await new Bucket([client], 'writeback').must('GET', '', { query: 'remote' });
+    assert.match(body.toString(), new RegExp(`<Guard>${guard}</Guard>`));
     for (const bucket of UPLOADING) {
       const expected = { ...(bucket === 'writeback' && imported), ...Object.fromEntries(written) };
       await remoteCommand(env, ['flush', bucket]);

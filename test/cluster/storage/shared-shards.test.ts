@@ -95,14 +95,14 @@ test('the space that small objects need in another erasure code is predicted', a
   await using cluster = await startCluster();
   await cluster.waitFor('the cluster to be in service', ({ bootstrapped }) => bootstrapped);
   const { endpoint } = await cluster.waitRedundant();
-  // Smaller objects would make the result depend on whether a checkpoint has written their index rows, of about 200 bytes each.
-  assert.equal((await bench(cluster, [endpoint], 'prepare --objects 4000 --size 8KiB --keep'.split(' '))).errors, 0);
+  // Objects of up to 8 KiB do not have their set's code, and the result would depend on whether a checkpoint has written their index rows.
+  assert.equal((await bench(cluster, [endpoint], 'prepare --objects 4000 --size 12KiB --keep'.split(' '))).errors, 0);
   await cluster.waitRedundant();
   const [source] = spaceOf(await drivesOf(cluster, 'p0')).values();
   assert.ok(source !== undefined);
   const contentBytes = 2 * (source.liveBytes - source.recordBytes);
-  assertWithinTenth(contentBytes, 4000 * 8192);
-  const overheadBytes = source.liveBytes - 4000 * 4096;
+  assertWithinTenth(contentBytes, 4000 * 12_288);
+  const overheadBytes = source.liveBytes - 4000 * 6144;
   assert.ok(
     Math.abs(source.recordBytes - overheadBytes) <= 4000 * 100,
     `${source.recordBytes} bytes of records, expected ${overheadBytes}`,

@@ -61,6 +61,8 @@ pub(crate) struct Version {
     /// Blocks that came along with the head.
     pub shards: Vec<(u8, ShardBytes)>,
     slices: Option<Slices>,
+    /// Slots whose slices have failed, were late or were damaged.
+    unusable: SlotMask,
     /// For healing: no client waits for the bytes. If a slot is slow because of healing itself, asking others too would only add load.
     pub unhurried: bool,
     /// What the mark of its head names.
@@ -96,6 +98,7 @@ impl Version {
             holders,
             shards,
             slices,
+            unusable: 0,
             unhurried: false,
         }
     }
@@ -120,7 +123,7 @@ impl Version {
     /// The data slot that was not asked because a parity shard replaces it. It probably holds the version too.
     pub fn skipped_slot(&self) -> SlotMask {
         let used = substitution(&self.operation).filter(|chosen| self.holders & bit(chosen.parity) != 0);
-        used.map_or(0, |chosen| bit(chosen.data)) & !self.holders
+        used.map_or(0, |chosen| bit(chosen.data)) & !self.holders & !self.unusable
     }
 
     /// After this time, other slots are asked in addition to the slow ones.
@@ -141,6 +144,7 @@ impl Version {
         let mut slices = self.slices.take()?;
         let pieces = slices.read(&self.operation, &self.head, bytes).await;
         self.holders &= !slices.unusable;
+        self.unusable = slices.unusable;
         pieces
     }
 

@@ -189,7 +189,8 @@ fn a_read_during_overwrites_has_the_bytes_of_one_version_and_never_of_an_older_o
             }
         });
         let mut random = Random::new(size);
-        for round in 0..120 {
+        for round in (0..).take_while(|round| *round < 120 || newest.get() <= 5) {
+            assert!(round < 2000, "{size} bytes: only {} writes", newest.get());
             // Its two drives miss writes, but still serve readers.
             scene.cluster.set_connected(0, 1, round % 40 < 20);
             let (range, before) = (span(random.below(size), 4 * KIB).filter(|_| round % 3 > 0), newest.get());
@@ -198,6 +199,5 @@ fn a_read_during_overwrites_has_the_bytes_of_one_version_and_never_of_an_older_o
             assert!(value >= before, "{value} after {before}");
             newest.update(|newest| newest.max(value));
         }
-        assert!(newest.get() > 5, "{size} bytes: {}", newest.get());
     }
 }

@@ -3,7 +3,7 @@
 use crate::error::StoreError;
 use crate::link::coordination::context::Link;
 use crate::link::coordination::node::LinkCounters;
-use crate::link::record::failure::Cause;
+use crate::link::record::failure::{Cause, Failure};
 use crate::link::record::health::Health;
 use crate::link::record::link_status::LinkStatus;
 use crate::link::record::settings::{Expiration, LinkSettings};
@@ -31,7 +31,9 @@ pub struct LinkReport {
 impl Link {
     pub async fn report(&self, with_counters: bool) -> Result<LinkReport, StoreError> {
         let mut state = self.state().await?;
-        let stored_failure = state.upload_failure.clone();
+        // A failure of this cluster's own has no state, and would hide a suspension.
+        let is_of_remote = |failure: &Failure| !matches!(failure.cause, Cause::Superseded | Cause::Local | Cause::Lost);
+        let stored_failure = state.upload_failure.clone().filter(is_of_remote);
         if self.view.mode.uploads()
             && let Ok(Some(backlog)) = self.count_pending(COUNTED_KEYS).await
         {
