@@ -2,7 +2,7 @@
 
 use crate::body::byte_span::ByteSpan;
 use crate::body::memory::Hold;
-use crate::body::stripe::{BLOCK_SHIFT, geometry_of};
+use crate::body::stripe::geometry_of;
 use crate::error::StoreError;
 use crate::metadata::lost::loss_mark;
 use crate::multipart::manifest::{Excerpt, ManifestPart};
@@ -58,7 +58,7 @@ pub(crate) type FoundPart = (Rc<Operation>, Located, Option<Hold>);
 /// nothing about the part, because the slot may be blank or the part may have moved.
 pub(crate) async fn find_slices(object: &Operation, upload: [u8; 16], range: &PartRange, is_encrypted: bool) -> Option<FoundPart> {
     let PartRange { part, first, length } = *range;
-    if !object.target().properties().has_redundancy || length > (object.quorum.data() as u64) << BLOCK_SHIFT {
+    if !object.target().properties().has_redundancy || length > object.stripe_bytes() {
         return None;
     }
     let (payload_size, bytes) = match is_encrypted {
@@ -94,7 +94,7 @@ pub(crate) async fn find_part(
     // Parts never change, so each may be read in another set than the manifest.
     let found = following(async || {
         let operation = object.rerouted(key.clone())?;
-        let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
+        let stripe = operation.stripe_bytes();
         let first = u32::try_from(first / stripe).unwrap_or(u32::MAX);
         let (need, brought) = Need::Data { first, count }.as_memory_allows(&operation);
         Ok(locate(&operation, need).await?.map(|located| (operation, located, brought)))

@@ -78,9 +78,15 @@ impl Gather {
     /// Asks further slots if the newest version of the last answer needs more shards than were asked for.
     pub fn ask_for_enough_shards(&mut self) {
         let newest = self.answers.last().and_then(|(_, state)| state.records.first());
-        let lacking = newest.map_or(0, shards_needed).saturating_sub(count(self.asked));
-        if lacking > 0 {
-            self.ask_more(lacking);
+        let needed = newest.map_or(0, shards_needed);
+        if needed <= count(self.asked) {
+            return;
+        }
+        // The first calls may have gone to parity slots, whose blocks would have to be decoded.
+        for slot in read_order(&self.operation).into_iter().take(needed) {
+            if self.asked & bit(slot) == 0 {
+                self.ask(slot);
+            }
         }
     }
     pub fn is_idle(&self) -> bool {

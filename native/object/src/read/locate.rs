@@ -15,7 +15,7 @@
 
 use crate::body::byte_span::ByteSpan;
 use crate::body::memory::Hold;
-use crate::body::stripe::{BLOCK_SHIFT, shards_needed};
+use crate::body::stripe::shards_needed;
 use crate::error::StoreError;
 use crate::protocol::evaluate::{Finding, Found};
 use crate::read::gather::{Gather, STRAGGLER_FACTOR};
@@ -52,7 +52,7 @@ impl Need {
     }
     /// Without memory to spare, blocks do not come with the head.
     pub fn as_memory_allows(self, operation: &Operation) -> (Need, Option<Hold>) {
-        let stripes = |count: u32| (count as usize * operation.quorum.data()) << BLOCK_SHIFT;
+        let stripes = |count: u32| count as usize * operation.stripe_bytes() as usize;
         let (bytes, without_blocks) = match self {
             Need::Data { first, count } => (stripes(count), Need::Data { first, count: 0 }),
             Need::Small { count } => (stripes(count), Need::Small { count: 0 }),

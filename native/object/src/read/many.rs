@@ -26,8 +26,8 @@ struct Answers {
 /// The head and payload of each name, which must belong to the set of `operation`.
 pub(crate) async fn read_many(operation: &Rc<Operation>, names: Vec<Bytes>) -> Vec<Option<(Head, Vec<Bytes>)>> {
     let (quorum, order) = (operation.quorum, small_object_order(operation));
-    let wide_objects = &operation.coordinator.recent_reads.wide_objects;
-    let at_first = if wide_objects.predicts(operation.key.bucket) {
+    let recent = &operation.coordinator.recent_reads;
+    let at_first = if recent.wide_objects.predicts(operation.key.bucket) {
         quorum.read_data()
     } else {
         quorum.read()
@@ -41,7 +41,7 @@ pub(crate) async fn read_many(operation: &Rc<Operation>, names: Vec<Bytes>) -> V
     ask(operation, &order[at_first..quorum.read_data()], incomplete.collect()).await;
     let decode = |answers: Answers| {
         if !answers.needs_single_read {
-            wide_objects.note(operation.key.bucket, answers.shards_needed() > quorum.read());
+            recent.note_object(operation.key.bucket, answers.shards_needed() > quorum.read());
         }
         answers.decode(operation)
     };

@@ -139,6 +139,10 @@ impl Operation {
     pub fn slot_id(&self, slot: u8) -> SlotId {
         self.router.destination.slot_id(slot)
     }
+    /// The payload bytes of a whole stripe in this set.
+    pub fn stripe_bytes(&self) -> u64 {
+        (self.quorum.data() as u64) << BLOCK_SHIFT
+    }
     /// How a payload of `length` bytes is cut in this set.
     pub fn coding(&self, length: u64, manifest: bool) -> Coding {
         let data = self.quorum.data() as u8;

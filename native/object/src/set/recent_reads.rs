@@ -32,6 +32,15 @@ impl Streaks {
 pub(crate) struct RecentReads {
     /// The object needed more shards than a read quorum has.
     pub wide_objects: Streaks,
+    /// It did not, or there was none.
+    pub small_objects: Streaks,
     /// A short range from the first byte covered the whole object.
     pub whole_ranges: Streaks,
+}
+
+impl RecentReads {
+    pub fn note_object(&self, bucket: u64, is_wide: bool) {
+        self.wide_objects.note(bucket, is_wide);
+        self.small_objects.note(bucket, !is_wide);
+    }
 }

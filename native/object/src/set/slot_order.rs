@@ -9,27 +9,53 @@ type SlotOrder = SmallVec<[u8; 16]>;
 
 /// All slots, in the order to ask them for heads or pages, which any slot has: each is first in turn.
 pub(crate) fn quorum_order(operation: &Operation) -> SlotOrder {
-    let mut order: SlotOrder = operation.slots().collect();
-    let first = operation.turn as usize % order.len();
-    order.rotate_left(first);
+    let mut order = in_turn_order(operation);
     local_first(operation, &mut order);
     late_last(operation, order)
 }
 
-/// Begins with a slot of this node, which saves a message, in a narrow set or if this node has several of its slots. In other sets, one busy
-/// coordinator would put many times the mean load on a single drive.
-fn local_first(operation: &Operation, order: &mut [u8]) {
-    let (set, node) = (operation.set(), operation.coordinator.node);
-    let is_local = |slot: &u8| set.slots.get(usize::from(*slot)).is_some_and(|place| place.node == node);
-    let prefers_local = set.data <= MAX_DATA_SHARDS || operation.slots().filter(is_local).nth(1).is_some();
-    if prefers_local && let Some(local) = order.iter().position(is_local) {
-        order[..=local].rotate_right(1);
+fn in_turn_order(operation: &Operation) -> SlotOrder {
+    let mut order: SlotOrder = operation.slots().collect();
+    let first = operation.turn as usize % order.len();
+    order.rotate_left(first);
+    order
+}
+
+fn local_slots(operation: &Operation) -> SlotMask {
+    let places = operation.slots().zip(&operation.set().slots);
+    let local = places.filter(|(_, place)| place.node == operation.coordinator.node);
+    local.fold(0, |mask, (slot, _)| mask | bit(slot))
+}
+
+fn all_local_first(operation: &Operation, order: &mut [u8]) {
+    let (local, mut placed) = (local_slots(operation), 0);
+    for index in 0..order.len() {
+        if local & bit(order[index]) != 0 {
+            order[placed..=index].rotate_right(1);
+            placed += 1;
+        }
     }
 }
 
-/// The [`read_order`] for a read that asks M slots first. The first R take turns, and are all of use if the object is not small.
+/// Begins with the slots of this node, which saves messages, in a narrow set or if this node has several of its slots. In other sets, one busy
+/// coordinator would put many times the mean load on a single drive.
+fn local_first(operation: &Operation, order: &mut [u8]) {
+    if operation.set().data <= MAX_DATA_SHARDS || local_slots(operation).count_ones() > 1 {
+        all_local_first(operation, order);
+    }
+}
+
+/// The order for a read that asks M slots first. While the bucket's objects are small, any slots will do, so those of this node come first.
+/// Otherwise it is the [`read_order`], whose first R take turns, and are all of use if the object is not small.
 pub(crate) fn small_object_order(operation: &Operation) -> SlotOrder {
-    let (mut order, quorum) = (read_order(operation), operation.quorum);
+    let quorum = operation.quorum;
+    if quorum.read() < quorum.read_data()
+        && operation.coordinator.recent_reads.small_objects.predicts(operation.key.bucket)
+        && local_slots(operation).count_ones() > 1
+    {
+        return quorum_order(operation);
+    }
+    let mut order = read_order(operation);
     if quorum.read() < quorum.read_data() {
         // The low bits choose the substitution.
         let (first, turn) = (&mut order[..quorum.read_data()], (operation.turn >> 12) as usize);
@@ -41,7 +67,6 @@ pub(crate) fn small_object_order(operation: &Operation) -> SlotOrder {
         if has_parity && turn / choices % quorum.slots() >= quorum.read() * quorum.parity() {
             first.rotate_left(1);
         }
-        local_first(operation, first);
     }
     late_last(operation, order)
 }

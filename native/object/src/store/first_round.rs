@@ -1,7 +1,7 @@
 //! Chooses what a GET asks of the slots before it knows the object's size.
 
 use crate::body::byte_span::ByteSpan;
-use crate::body::stripe::{BLOCK_SHIFT, shards_needed};
+use crate::body::stripe::shards_needed;
 use crate::read::locate::Need;
 use crate::read::rdma::MIN_DELIVERED_BYTES;
 use crate::set::operation::Operation;
@@ -34,7 +34,7 @@ pub(super) fn note_found(operation: &Operation, range: Option<Range>, head: Opti
         return;
     }
     let is_wide = head.is_some_and(|head| shards_needed(head) > operation.quorum.read());
-    recent.wide_objects.note(bucket, is_wide);
+    recent.note_object(bucket, is_wide);
     if let (Some(Range::FromTo(_, last)), Some(head)) = (range, head) {
         recent.whole_ranges.note(bucket, last >= head.size.saturating_sub(1));
     }
@@ -42,7 +42,7 @@ pub(super) fn note_found(operation: &Operation, range: Option<Range>, head: Opti
 
 /// The first stripe of a range, and how many of its stripes come with the head.
 fn first_blocks(operation: &Operation, range: Option<Range>, most: u32) -> (u32, u32) {
-    let stripe = stripe_bytes(operation);
+    let stripe = operation.stripe_bytes();
     let (first, last) = match range {
         None => (0, u64::MAX),
         Some(Range::FromTo(first, last)) => (first / stripe, last / stripe),
@@ -52,10 +52,6 @@ fn first_blocks(operation: &Operation, range: Option<Range>, most: u32) -> (u32,
     };
     let count = last.saturating_sub(first).saturating_add(1).min(u64::from(most)) as u32;
     (u32::try_from(first).unwrap_or(u32::MAX), count)
-}
-
-fn stripe_bytes(operation: &Operation) -> u64 {
-    (operation.quorum.data() as u64) << BLOCK_SHIFT
 }
 
 fn starts_at_first_byte(range: Option<Range>) -> bool {
@@ -83,8 +79,8 @@ fn short_range(operation: &Operation, range: Option<Range>, purpose: Purpose) ->
     let (first, length) = match range? {
         Range::FromTo(first, last) => (first, last.checked_sub(first)?.checked_add(1)?),
         Range::From(first) if first > 0 => (first, 0),
-        Range::Last(length) if length <= stripe_bytes(operation) => (0, 0),
+        Range::Last(length) if length <= operation.stripe_bytes() => (0, 0),
         Range::From(_) | Range::Last(_) => return None,
     };
-    (length <= stripe_bytes(operation)).then_some(ByteSpan { first, length })
+    (length <= operation.stripe_bytes()).then_some(ByteSpan { first, length })
 }

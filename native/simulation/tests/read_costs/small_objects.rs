@@ -25,6 +25,21 @@ fn upgrade(scene: &mut Scene) {
 }
 
 #[test]
+fn a_node_with_two_slots_asks_one_other_node_for_a_small_object() {
+    let mut scene = Scene::of(PRODUCTION, |_| ());
+    let small = scene.put_plain("small", 4 * KIB);
+    scene.cost(small, vec![None; 100]);
+    let frames = |scene: &Scene| -> u64 {
+        let links = scene.servers().into_iter().flat_map(|(_, serving)| serving.mesh.status());
+        links.map(|link| link.frames).sum()
+    };
+    let before = frames(&scene);
+    scene.cost(small, vec![None; 400]);
+    let sent = frames(&scene) - before;
+    assert!(sent < 500, "{sent} frames for 400 reads");
+}
+
+#[test]
 fn a_small_object_or_a_missing_key_costs_a_read_quorum() {
     let mut scene = Scene::of(PRODUCTION, |cluster| cluster.encrypt());
     let missing = Object {
