@@ -423,6 +423,7 @@ export type EngineStatus = {
   readonly caches?: readonly NodeCache[] | undefined;
   readonly linkedBuckets?: readonly NodeLink[] | undefined;
   readonly peers: readonly PeerStatus[];
+  readonly slowMembers?: readonly SlowMember[] | undefined;
   readonly transfers: readonly TransferBytes[];
   readonly port: PortStatus;
   /** Of the sets that this node leads. */
@@ -740,6 +741,21 @@ export type PeerStatus = {
   readonly rdmaDeliveredBytes: number;
   /** Transfers that fell back to TCP. */
   readonly rdmaFailures: number;
+};
+
+/** A node, link or drive that is much slower than the others of its erasure set. */
+export type SlowMember = {
+  readonly node: number;
+  readonly cause: 'Node' | 'Link' | 'Drive';
+  /** The drive that was probed. Unless it is the cause, all drives of the node are avoided. */
+  readonly drive: number;
+  /** The time of its last slow probe, and that of other drives at the same moment. */
+  readonly probeMs: number;
+  readonly usualMs: number;
+  /** The nodes that have measured this. */
+  readonly witnesses: readonly number[];
+  /** Since when this node has known it. */
+  readonly seconds: number;
 };
 
 /** mTLS between nodes. Certificates and key are PEM. */

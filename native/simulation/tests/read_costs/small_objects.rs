@@ -30,7 +30,7 @@ fn a_node_with_two_slots_asks_one_other_node_for_a_small_object() {
     let small = scene.put_plain("small", 4 * KIB);
     scene.cost(small, vec![None; 100]);
     let frames = |scene: &Scene| -> u64 {
-        let links = scene.servers().into_iter().flat_map(|(_, serving)| serving.mesh.status());
+        let links = scene.servers().into_iter().flat_map(|(_, serving)| serving.mesh.peers());
         links.map(|link| link.frames).sum()
     };
     let before = frames(&scene);
